@@ -156,7 +156,8 @@ static void log_outcome(struct in_addr address, unsigned ended, int problem)
 
     inet_ntop(AF_INET, &address, text, sizeof text);
     if (ended)
-        log_notice("%s goes: %u connection%s to it ended", text, ended, ended == 1 ? " is" : "s are");
+        log_notice("%s goes: %u connection%s to it %s ended", text, ended, ended == 1 ? "" : "s",
+                   ended == 1 ? "is" : "are");
     if (problem)
         log_warning("%s goes, and not all connections to it could be ended: %s; their clients may wait for "
                     "their own timeouts",
