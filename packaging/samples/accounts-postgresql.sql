@@ -87,6 +87,14 @@ BEGIN
     EXECUTE format('COPY (SELECT now()) TO %L', current_setting('data_directory') || '/pg_stat_tmp/mha4rdb.probe');
 END $$;
 
+-- The numbers of the devices that the server writes to, so that a disk which stands still is told from a busy one.
+CREATE FUNCTION mha4rdb.disks() RETURNS SETOF bigint
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+    COPY (SELECT WHERE false) TO PROGRAM 'stat -L -c %d base pg_wal pg_tblspc/* >pg_stat_tmp/mha4rdb.disks 2>/dev/null || true';
+    RETURN QUERY SELECT DISTINCT line::bigint FROM string_to_table(pg_read_file('pg_stat_tmp/mha4rdb.disks'), E'\n') line WHERE line <> '';
+END $$;
+
 REVOKE ALL ON ALL FUNCTIONS IN SCHEMA mha4rdb FROM PUBLIC;
 GRANT USAGE ON SCHEMA mha4rdb TO mha4rdb, mha4rdb_replication;
 GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA mha4rdb TO mha4rdb;

@@ -13,6 +13,7 @@
 
 #define LOGIN_US 5000000
 #define STOPPED_PAUSE_US 10000
+#define DISKS_INTERVAL_US 60000000 /* a tablespace may be made at any time */
 #define FULL_BYTES (1024 * 1024)
 
 /* application_name: operators see it, and pg_begin tells the ops line of an earlier worker by it. */
@@ -28,15 +29,17 @@ static bool open_library(void)
 
 static void destroy(struct adapter *adapter)
 {
-    if (adapter)
+    if (adapter) {
         pg_lines_end(adapter->lines);
+        pg_session_end(&adapter->source);
+    }
     free(adapter);
 }
 
 static struct adapter *create(const struct db_settings *settings)
 {
     struct adapter *adapter = calloc(1, sizeof *adapter);
-    bool made = adapter != NULL;
+    bool made = adapter && pg_session_init(&adapter->source, settings, line_name(LINE_TEND));
 
     for (unsigned i = 0; adapter && i < LINE_COUNT; i++)
         made = pg_session_init(&adapter->lines[i], settings, line_name(i)) && made;
@@ -212,6 +215,46 @@ static enum error_code write_logged(struct adapter *adapter, struct error *err)
     return run_on(adapter, LINE_COMMITS, PG_WAITING_WRITE, err);
 }
 
+/* None are known of a server with more than can be watched, or whose schema is older than that function. */
+static enum error_code ask_disks(struct pg_session *session, dev_t disks[STANDSTILL_DISKS], struct error *err)
+{
+    PGresult *result = NULL;
+    enum error_code code = pg_connect(session, NULL, err);
+
+    if (code == ERR_OK)
+        code = pg_query(session, "SELECT mha4rdb.disks()", NULL, &result, err);
+    if (code == ERR_OK || code == ERR_REFUSED) {
+        int count = code == ERR_OK && PQntuples(result) <= STANDSTILL_DISKS ? PQntuples(result) : 0;
+        for (int i = 0; i < STANDSTILL_DISKS; i++)
+            disks[i] = i < count ? (dev_t)strtoull(PQgetvalue(result, i, 0), NULL, 10) : 0;
+    }
+    PQclear(result);
+    pg_session_close(session);
+    return code;
+}
+
+/* Only where it writes to. While the server hangs, what it said last holds. */
+static enum error_code doubt(struct adapter *adapter, struct doubt *out, struct error *err)
+{
+    struct pg_session *session = &adapter->lines[LINE_DOUBT];
+    uint64_t now_us = clock_now_us(), started_us;
+
+    pthread_mutex_lock(&adapter->lock);
+    started_us = adapter->memory.started_us;
+    pthread_mutex_unlock(&adapter->lock);
+    if (started_us != adapter->disks_started_us || now_us >= adapter->disks_asked_us + DISKS_INTERVAL_US) {
+        enum error_code code;
+
+        session->deadline_us = now_us + LOGIN_US;
+        if ((code = ask_disks(session, adapter->disks, err)) != ERR_OK && code != ERR_REFUSED)
+            return code;
+        adapter->disks_started_us = started_us;
+        adapter->disks_asked_us = now_us;
+    }
+    memcpy(out->disks, adapter->disks, sizeof out->disks);
+    return ERR_OK;
+}
+
 static enum error_code prepare_fence(struct adapter *adapter, struct error *err)
 {
     enum error_code code;
@@ -291,6 +334,7 @@ static const struct adapter_kind adapter_postgresql = {
     .write_closed = write_closed,
     .tend = pg_tend,
     .write_logged = write_logged,
+    .doubt = doubt,
     .prepare_fence = prepare_fence,
     .fence = pg_fence,
     .intruder = "",

@@ -43,12 +43,14 @@ struct pg_memory {
 
 struct adapter {
     const struct db_settings *settings;
-    struct pg_session
-        lines[LINE_COUNT]; /* sweep and nudge are the ops thread's here, doubt the tend thread's */
+    struct pg_session lines[LINE_COUNT]; /* sweep and nudge are the ops thread's here */
     struct pg_known known[LINE_COUNT];
-    uint64_t swept;               /* the connection of the ops line that is the only one */
-    uint64_t password_started_us; /* the start of the server that has been given the replication password */
-    unsigned stuck_in_a_row;      /* the tend line's */
+    uint64_t swept;                /* the connection of the ops line that is the only one */
+    uint64_t password_started_us;  /* the start of the server that has been given the replication password */
+    unsigned stuck_in_a_row;       /* the tend line's */
+    struct pg_session source;      /* the tend thread's second one, to a standby's source */
+    dev_t disks[STANDSTILL_DISKS]; /* the doubt line's, and when they were asked for of which start */
+    uint64_t disks_asked_us, disks_started_us;
     pthread_mutex_t lock;
     struct pg_memory memory; /* under `lock` */
 };

@@ -293,7 +293,7 @@ static bool is_stuck_on_a_history(struct adapter *adapter, const struct pg_look 
 
 enum error_code pg_tend(struct adapter *adapter, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_TEND], *source = &adapter->lines[LINE_DOUBT];
+    struct pg_session *session = &adapter->lines[LINE_TEND], *source = &adapter->source;
     char host[DB_TEXT_BYTES], slot[DB_NODE_BYTES];
     struct pg_look look;
     unsigned port;

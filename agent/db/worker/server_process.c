@@ -232,6 +232,16 @@ char server_process_state(pid_t pid, const char *thread, uint64_t *faults)
     return state;
 }
 
+pid_t server_process_parent(pid_t pid)
+{
+    char path[64], status[4096];
+    const char *line;
+
+    snprintf(path, sizeof path, "/proc/%d/status", (int)pid);
+    line = read_small_file(path, status, sizeof status) ? strstr(status, "\nPPid:") : NULL;
+    return line ? atoi(line + strlen("\nPPid:")) : 0;
+}
+
 bool server_process_is_stopped(pid_t pid)
 {
     uint64_t faults;

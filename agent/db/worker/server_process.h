@@ -48,6 +48,8 @@ bool server_process_lives(const struct server_process *process);
 /* proc_pid_stat(5): R, S, D, T, ...; 0: not to be had. `thread`: a name in /proc/PID/task, or NULL for the
  * process. `faults`: pages that had to be read from a disk or a swap device. */
 char server_process_state(pid_t pid, const char *thread, uint64_t *faults);
+/* 0: the process is gone. */
+pid_t server_process_parent(pid_t pid);
 /* By a signal or a debugger. false with pid 0. */
 bool server_process_is_stopped(pid_t pid);
 /* It runs no code any more: all its threads have been killed. It may still be there, and its sockets open,

@@ -4,6 +4,8 @@
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
 #include <sys/sysmacros.h>
 
 #include "agent/db/worker/server_process.h"
@@ -48,6 +50,33 @@ static bool waits_for_disk(pid_t pid)
     }
     if (folder)
         closedir(folder);
+    return waits;
+}
+
+/* PostgreSQL works in its first process's children. They are looked for among its owner's processes, as not
+ * every kernel lists them. */
+static bool child_waits_for_disk(pid_t pid)
+{
+    char name[16];
+    struct stat parent, its;
+    const struct dirent *entry;
+    bool waits = false;
+    unsigned count = 0;
+    DIR *all = opendir("/proc");
+
+    if (!all)
+        return false;
+    snprintf(name, sizeof name, "%d", (int)pid);
+    if (fstatat(dirfd(all), name, &parent, 0) == 0)
+        while (!waits && count < THREADS_MOST && (entry = readdir(all))) {
+            pid_t other = atoi(entry->d_name);
+            uint64_t faults;
+            if (other <= 0 || fstatat(dirfd(all), entry->d_name, &its, 0) != 0 || its.st_uid != parent.st_uid)
+                continue;
+            count++;
+            waits = server_process_state(other, NULL, &faults) == 'D' && server_process_parent(other) == pid;
+        }
+    closedir(all);
     return waits;
 }
 
@@ -109,7 +138,7 @@ enum standstill_cause standstill_look(struct standstill *still, pid_t pid,
         return STANDSTILL_NONE;
     if (stopped)
         return STANDSTILL_STOPPED;
-    if (waits_for_disk(pid))
+    if (waits_for_disk(pid) || child_waits_for_disk(pid))
         return STANDSTILL_DISK;
     still->still_us = 0;
     return STANDSTILL_NONE;

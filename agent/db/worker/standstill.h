@@ -1,8 +1,8 @@
 /* standstill.h - whether a server that owes an answer is at work, or stands still.
  *
  * A busy server answers late, and must be given the time. Two things never pass for work: a process that is
- * stopped, and one of whose threads waits for a disk while its disks complete nothing at all. Whatever cannot
- * be told from outside counts as work.
+ * stopped, and one of whose threads or children waits for a disk while its disks complete nothing at all.
+ * Whatever cannot be told from outside counts as work.
  *
  * Only time that this program has seen pass counts: where it gets no processor, or its machine is paused, the
  * server may have had none. */

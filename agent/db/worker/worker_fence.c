@@ -247,6 +247,14 @@ static void begin_fence(struct worker *worker, const struct right_step *step)
         worker_server_gone(worker);
         return;
     }
+    /* A server that is told to stop writes that down first, and no signal ends it while it waits for that. */
+    if (worker->settings.kind->closes_by_stopping && worker->unanswered_us &&
+        worker->stands_still == STANDSTILL_DISK) {
+        worker->fence_code =
+            error_set(&worker->fence_error, ERR_IO, "it cannot stop while its disk does nothing");
+        kill_server(worker);
+        return;
+    }
     timer_set(worker->fence_timer, step->at_us);
     run_fence_job(worker);
 }
