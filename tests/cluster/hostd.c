@@ -194,6 +194,19 @@ static void service_exec(const struct service *service, char **args, int failed)
     _exit(127);
 }
 
+/* A group's orphans are hostd's children: it hears of the end of each. */
+static void answer_if_gone(struct service *service)
+{
+    if (service->killing && group_signal(service, SIGKILL) > 0)
+        return;
+    if (service->pid != 0)
+        return;
+    service->killing = false;
+    for (unsigned i = 0; i < CLIENTS_MAX; i++)
+        if (clients[i].fd >= 0 && clients[i].awaits == service)
+            client_answer(&clients[i], "ok\n");
+}
+
 static const char *service_start(struct service *service, const char *mode, char *answer, size_t size)
 {
     static char text[COMMAND_BYTES];
@@ -207,6 +220,8 @@ static const char *service_start(struct service *service, const char *mode, char
         snprintf(answer, size, "ok %ld\n", (long)service->pid);
         return answer;
     }
+    while (service->killing) /* its end is answered before the next start has processes in that group */
+        answer_if_gone(service);
     const char *problem = service_read_command(service, mode, text, args);
     if (problem != NULL)
         return problem;
@@ -229,7 +244,6 @@ static const char *service_start(struct service *service, const char *mode, char
     }
     service->pid = pid;
     service->ended = false;
-    service->killing = false;
     snprintf(service->mode, sizeof service->mode, "%s", mode);
     snprintf(answer, size, "ok %ld\n", (long)pid);
     return answer;
@@ -253,19 +267,6 @@ static bool client_may(const struct client *client, const char *verb, const char
         return true;
     return name != NULL && strcmp(name, "database") == 0 &&
            (strcmp(verb, "start") == 0 || strcmp(verb, "stop") == 0 || strcmp(verb, "kill") == 0);
-}
-
-/* A group's orphans are hostd's children: it hears of the end of each. */
-static void answer_if_gone(struct service *service)
-{
-    if (service->killing && group_signal(service, SIGKILL) > 0)
-        return;
-    if (service->pid != 0)
-        return;
-    service->killing = false;
-    for (unsigned i = 0; i < CLIENTS_MAX; i++)
-        if (clients[i].fd >= 0 && clients[i].awaits == service)
-            client_answer(&clients[i], "ok\n");
 }
 
 static void service_end(struct service *service, bool at_once)

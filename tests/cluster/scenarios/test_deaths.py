@@ -209,9 +209,8 @@ def test_14_the_best_is_promoted(cluster):
     primary = cluster.begin()
     lagging = cluster.other(primary)
     best = next(n for n in cluster.others(primary) if n is not lagging)
-    event = wire.now_ns()
     cluster.switch.block_port(cluster.port, [lagging])
-    cluster.wait_acknowledged(event + 50_000_000, 20, count=100)
+    cluster.wait_acknowledged(wire.now_ns() + 50_000_000, 20, count=100)
     assert {a.key for a in cluster.writes().acks} - rows.written(lagging.server).keys(), "it does not lag"
     primary.power_off()
     assert cluster.wait_primary(30) is best
