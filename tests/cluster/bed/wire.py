@@ -69,6 +69,7 @@ class Session:
         self.why = ""
         self.begun_ns = now_ns()
         self.sent_ns = 0
+        self.heard_ns = 0  # when the server first said something
         self.tag = None  # the caller's note on the statement under way
         self._buffer = b""
         self._salt = b""
@@ -128,6 +129,7 @@ class Session:
         if not data:
             self.close("EOF")
             return ("closed",)
+        self.heard_ns = self.heard_ns or now_ns()
         self._buffer += data
         return self._received()
 

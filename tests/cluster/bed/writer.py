@@ -8,7 +8,8 @@ Writes to FILE, one line each, times in CLOCK_BOOTTIME nanoseconds:
 
 What it must not do is add to the outage or hide a part of it. So: while no session is known to work, a new attempt begins every 10 ms, whatever
 the earlier ones do; an attempt whose SYN is lost is given up after 100 ms (the kernel would repeat it only after a second) while the others go on;
-a statement that is not answered within SLOW_MS keeps waiting, but attempts begin beside it; each statement has a key of its own, and every
+only a login that the server is at holds the next attempt back, for 50 ms at most, since PostgreSQL needs longer than 10 ms for one and would
+never catch up; a statement that is not answered within SLOW_MS keeps waiting, but attempts begin beside it; each statement has a key of its own, and every
 acknowledgement counts, on whatever session it comes.
 """
 
@@ -25,6 +26,7 @@ MS = 1_000_000
 ATTEMPT_EVERY = 10 * MS
 CONNECT_LIMIT = 100 * MS
 LOGIN_LIMIT = 300 * MS
+LOGIN_ALONE = 50 * MS
 SLOW_MS = 100
 WAITING_MAX = 8            # statements that wait for an answer at once
 WAITING_LIMIT = 2000 * MS  # and for how long
@@ -68,6 +70,9 @@ class Writer:
     def waiting(self):
         return [s for s in self.sessions if s.state == "busy"]
 
+    def server_is_at_it(self, now):
+        return any(now - s.heard_ns < LOGIN_ALONE for s in self.sessions if s.state in ("login", "busy"))
+
     def happened(self, session, result):
         now = now_ns()
         if result[0] == "ok":
@@ -95,7 +100,9 @@ class Writer:
     def overdue(self, now):
         for session in list(self.sessions):
             age = now - session.begun_ns
-            if session.state == "connecting" and age > CONNECT_LIMIT:
+            if session.state == "closed":  # by a statement that could not be sent
+                self.drop(session, session.why)
+            elif session.state == "connecting" and age > CONNECT_LIMIT:
                 self.drop(session, "connect timed out")
             elif session.state == "login" and age > LOGIN_LIMIT:
                 self.drop(session, "login timed out")
@@ -114,7 +121,8 @@ class Writer:
             self.overdue(now)
             if self.current is None and now >= self.next_attempt:
                 self.next_attempt = now + ATTEMPT_EVERY
-                self.begin_attempt()
+                if not self.server_is_at_it(now):
+                    self.begin_attempt()
             if self.current and self.current.state == "ready" and now >= self.next_statement:
                 self.next_statement = max(self.next_statement + self.pace, now)
                 self.insert(self.current)
