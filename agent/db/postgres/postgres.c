@@ -121,6 +121,13 @@ static void view_standby(const struct pg_look *look, struct pg_memory *memory, s
         view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED;
         snprintf(view->trouble, sizeof view->trouble,
                  "its replay is paused; SELECT pg_wal_replay_resume() ends that");
+    } else if (view->has_source && !look->has_receiver &&
+               strcmp(look->startup_waits, "RecoveryApplyDelay") == 0) {
+        /* A receiver is started only once all is replayed. The delay is somebody's purpose, and stays. */
+        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        snprintf(view->trouble, sizeof view->trouble,
+                 "it receives nothing until its delayed replay has used up what it holds; to end the delay: "
+                 "ALTER SYSTEM SET recovery_min_apply_delay = 0; SELECT pg_reload_conf();");
     }
 }
 

@@ -22,16 +22,19 @@ def wait_backlog(cluster, standbys):
     assert all(acknowledged - rows.written(n.server).keys() for n in standbys), "there is no backlog"
 
 
-def promoted_all_the_same(cluster, hold):
-    """Nobody ends what `hold(server, primary)` has begun but the agents."""
+def promoted_all_the_same(cluster, hold, afterwards=lambda standby: None):
+    """Nobody ends what `hold(server, primary)` has begun but the agents. afterwards: what is done to each standby that has stayed one."""
     primary = cluster.begin()
     standbys = cluster.others(primary)
     with contextlib.ExitStack() as stack:
         for standby in standbys:
             stack.enter_context(hold(standby.server, primary.server) or contextlib.nullcontext())
         wait_backlog(cluster, standbys)
-        old, _new, gap = fail_over(cluster, lambda old: old.power_off())
+        old, new, gap = fail_over(cluster, lambda old: old.power_off())
     assert gap < 3 * ELECTION_MS
+    for standby in standbys:
+        if standby is not new:
+            afterwards(standby)
     old.power_on()
     rejoin(cluster, old)
     assert cluster.judge() == []
@@ -44,7 +47,15 @@ def test_replay_paused(cluster):
 
 @scenario("P6", SIX, without=POSTGRESQL_ONLY)
 def test_replay_delayed(cluster):
-    promoted_all_the_same(cluster, lambda server, _primary: server.set(recovery_min_apply_delay="1h"))
+    """Only the one that takes over loses its delay. Another one receives nothing meanwhile, and the status says how to end that."""
+    remedy = ["ALTER SYSTEM SET recovery_min_apply_delay = 0;", "SELECT pg_reload_conf();"]
+
+    def end_delay(standby):
+        wait_for("the status names the delay", lambda: told(cluster, standby, [" ".join(remedy)]), 10)
+        assert standby.server.variable("recovery_min_apply_delay") == "1h"
+        standby.server.query(*remedy)
+
+    promoted_all_the_same(cluster, lambda server, _primary: server.set(recovery_min_apply_delay="1h"), end_delay)
 
 
 @scenario("P6", SIX, quick=("postgresql-2",), without=POSTGRESQL_ONLY)
