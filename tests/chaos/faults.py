@@ -14,7 +14,7 @@ import time
 
 from bed.cluster import VIP
 from bed.faults import hears
-from bed.host import PREFIX, BedError, wait_for
+from bed.host import BedError, wait_for
 from bed.server import ERRORS
 
 OPERATOR_S = 60  # he waits for a server's answer
@@ -370,7 +370,7 @@ class AddressRemoved(Fault):
         if not self.host.pid:
             raise NotHere("%s is off" % self.node.name)
         for _ in range(1 + int(self.plan.draw * 3)):
-            result = self.host.run_command("ip", "address", "del", "%s/%d" % (VIP, PREFIX), "dev", "eth0")
+            result = self.host.run_command("ip", "address", "del", VIP + "/32", "dev", "eth0")
             self.seen = self.seen or result.returncode == 0  # the kernel had it, and took it away
 
 
