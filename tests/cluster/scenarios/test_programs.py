@@ -104,7 +104,7 @@ def test_08_vipd_killed_and_back(cluster):
     """Its agent cannot hold the address without it: the primary moves, or vipd was back in time."""
     old = cluster.begin()
     old.host.kill("vipd")
-    assert not old.host.processes("mha4rdb-vipd")
+    wait_for("vipd's helpers have ended with it", lambda: not old.host.processes("mha4rdb-vipd"), 5)
     sleep_ms(2 * ELECTION_MS)
     old.host.start("vipd")
     cluster.wait_acknowledged(wire.now_ns(), 20)
