@@ -15,6 +15,7 @@
 #define STOPPED_PAUSE_US 10000
 #define DISKS_INTERVAL_US 60000000 /* a tablespace may be made at any time */
 #define FULL_BYTES (1024 * 1024)
+#define DISK_IS_FULL "the disk of %.400s is full"
 
 /* application_name: operators see it, and pg_begin tells the ops line of an earlier worker by it. */
 static const char *line_name(enum adapter_line line)
@@ -74,6 +75,26 @@ static void renew(struct adapter *adapter)
 static uint64_t made_us(uint64_t system_identifier)
 {
     return (system_identifier >> 32) * 1000000 + (system_identifier >> 12 & 0xfffff);
+}
+
+/* ST_RDONLY says nothing: the agent's unit may see all but its own folders so. */
+static bool is_full(const char *directory)
+{
+    struct statvfs disk;
+
+    return statvfs(directory, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize < FULL_BYTES;
+}
+
+/* Of a login that was refused. A new session writes a file, and its error does not say why that has failed.
+ */
+static bool blame_full_disk(const struct pg_session *session, const struct pg_known *known, struct error *err)
+{
+    size_t used = strlen(err->text);
+
+    if (strncmp(session->state, "28", 2) == 0 || !session->state[0] || !is_full(known->data_directory))
+        return false;
+    snprintf(err->text + used, sizeof err->text - used, "; " DISK_IS_FULL, known->data_directory);
+    return true;
 }
 
 static void view_rule(const struct pg_look *look, const struct pg_memory *memory, struct db_view *view)
@@ -155,6 +176,11 @@ static void make_view(struct adapter *adapter, const struct pg_look *look, struc
     if (look->standby)
         view_standby(look, memory, view);
     pg_memory_leave(adapter);
+    /* Only said: it may be the one node that can serve, and where room is made by SQL. */
+    if (look->standby && !look->streams && is_full(known->data_directory)) {
+        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        snprintf(view->trouble, sizeof view->trouble, DISK_IS_FULL, known->data_directory);
+    }
 }
 
 /* Where WAL finds no room the server ends. Where only its tables find none, it goes on refusing clients'
@@ -164,7 +190,6 @@ static enum error_code write_probe(struct adapter *adapter, struct db_view *view
     struct pg_session *session = &adapter->lines[LINE_PROBE];
     const char *directory = adapter->known[LINE_PROBE].data_directory;
     enum error_code code = pg_run(session, PG_EMPTY_WRITE, NULL, err);
-    struct statvfs disk;
 
     if (code == ERR_REFUSED) {
         view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
@@ -172,14 +197,11 @@ static enum error_code write_probe(struct adapter *adapter, struct db_view *view
         memcpy(view->trouble, err->text, sizeof view->trouble);
         return ERR_OK;
     }
-    if (code != ERR_OK || statvfs(directory, &disk) != 0)
-        return code;
-    /* ST_RDONLY says nothing: the agent's unit may see all but its own folders so. */
-    if ((uint64_t)disk.f_bavail * disk.f_frsize < FULL_BYTES) {
+    if (code == ERR_OK && is_full(directory)) {
         view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL;
-        snprintf(view->trouble, sizeof view->trouble, "the disk of %.400s is full", directory);
+        snprintf(view->trouble, sizeof view->trouble, DISK_IS_FULL, directory);
     }
-    return ERR_OK;
+    return code;
 }
 
 static enum error_code probe(struct adapter *adapter, bool write, struct db_view *view, struct error *err)
@@ -194,6 +216,8 @@ static enum error_code probe(struct adapter *adapter, bool write, struct db_view
     if (code == ERR_OK)
         code = pg_look(session, &adapter->known[LINE_PROBE], &look, err);
     view->not_ready = code == ERR_OK ? look.starting : code == ERR_IO && session->not_ready;
+    if (code == ERR_REFUSED)
+        blame_full_disk(session, &adapter->known[LINE_PROBE], err);
     if (code != ERR_OK)
         return view->not_ready ? ERR_TIMEOUT : code;
     if (look.starting)
@@ -282,7 +306,7 @@ static enum error_code login(struct adapter *adapter, const char *password, stru
 
     session->deadline_us = clock_now_us() + LOGIN_US;
     code = pg_connect(session, password, err);
-    if (code == ERR_REFUSED) {
+    if (code == ERR_REFUSED && !blame_full_disk(session, &adapter->known[LINE_LOGIN], err)) {
         used = strlen(err->text);
         snprintf(
             err->text + used, sizeof err->text - used,

@@ -99,17 +99,17 @@ def test_09_the_disk_of_all_hangs(cluster):
 TEN = "primary's disk full, or its file system read-only"
 
 
+def fill_disk(old):
+    old.disk.fill()
+    assert old.disk.free() == 0
+
+
 @pytest.mark.separate_users
 @scenario(10, TEN, quick=("mariadb-2", "postgresql-2"), database_extra=PROBE, disk_mb=disk_mb)
 def test_10_disk_full(cluster):
     """The full node is named, and keeps its vote: its member's disk is another one."""
     cluster.begin()
-
-    def act(old):
-        old.disk.fill()
-        assert old.disk.free() == 0
-
-    old, new, gap = fail_over(cluster, act, 60)
+    old, new, gap = fail_over(cluster, fill_disk, 60)
     assert not cluster.has_vip(old)
     wait_for("the full node says so", lambda: told(cluster, old, ["full", "No space"]), 20)
     assert cluster.status(old)["quorum"]
@@ -127,8 +127,7 @@ def test_10_disk_full(cluster):
 def test_10_disk_of_all_full(cluster):
     """The member on the full disk keeps its vote, and starts again: with a third one off, the new primary's lease hangs on it, and so does an election."""
     cluster.begin()
-    old, new, _gap = fail_over(cluster, lambda old: old.disk.fill(), 60)
-    assert old.disk.free() == 0
+    old, new, _gap = fail_over(cluster, fill_disk, 60)
     assert not cluster.has_vip(old)
     wait_for("the full node says so", lambda: told(cluster, old, ["full", "No space"]), 20)
     assert "make room on the disk of" in cluster.mhactl("check", node=new).stdout
