@@ -220,8 +220,13 @@ static const char *service_start(struct service *service, const char *mode, char
         snprintf(answer, size, "ok %ld\n", (long)service->pid);
         return answer;
     }
-    while (service->killing) /* its end is answered before the next start has processes in that group */
+    /* Its end is answered before the next start has processes in that group. */
+    for (unsigned ms = 0; service->killing && ms < 1000; ms++) {
         answer_if_gone(service);
+        usleep(1000);
+    }
+    if (service->killing)
+        return "error what was killed is still there\n";
     const char *problem = service_read_command(service, mode, text, args);
     if (problem != NULL)
         return problem;

@@ -309,9 +309,15 @@ def test_each_right(primary):
     for name, harm in harms:
         primary.server.query(harm)
         primary.cure(name)
+    primary.server.query("DROP FUNCTION mha4rdb.disks")  # it came later, and only shortens a wait
+    [finding] = primary.find("schema-missing")
+    assert "disks()" in finding["problem"] and not finding["fatal"]
+    primary.paste(finding, errors=True)
+    primary.expect_nothing()
     for function in re.findall(r"CREATE FUNCTION (mha4rdb\.\w+)", accounts):
         primary.server.query("DROP FUNCTION " + function)
     [finding] = primary.find("schema-missing")
+    assert finding["fatal"]
     assert set(re.findall(r"(\w+)\(\)", finding["problem"])) == set(re.findall(r"CREATE FUNCTION mha4rdb\.(\w+)", accounts))
     primary.paste(finding, errors=True)
     primary.expect_nothing()

@@ -129,12 +129,13 @@ bool pg_check_replication_login(struct pg_check *check, const char *host, unsign
 
 #define OWN_FUNCTIONS                                                                              \
     "unnest('{read_wal, skip_timelines, end_sessions, end_receiver, stop_server, store_password, " \
-    "write_file}'"                                                                                 \
+    "write_file, disks}'"                                                                          \
     "::text[])"
 
 /* By the catalogues: looking a name up in the schema takes a right that may be the missing one. */
 #define IN_SCHEMA "(SELECT oid FROM pg_namespace WHERE nspname = 'mha4rdb')"
 
+/* $1: something that the agent cannot do without, or nothing of the kind. */
 static const char schema_missing[] =
     "SELECT 'the schema mha4rdb in the database postgres lacks ' || string_agg(name, ', '),"
     " '\\! sed -n ''/^CREATE SCHEMA/,$p'' /usr/share/mha4rdb/samples/accounts-postgresql.sql | psql postgres "
@@ -144,7 +145,7 @@ static const char schema_missing[] =
     "   WHERE NOT EXISTS (SELECT FROM pg_proc WHERE proname = name AND pronamespace = " IN_SCHEMA ")"
     "  UNION ALL SELECT 'the table epoch'"
     "   WHERE NOT EXISTS (SELECT FROM pg_class WHERE relname = 'epoch' AND relnamespace = " IN_SCHEMA ")"
-    " ) missing(name) HAVING count(*) > 0";
+    " ) missing(name) HAVING bool_or(name <> 'disks()') = $1::boolean";
 
 static const char functions_powerless[] =
     "SELECT format('mha4rdb.%s() does not run as a superuser, and fails when the agent needs it', proname),"
@@ -189,7 +190,9 @@ enum error_code pg_check_own_rights(struct pg_check *check)
 
     check->lacks_right = check->out->count > before;
     if (code == ERR_OK)
-        code = pg_find(check, true, FINDING_SCHEMA_MISSING, schema_missing, NULL);
+        code = pg_find(check, true, FINDING_SCHEMA_MISSING, schema_missing, PG_PARAMETERS("true"));
+    if (code == ERR_OK && !check->request->switchover)
+        code = pg_find(check, false, FINDING_SCHEMA_MISSING, schema_missing, PG_PARAMETERS("false"));
     if (code == ERR_OK)
         code = pg_find(check, true, FINDING_RIGHT_MISSING, functions_powerless, NULL);
     if (code == ERR_OK && !check->request->switchover)

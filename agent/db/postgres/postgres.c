@@ -144,10 +144,10 @@ static void view_standby(const struct pg_look *look, struct pg_memory *memory, s
                  "its replay is paused; SELECT pg_wal_replay_resume() ends that");
     } else if (view->has_source && !look->has_receiver &&
                strcmp(look->startup_waits, "RecoveryApplyDelay") == 0) {
-        /* A receiver is started only once all is replayed. The delay is somebody's purpose, and stays. */
+        /* A receiver is started only once all is replayed. The delay is deliberate, and stays. */
         view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
         snprintf(view->trouble, sizeof view->trouble,
-                 "it receives nothing until its delayed replay has used up what it holds; to end the delay: "
+                 "it receives nothing until it has replayed the WAL that it already holds; to end the delay: "
                  "ALTER SYSTEM SET recovery_min_apply_delay = 0; SELECT pg_reload_conf();");
     }
 }
@@ -178,8 +178,12 @@ static void make_view(struct adapter *adapter, const struct pg_look *look, struc
     pg_memory_leave(adapter);
     /* Only said: it may be the one node that can serve, and where room is made by SQL. */
     if (look->standby && !look->streams && is_full(known->data_directory)) {
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-        snprintf(view->trouble, sizeof view->trouble, DISK_IS_FULL, known->data_directory);
+        size_t used = strlen(view->trouble);
+
+        if (view->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE)
+            view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        snprintf(view->trouble + used, sizeof view->trouble - used, "%s" DISK_IS_FULL, used ? "; " : "",
+                 known->data_directory);
     }
 }
 
@@ -246,25 +250,24 @@ static enum error_code write_logged(struct adapter *adapter, struct error *err)
     return run_on(adapter, LINE_COMMITS, PG_WAITING_WRITE, err);
 }
 
-/* None are known of a server with more than can be watched, or whose schema is older than that function. */
-static enum error_code ask_disks(struct pg_session *session, dev_t disks[STANDSTILL_DISKS], struct error *err)
+/* Without an answer they stay as they were. None are known of a server with more than can be watched. */
+static void ask_disks(struct pg_session *session, dev_t disks[STANDSTILL_DISKS], struct error *err)
 {
-    PGresult *result = NULL;
-    enum error_code code = pg_connect(session, NULL, err);
+    PGresult *result;
 
-    if (code == ERR_OK)
-        code = pg_query(session, "SELECT mha4rdb.disks()", NULL, &result, err);
-    if (code == ERR_OK || code == ERR_REFUSED) {
-        int count = code == ERR_OK && PQntuples(result) <= STANDSTILL_DISKS ? PQntuples(result) : 0;
+    if (pg_connect(session, NULL, err) == ERR_OK &&
+        pg_query(session, "SELECT mha4rdb.disks()", NULL, &result, err) == ERR_OK) {
+        int count = PQntuples(result) <= STANDSTILL_DISKS ? PQntuples(result) : 0;
+
         for (int i = 0; i < STANDSTILL_DISKS; i++)
             disks[i] = i < count ? (dev_t)strtoull(PQgetvalue(result, i, 0), NULL, 10) : 0;
+        PQclear(result);
     }
-    PQclear(result);
     pg_session_close(session);
-    return code;
 }
 
-/* Only where it writes to. While the server hangs, what it said last holds. */
+/* Only where it writes to. Asking for that can wait for a disk, so it is done once in a long while, whatever
+ * comes of it; the worker keeps the last answer meanwhile. */
 static enum error_code doubt(struct adapter *adapter, struct doubt *out, struct error *err)
 {
     struct pg_session *session = &adapter->lines[LINE_DOUBT];
@@ -274,13 +277,10 @@ static enum error_code doubt(struct adapter *adapter, struct doubt *out, struct 
     started_us = adapter->memory.started_us;
     pthread_mutex_unlock(&adapter->lock);
     if (started_us != adapter->disks_started_us || now_us >= adapter->disks_asked_us + DISKS_INTERVAL_US) {
-        enum error_code code;
-
-        session->deadline_us = now_us + LOGIN_US;
-        if ((code = ask_disks(session, adapter->disks, err)) != ERR_OK && code != ERR_REFUSED)
-            return code;
         adapter->disks_started_us = started_us;
         adapter->disks_asked_us = now_us;
+        session->deadline_us = now_us + LOGIN_US;
+        ask_disks(session, adapter->disks, err);
     }
     memcpy(out->disks, adapter->disks, sizeof out->disks);
     return ERR_OK;

@@ -112,6 +112,20 @@ static bool disks_completed(const dev_t disks[STANDSTILL_DISKS], uint64_t *sum)
     return disks[0] != 0;
 }
 
+/* By anybody: of a server's children the faults are not counted. proc_vmstat(5) */
+static uint64_t pages_swapped_in(void)
+{
+    FILE *file = fopen("/proc/vmstat", "re");
+    char line[128];
+    uint64_t pages = 0;
+
+    while (file && fgets(line, sizeof line, file) && sscanf(line, "pswpin %" SCNu64, &pages) != 1)
+        ;
+    if (file)
+        fclose(file);
+    return pages;
+}
+
 enum standstill_cause standstill_look(struct standstill *still, pid_t pid,
                                       const dev_t disks[STANDSTILL_DISKS], uint64_t now_us,
                                       uint64_t enough_us)
@@ -121,7 +135,7 @@ enum standstill_cause standstill_look(struct standstill *still, pid_t pid,
     uint64_t passed_us = first ? 0 : now_us - still->looked_us;
     bool known = disks_completed(disks, &completed), moved;
 
-    completed += faults;
+    completed += faults + pages_swapped_in();
     moved = !first && known && completed >= still->completed + MOVES_LEAST;
     still->looked_us = now_us;
     if (first || (!stopped && (!known || moved)))
