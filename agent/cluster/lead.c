@@ -4,7 +4,8 @@
 
 #include "agent/cluster/policy_internal.h"
 
-/* Who has applied for so long what it received lets the old primary go before it, if that can be opened. */
+/* Who has taken so long to stop receiving, or to apply what it received, lets the old primary go before it,
+ * if that can be opened. */
 #define APPLY_PATIENCE_US 10000000u
 
 /* ---- taking over ---- */
@@ -197,8 +198,8 @@ static bool positions_suffice(const struct policy_input *input, struct policy_ou
 }
 
 /* The old primary has applied all that it holds, and may serve long before this node does: while a change of
- * a large table is applied here, say. Not at once: what is written there then is there alone until this node
- * has applied its part, and can receive again. */
+ * a large table is applied here, say, or while its receiver hangs. Not at once: what is written there then is
+ * there alone until this node has applied its part, and can receive again. */
 static void let_old_primary_go_before(const struct policy_input *input, struct policy_output *output)
 {
     uint64_t until_us = input->raft->leader_since_us + APPLY_PATIENCE_US;
@@ -248,8 +249,10 @@ static void take_over(struct policy_tracker *tracker, const struct policy_input 
         policy_shut(input, output, "it is to be opened under a new epoch");
         return;
     }
-    if (!policy_freeze(input, output))
+    if (!policy_freeze(input, output)) {
+        let_old_primary_go_before(input, output);
         return;
+    }
     if (!positions_suffice(input, output))
         return;
     /* The position that is counted must be the end of the log: what a fence reports itself still shows it as

@@ -13,7 +13,8 @@ from bed.faults import stands_still
 from bed.host import wait_for
 from bed.server import ERRORS
 from scenario import POSTGRESQL_ONLY, TWO_NODES, scenario
-from steps import ELECTION_MS, disk_mb, fail_over, fence_halted, in_sync, leave_a_tail, no_primary_for, rejoin, set_aside, switch_over, told
+from steps import (ELECTION_MS, disk_mb, fail_over, fence_halted, in_sync, kill_database, leave_a_tail, no_primary_for, rejoin, set_aside,
+                   switch_over, told)
 
 ALONE = {**TWO_NODES, **POSTGRESQL_ONLY}
 
@@ -318,6 +319,21 @@ def test_target_stops_receiving(cluster):
         os.kill(receiver, signal.SIGCONT)
     cluster.wait_in_sync(60)
     assert in_sync(cluster, target)
+    assert cluster.judge() == []
+
+
+@scenario("P18", "switchover to a standby that stops receiving just then", without=ALONE)
+def test_receiver_hangs_when_the_primary_dies(cluster):
+    """The standby is elected and can never be frozen: the old primary, which has everything, serves again."""
+    primary = cluster.begin()
+    standby = cluster.other(primary)
+    receiver = standby.server.process("walreceiver")
+    os.kill(receiver, signal.SIGSTOP)
+    kill_database(primary)
+    cluster.wait_acknowledged(wire.now_ns(), 30)
+    assert cluster.primary() is primary
+    os.kill(receiver, signal.SIGCONT)
+    cluster.wait_in_sync(60)
     assert cluster.judge() == []
 
 
