@@ -8,9 +8,11 @@ Writes to FILE, one line each, times in CLOCK_BOOTTIME nanoseconds:
 
 What it must not do is add to the outage or hide a part of it. So: while no session is known to work, a new attempt begins every 10 ms, whatever
 the earlier ones do; an attempt whose SYN is lost is given up after 100 ms (the kernel would repeat it only after a second) while the others go on;
-only a login that the server is at holds the next attempt back, for 50 ms at most, since PostgreSQL needs longer than 10 ms for one and would
-never catch up; a statement that is not answered within SLOW_MS keeps waiting, but attempts begin beside it; each statement has a key of its own, and every
+a statement that is not answered within SLOW_MS keeps waiting, but attempts begin beside it; each statement has a key of its own, and every
 acknowledgement counts, on whatever session it comes.
+
+Only a login that the server has begun to answer holds the next attempt back, for 50 ms at most: PostgreSQL needs more than 10 ms for one, and
+would never catch up.
 """
 
 import signal
