@@ -69,8 +69,10 @@ def stays(worker, seconds, condition):
 def test_a_full_disk(on_disk, filesystem, log_only):
     disk, worker = on_disk(filesystem, log_only)
     disk.fill()
-    for _ in range(3):
-        assert worker.fresh()["trouble_kind"] != "DB_TROUBLE_DISK_FULL"  # nobody needs space yet
+    for _ in range(3):  # no client needs space yet; on MySQL the worker's own question about a slow write may
+        if worker.fresh()["trouble_kind"] == "DB_TROUBLE_DISK_FULL":
+            with open(worker.server.log, errors="replace") as log:
+                assert "No space left on device" in log.read()
     begin = time.monotonic()
     waiting = [Writer(worker.server, i) for i in range(200, 260)]
     seen = worker.wait(lambda o: o["state"] == "DB_HUNG", 20)
