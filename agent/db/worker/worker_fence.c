@@ -247,7 +247,7 @@ static void begin_fence(struct worker *worker, const struct right_step *step)
         worker_server_gone(worker);
         return;
     }
-    /* A server that is told to stop writes that down first, and no signal ends it while it waits for that. */
+    /* A shutdown begins with a write to the pid file, which would block where no signal can end it. */
     if (worker->settings.kind->closes_by_stopping && worker->unanswered_us &&
         worker->stands_still == STANDSTILL_DISK) {
         worker->fence_code =
