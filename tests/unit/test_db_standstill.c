@@ -49,7 +49,7 @@ static void go_on(void)
 static uint64_t look_until(uint64_t from_us, uint64_t until_us)
 {
     for (uint64_t now_us = from_us; now_us <= until_us; now_us += 10 * MS)
-        if (standstill_look(&still, child, no_disks, now_us, ENOUGH_US) != STANDSTILL_NONE)
+        if (standstill_look(&still, child, false, no_disks, now_us, ENOUGH_US) != STANDSTILL_NONE)
             return now_us;
     return 0;
 }
@@ -59,7 +59,8 @@ static void test_a_stopped_process_stands_still(void)
     standstill_forget(&still);
     stop();
     CU_ASSERT_EQUAL(look_until(1000 * MS, 2000 * MS), 1000 * MS + ENOUGH_US);
-    CU_ASSERT_EQUAL(standstill_look(&still, child, no_disks, 1110 * MS, ENOUGH_US), STANDSTILL_STOPPED);
+    CU_ASSERT_EQUAL(standstill_look(&still, child, false, no_disks, 1110 * MS, ENOUGH_US),
+                    STANDSTILL_STOPPED);
     go_on();
 }
 
@@ -87,7 +88,7 @@ static void test_what_nobody_saw_does_not_count(void)
     standstill_forget(&still);
     stop();
     CU_ASSERT_EQUAL(look_until(1000 * MS, 1010 * MS), 0);
-    CU_ASSERT_EQUAL(standstill_look(&still, child, no_disks, 5000 * MS, ENOUGH_US), STANDSTILL_NONE);
+    CU_ASSERT_EQUAL(standstill_look(&still, child, false, no_disks, 5000 * MS, ENOUGH_US), STANDSTILL_NONE);
     CU_ASSERT_EQUAL(look_until(5010 * MS, 6000 * MS), 5040 * MS); /* 10, 50 and 40 ms */
     go_on();
 }

@@ -7,9 +7,7 @@
 #include <sys/sysmacros.h>
 
 #include "agent/db/mysql/sql.h"
-
-/* A file system that has less is full for a server that cannot write. */
-#define SPACE_LEAST_BYTES 1048576u
+#include "agent/db/worker/space.h"
 
 /* The log first. */
 static void learn_folders(struct adapter *adapter, struct session *session)
@@ -63,24 +61,16 @@ enum error_code sql_doubt_connect(struct adapter *adapter, struct session *sessi
     return code;
 }
 
-static bool is_full(const char *folder, bool *known)
-{
-    struct statvfs status;
-
-    *known = folder[0] && statvfs(folder, &status) == 0;
-    return *known && (uint64_t)status.f_bavail * status.f_frsize < SPACE_LEAST_BYTES;
-}
-
 const char *sql_full_folder(const struct adapter *adapter, bool *has_room)
 {
     const char *full = NULL;
 
     *has_room = true;
     for (int i = 0; i < DOUBT_FOLDERS; i++) {
-        bool known;
-        if (is_full(adapter->folders[i], &known) && !full)
+        enum space space = space_in(adapter->folders[i]);
+        if (space == SPACE_FULL && !full)
             full = adapter->folders[i];
-        *has_room = *has_room && known && !full;
+        *has_room = *has_room && space == SPACE_ROOM;
     }
     return full;
 }
@@ -97,7 +87,6 @@ bool sql_file_is_gone(MYSQL *mysql)
 enum error_code sql_begin_log_file(struct session *session, struct error *err)
 {
     char folder[DB_PATH_BYTES], *slash;
-    bool known;
     enum error_code code =
         session_ask_text(session, STATEMENT_LOG_FOLDER, NO_ARGUMENTS, folder, sizeof folder, err);
 
@@ -106,7 +95,7 @@ enum error_code sql_begin_log_file(struct session *session, struct error *err)
     slash = strrchr(folder, '/');
     if (slash)
         *slash = '\0';
-    if (is_full(folder, &known) || !known)
+    if (space_in(folder) != SPACE_ROOM)
         return error_set(err, ERR_BUSY, "there is no room for a new file of the binary log in %s", folder);
     return session_run(session, STATEMENT_LOG_FLUSH, NO_ARGUMENTS, err);
 }

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/statvfs.h>
 
 #include "agent/db/opengauss/adapters.h"
 #include "agent/db/postgres/check.h"
@@ -13,9 +12,6 @@
 
 #define LOGIN_US 5000000
 #define STOPPED_PAUSE_US 10000
-#define DISKS_INTERVAL_US 60000000 /* a tablespace may be made at any time */
-#define FULL_BYTES (1024 * 1024)
-#define DISK_IS_FULL "the disk of %.400s is full"
 
 /* application_name: operators see it, and pg_begin tells the ops line of an earlier worker by it. */
 static const char *line_name(enum adapter_line line)
@@ -77,24 +73,12 @@ static uint64_t made_us(uint64_t system_identifier)
     return (system_identifier >> 32) * 1000000 + (system_identifier >> 12 & 0xfffff);
 }
 
-/* ST_RDONLY says nothing: the agent's unit may see all but its own folders so. */
-static bool is_full(const char *directory)
-{
-    struct statvfs disk;
-
-    return statvfs(directory, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize < FULL_BYTES;
-}
-
 /* Of a login that was refused. A new session writes a file, and its error does not say why that has failed.
  */
 static bool blame_full_disk(const struct pg_session *session, const struct pg_known *known, struct error *err)
 {
-    size_t used = strlen(err->text);
-
-    if (strncmp(session->state, "28", 2) == 0 || !session->state[0] || !is_full(known->data_directory))
-        return false;
-    snprintf(err->text + used, sizeof err->text - used, "; " DISK_IS_FULL, known->data_directory);
-    return true;
+    return session->state[0] && strncmp(session->state, "28", 2) != 0 &&
+           pg_mention_full_disk(known, err->text, sizeof err->text);
 }
 
 static void view_rule(const struct pg_look *look, const struct pg_memory *memory, struct db_view *view)
@@ -177,14 +161,9 @@ static void make_view(struct adapter *adapter, const struct pg_look *look, struc
         view_standby(look, memory, view);
     pg_memory_leave(adapter);
     /* Only said: it may be the one node that can serve, and where room is made by SQL. */
-    if (look->standby && !look->streams && is_full(known->data_directory)) {
-        size_t used = strlen(view->trouble);
-
-        if (view->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE)
-            view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-        snprintf(view->trouble + used, sizeof view->trouble - used, "%s" DISK_IS_FULL, used ? "; " : "",
-                 known->data_directory);
-    }
+    if (look->standby && !look->streams && pg_mention_full_disk(known, view->trouble, sizeof view->trouble) &&
+        view->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE)
+        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
 }
 
 /* Where WAL finds no room the server ends. Where only its tables find none, it goes on refusing clients'
@@ -192,7 +171,6 @@ static void make_view(struct adapter *adapter, const struct pg_look *look, struc
 static enum error_code write_probe(struct adapter *adapter, struct db_view *view, struct error *err)
 {
     struct pg_session *session = &adapter->lines[LINE_PROBE];
-    const char *directory = adapter->known[LINE_PROBE].data_directory;
     enum error_code code = pg_run(session, PG_EMPTY_WRITE, NULL, err);
 
     if (code == ERR_REFUSED) {
@@ -201,10 +179,9 @@ static enum error_code write_probe(struct adapter *adapter, struct db_view *view
         memcpy(view->trouble, err->text, sizeof view->trouble);
         return ERR_OK;
     }
-    if (code == ERR_OK && is_full(directory)) {
+    if (code == ERR_OK &&
+        pg_mention_full_disk(&adapter->known[LINE_PROBE], view->trouble, sizeof view->trouble))
         view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL;
-        snprintf(view->trouble, sizeof view->trouble, DISK_IS_FULL, directory);
-    }
     return code;
 }
 
@@ -250,40 +227,17 @@ static enum error_code write_logged(struct adapter *adapter, struct error *err)
     return run_on(adapter, LINE_COMMITS, PG_WAITING_WRITE, err);
 }
 
-/* Without an answer they stay as they were. None are known of a server with more than can be watched. */
-static void ask_disks(struct pg_session *session, dev_t disks[STANDSTILL_DISKS], struct error *err)
+static enum error_code tend(struct adapter *adapter, struct error *err)
 {
-    PGresult *result;
+    struct pg_look look;
+    enum error_code code = pg_look(&adapter->lines[LINE_TEND], &adapter->known[LINE_TEND], &look, err);
 
-    if (pg_connect(session, NULL, err) == ERR_OK &&
-        pg_query(session, "SELECT mha4rdb.disks()", NULL, &result, err) == ERR_OK) {
-        int count = PQntuples(result) <= STANDSTILL_DISKS ? PQntuples(result) : 0;
-
-        for (int i = 0; i < STANDSTILL_DISKS; i++)
-            disks[i] = i < count ? (dev_t)strtoull(PQgetvalue(result, i, 0), NULL, 10) : 0;
-        PQclear(result);
+    if (code != ERR_OK) {
+        adapter->stuck_in_a_row = 0;
+        return code;
     }
-    pg_session_close(session);
-}
-
-/* Only where it writes to. Asking for that can wait for a disk, so it is done once in a long while, whatever
- * comes of it; the worker keeps the last answer meanwhile. */
-static enum error_code doubt(struct adapter *adapter, struct doubt *out, struct error *err)
-{
-    struct pg_session *session = &adapter->lines[LINE_DOUBT];
-    uint64_t now_us = clock_now_us(), started_us;
-
-    pthread_mutex_lock(&adapter->lock);
-    started_us = adapter->memory.started_us;
-    pthread_mutex_unlock(&adapter->lock);
-    if (started_us != adapter->disks_started_us || now_us >= adapter->disks_asked_us + DISKS_INTERVAL_US) {
-        adapter->disks_started_us = started_us;
-        adapter->disks_asked_us = now_us;
-        session->deadline_us = now_us + LOGIN_US;
-        ask_disks(session, adapter->disks, err);
-    }
-    memcpy(out->disks, adapter->disks, sizeof out->disks);
-    return ERR_OK;
+    pg_learn_disks(adapter);
+    return pg_tend_receiver(adapter, &look, err);
 }
 
 static enum error_code prepare_fence(struct adapter *adapter, struct error *err)
@@ -363,9 +317,9 @@ static const struct adapter_kind adapter_postgresql = {
     .login_as_replica = login_as_replica,
     .renew = renew,
     .write_closed = write_closed,
-    .tend = pg_tend,
+    .tend = tend,
     .write_logged = write_logged,
-    .doubt = doubt,
+    .doubt = pg_doubt,
     .prepare_fence = prepare_fence,
     .fence = pg_fence,
     .intruder = "",

@@ -8,6 +8,7 @@
  *   postgres_standby.c  freeze, drain, follow, and why a standby does not receive
  *   postgres_primary.c  promote, open, close, fence
  *   postgres_rule.c     a commit rule, set and seen to be in force
+ *   postgres_disk.c     which disks it writes to, and whether one is full
  *   postgres_server.c   what they share: settings, stopping */
 #ifndef MHA_DB_POSTGRES_POSTGRES_H
 #define MHA_DB_POSTGRES_POSTGRES_H
@@ -45,14 +46,15 @@ struct adapter {
     const struct db_settings *settings;
     struct pg_session lines[LINE_COUNT]; /* sweep and nudge are the ops thread's here */
     struct pg_known known[LINE_COUNT];
-    uint64_t swept;                /* the connection of the ops line that is the only one */
-    uint64_t password_started_us;  /* the start of the server that has been given the replication password */
-    unsigned stuck_in_a_row;       /* the tend line's */
-    struct pg_session source;      /* the tend thread's second one, to a standby's source */
-    dev_t disks[STANDSTILL_DISKS]; /* the doubt line's, and when they were asked for of which start */
+    uint64_t swept;               /* the connection of the ops line that is the only one */
+    uint64_t password_started_us; /* the start of the server that has been given the replication password */
+    unsigned stuck_in_a_row;      /* the tend line's */
+    struct pg_session source;     /* the tend thread's second one, to a standby's source */
+    /* the same: when the disks were asked for, and of which start */
     uint64_t disks_asked_us, disks_started_us;
     pthread_mutex_t lock;
-    struct pg_memory memory; /* under `lock` */
+    struct pg_memory memory;       /* under `lock` */
+    dev_t disks[STANDSTILL_DISKS]; /* the same */
 };
 
 /* ---- postgres_server.c ---- */
@@ -79,6 +81,15 @@ enum error_code pg_set(struct pg_session *session, const char *name, const char 
 enum error_code pg_stop(struct pg_session *session, struct error *err);
 bool pg_is_closed(const struct pg_look *look);
 
+/* ---- postgres_disk.c ---- */
+
+/* true: the disk of its data is full, which is added to `text`. */
+bool pg_mention_full_disk(const struct pg_known *known, char *text, size_t size);
+/* After a look on the tend line; asks the server once in a long while, and may wait for its disk. */
+void pg_learn_disks(struct adapter *adapter);
+/* Only the disks, as they were learnt last. */
+enum error_code pg_doubt(struct adapter *adapter, struct doubt *out, struct error *err);
+
 /* ---- postgres_rule.c ---- */
 
 /* On a server that is no standby: from the rule in `look` to `wanted`, or to RULE_CLOSED with NULL. */
@@ -91,7 +102,8 @@ adapter_operation pg_freeze, pg_drain, pg_follow;
 /* Of pg_freeze, after pg_begin. */
 enum error_code pg_stop_receiving(struct adapter *adapter, struct adapter_call *call, struct pg_look *look,
                                   struct error *err);
-enum error_code pg_tend(struct adapter *adapter, struct error *err);
+/* Now and then, after a look on the tend line. */
+enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_look *look, struct error *err);
 /* false: none. */
 bool pg_source_of(const char *conninfo, char host[DB_TEXT_BYTES], unsigned *port);
 

@@ -197,7 +197,7 @@ static void note_failure(struct adapter *adapter, enum adapter_line line, const 
                  code == ERR_OK ? "" : text);
 }
 
-/* Whatever fails at the source is tried again by pg_tend, as the server itself tries again. */
+/* Whatever fails at the source is tried again by pg_tend_receiver, as the server itself tries again. */
 static void prepare_source(struct adapter *adapter, const struct db_order *order)
 {
     struct pg_session *source = &adapter->lines[LINE_SWEEP];
@@ -291,36 +291,35 @@ static bool is_stuck_on_a_history(struct adapter *adapter, const struct pg_look 
     return adapter->stuck_in_a_row >= STUCK_TENDS;
 }
 
-enum error_code pg_tend(struct adapter *adapter, struct error *err)
+enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_look *look, struct error *err)
 {
     struct pg_session *session = &adapter->lines[LINE_TEND], *source = &adapter->source;
     char host[DB_TEXT_BYTES], slot[DB_NODE_BYTES];
-    struct pg_look look;
     unsigned port;
-    enum error_code code = pg_look(session, &adapter->known[LINE_TEND], &look, err);
+    enum error_code code;
 
     pg_slot_name(adapter->settings->node, slot);
     /* One that is not ours yet follows by its operator's account and slot. */
-    if (code != ERR_OK || !look.standby || look.starting || look.streams ||
-        !pg_source_of(look.conninfo, host, &port) || strcmp(look.slot, slot) != 0) {
+    if (!look->standby || look->starting || look->streams || !pg_source_of(look->conninfo, host, &port) ||
+        strcmp(look->slot, slot) != 0) {
         adapter->stuck_in_a_row = 0;
-        return code;
+        return ERR_OK;
     }
     if ((code = store_password(session, err)) != ERR_OK) /* its file may have another one now */
         return code;
     source->deadline_us = clock_now_us() + SOURCE_US;
     code = make_slot(source, host, port, err);
     if (code == ERR_OK)
-        code = compare_timelines(source, &look, err);
+        code = compare_timelines(source, look, err);
     if (code == ERR_OK)
-        code = try_stream(source, &look, adapter->known[LINE_TEND].segment_bytes, err);
+        code = try_stream(source, look, adapter->known[LINE_TEND].segment_bytes, err);
     note_failure(adapter, LINE_TEND, source, host, code, err);
     pg_session_close(source);
-    if (!is_stuck_on_a_history(adapter, &look, code == ERR_OK))
+    if (!is_stuck_on_a_history(adapter, look, code == ERR_OK))
         return code;
     log_warning("the standby does not change over to timeline %" PRIu32
                 ": it is stopped, to start on that one",
-                look.history.timeline);
+                look->history.timeline);
     adapter->stuck_in_a_row = 0;
     return pg_run(session, "SELECT mha4rdb.stop_server('fast') WHERE pg_is_in_recovery()", NULL, err);
 }

@@ -261,7 +261,7 @@ struct adapter_kind {
 
     /* ---- doubt line ---- */
 
-    /* Why the server owes an answer. Should ask nothing that waits for a disk or a lock. NULL: this adapter
+    /* Why the server owes an answer. Asks nothing that waits for a disk or a lock. NULL: this adapter
      * cannot tell. */
     enum error_code (*doubt)(struct adapter *adapter, struct doubt *out, struct error *err);
 

@@ -126,7 +126,7 @@ static uint64_t pages_swapped_in(void)
     return pages;
 }
 
-enum standstill_cause standstill_look(struct standstill *still, pid_t pid,
+enum standstill_cause standstill_look(struct standstill *still, pid_t pid, bool has_children,
                                       const dev_t disks[STANDSTILL_DISKS], uint64_t now_us,
                                       uint64_t enough_us)
 {
@@ -135,7 +135,7 @@ enum standstill_cause standstill_look(struct standstill *still, pid_t pid,
     uint64_t passed_us = first ? 0 : now_us - still->looked_us;
     bool known = disks_completed(disks, &completed), moved;
 
-    completed += faults + pages_swapped_in();
+    completed += faults + (has_children ? pages_swapped_in() : 0);
     moved = !first && known && completed >= still->completed + MOVES_LEAST;
     still->looked_us = now_us;
     if (first || (!stopped && (!known || moved)))
@@ -152,7 +152,7 @@ enum standstill_cause standstill_look(struct standstill *still, pid_t pid,
         return STANDSTILL_NONE;
     if (stopped)
         return STANDSTILL_STOPPED;
-    if (waits_for_disk(pid) || child_waits_for_disk(pid))
+    if (waits_for_disk(pid) || (has_children && child_waits_for_disk(pid)))
         return STANDSTILL_DISK;
     still->still_us = 0;
     return STANDSTILL_NONE;

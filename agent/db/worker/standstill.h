@@ -9,6 +9,7 @@
 #ifndef MHA_DB_WORKER_STANDSTILL_H
 #define MHA_DB_WORKER_STANDSTILL_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -25,10 +26,10 @@ struct standstill {
 enum standstill_cause { STANDSTILL_NONE, STANDSTILL_STOPPED, STANDSTILL_DISK };
 
 void standstill_forget(struct standstill *still);
-/* Call it every 10 ms or so while the server `pid` owes an answer. `disks`: the devices that it writes to; 0:
- * no further one. Once nothing has moved for `enough_us` it says why, each time. Reads a few small files of
- * the kernel's, none of a disk. */
-enum standstill_cause standstill_look(struct standstill *still, pid_t pid,
+/* Call it every 10 ms or so while the server `pid` owes an answer. `has_children`: it works in processes of
+ * their own. `disks`: the devices that it writes to; 0: no further one. Once nothing has moved for
+ * `enough_us` it says why, each time. Reads a few small files of the kernel's, none of a disk. */
+enum standstill_cause standstill_look(struct standstill *still, pid_t pid, bool has_children,
                                       const dev_t disks[STANDSTILL_DISKS], uint64_t now_us,
                                       uint64_t enough_us);
 

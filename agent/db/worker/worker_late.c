@@ -52,7 +52,8 @@ void worker_see_standstill(struct worker *worker)
     if (worker->unanswered_us == 0 || worker->stands_still ||
         worker->settings.standstill_timeout_ms >= worker->settings.probe_timeout_ms)
         return;
-    worker->stands_still = standstill_look(&worker->still, worker->server.pid, worker->doubt.disks,
+    worker->stands_still = standstill_look(&worker->still, worker->server.pid,
+                                           worker->settings.kind->has_children, worker->doubt.disks,
                                            clock_now_us(), MS_TO_US(worker->settings.standstill_timeout_ms));
     if (worker->stands_still)
         worker_expect_answer(worker);

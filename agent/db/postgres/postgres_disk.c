@@ -1,0 +1,51 @@
+/* The server's disks: which they are, and whether one is full. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/db/postgres/postgres.h"
+#include "agent/db/worker/space.h"
+#include "common/base/clock.h"
+
+#define DISKS_INTERVAL_US 60000000 /* a tablespace may be made at any time */
+
+bool pg_mention_full_disk(const struct pg_known *known, char *text, size_t size)
+{
+    size_t used = strlen(text);
+
+    if (space_in(known->data_directory) != SPACE_FULL)
+        return false;
+    snprintf(text + used, size - used, "%sthe disk of %.400s is full", used ? "; " : "", known->data_directory);
+    return true;
+}
+
+/* Without an answer they stay as they were. None are known of a server with more than can be watched. */
+void pg_learn_disks(struct adapter *adapter)
+{
+    uint64_t now_us = clock_now_us(), started_us = adapter->known[LINE_TEND].started_us;
+    struct error ignored;
+    PGresult *result;
+    int count;
+
+    if (started_us == adapter->disks_started_us && now_us < adapter->disks_asked_us + DISKS_INTERVAL_US)
+        return;
+    adapter->disks_started_us = started_us;
+    adapter->disks_asked_us = now_us;
+    if (pg_query(&adapter->lines[LINE_TEND], "SELECT mha4rdb.disks()", NULL, &result, &ignored) != ERR_OK)
+        return;
+    count = PQntuples(result) <= STANDSTILL_DISKS ? PQntuples(result) : 0;
+    pthread_mutex_lock(&adapter->lock);
+    for (int i = 0; i < STANDSTILL_DISKS; i++)
+        adapter->disks[i] = i < count ? (dev_t)strtoull(PQgetvalue(result, i, 0), NULL, 10) : 0;
+    pthread_mutex_unlock(&adapter->lock);
+    PQclear(result);
+}
+
+enum error_code pg_doubt(struct adapter *adapter, struct doubt *out, struct error *err)
+{
+    (void)err;
+    pthread_mutex_lock(&adapter->lock);
+    memcpy(out->disks, adapter->disks, sizeof out->disks);
+    pthread_mutex_unlock(&adapter->lock);
+    return ERR_OK;
+}
