@@ -3,6 +3,7 @@
 import itertools
 import pathlib
 import signal
+import socket
 
 import psycopg2
 import pytest
@@ -139,6 +140,20 @@ def test_a_switchover_under_load_loses_nothing_and_the_old_primary_follows_as_it
     second.server.query("INSERT INTO orders VALUES (-1)", "app")
     wait_for(lambda: first.server.orders() == second.server.orders())
     assert not first.server.query("SELECT 1 FROM pg_replication_slots")
+
+
+def test_a_switchover_does_not_wait_until_the_old_server_has_ended(pair):
+    """That takes seconds with large shared buffers, and up to a minute if somebody connects during the shutdown and says nothing."""
+    first, second = pair
+    with socket.socket() as silent, first.server.stopped("background writer"):
+        with second.server.stopped("walreceiver"):
+            number = first.send("close", timeout_us=5000000, target="n2")
+            wait_for(lambda: "stopping" in pathlib.Path(first.server.data, "postmaster.pid").read_text())
+            silent.connect(("127.0.0.1", first.server.port))
+        seen = first.answer(number)["observation"]
+        assert seen["fenced"] and seen["ending"] and first.server.alive()
+        first.server.process.wait(20)
+    first.wait(lambda o: not o["ending"])
 
 
 def test_a_switchover_to_a_node_that_does_not_receive_leaves_the_server_open(primary):

@@ -15,7 +15,8 @@ bool pg_mention_full_disk(const struct pg_known *known, char *text, size_t size)
 
     if (space_in(known->data_directory) != SPACE_FULL)
         return false;
-    snprintf(text + used, size - used, "%sthe disk of %.400s is full", used ? "; " : "", known->data_directory);
+    snprintf(text + used, size - used, "%sthe disk of %.400s is full", used ? "; " : "",
+             known->data_directory);
     return true;
 }
 

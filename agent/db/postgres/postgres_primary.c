@@ -69,7 +69,6 @@ static enum error_code end_recovery(struct adapter *adapter, struct adapter_call
     enum error_code code =
         was_closed ? ERR_OK : pg_set(session, "synchronous_standby_names", RULE_CLOSED, err);
     struct pg_memory *memory;
-    int64_t replays = 1;
 
     if (code == ERR_OK &&
         (look->conninfo[0] || look->has_receiver)) /* at a first start nobody has frozen it */
@@ -82,8 +81,11 @@ static enum error_code end_recovery(struct adapter *adapter, struct adapter_call
     pg_memory_leave(adapter);
     /* Its own wait looks ten times a second. */
     code = pg_run(session, "SELECT pg_promote(false) WHERE pg_is_in_recovery()", NULL, err);
-    while (code == ERR_OK && replays && (code = pg_pause(session, PG_POLL_US, err)) == ERR_OK)
-        code = pg_number(session, "SELECT pg_is_in_recovery()", NULL, &replays, err);
+    /* By whole looks: shortly before its end, recovery empties every session's caches, and the next look is
+     * slow. */
+    for (bool replays = true; code == ERR_OK && replays; replays = look->standby)
+        if ((code = pg_pause(session, PG_POLL_US, err)) == ERR_OK)
+            code = pg_look(session, &adapter->known[LINE_OPS], look, err);
     if (code != ERR_OK)
         return code;
     /* It has had that rule since its start, or since it was told to follow. */
@@ -91,7 +93,7 @@ static enum error_code end_recovery(struct adapter *adapter, struct adapter_call
     memory->backends_wait = was_closed;
     snprintf(memory->proven, sizeof memory->proven, "%s", was_closed ? RULE_CLOSED : "");
     pg_memory_leave(adapter);
-    return pg_look(session, &adapter->known[LINE_OPS], look, err);
+    return ERR_OK;
 }
 
 static enum error_code write_record(struct adapter *adapter, struct adapter_call *call,
@@ -189,7 +191,7 @@ static enum error_code hand_over(struct pg_session *session, struct adapter_call
            count == 0)
         code = pg_pause(session, PG_POLL_US / 2, err);
     session->deadline_us = clock_now_us() + STOP_US;
-    return code == ERR_OK ? pg_stop(session, err) : code;
+    return code == ERR_OK ? pg_stop(session, &call->ending, err) : code;
 }
 
 enum error_code pg_close(struct adapter *adapter, struct adapter_call *call, struct error *err)
@@ -223,5 +225,5 @@ enum error_code pg_fence(struct adapter *adapter, uint64_t deadline_us, struct e
     for (unsigned tries = session->connection ? 2 : 1; tries > 0 && code == ERR_IO; tries--)
         if ((code = pg_connect(session, NULL, err)) == ERR_OK)
             code = pg_number(session, "SELECT pg_is_in_recovery()", NULL, &standby, err);
-    return code == ERR_OK && !standby ? pg_stop(session, err) : code;
+    return code == ERR_OK && !standby ? pg_stop(session, NULL, err) : code;
 }

@@ -1,4 +1,6 @@
 /* What the operations share. */
+#include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -97,7 +99,7 @@ enum error_code pg_reload(struct pg_session *session, const char *name, const ch
             "%s does not change by a reload: a configuration file has an error (see pg_file_settings), "
             "or the server's command line sets it",
             name);
-    /* The postmaster has signalled this session; the others may be next. */
+    /* The postmaster has signalled this session; the others may be next, the probe's among them. */
     return code == ERR_OK ? pg_ping(session, err) : code;
 }
 
@@ -110,19 +112,36 @@ enum error_code pg_set(struct pg_session *session, const char *name, const char 
 
 /* ---- stopping ---- */
 
-enum error_code pg_stop(struct pg_session *session, struct error *err)
+/* The postmaster signals its processes in one loop, in which it neither waits nor collects those that have
+ * ended. `backend`: the session's process; 0: not known. */
+static bool has_signalled_all(const struct pg_session *session, pid_t postmaster, pid_t backend)
 {
+    uint64_t faults;
+
+    return session->told_to_quit && (server_process_state(postmaster, NULL, &faults) == 'S' ||
+                                     (backend && kill(backend, 0) != 0 && errno == ESRCH));
+}
+
+enum error_code pg_stop(struct pg_session *session, pid_t *ending, struct error *err)
+{
+    pid_t backend = PQbackendPID(session->connection);
     struct server_process postmaster;
     enum error_code code;
 
     server_process_init(&postmaster);
     if (!server_process_attach(&postmaster, pg_session_postmaster(session)))
         return error_set(err, ERR_IO, "the server's process is not to be seen");
-    code = pg_run(session, "SELECT mha4rdb.stop_server('immediate')", NULL, err);
-    if (code == ERR_IO) /* this session is among the first to end */
+    if (server_process_parent(backend) != postmaster.pid) /* that number is of another PID namespace */
+        backend = 0;
+    /* It sleeps so as to be there when its own turn comes. */
+    code = pg_run(session, "SELECT pg_sleep(60) FROM mha4rdb.stop_server('immediate')", NULL, err);
+    if (code == ERR_IO)
         code = ERR_OK;
-    while (code == ERR_OK && !server_process_is_dead(&postmaster))
+    while (code == ERR_OK && !server_process_is_dead(&postmaster) &&
+           !(ending && has_signalled_all(session, postmaster.pid, backend)))
         code = pg_pause(session, PG_POLL_US / 2, err);
+    if (code == ERR_OK && ending)
+        *ending = postmaster.pid;
     server_process_detach(&postmaster);
     pg_session_close(session);
     return code;

@@ -220,7 +220,7 @@ enum error_code pg_follow(struct adapter *adapter, struct adapter_call *call, st
     if (code != ERR_OK)
         return code;
     if (!look.standby) {
-        code = pg_stop(session, err);
+        code = pg_stop(session, &call->ending, err);
         return code != ERR_OK
                    ? code
                    : error_set(err, ERR_BUSY, "the server was stopped: only a start makes it a standby");

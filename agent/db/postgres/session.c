@@ -13,11 +13,14 @@
 #include "agent/db/password.h"
 #include "common/base/clock.h"
 
-/* Whatever the server, its database or the role have set for people is not meant for us. */
-#define OWN_OPTIONS                                                                                   \
-    "-c synchronous_commit=local -c statement_timeout=0 -c lock_timeout=0 -c idle_session_timeout=0 " \
-    "-c default_transaction_read_only=off -c default_transaction_isolation=read\\ committed "         \
-    "-c search_path=pg_catalog -c jit=off -c standard_conforming_strings=on"
+/* Whatever the server, its database or the role have set for people is not meant for us. Without a generic
+ * plan a session's first five looks are each planned anew, and an operation's are among those. */
+#define OWN_OPTIONS                                                                                          \
+    "-c synchronous_commit=local -c statement_timeout=0 -c lock_timeout=0 -c idle_session_timeout=0 "        \
+    "-c default_transaction_read_only=off -c default_transaction_isolation=read\\ committed "                \
+    "-c search_path=pg_catalog -c jit=off -c standard_conforming_strings=on -c client_min_messages=warning " \
+    "-c plan_cache_mode=force_generic_plan"
+#define STATE_SHUTDOWN "57P01"
 #define STATE_NOT_READY "57P03"
 #define STATE_NO_CONNECTION_FREE "53300"
 
@@ -109,9 +112,14 @@ static enum error_code lose(struct pg_session *session, struct error *err)
 
 /* ---- connecting ---- */
 
-static void ignore_notice(void *context, const char *message)
+/* Only an immediate shutdown comes as a notice; whatever else ends a session is an error. */
+static void take_notice(void *context, const PGresult *notice)
 {
-    (void)context, (void)message;
+    struct pg_session *session = context;
+    const char *state = PQresultErrorField(notice, PG_DIAG_SQLSTATE);
+
+    if (state && strcmp(state, STATE_SHUTDOWN) == 0)
+        session->told_to_quit = true;
 }
 
 /* libpq gives the SQLSTATE of a failed login only within a verbose message: "FATAL:  28P01: password ...". */
@@ -142,14 +150,14 @@ static enum error_code open_connection(struct pg_session *session, const char *c
 
     pg_session_close(session);
     memset(session->state, 0, sizeof session->state);
-    session->not_ready = false;
+    session->not_ready = session->told_to_quit = false;
     if (atomic_load(&session->refused))
         return error_set(err, ERR_IO, "given up");
     session->connection = PQconnectStartParams(keys, values, 0);
     if (!session->connection)
         return error_set(err, ERR_NO_MEMORY, "no memory for a connection");
     PQsetErrorVerbosity(session->connection, PQERRORS_VERBOSE);
-    PQsetNoticeProcessor(session->connection, ignore_notice, NULL);
+    PQsetNoticeReceiver(session->connection, take_notice, session);
     while (status != PGRES_POLLING_OK) {
         enum error_code code;
 

@@ -30,6 +30,8 @@ struct pg_session {
     uint64_t deadline_us; /* of every call; 0: none. The owner's to set */
     char state[6];        /* SQLSTATE of the last error; "": none */
     bool not_ready;       /* the last login failed since the server starts, or shuts down */
+    bool told_to_quit; /* the postmaster has begun to end all its processes at once, and this one has said so
+                        */
     int wake_fd;
     atomic_bool refused, stale;
 };

@@ -32,13 +32,13 @@ void pace_seen(struct pace *pace, const struct db_view *view, uint64_t source_ep
     pace->written_epoch = view->written_epoch;
 }
 
-uint64_t pace_interval_us(const struct pace *pace, uint64_t now_us, uint64_t usual_us, bool operating)
+uint64_t pace_interval_us(const struct pace *pace, uint64_t now_us, uint64_t usual_us, bool unneeded)
 {
     uint64_t slack_us = usual_us < PACE_SLACK_US ? usual_us : PACE_SLACK_US;
 
     if (now_us >= pace->until_us)
         return usual_us;
-    if (operating || pace->done || pace->looks_at_rest == LOOKS_TO_REST)
+    if (unneeded || pace->done || pace->looks_at_rest == LOOKS_TO_REST)
         return slack_us > pace->interval_us ? slack_us : pace->interval_us;
     return pace->interval_us;
 }

@@ -5,6 +5,7 @@
  *
  * - while an operation runs, whose answer brings its own look;
  * - while the server is at rest: closed, with nothing to receive or apply;
+ * - while it only follows a primary that sees for itself, in a switchover, when this one has everything;
  * - once it has done its part, being opened or holding the new epoch's record, and the clients come back.
  *
  * Pure. Instants are microseconds of one clock. */
@@ -31,7 +32,8 @@ void pace_watch(struct pace *pace, uint64_t now_us, uint64_t interval_us, uint64
 void pace_operated(struct pace *pace, bool opened);
 /* A look that began after the last operation. `source_epoch`: that of its last order to follow; 0: none. */
 void pace_seen(struct pace *pace, const struct db_view *view, uint64_t source_epoch);
-/* From the beginning of one look to that of the next; `usual_us` without a watch. */
-uint64_t pace_interval_us(const struct pace *pace, uint64_t now_us, uint64_t usual_us, bool operating);
+/* From the beginning of one look to that of the next; `usual_us` without a watch. `unneeded`: an operation
+ * runs, or it only follows. */
+uint64_t pace_interval_us(const struct pace *pace, uint64_t now_us, uint64_t usual_us, bool unneeded);
 
 #endif

@@ -152,6 +152,7 @@ struct worker {
     struct event *server_event;
     void (*server_gone)(struct worker *worker); /* told at once */
     struct server_process remains; /* what is left of a server that is dead, while another cannot start */
+    uint64_t kill_remains_us;      /* it was stopped: when it is killed if it is still there; 0: never */
     struct timer *death_timer;
     struct start_note starts, starts_saved;
     struct start_note opening; /* for the ops thread */
@@ -387,6 +388,10 @@ void worker_judge(struct worker *worker);
 void worker_fence(struct worker *worker, const char *reason, uint64_t id);
 /* Its process has ended, or nothing listens and none is known. */
 void worker_server_gone(struct worker *worker);
+/* It was stopped, and serves nobody any more: it counts as gone, and is killed unless it ends soon. */
+void worker_server_ends(struct worker *worker);
+/* While something is left of it. */
+void worker_hasten_end(struct worker *worker, uint64_t now_us);
 /* The lease of a pause, if one is in force, is written down for the next worker. */
 void worker_keep_pause_note(struct worker *worker);
 void worker_prepare_fence(struct worker *worker);

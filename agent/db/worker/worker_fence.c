@@ -14,6 +14,10 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 
+/* Before version 18, PostgreSQL waits for a client that has connected during the shutdown and says nothing,
+ * for a minute. */
+#define ENDING_US 2000000
+
 extern char **environ;
 
 static void fence_ended(struct worker *worker, const char *how);
@@ -346,6 +350,22 @@ void worker_server_gone(struct worker *worker)
     worker_judge(worker);
     worker_report(worker, clock_now_us());
     timer_set(worker->probe_timer, clock_now_us() + WORKER_DOWN_INTERVAL_US);
+}
+
+void worker_server_ends(struct worker *worker)
+{
+    worker_server_gone(worker);
+    if (worker->remains.pidfd >= 0)
+        worker->kill_remains_us = clock_now_us() + ENDING_US;
+}
+
+void worker_hasten_end(struct worker *worker, uint64_t now_us)
+{
+    if (worker->kill_remains_us == 0 || now_us < worker->kill_remains_us || worker->kill_pid > 0)
+        return;
+    log_warning("the database is killed: it was stopped, and has not ended");
+    worker->kill_remains_us = now_us + ENDING_US;
+    run_kill_command(worker);
 }
 
 bool worker_fence_start(struct worker *worker)

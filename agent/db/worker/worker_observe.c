@@ -20,8 +20,11 @@ static bool remains(struct worker *worker, uint64_t now_us)
 {
     if (worker->remains.pidfd < 0)
         return false;
-    if (server_process_lives(&worker->remains))
+    if (server_process_lives(&worker->remains)) {
+        worker_hasten_end(worker, now_us);
         return true;
+    }
+    worker->kill_remains_us = 0;
     log_info("what was left of the server's process is gone");
     server_process_detach(&worker->remains);
     worker_report(worker, now_us);
@@ -38,10 +41,17 @@ static void probe_job(void *context)
         worker->kind->probe(worker->adapter, worker->probe_write, &worker->probe_view, &worker->probe_error);
 }
 
+/* A primary that closes by stopping sees for itself when its standby has everything. */
+static bool only_follows(const struct worker *worker)
+{
+    return worker->settings.kind->closes_by_stopping && worker->has_view && worker->source_epoch &&
+           worker->view.written_epoch == worker->source_epoch && worker->view.drained;
+}
+
 static uint64_t interval_us(const struct worker *worker, uint64_t now_us)
 {
     return pace_interval_us(&worker->pace, now_us, MS_TO_US(worker->settings.probe_interval_ms),
-                            worker->running.id != 0);
+                            worker->running.id != 0 || only_follows(worker));
 }
 
 /* A server that is busy takes long to answer: looks without a pause would keep it, and this worker, from what
@@ -264,7 +274,9 @@ static void seen_lost(struct worker *worker)
         worker_attach(worker, pid); /* another server took the socket over */
     }
     timer_set(worker->probe_timer,
-              clock_now_us() + (worker->lost_in_a_row < LOST_TRIES ? 1000 : WORKER_DOWN_INTERVAL_US));
+              clock_now_us() + (worker->lost_in_a_row < LOST_TRIES && !worker_stops_server(worker)
+                                    ? 1000
+                                    : WORKER_DOWN_INTERVAL_US));
 }
 
 static void on_probe_done(void *context)

@@ -80,6 +80,7 @@ static void begin(struct worker *worker)
         now_us + patience_operation_us(operation->order.op, operation->order.timeout_us);
     worker->call.order = &operation->order;
     worker->call.needs_fence = false;
+    worker->call.ending = 0;
     atomic_store(&worker->call.stop, STOP_NONE);
     timer_set(worker->ops_timer, worker->call.deadline_us + PATIENCE_ALLOWANCE_US);
     if (operation->order.op == DB_OP_FOLLOW)
@@ -176,6 +177,8 @@ static void on_ops_done(void *context)
     worker->answering_failed = worker->ops_code != ERR_OK;
     if (worker->ops_code != ERR_OK && worker->call.needs_fence)
         worker_fence(worker, "a switchover has begun to shut it down", 0);
+    if (worker->call.ending && worker->call.ending == worker->server.pid)
+        worker_server_ends(worker);
     worker_judge(worker);
     worker->look_again = true;
 }
