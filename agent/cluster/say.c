@@ -44,6 +44,16 @@ bool policy_freeze(const struct policy_input *input, struct policy_output *outpu
     return false;
 }
 
+/* The cluster's first primary leads, and its database is there. */
+static bool first_start_goes_on(const struct policy_input *input, const struct policy_node *primary)
+{
+    const struct cluster_state *state = input->state;
+    const Mha__DbObservation *db = policy_fresh_db(input, primary);
+
+    return state->history_count == 1 && state->history[0].kind == MHA__CHANGE_KIND__CHANGE_FIRST_START &&
+           state->primary.epoch == input->raft->term && db && db->state == MHA__DB_STATE__DB_UP;
+}
+
 bool policy_refuse_to_lose(const struct policy_input *input, const struct policy_node *node, char *why,
                            size_t why_size, const char *lack)
 {
@@ -52,6 +62,8 @@ bool policy_refuse_to_lose(const struct policy_input *input, const struct policy
 
     if (primary && strcmp(policy_node_role(input, primary), "primary") == 0)
         snprintf(why, why_size, "%s; %s serves", lack, name);
+    else if (primary && first_start_goes_on(input, primary))
+        snprintf(why, why_size, "%s; %s is being opened", lack, name);
     else
         snprintf(why, why_size,
                  "%s: bring %s back, or accept the loss with mhactl failover --to %s --accept-data-loss",
