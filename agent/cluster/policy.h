@@ -249,6 +249,7 @@ struct policy_tracker {
     uint64_t unseen_since_us;        /* the own database cannot be observed */
     uint64_t opening_fails_since_us; /* operations that lead to the opening fail; until it is open */
     uint64_t opening_failed_us;      /* the last of them */
+    bool opens;                      /* the operation under way is the opening */
     uint64_t written_told_us;        /* how far the primary has written */
     uint64_t level_since_us;         /* every data member understands a newer level */
 

@@ -93,6 +93,22 @@ static bool waits_for_votes(const struct policy_tracker *tracker, const struct p
     return true;
 }
 
+/* A closing that is refused is so within this time, and clients are to notice nothing of it. */
+#define CLOSING_BEGINS_US 8000u
+
+/* A server with a process for each session starts one for each client that it refuses, too, and they try
+ * again and again. vipd refuses them at no cost to the closing. */
+static void give_up_address_early(const struct policy_tracker *tracker, const struct policy_input *input,
+                                  struct policy_output *output)
+{
+    uint64_t at_us = tracker->closed_since_us + CLOSING_BEGINS_US;
+
+    if (input->now_us >= at_us)
+        output->vip_hold = false;
+    else
+        policy_again(output, at_us);
+}
+
 /* stop writes; wait until the target has applied all; end the lease; transfer. Until the transfer there is a
  * way back: the switchover is ended as failed, and serving opens the database again. */
 bool policy_switchover_step(struct policy_tracker *tracker, const struct policy_input *input,
@@ -159,6 +175,8 @@ bool policy_switchover_step(struct policy_tracker *tracker, const struct policy_
         output->order.timeout_us = until_us > input->now_us ? until_us - input->now_us : 1;
         if (input->settings.kind->closes_by_stopping)
             snprintf(output->order.target, sizeof output->order.target, "%s", target->name);
+        if (input->settings.kind->has_children)
+            give_up_address_early(tracker, input, output);
         policy_wait(output, "switchover: stopping writes");
         return true;
     }

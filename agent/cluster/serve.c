@@ -222,7 +222,7 @@ static bool unseen_too_long(struct policy_tracker *tracker, const struct policy_
 
 /* The rule of the committed set is in force, with nobody else's acknowledgements; the epoch record is where
  * it must be; and nothing else may be committed meanwhile: then it opens. */
-static void open_database(const struct policy_tracker *tracker, const struct policy_input *input,
+static void open_database(struct policy_tracker *tracker, const struct policy_input *input,
                           struct policy_output *output)
 {
     const struct cluster_state *state = input->state;
@@ -251,7 +251,15 @@ static void open_database(const struct policy_tracker *tracker, const struct pol
     else {
         policy_db_op(input, output, DB_OP_OPEN);
         output->order.epoch = input->raft->term;
+        tracker->opens = tracker->opens || output->order.op == DB_OP_OPEN;
     }
+}
+
+/* Clients may log in while it opens, if their commits wait for that. Not where an opening has failed before:
+ * they would be let in and thrown out by turns. */
+static bool takes_address_early(const struct policy_tracker *tracker, const struct policy_input *input)
+{
+    return input->settings.kind->holds_commits && tracker->opens && !tracker->opening_fails_since_us;
 }
 
 /* An operator would rather lose what only this node has than wait until it can be opened. */
@@ -335,6 +343,7 @@ void policy_serve(struct policy_tracker *tracker, const struct policy_input *inp
         output->vip_leave = policy_paused_here(input);
         output->vip_hold = !db->read_only && input->vip && input->vip->held; /* somebody has half closed it */
         open_database(tracker, input, output);
+        output->vip_hold = output->vip_hold || takes_address_early(tracker, input);
     } else {
         output->vip_hold = true;
         output->vip_leave = false;

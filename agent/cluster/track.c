@@ -224,6 +224,8 @@ static void track_opening(struct policy_tracker *tracker, const struct policy_in
     bool failed = input->failed_op == DB_OP_PROMOTE || input->failed_op == DB_OP_SET_COMMIT_RULE ||
                   input->failed_op == DB_OP_SET_ACKNOWLEDGING || input->failed_op == DB_OP_OPEN;
 
+    if (!input->db_busy)
+        tracker->opens = false;
     if (failed)
         tracker->opening_failed_us = input->failed_us;
     if (input->db->open ||

@@ -53,6 +53,7 @@ static const struct db_kind kinds[] = {
     {.name = "postgresql",
      .waits = DB_WAITS_NAMED,
      .closes_by_stopping = true,
+     .holds_commits = true,
      .has_children = true,
      .begins_as_copy = true,
      .socket_prefix = ".s.PGSQL.",

@@ -397,6 +397,39 @@ static void test_failed_opening_is_not_repeated_at_once(void)
     CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "lease"));
 }
 
+static void test_address_comes_with_the_first_opening_only(void)
+{
+    struct db_kind kind;
+
+    all_well();
+    kind = *w.input.settings.kind;
+    w.input.settings.kind = &kind;
+    w.db[A].open = w.vip.held = false;
+    w.db[A].read_only = w.db[A].fenced = true;
+    w.db[B].executed = w.db[B].received = (char *)"0-1-10";
+    decide();
+    later(1000);
+    decide();
+    CU_ASSERT_EQUAL(w.out.order.op, DB_OP_OPEN);
+    CU_ASSERT_FALSE(w.out.vip_hold); /* this server would refuse writes */
+    kind.holds_commits = true;
+    decide();
+    CU_ASSERT_TRUE(w.out.vip_hold);
+    w.input.db_busy = true;
+    decide();
+    CU_ASSERT_TRUE(w.out.vip_hold);
+    w.input.db_busy = false;
+    w.input.failed_op = DB_OP_OPEN;
+    w.input.failed_us = w.input.now_us;
+    decide();
+    CU_ASSERT_FALSE(w.out.vip_hold);
+    w.input.failed_op = DB_OP_NONE;
+    later(210000);
+    decide();
+    CU_ASSERT_EQUAL(w.out.order.op, DB_OP_OPEN);
+    CU_ASSERT_FALSE(w.out.vip_hold);
+}
+
 /* A full disk moves the primary if it can; what somebody holds up and lets go of does not. */
 static void test_trouble_of_the_disk(void)
 {
@@ -536,6 +569,7 @@ int main(void)
         {"who may acknowledge is right before the opening", test_acknowledgers_before_the_opening},
         {"two members hold the epoch record", test_two_members_hold_the_record},
         {"a failed opening is not repeated at once", test_failed_opening_is_not_repeated_at_once},
+        {"the address comes with the first opening only", test_address_comes_with_the_first_opening_only},
         {"what moves the primary, and what does not", test_trouble_of_the_disk},
         {"recovery takes its time", test_recovery_takes_its_time},
     };

@@ -23,9 +23,9 @@ cluster A B C D E postgresql rejoin-auto
         | 1.44 A opens
         | 1.44 - B is to be rebuilt
         | 1.44 - C is to be rebuilt
-        | 1.44 - D is to be rebuilt
         | 1.44 A has the address
         | 1.44 - A serves
+        | 1.44 - D is to be rebuilt
         | 1.45 - E is to be rebuilt
         | 2.43 B is rebuilt from A
         | 2.43 C is rebuilt from A
@@ -51,10 +51,10 @@ cluster A B C D E postgresql rejoin-auto
         | 2.96 E dbworker starts
         | 2.96 E its rebuild ends
         | 2.96 E server starts in place
-        | 2.97 - C is no longer rebuilt
         | 2.97 - B is no longer rebuilt
         | 2.97 - D is no longer rebuilt
-        | 2.97 - E is no longer rebuilt
+        | 2.97 - C is no longer rebuilt
+        | 2.98 - E is no longer rebuilt
         | 3.18 B receives from A and acknowledges
         | 3.18 C receives from A and acknowledges
         | 3.18 D receives from A and acknowledges
@@ -62,14 +62,14 @@ cluster A B C D E postgresql rejoin-auto
         | 3.18 A its commits wait for 1 acknowledgement
         | 3.18 - nobody serves
         | 3.18 - A serves
-        | 3.19 - sync {A E}, acks 1
-        | 3.19 - sync {A E B}, acks 1
+        | 3.19 - sync {A B}, acks 1
+        | 3.20 - sync {A B C}, acks 1
         | 3.20 A its commits wait for 2 acknowledgements
         | 3.20 - nobody serves
         | 3.20 - A serves
-        | 3.20 - sync {A E B}, acks 2
-        | 3.21 - sync {A E B C}, acks 2
-        | 3.21 - sync {A E B C D}, acks 2
+        | 3.21 - sync {A B C}, acks 2
+        | 3.21 - sync {A B C D}, acks 2
+        | 3.21 - sync {A B C D E}, acks 2
 +1s     cut E | A B C D
 +5s     cut A | B C D
         | 5.22 - sync {A B C D}, acks 2
@@ -104,7 +104,7 @@ cluster A B C D E postgresql rejoin-auto
         expect aside E within 3s
         | 15.21 E receives from A and acknowledges
         | 15.51 E receives no more
-        | 16.51 - E is to be rebuilt
+        | 16.52 - E is to be rebuilt
         expect follows E within 12s
         | 16.52 E is rebuilt from C
         | 16.52 E dbworker ends

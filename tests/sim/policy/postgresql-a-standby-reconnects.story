@@ -22,9 +22,9 @@ cluster A B C D E postgresql
         | 1.44 A opens
         | 1.44 - B is to be rebuilt
         | 1.44 - C is to be rebuilt
-        | 1.44 - D is to be rebuilt
         | 1.44 A has the address
         | 1.44 - A serves
+        | 1.44 - D is to be rebuilt
         | 1.45 - E is to be rebuilt
         | 2.43 B is rebuilt from A
         | 2.43 C is rebuilt from A
@@ -50,10 +50,10 @@ cluster A B C D E postgresql
         | 2.96 E dbworker starts
         | 2.96 E its rebuild ends
         | 2.96 E server starts in place
-        | 2.97 - C is no longer rebuilt
         | 2.97 - B is no longer rebuilt
         | 2.97 - D is no longer rebuilt
-        | 2.97 - E is no longer rebuilt
+        | 2.97 - C is no longer rebuilt
+        | 2.98 - E is no longer rebuilt
         | 3.18 B receives from A and acknowledges
         | 3.18 C receives from A and acknowledges
         | 3.18 D receives from A and acknowledges
@@ -61,14 +61,14 @@ cluster A B C D E postgresql
         | 3.18 A its commits wait for 1 acknowledgement
         | 3.18 - nobody serves
         | 3.18 - A serves
-        | 3.19 - sync {A E}, acks 1
-        | 3.19 - sync {A E B}, acks 1
+        | 3.19 - sync {A B}, acks 1
+        | 3.20 - sync {A B C}, acks 1
         | 3.20 A its commits wait for 2 acknowledgements
         | 3.20 - nobody serves
         | 3.20 - A serves
-        | 3.20 - sync {A E B}, acks 2
-        | 3.21 - sync {A E B C}, acks 2
-        | 3.21 - sync {A E B C D}, acks 2
+        | 3.21 - sync {A B C}, acks 2
+        | 3.21 - sync {A B C D}, acks 2
+        | 3.21 - sync {A B C D E}, acks 2
         expect acks 2 within 1s
 +1s     replication to C 300ms
         replication to D 300ms
@@ -77,8 +77,8 @@ cluster A B C D E postgresql
         | 5.21 B receives no more
 +100ms  expect serves A
         expect no-follows B for 3s
-        | 6.72 - sync {A E C D}, acks 2
+        | 6.72 - sync {A C D E}, acks 2
         expect follows B within 2s
         | 9.21 B receives from A and acknowledges
         expect sync A B C D E within 5s
-        | 9.22 - sync {A E C D B}, acks 2
+        | 9.22 - sync {A C D E B}, acks 2

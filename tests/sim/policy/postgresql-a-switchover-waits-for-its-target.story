@@ -1,4 +1,5 @@
-# The server is stopped only once the target has flushed everything, so the old primary follows without a rebuild.
+# The server is stopped only once the target has flushed everything, so the old primary follows without a rebuild. The address
+# goes before, so that the server need not refuse clients itself.
 cluster A B X postgresql
         on A B X
         | 0.00 A is on
@@ -32,29 +33,31 @@ cluster A B X postgresql
 +1s     replication to B 50ms
 +1s     mark
         switchover to B
-        expect serves B within 2s
+        expect no-address A within 150ms
         | 5.19 - switchover to B is asked for
-        | 5.26 - nobody serves
-        | 5.36 A server dies, open
-        | 5.36 B receives no more
-        | 5.36 A has the address no more
-        | 5.36 A leads no more
-        | 5.36 B leads term 2
+        | 5.25 - nobody serves
+        | 5.26 A has the address no more
+        expect up A
+        expect serves B within 2s
+        | 5.35 A server dies, open
+        | 5.35 B receives no more
+        | 5.35 A leads no more
+        | 5.35 B leads term 2
         | 5.36 - primary B, epoch 2 (switchover)
         | 5.36 - sync {B}, acks 0
-        | 5.37 B begins timeline 3
-        | 5.37 B has the record of epoch 2 written
+        | 5.36 B begins timeline 3
+        | 5.36 B has the record of epoch 2 written
         | 5.37 - request: done
         | 5.37 - the record of epoch 2 is committed
         | 5.37 B opens
-        | 5.38 B has the address
-        | 5.38 - B serves
+        | 5.37 B has the address
+        | 5.37 - B serves
         expect change switchover
         expect gap 300ms
         expect sync B A within 3s
         | 5.76 A server starts in place
-        | 5.78 A receives from B and acknowledges
+        | 5.77 A receives from B and acknowledges
         | 5.78 B its commits wait for 1 acknowledgement
         | 5.78 - nobody serves
         | 5.78 - B serves
-        | 5.79 - sync {B A}, acks 1
+        | 5.78 - sync {B A}, acks 1

@@ -22,9 +22,9 @@ cluster A B C D E postgresql
         | 1.44 A opens
         | 1.44 - B is to be rebuilt
         | 1.44 - C is to be rebuilt
-        | 1.44 - D is to be rebuilt
         | 1.44 A has the address
         | 1.44 - A serves
+        | 1.44 - D is to be rebuilt
         | 1.45 - E is to be rebuilt
         | 2.43 B is rebuilt from A
         | 2.43 C is rebuilt from A
@@ -50,10 +50,10 @@ cluster A B C D E postgresql
         | 2.96 E dbworker starts
         | 2.96 E its rebuild ends
         | 2.96 E server starts in place
-        | 2.97 - C is no longer rebuilt
         | 2.97 - B is no longer rebuilt
         | 2.97 - D is no longer rebuilt
-        | 2.97 - E is no longer rebuilt
+        | 2.97 - C is no longer rebuilt
+        | 2.98 - E is no longer rebuilt
         | 3.18 B receives from A and acknowledges
         | 3.18 C receives from A and acknowledges
         | 3.18 D receives from A and acknowledges
@@ -61,14 +61,14 @@ cluster A B C D E postgresql
         | 3.18 A its commits wait for 1 acknowledgement
         | 3.18 - nobody serves
         | 3.18 - A serves
-        | 3.19 - sync {A E}, acks 1
-        | 3.19 - sync {A E B}, acks 1
+        | 3.19 - sync {A B}, acks 1
+        | 3.20 - sync {A B C}, acks 1
         | 3.20 A its commits wait for 2 acknowledgements
         | 3.20 - nobody serves
         | 3.20 - A serves
-        | 3.20 - sync {A E B}, acks 2
-        | 3.21 - sync {A E B C}, acks 2
-        | 3.21 - sync {A E B C D}, acks 2
+        | 3.21 - sync {A B C}, acks 2
+        | 3.21 - sync {A B C D}, acks 2
+        | 3.21 - sync {A B C D E}, acks 2
 +1s     start C fails
         start D fails
         start E fails
@@ -80,12 +80,12 @@ cluster A B C D E postgresql
         | 4.21 E server dies
         | 4.21 - nobody serves
         expect sync A B within 3s
-        | 4.31 - sync {A E B C D}, acks 1
+        | 4.31 - sync {A B C D E}, acks 1
         | 4.31 A its commits wait for 1 acknowledgement
         | 4.31 - A serves
-        | 4.47 - sync {A B C D}, acks 1
-        | 4.48 - sync {A B D}, acks 1
-        | 4.48 - sync {A B}, acks 1
+        | 4.47 - sync {A B D E}, acks 1
+        | 4.72 - sync {A B E}, acks 1
+        | 4.72 - sync {A B}, acks 1
         expect acks 1
 +1s     walsender to B busy 5s
         replication to C 20ms
@@ -98,9 +98,9 @@ cluster A B C D E postgresql
         | 6.14 A its commits wait for 2 acknowledgements
         expect acks 2 within 12s
         | 7.64 A its commits wait for 1 acknowledgement
-        | 10.48 - nobody serves
-        | 10.48 - A serves
-        | 15.50 A its commits wait for 2 acknowledgements
-        | 15.50 - nobody serves
-        | 15.50 - A serves
-        | 15.72 - sync {A B C}, acks 2
+        | 10.72 - nobody serves
+        | 10.72 - A serves
+        | 15.80 A its commits wait for 2 acknowledgements
+        | 15.80 - nobody serves
+        | 15.80 - A serves
+        | 15.97 - sync {A B C}, acks 2

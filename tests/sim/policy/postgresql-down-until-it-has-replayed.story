@@ -40,7 +40,7 @@ cluster A B X postgresql
         expect up B within 2s
         | 5.19 A has the address no more
         | 5.19 A leads no more
-        | 5.20 B leads term 2
+        | 5.19 B leads term 2
         | 5.59 B server starts in place
         expect serves none for 2s
         expect serves B within 3s

@@ -45,7 +45,7 @@ cluster A B X postgresql
         | 6.61 B server starts in place
         | 8.18 B receives from A and acknowledges
 +3s     expect sync A
-        | 8.38 A its commits wait for 1 acknowledgement
+        | 8.39 A its commits wait for 1 acknowledgement
         | 9.88 A its commits wait for 0 acknowledgements
         | 10.09 A its commits wait for 1 acknowledgement
         expect sync A B within 10s

@@ -54,8 +54,8 @@ cluster A B X postgresql rejoin-auto
         | 6.24 A has the record of epoch 3 written
         | 6.25 - the record of epoch 3 is committed
         | 6.25 A opens
-        | 6.26 A has the address
-        | 6.26 - A serves
+        | 6.25 A has the address
+        | 6.25 - A serves
         expect aside B within 3s
         | 7.25 - B is to be rebuilt
         expect sync A B within 12s
@@ -65,7 +65,7 @@ cluster A B X postgresql rejoin-auto
         | 7.78 B dbworker starts
         | 7.78 B its rebuild ends
         | 7.78 B server starts in place
-        | 7.80 - B is no longer rebuilt
+        | 7.79 - B is no longer rebuilt
         | 7.99 B receives from A and acknowledges
         | 7.99 A its commits wait for 1 acknowledgement
         | 7.99 - nobody serves

@@ -55,17 +55,17 @@ cluster A B X postgresql
         expect serves none for 10s
         | 6.23 B has the address no more
         | 6.71 B server starts in place
-        | 6.71 B leads no more
         | 6.71 A server starts in place
-        | 6.71 B leads term 3
-        | 6.71 - primary B, epoch 3 (restart)
-        | 6.71 - sync {B}, acks 0
-        | 6.72 B begins timeline 4
+        | 6.73 B leads no more
+        | 6.73 B leads term 3
+        | 6.73 - primary B, epoch 3 (restart)
+        | 6.73 - sync {B}, acks 0
+        | 6.74 B begins timeline 4
         expect primary B
         works B
         expect serves B within 3s
-        | 16.25 B has the record of epoch 3 written
-        | 16.25 - the record of epoch 3 is committed
-        | 16.25 B opens
-        | 16.26 B has the address
-        | 16.26 - B serves
+        | 16.27 B has the record of epoch 3 written
+        | 16.27 - the record of epoch 3 is committed
+        | 16.27 B opens
+        | 16.28 B has the address
+        | 16.28 - B serves

@@ -52,14 +52,14 @@ cluster A B X postgresql rejoin-auto
         | 5.93 A is on
         expect aside A within 3s
         | 6.41 A server starts in place
-        | 7.42 - A is to be rebuilt
+        | 7.41 - A is to be rebuilt
         expect sync B A within 12s
-        | 7.42 A is rebuilt from B
-        | 7.42 A dbworker ends
-        | 7.45 A server dies
-        | 7.95 A dbworker starts
-        | 7.95 A its rebuild ends
-        | 7.95 A server starts in place
+        | 7.41 A is rebuilt from B
+        | 7.41 A dbworker ends
+        | 7.44 A server dies
+        | 7.94 A dbworker starts
+        | 7.94 A its rebuild ends
+        | 7.94 A server starts in place
         | 7.96 - A is no longer rebuilt
         | 8.16 A receives from B and acknowledges
         | 8.17 B its commits wait for 1 acknowledgement

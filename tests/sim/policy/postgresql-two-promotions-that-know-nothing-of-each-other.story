@@ -17,9 +17,9 @@ cluster A B C postgresql rejoin-auto
         | 1.44 - the record of epoch 1 is committed
         | 1.44 A opens
         | 1.44 - B is to be rebuilt
+        | 1.44 A has the address
+        | 1.44 - A serves
         | 1.44 - C is to be rebuilt
-        | 1.45 A has the address
-        | 1.45 - A serves
         | 2.43 B is rebuilt from A
         | 2.43 C is rebuilt from A
         | 2.43 B dbworker ends
@@ -67,7 +67,7 @@ cluster A B C postgresql rejoin-auto
         | 5.36 B begins timeline 4
         | 5.36 B has the record of epoch 3 written
         | 5.36 - the record of epoch 3 is committed
-        | 5.36 B opens
+        | 5.37 B opens
         | 5.37 B has the address
         | 5.37 - B serves
 +1s     on C

@@ -17,10 +17,10 @@ cluster A B C postgresql
         | 1.44 - the record of epoch 1 is committed
         | 1.44 A opens
         | 1.44 - B is to be rebuilt
-        | 1.44 - C is to be rebuilt
-        | 1.45 A has the address
-        | 1.45 - A serves
+        | 1.44 A has the address
+        | 1.44 - A serves
 +3s     mark
+        | 1.44 - C is to be rebuilt
         | 2.43 B is rebuilt from A
         | 2.43 C is rebuilt from A
         | 2.43 B dbworker ends
@@ -44,7 +44,7 @@ cluster A B C postgresql
         | 3.19 - sync {A B C}, acks 1
         switchover to B
         expect serves B within 4s
-        | 4.45 - switchover to B is asked for
+        | 4.44 - switchover to B is asked for
         | 4.45 - nobody serves
         | 4.45 A server dies, open
         | 4.45 B receives no more
@@ -52,21 +52,21 @@ cluster A B C postgresql
         | 4.45 A has the address no more
         | 4.45 A leads no more
         | 4.45 B leads term 2
-        | 4.46 - primary B, epoch 2 (switchover)
-        | 4.46 - sync {B C}, acks 1
+        | 4.45 - primary B, epoch 2 (switchover)
+        | 4.45 - sync {B C}, acks 1
         | 4.46 C receives from B and acknowledges
         | 4.46 B begins timeline 3
         | 4.46 B has the record of epoch 2 written
-        | 4.47 - request: done
-        | 4.47 - the record of epoch 2 is committed
+        | 4.46 - request: done
+        | 4.46 - the record of epoch 2 is committed
         | 4.47 B its commits wait for 1 acknowledgement
         | 4.47 B opens
-        | 4.48 B has the address
-        | 4.48 - B serves
+        | 4.47 B has the address
+        | 4.47 - B serves
         expect change switchover
         expect gap 300ms
         expect sync A B C within 12s
-        | 4.86 A server starts in place
+        | 4.85 A server starts in place
         | 4.87 A receives from B and acknowledges
-        | 4.88 - sync {B C A}, acks 1
+        | 4.87 - sync {B C A}, acks 1
         expect changes 1

@@ -17,9 +17,9 @@ cluster A B C postgresql
         | 1.44 - the record of epoch 1 is committed
         | 1.44 A opens
         | 1.44 - B is to be rebuilt
+        | 1.44 A has the address
+        | 1.44 - A serves
         | 1.44 - C is to be rebuilt
-        | 1.45 A has the address
-        | 1.45 - A serves
         | 2.43 B is rebuilt from A
         | 2.43 C is rebuilt from A
         | 2.43 B dbworker ends
@@ -58,8 +58,8 @@ cluster A B C postgresql
         | 4.21 C begins timeline 3
         | 4.21 C has the record of epoch 2 written
         | 4.21 - the record of epoch 2 is committed
-        | 4.21 C its commits wait for 1 acknowledgement
-        | 4.21 C opens
+        | 4.22 C its commits wait for 1 acknowledgement
+        | 4.22 C opens
         | 4.22 C has the address
         | 4.22 - C serves
         expect change failover
