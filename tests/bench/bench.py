@@ -31,6 +31,12 @@ MS = 1e6
 # All that the writer and the watcher have noted is read again and again, on the processors on which the clients come back: after some minutes
 # that would be a part of their wait.
 ROUNDS_PER_CLUSTER = 12
+REST_MS = 3000  # between two rounds: a server that has just lost its replica switches semi-sync off slowly
+# PostgreSQL starts a process for each attempt to log in, and this machine's processors are those of all hosts, clients and instruments. So
+# ordinary clients get rounds of their own there, without the measuring writer and the watcher; and for QUIET_MS, while clients come back, the
+# old primary's server is not started yet, and the bench neither logs in nor reads notes.
+MEASURED_APART = ("postgresql",)
+QUIET_MS = 300
 # A promotion of PostgreSQL copies a segment of its log: the events are measured with both sizes.
 SERVERS = {**KINDS, "postgresql_16mb": LargeSegments}
 BESIDE = {"postgresql": ["postgresql_16mb"]}
@@ -54,32 +60,52 @@ def wait_applied(cluster):
                  lambda: node.server.query("SELECT MAX(k) AS k FROM shop.writes")[0]["k"] >= newest, 120)
 
 
-def one_round(cluster, ordinary, name):
-    """(gap, noticed) in ms; noticed is None where nothing is to be noticed."""
+def make_event(cluster, ordinary, name):
+    """Returns when it began and the old primary, once clients are served again. The fault is still to be ended."""
     event = events.EVENTS[name]
     ordinary.begin()
     old = cluster.wait_primary(30)
     new = cluster.other(old)
     begun = wire.now_ns()
     event.begin(cluster, old, new)
+    if event.moves and cluster.kind in MEASURED_APART:
+        wait_for("%s has the address" % new.name, lambda: cluster.has_vip(new), 30)
+        sleep_ms(QUIET_MS)
     cluster.wait_primary(30, but=old if event.moves else None)
-    cluster.wait_acknowledged(wire.now_ns())
-    noticed = (events.wait_address_left(cluster, old, begun) - begun) / MS if event.hang else None
+    if cluster.client.running("writer"):
+        cluster.wait_acknowledged(wire.now_ns())
     ordinary.end(name, event, new, begun, wire.now_ns())
+    return begun, old
+
+
+def one_round(cluster, ordinary, name):
+    """The writer's (gap, noticed) in ms; noticed is None where nothing is to be noticed."""
+    event = events.EVENTS[name]
+    begun, old = make_event(cluster, ordinary, name)
+    noticed = (events.wait_address_left(cluster, old, begun) - begun) / MS if event.hang else None
     event.end(cluster, old)
     gap = cluster.writes().gap_after(begun)
     cluster.wait_in_sync(120)
     wait_applied(cluster)
-    sleep_ms(3000)  # a server that has just lost its replica switches semi-sync off slowly
+    sleep_ms(REST_MS)
     return (gap[1] - gap[0]) / MS, noticed
+
+
+def new_cluster(run, server, profile, names):
+    kind = SERVERS[server].KIND
+    return Cluster(run, kind=kind, server_class=SERVERS[server], profile=profile, server_extra=SERVERS[server].DEFAULT_SIZES,
+                   late_start_s=QUIET_MS / 1000 if kind in MEASURED_APART else 0,
+                   disk_mb=1500 if any(events.EVENTS[n].needs_disk for n in names) else 0)
+
+
+def missing_rows(ordinary):
+    return ["the primary misses row %d of ordinary client %d" % (n, client) for client, n in ordinary.missing()[:5]]
 
 
 def on_one_cluster(server, profile, plan, ordinary, results):
     """plan: (event, number, of how many) for each round. Returns the server's version, and what did not hold."""
     with host.Run("release", "bench") as run:
-        cluster = Cluster(run, kind=SERVERS[server].KIND, server_class=SERVERS[server], profile=profile,
-                          server_extra=SERVERS[server].DEFAULT_SIZES,
-                          disk_mb=1500 if any(events.EVENTS[n].needs_disk for n in results) else 0)
+        cluster = new_cluster(run, server, profile, results)
         cluster.begin(pace_ms=2)
         sleep_ms(500)
         ordinary.use(cluster)
@@ -90,18 +116,38 @@ def on_one_cluster(server, profile, plan, ordinary, results):
                 results[name][1].append(seen)
             print("bench: %s %s %s: round %d of %d: %.0f ms%s" % (
                 server, profile, name, number, rounds, gap, "" if seen is None else ", noticed after %.0f ms" % seen), flush=True)
-        problems = cluster.judge() + ["the primary misses row %d of ordinary client %d" % (n, client) for client, n in ordinary.missing()[:5]]
-        return cluster.data[0].server.release(), problems
+        return cluster.data[0].server.release(), cluster.judge() + missing_rows(ordinary)
+
+
+def ordinary_alone(server, profile, name, rounds, ordinary):
+    """All rounds of one event; returns what did not hold. The watcher stays where clients are told apart by its announcements."""
+    event = events.EVENTS[name]
+    with host.Run("release", "bench") as run:
+        cluster = new_cluster(run, server, profile, [name])
+        cluster.begin(writer=False)
+        if not event.silent:
+            cluster.end_writing()
+        ordinary.use(cluster)
+        for number in range(1, rounds + 1):
+            _begun, old = make_event(cluster, ordinary, name)
+            event.end(cluster, old)
+            cluster.wait_in_sync(120)
+            sleep_ms(REST_MS)
+            print("bench: %s %s %s: round %d of %d with ordinary clients" % (server, profile, name, number, rounds), flush=True)
+        return cluster.harm() + missing_rows(ordinary)
 
 
 def bench_events(server, profile, names, rounds, drivers):
     """{event: ([gap], [noticed])}, what ordinary clients saw, the server's version, and what did not hold."""
     results, ordinary, problems = {name: ([], []) for name in names}, clients.Rounds(speaking_to(SERVERS[server].KIND, drivers)), []
     plan = [(name, number, rounds) for name in names for number in range(1, rounds + 1)]
+    apart = SERVERS[server].KIND in MEASURED_APART and ordinary.drivers
     version = "?"
     for first in range(0, len(plan), ROUNDS_PER_CLUSTER):
-        version, found = on_one_cluster(server, profile, plan[first:first + ROUNDS_PER_CLUSTER], ordinary, results)
+        version, found = on_one_cluster(server, profile, plan[first:first + ROUNDS_PER_CLUSTER], clients.Rounds([]) if apart else ordinary, results)
         problems += found
+    for name in names if apart else ():
+        problems += ordinary_alone(server, profile, name, rounds, ordinary)
     lost = sum("misses" in p for p in problems)
     for name, (gaps, noticed) in results.items():
         print("bench: server=%s-%s profile=%s event=%s rounds=%d median_ms=%.0f min_ms=%.0f max_ms=%.0f lost=%d%s"

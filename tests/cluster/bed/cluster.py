@@ -59,11 +59,12 @@ class Cluster:
     """`kind` of server; data nodes; the arbiter's name or None. database_extra, agent_extra: lines for agent.conf, within the database group
     and outside; server_extra: for the server's configuration. disk_mb: each server's files lie on a disk of their own (node.disk), that can
     be filled, frozen and broken; with ONE_DISK the agent's, too. clocks: each data host has a wall clock of its own (node.clock).
-    server_class: a variant of the kind's."""
+    server_class: a variant of the kind's. late_start_s: the command by which an agent starts its server in place pauses so long first."""
 
     def __init__(self, run, kind="mariadb", profile="lan", data=("db1", "db2"), arbiter="arb", log_level="info", database_extra="",
                  agent_extra="", rejoin="auto", server_extra="", disk_mb=0, disk_folders=("data",), clocks=False, powercut=False,
-                 server_class=None, trace=bool(os.environ.get("MHA_TRACE"))):
+                 server_class=None, late_start_s=0, trace=bool(os.environ.get("MHA_TRACE"))):
+        self.late_start_s = late_start_s
         self.server_class = server_class or KINDS[kind]
         self.pace_ms, self.port = KINDS[kind].PACE_MS, KINDS[kind].PORT
         self.kind, self.app_password = kind, KINDS[kind].APP_PASSWORD

@@ -35,7 +35,7 @@ vip = {{ address = "{vip}"; socket = "{dir}/vipd-run/vipd.sock"; }};
     replication_user = "{replication_user}";
     replication_password_file = "{dir}/etc/replication.password";
     replication_tls = false;
-    start = "{hostctl} {dir}/ctl start";
+    start = "{pause}{hostctl} {dir}/ctl start";
 {start_to_follow}    stop = "{hostctl} {dir}/ctl stop";
     kill = "{hostctl} {dir}/ctl kill";
 {database_extra}}};
@@ -125,6 +125,7 @@ def values(cluster, node):
             "nodes": node_list(cluster, node.lists), "vip": VIP, "address": host.address, "user": AGENT_USER,
             "replication_user": server.REPLICATION_USER, "database_extra": cluster.database_extra, "agent_extra": cluster.agent_extra,
             "kind": cluster.kind, "database_socket": node.server.socket if node.server else "",
+            "pause": "sleep %g; " % cluster.late_start_s if cluster.late_start_s else "",
             "hostctl": hostctl, "agent": users.agent, "port": server.PORT,
             "start_to_follow": '    start_to_follow = "%s %s/ctl start-follow";\n' % (hostctl, host.dir) * (".follow" in server.MODES),
             "run_as": 'run_as = "%d";\n' % users.vipd if users.separate else ""}
