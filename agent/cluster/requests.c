@@ -93,22 +93,6 @@ static bool waits_for_votes(const struct policy_tracker *tracker, const struct p
     return true;
 }
 
-/* A closing that is refused is so within this time, and clients are to notice nothing of it. */
-#define CLOSING_BEGINS_US 8000u
-
-/* A server with a process for each session starts one for each client that it refuses, too, and they try
- * again and again. vipd refuses them at no cost to the closing. */
-static void give_up_address_early(const struct policy_tracker *tracker, const struct policy_input *input,
-                                  struct policy_output *output)
-{
-    uint64_t at_us = tracker->closed_since_us + CLOSING_BEGINS_US;
-
-    if (input->now_us >= at_us)
-        output->vip_hold = false;
-    else
-        policy_again(output, at_us);
-}
-
 /* stop writes; wait until the target has applied all; end the lease; transfer. Until the transfer there is a
  * way back: the switchover is ended as failed, and serving opens the database again. */
 bool policy_switchover_step(struct policy_tracker *tracker, const struct policy_input *input,
@@ -126,7 +110,9 @@ bool policy_switchover_step(struct policy_tracker *tracker, const struct policy_
         tracker->switchover_since_us = input->now_us;
     until_us = tracker->switchover_since_us + switchover->timeout_us;
     target = policy_find_node(input, switchover->to);
-    output->vip_hold = db->open || (input->vip && input->vip->held);
+    /* A server that shuts down starts a process for each client that it refuses, and they try again and
+     * again. vipd refuses them at no cost to the closing. */
+    output->vip_hold = !db->shuts_down && (db->open || (input->vip && input->vip->held));
     output->db_watch = true;
     if (input->raft->lease_ended) { /* beyond the way back: without the target it ends, and a new epoch begins
                                        here */
@@ -175,8 +161,6 @@ bool policy_switchover_step(struct policy_tracker *tracker, const struct policy_
         output->order.timeout_us = until_us > input->now_us ? until_us - input->now_us : 1;
         if (input->settings.kind->closes_by_stopping)
             snprintf(output->order.target, sizeof output->order.target, "%s", target->name);
-        if (input->settings.kind->has_children)
-            give_up_address_early(tracker, input, output);
         policy_wait(output, "switchover: stopping writes");
         return true;
     }

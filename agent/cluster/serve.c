@@ -256,7 +256,7 @@ static void open_database(struct policy_tracker *tracker, const struct policy_in
 }
 
 /* Clients may log in while it opens, if their commits wait for that. Not where an opening has failed before:
- * they would be let in and thrown out by turns. */
+ * they would be let in and thrown out repeatedly. */
 static bool takes_address_early(const struct policy_tracker *tracker, const struct policy_input *input)
 {
     return input->settings.kind->holds_commits && tracker->opens && !tracker->opening_fails_since_us;
@@ -345,7 +345,7 @@ void policy_serve(struct policy_tracker *tracker, const struct policy_input *inp
         open_database(tracker, input, output);
         output->vip_hold = output->vip_hold || takes_address_early(tracker, input);
     } else {
-        output->vip_hold = true;
+        output->vip_hold = !db->shuts_down;
         output->vip_leave = false;
         if (member_is_leaving(input))
             output->db_watch = true; /* whether its server goes, too: no commit is to wait */

@@ -1,4 +1,4 @@
-"""`make bench`: the gap that a client sees in each kind of event, what ordinary clients see beside it, how long a hang goes unnoticed, what
+"""`make bench`: the gap that a client sees in each kind of event, what ordinary clients see of it, how long a hang goes unnoticed, what
 the commit rule costs, what the programs cost at rest, how fast the replicated log is, and how fast the gate answers. Ends with tables for
 docs/figures.md. PARTS=probe: how long busy servers take to answer.
 
@@ -33,8 +33,8 @@ MS = 1e6
 ROUNDS_PER_CLUSTER = 12
 REST_MS = 3000  # between two rounds: a server that has just lost its replica switches semi-sync off slowly
 # PostgreSQL starts a process for each attempt to log in, and this machine's processors are those of all hosts, clients and instruments. So
-# ordinary clients get rounds of their own there, without the measuring writer and the watcher; and for QUIET_MS, while clients come back, the
-# old primary's server is not started yet, and the bench neither logs in nor reads notes.
+# the measuring writer and the ordinary clients get separate rounds there; and in both, for QUIET_MS while clients come back, the old
+# primary's server is not started yet and the bench neither logs in nor reads notes.
 MEASURED_APART = ("postgresql",)
 QUIET_MS = 300
 # A promotion of PostgreSQL copies a segment of its log: the events are measured with both sizes.
@@ -120,7 +120,7 @@ def on_one_cluster(server, profile, plan, ordinary, results):
 
 
 def ordinary_alone(server, profile, name, rounds, ordinary):
-    """All rounds of one event; returns what did not hold. The watcher stays where clients are told apart by its announcements."""
+    """All rounds of one event; returns what did not hold. The watcher runs only where a host dies: who connects then is told by its notes."""
     event = events.EVENTS[name]
     with host.Run("release", "bench") as run:
         cluster = new_cluster(run, server, profile, [name])
@@ -231,6 +231,8 @@ def main():
         print_gaps(measured, options.rounds)
     if drivers and measured:
         clients.print_table(seen, events.EVENTS, {column: title(column) for column in seen})
+    if any(SERVERS[server].KIND in MEASURED_APART for server, _version, _profile in measured):
+        print("\nOn PostgreSQL the writer and the ordinary clients had separate rounds, and the old primary was restarted %d ms late." % QUIET_MS)
     if costs:
         cost.print_costs(costs)
     if rests:

@@ -1,4 +1,4 @@
-"""What ordinary clients (bed/ordinary.py) see of the bench's events, beside the writer that measures the outage itself."""
+"""What ordinary clients (bed/ordinary.py) see of the bench's events. The outage itself is measured by the bed's writer."""
 
 import statistics
 

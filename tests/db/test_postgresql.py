@@ -148,6 +148,7 @@ def test_a_switchover_does_not_wait_until_the_old_server_has_ended(pair):
     with socket.socket() as silent, first.server.stopped("background writer"):
         with second.server.stopped("walreceiver"):
             number = first.send("close", timeout_us=5000000, target="n2")
+            first.wait(lambda o: o["shuts_down"])
             wait_for(lambda: "stopping" in pathlib.Path(first.server.data, "postmaster.pid").read_text())
             silent.connect(("127.0.0.1", first.server.port))
         seen = first.answer(number)["observation"]
@@ -159,6 +160,7 @@ def test_a_switchover_does_not_wait_until_the_old_server_has_ended(pair):
 def test_a_switchover_to_a_node_that_does_not_receive_leaves_the_server_open(primary):
     with pytest.raises(Refused, match="n2 does not receive"):
         primary.ask("close", timeout_us=5000000, target="n2")
+    assert not primary.fresh()["shuts_down"]
     primary.server.query("INSERT INTO orders VALUES (1)", "app")
 
 

@@ -64,8 +64,9 @@ struct worker_model {
     struct worker_view view, sampled;
     bool has_view;
     uint64_t view_us;
-    uint64_t stalled_us;  /* when a look found its disk hanging last */
-    uint64_t incarnation; /* of the server that it watches, or did */
+    uint64_t shutdown_incarnation; /* the server that a switchover has begun to stop; 0: none */
+    uint64_t stalled_us;           /* when a look found its disk hanging last */
+    uint64_t incarnation;          /* of the server that it watches, or did */
     bool attached;
 
     bool probing, probe_again, probe_write;

@@ -225,6 +225,8 @@ static enum worker_outcome close_server(struct cluster *cluster, unsigned host)
             return worker_fail(worker, "the target does not receive from this server");
         server->closing = true;
         server_kill_sessions(server);
+        worker->shutdown_incarnation = worker->incarnation;
+        worker_report(cluster, host, worker->view_us);
         return go_to(worker, TARGET_HAS_ALL);
     }
     if (flushed < server->log.count)

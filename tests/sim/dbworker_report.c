@@ -85,6 +85,7 @@ static void fill_observation(struct cluster *cluster, unsigned host, uint64_t ob
             out->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_NOT_IN_LOG;
         out->fenced = view->read_only && right_is_fenced(&worker->right, worker->incarnation);
     }
+    out->shuts_down = worker->attached && worker->incarnation == worker->shutdown_incarnation;
     if (worker->state == MHA__DB_STATE__DB_DOWN)
         out->fenced = !worker->right.fencing;
     if (worker->state == MHA__DB_STATE__DB_HUNG) {

@@ -77,8 +77,9 @@ enum error_code pg_alter(struct pg_session *session, const char *name, const cha
 enum error_code pg_reload(struct pg_session *session, const char *name, const char *value, struct error *err);
 /* Both. */
 enum error_code pg_set(struct pg_session *session, const char *name, const char *value, struct error *err);
-/* Immediate shutdown; returns once the postmaster has ended, which it does last. With `ending`, which gets
- * its number, as soon as none of its processes runs a client's statement any more. */
+/* Immediate shutdown; returns once the postmaster has ended, which it does last. If `ending` is given, stores
+ * the postmaster's pid there and returns as soon as no process of the server runs a client's statement any
+ * more. */
 enum error_code pg_stop(struct pg_session *session, pid_t *ending, struct error *err);
 bool pg_is_closed(const struct pg_look *look);
 

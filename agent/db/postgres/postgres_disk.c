@@ -8,6 +8,7 @@
 #include "common/base/clock.h"
 
 #define DISKS_INTERVAL_US 60000000 /* a tablespace may be made at any time */
+#define DISKS_ANSWER_US 5000000    /* one of them may hang */
 
 bool pg_mention_full_disk(const struct pg_known *known, char *text, size_t size)
 {
@@ -24,6 +25,8 @@ bool pg_mention_full_disk(const struct pg_known *known, char *text, size_t size)
 void pg_learn_disks(struct adapter *adapter)
 {
     uint64_t now_us = clock_now_us(), started_us = adapter->known[LINE_TEND].started_us;
+    struct pg_session *session = &adapter->lines[LINE_TEND];
+    enum error_code code;
     struct error ignored;
     PGresult *result;
     int count;
@@ -32,7 +35,10 @@ void pg_learn_disks(struct adapter *adapter)
         return;
     adapter->disks_started_us = started_us;
     adapter->disks_asked_us = now_us;
-    if (pg_query(&adapter->lines[LINE_TEND], "SELECT mha4rdb.disks()", NULL, &result, &ignored) != ERR_OK)
+    session->deadline_us = now_us + DISKS_ANSWER_US;
+    code = pg_query(session, "SELECT mha4rdb.disks()", NULL, &result, &ignored);
+    session->deadline_us = 0;
+    if (code != ERR_OK)
         return;
     count = PQntuples(result) <= STANDSTILL_DISKS ? PQntuples(result) : 0;
     pthread_mutex_lock(&adapter->lock);

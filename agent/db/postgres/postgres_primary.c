@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/eventfd.h>
 
 #include "agent/db/postgres/postgres.h"
 #include "common/base/clock.h"
@@ -180,6 +181,7 @@ static enum error_code hand_over(struct pg_session *session, struct adapter_call
     call->needs_fence = true; /* there is no way back from a shutdown */
     if (code == ERR_OK)       /* whoever was let in before has a process by now */
         code = pg_ping(session, err);
+    eventfd_write(call->shutdown_fd, 1);
     while (code == ERR_OK &&
            (code = pg_number(session, "SELECT mha4rdb.end_sessions()", NULL, &count, err)) == ERR_OK &&
            count > 0)

@@ -133,7 +133,7 @@ enum error_code pg_stop(struct pg_session *session, pid_t *ending, struct error 
         return error_set(err, ERR_IO, "the server's process is not to be seen");
     if (server_process_parent(backend) != postmaster.pid) /* that number is of another PID namespace */
         backend = 0;
-    /* It sleeps so as to be there when its own turn comes. */
+    /* Sleeps, so that this session gets the notice of the shutdown. */
     code = pg_run(session, "SELECT pg_sleep(60) FROM mha4rdb.stop_server('immediate')", NULL, err);
     if (code == ERR_IO)
         code = ERR_OK;

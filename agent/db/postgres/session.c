@@ -112,7 +112,9 @@ static enum error_code lose(struct pg_session *session, struct error *err)
 
 /* ---- connecting ---- */
 
-/* Only an immediate shutdown comes as a notice; whatever else ends a session is an error. */
+/* An immediate shutdown comes as a notice; pg_terminate_backend, with the same SQLSTATE, is an error.
+ * (SIGQUIT by hand to this session alone looks like the former, and makes the postmaster end all others,
+ * too.) */
 static void take_notice(void *context, const PGresult *notice)
 {
     struct pg_session *session = context;

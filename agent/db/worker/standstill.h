@@ -26,8 +26,8 @@ struct standstill {
 enum standstill_cause { STANDSTILL_NONE, STANDSTILL_STOPPED, STANDSTILL_DISK };
 
 void standstill_forget(struct standstill *still);
-/* Call it every 10 ms or so while the server `pid` owes an answer. `has_children`: it works in processes of
- * their own. `disks`: the devices that it writes to; 0: no further one. Once nothing has moved for
+/* Call it every 10 ms or so while the server `pid` owes an answer. `has_children`: it works in child
+ * processes. `disks`: the devices that it writes to; 0: no further one. Once nothing has moved for
  * `enough_us` it says why, each time. Reads a few small files of the kernel's, none of a disk. */
 enum standstill_cause standstill_look(struct standstill *still, pid_t pid, bool has_children,
                                       const dev_t disks[STANDSTILL_DISKS], uint64_t now_us,

@@ -11,10 +11,10 @@
  *   worker_disk.c     whether a closed server's disk writes
  *   worker_commits.c  how long writes wait for an acknowledgement
  *   worker_report.c   what the agent is told
- *   worker_tend.c     what is looked after now and then
  *   worker_check.c    the agent's checks
  *   worker_late.c     until when an answer is waited for
  *   worker_health.c   dead, hung or full
+ *   worker_tend.c     what is looked after now and then
  *   worker_numbers.c  GTIDs that were reset
  *   worker_server.c   the server's process
  *   worker_fence.c    the lease's end and the ladder
@@ -234,6 +234,8 @@ struct worker {
     struct operation pending;
     uint64_t operation_us; /* when the last one began, or ended */
     struct adapter_call call;
+    struct event *shutdown_event;
+    uint64_t shutdown_incarnation; /* the server that a switchover has begun to stop; 0: none */
     enum error_code ops_code;
     struct error ops_error;
     struct operation answering; /* done; its answer waits for a look that began after `answering_us` */

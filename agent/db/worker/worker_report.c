@@ -73,6 +73,7 @@ void worker_fill_observation(struct worker *worker, uint64_t observed_us, Mha__D
     out->incarnation = worker->server.incarnation;
     out->fence_cost_us = lease_fence_cost_us(&worker->right.lease);
     out->trouble = worker->state_text;
+    out->shuts_down = worker->server.pidfd >= 0 && worker->server.incarnation == worker->shutdown_incarnation;
     if (worker->has_view)
         fill_from_view(worker, out);
     if (worker->state == MHA__DB_STATE__DB_HUNG) {

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 
 #include "agent/db/own_address.h"
 #include "agent/db/worker/patience.h"
@@ -120,6 +121,18 @@ static void on_ops_timer(void *arg)
     worker_stop_operation(worker, STOP_DEADLINE);
 }
 
+static void on_shutdown_begun(evutil_socket_t fd, short what, void *arg)
+{
+    struct worker *worker = arg;
+    eventfd_t count;
+
+    (void)what;
+    if (eventfd_read(fd, &count) != 0 || worker->server.pidfd < 0)
+        return;
+    worker->shutdown_incarnation = worker->server.incarnation;
+    worker_report(worker, worker->view_us);
+}
+
 /* What an operation's success means for what is remembered. */
 static void succeeded(struct worker *worker, const struct operation *operation)
 {
@@ -209,5 +222,11 @@ void worker_request(struct worker *worker, const Mha__DbRequest *request)
 bool worker_request_start(struct worker *worker)
 {
     worker->ops_timer = timer_new(worker->base, on_ops_timer, worker);
-    return worker->ops_timer && task_start(&worker->ops_task, "dbw-ops", worker->base, on_ops_done, worker);
+    worker->call.shutdown_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (worker->call.shutdown_fd < 0)
+        return false;
+    worker->shutdown_event =
+        event_new(worker->base, worker->call.shutdown_fd, EV_READ | EV_PERSIST, on_shutdown_begun, worker);
+    return worker->shutdown_event && event_add(worker->shutdown_event, NULL) == 0 && worker->ops_timer &&
+           task_start(&worker->ops_task, "dbw-ops", worker->base, on_ops_done, worker);
 }

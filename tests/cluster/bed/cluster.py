@@ -59,7 +59,7 @@ class Cluster:
     """`kind` of server; data nodes; the arbiter's name or None. database_extra, agent_extra: lines for agent.conf, within the database group
     and outside; server_extra: for the server's configuration. disk_mb: each server's files lie on a disk of their own (node.disk), that can
     be filled, frozen and broken; with ONE_DISK the agent's, too. clocks: each data host has a wall clock of its own (node.clock).
-    server_class: a variant of the kind's. late_start_s: the command by which an agent starts its server in place pauses so long first."""
+    server_class: a variant of the kind's. late_start_s: the command `start` of agent.conf first sleeps this long."""
 
     def __init__(self, run, kind="mariadb", profile="lan", data=("db1", "db2"), arbiter="arb", log_level="info", database_extra="",
                  agent_extra="", rejoin="auto", server_extra="", disk_mb=0, disk_folders=("data",), clocks=False, powercut=False,

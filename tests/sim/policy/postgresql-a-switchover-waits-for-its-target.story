@@ -57,7 +57,7 @@ cluster A B X postgresql
         expect sync B A within 3s
         | 5.76 A server starts in place
         | 5.77 A receives from B and acknowledges
-        | 5.78 B its commits wait for 1 acknowledgement
+        | 5.77 B its commits wait for 1 acknowledgement
         | 5.78 - nobody serves
         | 5.78 - B serves
-        | 5.78 - sync {B A}, acks 1
+        | 5.79 - sync {B A}, acks 1

@@ -46,10 +46,10 @@ cluster A B C postgresql
         expect serves B within 4s
         | 4.44 - switchover to B is asked for
         | 4.45 - nobody serves
+        | 4.45 A has the address no more
         | 4.45 A server dies, open
         | 4.45 B receives no more
         | 4.45 C receives no more
-        | 4.45 A has the address no more
         | 4.45 A leads no more
         | 4.45 B leads term 2
         | 4.45 - primary B, epoch 2 (switchover)
