@@ -54,6 +54,7 @@ static const struct db_kind kinds[] = {
      .waits = DB_WAITS_NAMED,
      .closes_by_stopping = true,
      .holds_commits = true,
+     .slow_after_promotion = true,
      .has_children = true,
      .begins_as_copy = true,
      .socket_prefix = ".s.PGSQL.",

@@ -37,7 +37,9 @@ struct db_kind {
     /* Planned, too, it is closed by its end: that its process is gone is then no failure. */
     bool closes_by_stopping;
     bool holds_commits; /* promoted and still closed, it lets commits wait until it opens, and refuses none */
-    bool has_children;  /* a process for each session, which outlives the server's own if that is killed */
+    bool slow_after_promotion; /* near its end a promotion empties all caches, and each session's next look
+                                  takes long */
+    bool has_children; /* a process for each session, which outlives the server's own if that is killed */
     /* Servers are of one cluster only if one is a copy of the other, so an empty one cannot follow as it is.
      */
     bool begins_as_copy;

@@ -6,6 +6,10 @@
 
 #include "agent/db/postgres/postgres.h"
 #include "agent/db/worker/server_process.h"
+#include "common/base/clock.h"
+
+/* For a postmaster to finish passing a signal on, before it is asked. */
+#define SIGNALS_US 4000
 
 struct pg_memory *pg_memory_enter(struct adapter *adapter, enum adapter_line line)
 {
@@ -83,15 +87,44 @@ enum error_code pg_alter(struct pg_session *session, const char *name, const cha
     return pg_run(session, statement, NULL, err);
 }
 
+/* Of a postmaster that has begun to pass a signal on: it does so in one loop, in which it waits for nothing.
+ */
+static bool is_waiting(pid_t postmaster)
+{
+    uint64_t faults;
+
+    return server_process_state(postmaster, NULL, &faults) == 'S';
+}
+
+/* The postmaster has signalled this session; the others may be next, the probe's among them. A ping costs the
+ * server a process, while clients may be waiting. */
+static enum error_code wait_until_all_are_signalled(struct pg_session *session, struct error *err)
+{
+    uint64_t until_us = clock_now_us() + SIGNALS_US;
+    enum error_code code = ERR_OK;
+
+    while (code == ERR_OK && !is_waiting(pg_session_postmaster(session))) {
+        if (clock_now_us() >= until_us)
+            return pg_ping(session, err);
+        code = pg_pause(session, PG_POLL_US / 4, err);
+    }
+    return code;
+}
+
+/* No row while the setting $1 is not $2; else whether this session has read the configuration since $3. */
+#define HAS_RELOADED "SELECT extract(epoch FROM pg_conf_load_time()) <> $3 WHERE current_setting($1) = $2"
+
 enum error_code pg_reload(struct pg_session *session, const char *name, const char *value, struct error *err)
 {
-    char present[PG_SETTING_BYTES];
-    enum error_code code = pg_run(session, "SELECT pg_reload_conf()", NULL, err);
+    char before[40], reloaded[2] = "";
+    enum error_code code =
+        pg_value(session, "SELECT extract(epoch FROM pg_conf_load_time()), pg_reload_conf()", NULL, before,
+                 sizeof before, err);
 
     while (code == ERR_OK &&
-           (code = pg_value(session, "SELECT current_setting($1)", PG_PARAMETERS(name), present,
-                            sizeof present, err)) == ERR_OK &&
-           strcmp(present, value) != 0)
+           (code = pg_value(session, HAS_RELOADED, PG_PARAMETERS(name, value, before), reloaded,
+                            sizeof reloaded, err)) == ERR_OK &&
+           !reloaded[0])
         code = pg_pause(session, PG_POLL_US / 4, err);
     if (code == ERR_TIMEOUT)
         return error_set(
@@ -99,8 +132,10 @@ enum error_code pg_reload(struct pg_session *session, const char *name, const ch
             "%s does not change by a reload: a configuration file has an error (see pg_file_settings), "
             "or the server's command line sets it",
             name);
-    /* The postmaster has signalled this session; the others may be next, the probe's among them. */
-    return code == ERR_OK ? pg_ping(session, err) : code;
+    if (code != ERR_OK)
+        return code;
+    /* Where the value is what it was, the postmaster may not have begun yet. */
+    return reloaded[0] == 't' ? wait_until_all_are_signalled(session, err) : pg_ping(session, err);
 }
 
 enum error_code pg_set(struct pg_session *session, const char *name, const char *value, struct error *err)
@@ -112,14 +147,12 @@ enum error_code pg_set(struct pg_session *session, const char *name, const char 
 
 /* ---- stopping ---- */
 
-/* The postmaster signals its processes in one loop, in which it neither waits nor collects those that have
- * ended. `backend`: the session's process; 0: not known. */
-static bool has_signalled_all(const struct pg_session *session, pid_t postmaster, pid_t backend)
+/* A postmaster that waits, or has collected an ended process, is done with signalling. `backend`: the
+ * session's process; 0: not known. */
+static bool all_are_told_to_quit(const struct pg_session *session, pid_t postmaster, pid_t backend)
 {
-    uint64_t faults;
-
-    return session->told_to_quit && (server_process_state(postmaster, NULL, &faults) == 'S' ||
-                                     (backend && kill(backend, 0) != 0 && errno == ESRCH));
+    return session->told_to_quit &&
+           (is_waiting(postmaster) || (backend && kill(backend, 0) != 0 && errno == ESRCH));
 }
 
 enum error_code pg_stop(struct pg_session *session, pid_t *ending, struct error *err)
@@ -138,7 +171,7 @@ enum error_code pg_stop(struct pg_session *session, pid_t *ending, struct error 
     if (code == ERR_IO)
         code = ERR_OK;
     while (code == ERR_OK && !server_process_is_dead(&postmaster) &&
-           !(ending && has_signalled_all(session, postmaster.pid, backend)))
+           !(ending && all_are_told_to_quit(session, postmaster.pid, backend)))
         code = pg_pause(session, PG_POLL_US / 2, err);
     if (code == ERR_OK && ending)
         *ending = postmaster.pid;

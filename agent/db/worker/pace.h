@@ -3,7 +3,7 @@
  * While the agent waits for a change it asks for a watch, a look every few milliseconds. A look costs the
  * server one or two, which it needs for the failover that is being watched. So a watch is slack
  *
- * - while an operation runs, whose answer brings its own look;
+ * - while an operation runs, whose answer brings its own look (but see worker_looks_meanwhile);
  * - while the server is at rest: closed, with nothing to receive or apply;
  * - while it only follows a primary that sees for itself, in a switchover, when this one has everything;
  * - once it has done its part, being opened or holding the new epoch's record, and the clients come back.

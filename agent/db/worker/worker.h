@@ -281,6 +281,8 @@ enum db_op worker_running(const struct worker *worker);
 struct right_seen worker_seen(const struct worker *worker);
 /* The running operation is to end the server: that it goes away is no failure. */
 bool worker_stops_server(const struct worker *worker);
+/* The running operation makes the next look slow: that one is not to be the one that its answer waits for. */
+bool worker_looks_meanwhile(const struct worker *worker);
 /* Ends the running operation early; a pending one waits. */
 void worker_stop_operation(struct worker *worker, enum adapter_stop stop);
 

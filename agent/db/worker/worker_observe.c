@@ -50,6 +50,8 @@ static bool only_follows(const struct worker *worker)
 
 static uint64_t interval_us(const struct worker *worker, uint64_t now_us)
 {
+    if (worker_looks_meanwhile(worker))
+        return LOOK_PAUSE_US;
     return pace_interval_us(&worker->pace, now_us, MS_TO_US(worker->settings.probe_interval_ms),
                             worker->running.id != 0 || only_follows(worker));
 }

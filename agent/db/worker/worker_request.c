@@ -92,6 +92,8 @@ static void begin(struct worker *worker)
         worker->opening = worker->starts_saved = worker->starts;
         worker_judge(worker);
     }
+    if (worker_looks_meanwhile(worker))
+        worker->look_again = true;
     task_run(&worker->ops_task, ops_job, worker);
 }
 

@@ -25,6 +25,11 @@ bool worker_stops_server(const struct worker *worker)
            worker->running.order.target[0];
 }
 
+bool worker_looks_meanwhile(const struct worker *worker)
+{
+    return worker->settings.kind->slow_after_promotion && worker_running(worker) == DB_OP_PROMOTE;
+}
+
 struct right_seen worker_seen(const struct worker *worker)
 {
     return (struct right_seen){
