@@ -175,7 +175,7 @@ def test_10_file_system_read_only(cluster):
     cluster.begin()
     old, new, _gap = fail_over(cluster, lambda old: old.disk.fail(), 60)
     assert not cluster.has_vip(old)
-    recorded(cluster, "failover", old, new, ["read-only", "does not listen any more", "its process has ended"])
+    recorded(cluster, "failover", old, new, ["read-only", "does not listen any more", "the server shuts down", "its process has ended"])
     repaired(cluster, old)
 
 

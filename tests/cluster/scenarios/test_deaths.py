@@ -211,7 +211,8 @@ def test_14_the_best_is_promoted(cluster):
     best = next(n for n in cluster.others(primary) if n is not lagging)
     cluster.switch.block_port(cluster.port, [lagging])
     cluster.wait_acknowledged(wire.now_ns() + 50_000_000, 20, count=100)
-    assert {a.key for a in cluster.writes().acks} - rows.written(lagging.server).keys(), "it does not lag"
+    # What the primary sends still arrives, until its TCP window is used up.
+    wait_for("it lags", lambda: len(cluster.writes().keys - rows.written(lagging.server).keys()) >= 50, 20)
     primary.power_off()
     assert cluster.wait_primary(30) is best
     cluster.wait_acknowledged(wire.now_ns(), 20)
