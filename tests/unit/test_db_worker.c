@@ -151,6 +151,7 @@ static int start(struct worker *worker)
     db.received = "0-1-10";
     db.stopped = false;
     worker->settings.probe_interval_ms = worker->settings.probe_timeout_ms = 60000;
+    worker->settings.kind = db_kind_find("mariadb");
     worker->settings.standstill_timeout_ms = 60000;
     worker->agent_fd = ends[0];
     worker->kill_pidfd = -1;
