@@ -120,7 +120,7 @@ def on_one_cluster(server, profile, plan, ordinary, results):
 
 
 def ordinary_alone(server, profile, name, rounds, ordinary):
-    """All rounds of one event; returns what did not hold. The watcher runs only where a host dies: who connects then is told by its notes."""
+    """All rounds of one event; returns what did not hold. The watcher runs only if a host dies: its notes show when the address moved."""
     event = events.EVENTS[name]
     with host.Run("release", "bench") as run:
         cluster = new_cluster(run, server, profile, [name])

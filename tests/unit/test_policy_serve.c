@@ -367,10 +367,8 @@ static void test_two_members_hold_the_record(void)
     CU_ASSERT_EQUAL(w.out.order.name_count, 4);
 }
 
-/* OPEN fails: neither it nor what leads to it is asked for again at once. */
-static void test_failed_opening_is_not_repeated_at_once(void)
+static void decide_until_it_opens(void)
 {
-    all_well();
     w.db[A].open = false;
     w.db[A].read_only = w.db[A].fenced = true;
     w.db[B].executed = w.db[B].received = (char *)"0-1-10";
@@ -378,6 +376,13 @@ static void test_failed_opening_is_not_repeated_at_once(void)
     later(1000);
     decide();
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_OPEN);
+}
+
+/* OPEN fails: neither it nor what leads to it is asked for again at once. */
+static void test_failed_opening_is_not_repeated_at_once(void)
+{
+    all_well();
+    decide_until_it_opens();
     w.input.failed_op = DB_OP_OPEN;
     w.input.failed_us = w.input.now_us;
     w.input.db_settled = false;
@@ -404,13 +409,8 @@ static void test_address_comes_with_the_first_opening_only(void)
     all_well();
     kind = *w.input.settings.kind;
     w.input.settings.kind = &kind;
-    w.db[A].open = w.vip.held = false;
-    w.db[A].read_only = w.db[A].fenced = true;
-    w.db[B].executed = w.db[B].received = (char *)"0-1-10";
-    decide();
-    later(1000);
-    decide();
-    CU_ASSERT_EQUAL(w.out.order.op, DB_OP_OPEN);
+    w.vip.held = false;
+    decide_until_it_opens();
     CU_ASSERT_FALSE(w.out.vip_hold); /* this server would refuse writes */
     kind.holds_commits = true;
     decide();

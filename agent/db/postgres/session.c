@@ -13,8 +13,8 @@
 #include "agent/db/password.h"
 #include "common/base/clock.h"
 
-/* Whatever the server, its database or the role have set for people is not meant for us. Without a generic
- * plan a session's first five looks are each planned anew, and an operation's are among those. */
+/* Whatever the server, its database or the role have set for people is not meant for us. By default the
+ * server plans a prepared statement anew the first five times, which would slow the looks of a failover. */
 #define OWN_OPTIONS                                                                                          \
     "-c synchronous_commit=local -c statement_timeout=0 -c lock_timeout=0 -c idle_session_timeout=0 "        \
     "-c default_transaction_read_only=off -c default_transaction_isolation=read\\ committed "                \
