@@ -2,6 +2,7 @@
  * snapshots of it. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "agent/agent.h"
 #include "common/base/clock.h"
@@ -29,6 +30,16 @@ static void log_sync(const struct agent *agent, const char *reason)
         used += (size_t)snprintf(members + used, sizeof members - used, "%s%s", i ? ", " : "",
                                  name_of(agent, sync->members[i].node));
     log_notice("sync set: {%s}, acknowledgements %u%s%s", members, sync->acks, reason[0] ? ": " : "", reason);
+}
+
+static void log_aside(const struct agent *agent, const struct cluster_command *command)
+{
+    const char *what = "to be made anew";
+    const char *why = command->by_operator ? "an operator asked for it" : command->text;
+
+    if (command->aside == MHA__ASIDE_KIND__ASIDE_DRAIN)
+        what = strcmp(command->text, CLUSTER_MAINTENANCE) == 0 ? "in maintenance" : "drained";
+    log_notice("%s is %s%s%s", name_of(agent, command->node), what, why[0] ? ": " : "", why);
 }
 
 static void log_settings(const struct cluster_command *command)
@@ -91,12 +102,7 @@ static void log_command(const struct agent *agent, const struct cluster_command 
                     name_of(agent, command->node));
         break;
     case COMMAND_ASIDE:
-        log_notice("%s is %s%s%s", name_of(agent, command->node),
-                   command->aside == MHA__ASIDE_KIND__ASIDE_DRAIN ? "drained" : "to be made anew",
-                   command->by_operator ? ": an operator asked for it"
-                   : command->text[0]   ? ": "
-                                        : "",
-                   command->text);
+        log_aside(agent, command);
         break;
     case COMMAND_ASIDE_CANCEL:
         log_notice("request %llu is cancelled", (unsigned long long)command->id);

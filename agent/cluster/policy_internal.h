@@ -123,6 +123,9 @@ const char *policy_disk_trouble(const Mha__DbObservation *db);
 
 /* ---- promotion.c ---- */
 
+/* `node` has left the sync set for maintenance, a drain or a rebuild; if so, `why` gets a sentence. */
+bool policy_kept_out(const struct policy_input *input, const struct policy_node *node, char *why,
+                     size_t why_size);
 /* May `node` be promoted, as far as its own report tells? `why` gets a sentence when not. */
 bool policy_promotable(const struct policy_input *input, const struct policy_node *node, char *why,
                        size_t why_size);

@@ -148,6 +148,21 @@ static bool holds_what_others_represent(const struct policy_input *input, const 
     return r.heard >= r.needed && !r.more;
 }
 
+bool policy_kept_out(const struct policy_input *input, const struct policy_node *node, char *why,
+                     size_t why_size)
+{
+    const struct cluster_aside *aside = cluster_aside_find(input->state, node->id);
+
+    if (!aside || cluster_sync_find(&input->state->sync, node->id))
+        return false;
+    if (cluster_aside_maintained(aside))
+        snprintf(why, why_size, "it is in maintenance: mhactl maintenance %s off ends that", node->name);
+    else
+        snprintf(why, why_size, "it is rebuilt or drained: mhactl rebuild --node %s --cancel ends that",
+                 node->name);
+    return true;
+}
+
 bool policy_promotable(const struct policy_input *input, const struct policy_node *node, char *why,
                        size_t why_size)
 {
@@ -180,16 +195,8 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
                  db->trouble[0] ? db->trouble : "its applier is stopped");
         return false;
     }
-    if (!member && cluster_aside_find(state, node->id) &&
-        cluster_aside_maintained(cluster_aside_find(state, node->id))) {
-        snprintf(why, why_size, "it is in maintenance: mhactl maintenance %s off ends that", node->name);
+    if (policy_kept_out(input, node, why, why_size))
         return false;
-    }
-    if (!member && cluster_aside_find(state, node->id)) {
-        snprintf(why, why_size, "it is rebuilt or drained: mhactl rebuild --node %s --cancel ends that",
-                 node->name);
-        return false;
-    }
     if (state->force.id && state->force.node == node->id)
         return true;
     if (input->settings.kind->begins_as_copy &&

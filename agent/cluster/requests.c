@@ -261,6 +261,9 @@ bool policy_request_switchover(const struct policy_input *input, uint64_t to, ui
                     "", "");
     if (target->self)
         return fail(error, error_size, "%s is the primary already%s", target->name, "");
+    /* First the reason that lasts: the agent and the database of such a node come and go. */
+    if (policy_kept_out(input, target, why, sizeof why))
+        return fail(error, error_size, "%s cannot become the primary: %s", target->name, why);
     if (!policy_node_reachable(input, target))
         return fail(error, error_size, "%s is not heard; is its agent running?%s", target->name, "");
     if (!policy_promotable(input, target, why, sizeof why) && !may_join(input, target))

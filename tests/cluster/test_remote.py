@@ -127,9 +127,10 @@ def people_on_other_machines(cluster):
     wait_for("both are in sync", lambda: all(n["in_sync"] for n in cluster.known_status()["nodes"] if n["kind"] == "data"), 60)
     assert "is the primary: move it first" in jane.refused("maintenance", new.name, "on")
     assert "is in maintenance" in jane.mhactl("maintenance", old.name, "on").stdout
+    assert noted(cluster, r"(?m)%s is in maintenance: an operator asked for it$" % old.name)
     old.host.kill("agent")
     old.host.start("agent")
-    wait_for("its agent is back", lambda: cluster.status(old), 30)
+    wait_for("its agent is back, and knows whom to ask", lambda: (cluster.status(old) or {}).get("leader") == new.name, 30)
     assert "in maintenance" in jane.refused("switchover", "--to", old.name)
     assert jane.mhactl("maintenance", old.name, "off").returncode == 0
     wait_for("it is in sync again", lambda: all(n["in_sync"] for n in cluster.known_status()["nodes"] if n["kind"] == "data"), 60)

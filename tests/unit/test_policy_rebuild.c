@@ -354,6 +354,32 @@ static void test_requests(void)
                            "no open primary"));
 }
 
+static bool refused_for_maintenance(void)
+{
+    struct cluster_command command;
+    char error[256];
+
+    return refused(policy_request_switchover(&w.input, C, 0, &command, error, sizeof error), error,
+                   "c cannot become the primary: it is in maintenance");
+}
+
+/* The host of C is off, or on its way back: that is no news to the one who works on it, and mending it would
+ * not help. */
+static void refusal_names_maintenance(void)
+{
+    uint64_t heard_us = w.nodes[C - 1].heard_us;
+
+    CU_ASSERT_TRUE(refused_for_maintenance());
+    w.nodes[C - 1].heard_us = 0;
+    CU_ASSERT_TRUE(refused_for_maintenance());
+    w.nodes[C - 1].heard_us = heard_us;
+    w.db[C].state = MHA__DB_STATE__DB_UNKNOWN;
+    CU_ASSERT_TRUE(refused_for_maintenance());
+    w.db[C].state = MHA__DB_STATE__DB_DOWN;
+    CU_ASSERT_TRUE(refused_for_maintenance());
+    w.db[C].state = MHA__DB_STATE__DB_UP;
+}
+
 /* Somebody works on the host: for as long as it takes, and then it is one like the others. */
 static void test_maintenance(void)
 {
@@ -380,6 +406,7 @@ static void test_maintenance(void)
     w.db[B].state = MHA__DB_STATE__DB_UP;
     decide();
     CU_ASSERT_FALSE(w.out.propose);
+    refusal_names_maintenance();
     later(3600u * E_US);
     decide();
     CU_ASSERT_FALSE(w.out.propose);
