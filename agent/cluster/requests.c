@@ -445,14 +445,13 @@ static bool may_leave(const struct policy_input *input, uint64_t node, bool lost
                       size_t error_size)
 {
     const struct cluster_state *state = input->state;
+    const struct policy_node *found = policy_find_node(input, node);
     const char *name = policy_node_name(input, node);
 
     if (input->raft->role != RAFT_LEADER || !input->raft->ready)
         return fail(error, error_size, "%s does not lead now; ask again%s", input->self->name, "");
     if (node == 0)
         return true;
-    if (input->proposal_pending) /* it may take that node into the sync set */
-        return fail(error, error_size, "something is being agreed on; ask again in a moment%s%s", "", "");
     if (state->primary.node == node && !lost)
         return fail(error, error_size, "%s is the primary: move it first with mhactl switchover%s", name, "");
     if (cluster_sync_find(&state->sync, node) && !lost)
@@ -476,6 +475,8 @@ static bool may_leave(const struct policy_input *input, uint64_t node, bool lost
     if (state->pause.id && state->pause.holder == node &&
         input->now_us < input->raft->leader_since_us + state->pause.length_us)
         return fail(error, error_size, "%s held a pause, which ends by itself; ask again then%s", name, "");
+    if (input->proposal_pending && !(found && found->arbiter)) /* it may take that node into the sync set */
+        return fail(error, error_size, "something is being agreed on; ask again in a moment%s%s", "", "");
     return true;
 }
 

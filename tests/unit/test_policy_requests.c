@@ -216,6 +216,20 @@ static void test_who_may_leave_the_group(void)
     CU_ASSERT_FALSE(policy_may_leave(&w.input, C, error, sizeof error));
 }
 
+/* The leader proposes things of its own at any time, and an operator cannot know when. */
+static void test_a_pending_proposal_delays_only_whom_it_may_concern(void)
+{
+    char error[512];
+
+    all_well();
+    w.input.proposal_pending = true;
+    CU_ASSERT_FALSE(policy_may_leave(&w.input, A, error, sizeof error));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error, "is the primary"));
+    CU_ASSERT_FALSE(policy_may_leave(&w.input, B, error, sizeof error));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error, "is in the sync set"));
+    CU_ASSERT_TRUE(policy_may_leave(&w.input, ARB, error, sizeof error));
+}
+
 /* Its agent's directory is lost, its server may be the only one that has everything: not for a forced
  * failover to somebody else that loses what it has. */
 static void test_the_last_primary_is_replaced_once_it_is_gone(void)
@@ -398,6 +412,8 @@ int main(void)
         {"only its holder ends a pause", test_only_the_holder_ends_a_pause},
         {"no switchover in a pause", test_no_switchover_in_a_pause},
         {"who may leave the group", test_who_may_leave_the_group},
+        {"a pending proposal delays only whom it may concern",
+         test_a_pending_proposal_delays_only_whom_it_may_concern},
         {"the last primary is replaced once it is gone", test_the_last_primary_is_replaced_once_it_is_gone},
         {"who still receives stays", test_who_still_receives_stays},
         {"a switchover to a standby", test_switchover_to_a_standby},
