@@ -230,7 +230,7 @@ def main():
     if measured:
         print_gaps(measured, options.rounds)
     if drivers and measured:
-        clients.print_table(seen, events.EVENTS, {column: title(column) for column in seen})
+        clients.print_table(seen, events.EVENTS, {column: title(column) for column in seen}, sum(BESIDE.values(), []))
     if any(SERVERS[server].KIND in MEASURED_APART for server, _version, _profile in measured):
         print("\nOn PostgreSQL the writer and the ordinary clients had separate rounds, and the old primary was restarted %d ms late." % QUIET_MS)
     if costs:
