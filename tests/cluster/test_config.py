@@ -71,6 +71,7 @@ def test_settings_change_while_it_serves(cluster):
     # Unset, the files count again.
     change(cluster, replica, "unset", "probe_timeout_ms", "pause_length_ms")
     assert settings(cluster, replica) == before
+    cluster.wait_in_sync(60)  # the replica may have given up on the server that stood still
     old, _new, gap = fail_over(cluster, lambda old: old.host.signal("database", signal.SIGSTOP))
     assert gap < 10000
     rejoin(cluster, old)

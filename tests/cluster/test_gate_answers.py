@@ -86,6 +86,7 @@ def test_the_gate_tells_what_is(make_cluster):
     assert [get(node, "/api/leader-check")[0] for node in (primary, replica)] == [200, 404]
 
     # as Prometheus does
+    wait_for("both have heard that it may take over", lambda: all(metrics(node)["successors", ""] for node in cluster.data), 20)
     there, here = metrics(replica), metrics(primary)
     for name, values in {"primary": (1, 0), "replica": (0, 1), "vip_held": (1, 0), "database_writable": (1, 0), "replicating": (0, 1),
                          "serving": (1, 1), "successors": (1, 1), "quorum_margin": (1, 1), "in_sync": (1, 1), "database_up": (1, 1)}.items():

@@ -46,8 +46,8 @@ def test_another_nodes_server(make_cluster):
     assert result.returncode == 2 and "agent.conf:" in result.stderr and wrong in result.stderr, result
     replica.host.stop("agent")
     replica.host.start("agent")  # as after an upgrade: it goes on, and says so
-    cluster.wait_in_sync()
     wait_for("the check names it", lambda: wrong in cluster.mhactl("check", node=primary).stdout, 20)
+    cluster.wait_in_sync()  # only now: until the new agent has reported, the leader tells of the old one
     for node in cluster.data:
         result = cluster.mhactl("check", node=node)
         assert result.returncode == 1 and 'host = "%s"' % replica.host.address in result.stdout, result

@@ -202,6 +202,7 @@ def test_switchover_looks_before_it_begins(cluster):
 
     replica.host.kill("vipd")
     wait_for("vipd is missed", lambda: about(check(cluster, primary), replica.name, "VIP"), 20)
+    wait_for("the first start has been given its time", lambda: (cluster.status(primary) or {}).get("history", [{}])[-1].get("at"), 30)
     before = (cluster.status(primary) or {}).get("history")
     for asked in cluster.data:
         only = cluster.mhactl("-o", "json", "switchover", "--check", "--to", replica.name, node=asked)

@@ -295,6 +295,10 @@ class Cluster:
         least = least or len(self.data)
         members = min(least, self.sync_size)
 
+        def stays(node, primary):
+            """A member that the leader last saw in trouble may be dropped in the next moment, though its server is well again."""
+            return node["in_sync"] and (node["name"] == primary.name or node["reachable"] and bool((node["database"] or {}).get("receiving")))
+
         def ready():
             primary = self.primary()
             if not primary:
@@ -304,8 +308,8 @@ class Cluster:
                 return False
             if members > 1 and not primary.server.commits_wait():
                 return False
-            status = self.data_status()
-            return bool(status) and sum(n["in_sync"] for n in status["nodes"]) >= members
+            status = self.status(primary) or self.data_status()
+            return bool(status) and status["quorum"] and sum(stays(n, primary) for n in status["nodes"]) >= members
 
         def quietly():
             try:
