@@ -354,12 +354,12 @@ void policy_serve(struct policy_tracker *tracker, const struct policy_input *inp
             policy_lose_primary(tracker, input, output, trouble);
             return;
         }
-        if (trouble)
-            policy_wait(output, "%s, and no other node may be promoted", trouble);
     }
     policy_keep_sync_set(tracker, input, output);
     if (db->open)
         policy_keep_asides(tracker, input, output);
+    if (trouble) /* said last, so that no lesser matter takes its place */
+        policy_wait(output, "%s, and no other node may be promoted", trouble);
     report_phases(tracker, input, output);
     if (db->open)
         tell_written(tracker, input, output);

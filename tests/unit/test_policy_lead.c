@@ -320,6 +320,21 @@ static void test_learners_are_not_waited_for(void)
     CU_ASSERT_EQUAL(w.out.command.sync.count, 1);
 }
 
+/* No client is served, which matters more than whatever the sync set waits for. */
+static void test_trouble_with_the_address_is_told_first(void)
+{
+    all_well();
+    sync_is(1, 0);
+    w.db[A].replicas_locked_out = true;
+    w.vip.held = false;
+    w.vip.conflict = true;
+    decide();
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "lets no replica connect"));
+    later(E_US);
+    decide();
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "another host answers for the address"));
+}
+
 int main(void)
 {
     static const struct policy_test tests[] = {
@@ -337,6 +352,7 @@ int main(void)
         {"a pause holds over a restart", test_pause_holds_over_a_restart},
         {"a single data node", test_single_node},
         {"learners are not waited for", test_learners_are_not_waited_for},
+        {"trouble with the address is told first", test_trouble_with_the_address_is_told_first},
     };
 
     return run_policy_tests("policy: lead", tests, sizeof tests / sizeof tests[0]);
