@@ -10,7 +10,7 @@ import time
 import pymysql
 import pytest
 
-from clients import Writer, create_orders, stalls
+from clients import Writer, create_orders, stalls, wait_for
 from dbworker import Refused, cures
 from sql_server import AGENT_PASSWORD, REPLICATION_PASSWORD
 
@@ -490,8 +490,8 @@ def test_what_is_in_the_way_of_a_source(server, worker):
     found = worker.ask("check", switchover=True)["findings"]
     assert subjects(found) == ["sessions"] and f"connection {root.thread_id()} of root@localhost" in found[0]["problem"]
     assert "KILL" not in found[0]["remedy"]  # its commit may wait for an acknowledgement, and would be let go
-    root.close()
-    assert "sessions" not in subjects(worker.ask("check", switchover=True)["findings"])
+    root.close()  # a session ends a moment after its connection
+    wait_for(lambda: "sessions" not in subjects(worker.ask("check", switchover=True)["findings"]))
     holder = server.app()
     holder.begin()
     with holder.cursor() as c:
@@ -510,7 +510,7 @@ def test_what_is_in_the_way_of_a_source(server, worker):
     assert found["transactions"]["fatal"] and "SLEEP(60)" in found["transactions"]["problem"]
     run_remedy(server, found["transactions"])
     endless.join(10)
-    assert "transactions" not in subjects(worker.ask("check", switchover=True)["findings"])
+    wait_for(lambda: "transactions" not in subjects(worker.ask("check", switchover=True)["findings"]))
     with backup.cursor() as c:
         c.execute("FLUSH TABLES WITH READ LOCK")
     found = {f["subject"]: f for f in worker.ask("check", switchover=True)["findings"]}

@@ -11,7 +11,7 @@ import time
 import pymysql
 import pytest
 
-from clients import Raw, Writer, create_orders, stalls, values
+from clients import Raw, Writer, create_orders, stalls, values, wait_for
 from dbworker import Refused
 from mysql_server import MYSQL
 from priority import urgent
@@ -563,7 +563,7 @@ def test_a_switchover_is_looked_at_from_both_sides(pair):
     assert subjects(found) == {"transactions"} and re.search(r"app@localhost", found[0]["problem"]), found
     with first.server.root() as c:
         c.execute(found[0]["remedy"].split(";")[0])
-    assert first.ask("check", switchover=True)["findings"] == []
+    wait_for(lambda: first.ask("check", switchover=True)["findings"] == [])  # a session ends a moment after KILL returns
     found = second.ask("check", switchover=True)["findings"]
     assert subjects(found, fatal=True) == {"replication"} and "START REPLICA SQL_THREAD" in found[0]["remedy"]
 

@@ -450,6 +450,7 @@ def test_17_statements_that_change_no_data(cluster):
     cluster.wait_in_sync(60)
     replica.host.kill("agent")  # its next one compares anew
     replica.host.start("agent")
+    wait_for("it follows", lambda: any(n["self"] and n["role"] == "replica" for n in (cluster.status(replica) or {"nodes": []})["nodes"]), 20)
     cluster.wait_in_sync(60)
     event = wire.now_ns()
     primary.power_off()

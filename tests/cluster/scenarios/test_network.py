@@ -225,7 +225,7 @@ def test_25_another_host_holds_it(cluster):
     wait_for("the conflict is reported", lambda: squatter.mac in logs(cluster, "vipd") and VIP in logs(cluster, "vipd"), 20)
     sleep_ms(2 * ELECTION_MS)
     assert not any(cluster.has_vip(n) for n in cluster.data), "it was fought over"
-    assert "address" in words(cluster) or VIP in words(cluster), words(cluster)
+    wait_for("the status names it", lambda: any(word in words(cluster) for word in ("address", VIP)), 20)
     squatter.ip_batch("address del %s/24 dev eth0\n" % VIP)
     cluster.wait_primary(30)
     cluster.wait_in_sync(60)

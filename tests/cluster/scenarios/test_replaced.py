@@ -91,6 +91,7 @@ def test_wiped_agent_of_the_last_primary(cluster):
     wait_for("its agent answers", lambda: cluster.status(other))
     wipe(last)
     wait_stranger(cluster, other, last.name)
+    wait_for("the other one leads", lambda: (cluster.status(other) or {}).get("leader") == other.name, 30)
     no_primary_for(cluster, cluster.data, 2 * ELECTION_MS)
     result = member(cluster, "replace", last.name, node=other)
     assert result.returncode == 0, result
