@@ -111,9 +111,9 @@ rebuild = {{ receive = "{self.command if receive is None else receive}"; rate_mb
         """... and come back, as a standby."""
         self.run("SELECT pg_logical_emit_message(true, 'mha4rdb', '')")  # flushes what open transactions have written
         self.server.kill()
-        wait_for(self._starts)
+        wait_for(self.starts)
 
-    def _starts(self):
+    def starts(self):
         """Not while a process of the last one is left."""
         self.start()
         return self.server.alive()

@@ -3,6 +3,7 @@
 import contextlib
 import glob
 import os
+import pathlib
 import signal
 import subprocess
 import sys
@@ -233,6 +234,54 @@ def test_a_copy_that_is_made_during_a_transaction_with_many_savepoints(nodes):
     job.done()
     assert empty.server.value("current_setting('primary_conninfo')") == "" and REPLICATION_PASSWORD not in open(empty.server.log).read()
     check_rejoins(empty, primary)
+
+
+# ---- prepared transactions: it takes PostgreSQL 17 or later to lose one ----
+
+def prepare_around_a_checkpoint(node):
+    """Only its file tells of the first; the second is replayed from the WAL, whether it has a file or not."""
+    node.run("BEGIN", "INSERT INTO orders VALUES (901)", "PREPARE TRANSACTION 'before'", "CHECKPOINT")
+    node.run("SELECT pg_current_xact_id()")  # the very first one after a checkpoint is not lost
+    node.run("BEGIN", "INSERT INTO orders VALUES (902)", "PREPARE TRANSACTION 'after'")
+
+
+def check_commits_both(node, epoch):
+    node.promote(epoch)
+    node.run("COMMIT PREPARED 'before'", "COMMIT PREPARED 'after'")
+    assert {901, 902} <= node.server.orders()
+
+
+@pytest.mark.parametrize("how", ["rewinding", pytest.param("copying", marks=full)])
+def test_prepared_transactions_outlive_a_rebuild(nodes, how, capfd):
+    old, new = nodes(), nodes()
+    for node in (old, new):
+        node.server.options += ["-c", "max_prepared_transactions=2"]
+    serve(old, new)
+    prepare_around_a_checkpoint(old)
+    fail_over(old, new, "INSERT INTO orders VALUES (777001)")
+    if how == "copying":
+        new.server.alter("wal_keep_size", "0")
+        new.run("SELECT pg_switch_wal()", "CHECKPOINT")
+    assert how in phases(old.receive(new).done())
+    assert "may miss prepared transactions" not in capfd.readouterr().err
+    check_rejoins(old, new)
+    old.stop_following()
+    check_commits_both(old, 6)
+
+
+def test_prepared_transactions_outlive_a_crash_during_a_checkpoint(nodes):
+    node = nodes()
+    node.server.options += ["-c", "max_prepared_transactions=2"]
+    serve(node)
+    prepare_around_a_checkpoint(node)
+    control = pathlib.Path(node.path("global", "pg_control"))
+    before = control.read_bytes()
+    node.run("CHECKPOINT")
+    node.server.kill()
+    node.server.process.wait()
+    control.write_bytes(before)  # the last thing that a checkpoint writes
+    wait_for(node.starts)
+    check_commits_both(node, 3)
 
 
 # ---- what is set aside ----
