@@ -318,6 +318,7 @@ static const struct adapter_kind adapter_postgresql = {
     .renew = renew,
     .write_closed = write_closed,
     .tend = tend,
+    .tend_learns_disks = true,
     .write_logged = write_logged,
     .doubt = pg_doubt,
     .prepare_fence = prepare_fence,

@@ -255,6 +255,7 @@ struct adapter_kind {
     /* Now and then, while it is up: whether replicas can read the file that its log is written to, and a new
      * one begun if they cannot. What is still wrong then the next looks tell. NULL: ask_log sees to that. */
     enum error_code (*tend)(struct adapter *adapter, struct error *err);
+    bool tend_learns_disks; /* those that `doubt` tells of */
 
     /* ---- commits line ---- */
 

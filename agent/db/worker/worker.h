@@ -216,7 +216,8 @@ struct worker {
     /* what is looked after now and then */
     struct task tend_task;
     struct timer *tend_timer;
-    bool tend_down; /* the job's argument: the server is down */
+    bool tend_down;  /* the job's argument: the server is down */
+    bool tend_again; /* as soon as the running one has ended */
     struct error tend_error;
     char lost_log[256];     /* the job's result: why it cannot start; "" */
     char cannot_start[320]; /* the same, for an operator */
@@ -331,6 +332,8 @@ void worker_fill_observation(struct worker *worker, uint64_t observed_us, Mha__D
 /* ---- worker_tend.c ---- */
 
 bool worker_tend_start(struct worker *worker);
+/* After a server's first answer: until its disks are known, a standstill of theirs cannot be seen. */
+void worker_learn_disks(struct worker *worker);
 
 /* ---- worker_check.c ---- */
 

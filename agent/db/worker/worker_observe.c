@@ -185,8 +185,10 @@ static void seen_up(struct worker *worker)
     if (worker->probe_began_us > worker->operation_us)
         pace_seen(&worker->pace, &worker->view, worker->source_epoch);
     worker_note_record(worker);
-    if (first)
+    if (first) {
         worker_note_boot(worker);
+        worker_learn_disks(worker);
+    }
     if (first || worker->probe_began_us >= worker->prepared_us + PREPARE_INTERVAL_US) {
         worker_prepare_fence(worker);
         worker_prepare_doubt(worker);

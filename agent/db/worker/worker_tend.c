@@ -27,6 +27,7 @@ static void on_tend_timer(void *arg)
 {
     struct worker *worker = arg;
 
+    worker->tend_again = false;
     worker->tend_down = worker->state == MHA__DB_STATE__DB_DOWN;
     task_run(&worker->tend_task, tend_job, worker);
 }
@@ -35,6 +36,7 @@ static void on_tend_done(void *context)
 {
     struct worker *worker = context;
     bool down = worker->state == MHA__DB_STATE__DB_DOWN, known = worker->cannot_start[0] != '\0';
+    uint64_t interval_us = down ? TEND_DOWN_INTERVAL_US : TEND_INTERVAL_US;
 
     if (worker->tend_error.code != ERR_OK)
         log_debug("%s", worker->tend_error.text);
@@ -48,7 +50,17 @@ static void on_tend_done(void *context)
         log_error("%s", worker->cannot_start);
         worker_report(worker, clock_now_us());
     }
-    timer_set(worker->tend_timer, clock_now_us() + (down ? TEND_DOWN_INTERVAL_US : TEND_INTERVAL_US));
+    timer_set(worker->tend_timer, clock_now_us() + (worker->tend_again ? 0 : interval_us));
+}
+
+void worker_learn_disks(struct worker *worker)
+{
+    if (!worker->kind->tend_learns_disks || worker->doubt.disks[0])
+        return;
+    if (task_busy(&worker->tend_task))
+        worker->tend_again = true;
+    else
+        timer_set(worker->tend_timer, clock_now_us());
 }
 
 bool worker_tend_start(struct worker *worker)
