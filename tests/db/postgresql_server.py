@@ -142,6 +142,14 @@ class Server:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGCONT)
 
+    def leave_unused_segments(self):
+        """All zeros, as those that a server makes in advance; so many that one of them is the first in its directory."""
+        for number in range(500):
+            path = os.path.join(self.data, "pg_wal", "%08X%08X%08X" % (1, 9, number))
+            with open(path, "wb") as f:
+                f.truncate(1 << 20)
+            give(path, SERVER_UID)
+
     def alive(self):
         return self.process.poll() is None
 

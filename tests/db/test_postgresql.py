@@ -305,6 +305,7 @@ def test_a_primary_that_dies_within_a_transaction_with_many_savepoints_comes_bac
         cursor.execute("BEGIN; " + "".join(f"SAVEPOINT s; INSERT INTO orders VALUES ({i}); " for i in range(100)))
         primary.server.query("CHECKPOINT; INSERT INTO orders VALUES (-1)")
         primary.server.kill()
+    primary.server.leave_unused_segments()
     primary.server.start()
     assert primary.up()["read_only"] and primary.server.orders() == {-1}
 

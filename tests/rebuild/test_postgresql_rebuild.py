@@ -280,6 +280,7 @@ def test_prepared_transactions_outlive_a_crash_during_a_checkpoint(nodes):
     node.server.kill()
     node.server.process.wait()
     control.write_bytes(before)  # the last thing that a checkpoint writes
+    pathlib.Path(node.path("pg_twophase", "000002E5.bak.old")).touch()  # as long as a real one's name, and nothing to the server
     wait_for(node.starts)
     check_commits_both(node, 3)
 
