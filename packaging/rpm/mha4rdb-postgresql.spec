@@ -11,6 +11,8 @@ License: Apache-2.0
 Requires: mha4rdb = %{mha_version}
 # for the scripts
 Requires: util-linux, diffutils, findutils, gawk
+# Red Hat keeps pg_waldump there.
+Requires: (postgresql-contrib if postgresql-server)
 # cmp
 Requires: diffutils
 
