@@ -321,7 +321,7 @@ static void test_learners_are_not_waited_for(void)
 }
 
 /* No client is served, which matters more than whatever the sync set waits for. */
-static void test_trouble_with_the_address_is_told_first(void)
+static void test_address_trouble_is_reported_first(void)
 {
     all_well();
     sync_is(1, 0);
@@ -352,7 +352,7 @@ int main(void)
         {"a pause holds over a restart", test_pause_holds_over_a_restart},
         {"a single data node", test_single_node},
         {"learners are not waited for", test_learners_are_not_waited_for},
-        {"trouble with the address is told first", test_trouble_with_the_address_is_told_first},
+        {"address trouble is reported first", test_address_trouble_is_reported_first},
     };
 
     return run_policy_tests("policy: lead", tests, sizeof tests / sizeof tests[0]);

@@ -14,7 +14,7 @@
 #include "common/base/clock.h"
 
 /* Whatever the server, its database or the role have set for people is not meant for us. By default the
- * server plans a prepared statement anew the first five times, which would slow the looks of a failover. */
+ * server replans a prepared statement on its first five runs, which would slow down a failover. */
 #define OWN_OPTIONS                                                                                          \
     "-c synchronous_commit=local -c statement_timeout=0 -c lock_timeout=0 -c idle_session_timeout=0 "        \
     "-c default_transaction_read_only=off -c default_transaction_isolation=read\\ committed "                \
