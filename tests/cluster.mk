@@ -57,6 +57,7 @@ check: test-deps servers ## build, format, unit tests, simulations, tests on hos
 # A failure of one of the last three does not keep the others from running.
 check-full: full-deps servers ## the same and mutants, fuzzing, models, other versions of the servers, every scenario on every kind of cluster, with a table of the results
 	@$(MAKE) --no-print-directory check-all-but-hosts CHECK_SEEDS=
+	@$(MAKE) --no-print-directory $(PARALLEL) releases
 	@$(MAKE) --no-print-directory next-release
 	@$(MAKE) --no-print-directory mutants
 	@$(MAKE) --no-print-directory fuzz-check
@@ -73,7 +74,7 @@ CHECK_SEEDS = 1500
 check-all-but-hosts:
 	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=release programs bed
 	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=san programs bed tests
-	@$(MAKE) --no-print-directory $(PARALLEL) releases
+	@$(MAKE) --no-print-directory $(PARALLEL) last-release
 	@GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=safe.directory GIT_CONFIG_VALUE_0='*' $(MAKE) --no-print-directory lint
 	@$(MAKE) --no-print-directory rules
 	@$(MAKE) --no-print-directory packages-check

@@ -3,9 +3,13 @@
 
 RELEASES := $(file <tests/cluster/upgrade/RELEASES)
 
-.PHONY: releases next-release upgrades
+.PHONY: releases last-release next-release upgrades
 
 releases: $(RELEASES:%=build/releases/%/built) ## build the programs of earlier releases into build/releases
+	@:
+
+# What `make check` upgrades from.
+last-release: build/releases/$(lastword $(RELEASES))/built
 	@:
 
 # Warnings of a compiler that came later are no faults of a release.

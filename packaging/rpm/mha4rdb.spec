@@ -1,5 +1,5 @@
 # Built by `make rpm` in the source tree itself (--build-in-place), of the programs that make has built.
-%{!?mha_version: %define mha_version 0.2.0}
+%{!?mha_version: %define mha_version 0.3.0}
 %define debug_package %{nil}
 %define _build_id_links none
 # make install strips and compresses.

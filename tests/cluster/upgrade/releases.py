@@ -2,7 +2,10 @@
 
 import itertools
 import os
+import re
 import signal
+
+import pytest
 
 from bed import wire
 from bed.host import REPOSITORY, BedError, Packages, wait_for
@@ -11,6 +14,8 @@ from steps import ELECTION_MS, Stalls, fail_over, gap_ms, kill_database, switch_
 HERE = os.path.dirname(os.path.abspath(__file__))
 with open(os.path.join(HERE, "RELEASES")) as f:
     RELEASES = f.read().split()
+# `make check` builds the last one only.
+EACH_RELEASE = [pytest.param(release, marks=[] if release == RELEASES[-1] else [pytest.mark.full]) for release in RELEASES]
 TODAY = Packages(REPOSITORY, os.environ.get("MHA_VARIANT", "san"))
 ROLES = {"2": ("primary", "replica", "arbiter"), "3": ("primary", "replica", "standby")}
 ORDERS = [(form, order) for form, roles in ROLES.items() for order in itertools.permutations(roles)]
@@ -22,6 +27,29 @@ def packages(release):
     if not os.path.exists(os.path.join(tree, "built")):
         raise BedError("the programs of release %s are not built: run `make releases`" % release)
     return Packages(tree)
+
+
+def kinds(release):
+    """The servers that it ran with."""
+    return ("mariadb", "mysql") if release == RELEASES[0] else ("mariadb", "mysql", "postgresql")
+
+
+RELEASES_AND_KINDS = [(release, kind) for release in RELEASES for kind in kinds(release)]
+
+
+def newest_level(version):
+    """The feature level that these programs understand. The first release knew of no levels."""
+    path = os.path.join(version.tree, "agent/cluster/level.h")
+    if not os.path.exists(path):
+        return 1
+    with open(path) as f:
+        return int(re.search(r"(?m)^#define LEVEL_NEWEST (\d+)u$", f.read())[1])
+
+
+def wait_level(cluster, version):
+    """Until that version's level is in force."""
+    level = newest_level(version)
+    wait_for("feature level %d is in force" % level, lambda: (cluster.known_status().get("feature_level") or 1) == level, 30)
 
 
 def by_role(cluster):
@@ -85,7 +113,7 @@ class Running:
 def felt_ms(cluster):
     """For how long a client may wait where only a replica's or an arbiter's programs are restarted. MySQL looks once a second for
     the acknowledgements of a replica that has connected anew (Ack_receiver::run)."""
-    return {"mariadb": 800, "mysql": 1800}[cluster.kind]
+    return {"mariadb": 800, "mysql": 1800, "postgresql": 800}[cluster.kind]
 
 
 SWITCHOVER_MS = FAILOVER_MS = 2 * ELECTION_MS

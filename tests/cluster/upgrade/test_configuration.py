@@ -1,12 +1,13 @@
 """Configuration files that were written for an earlier release are read by today's programs."""
 
+import glob
 import os
 import re
 import subprocess
 
 import pytest
 
-from releases import RELEASES, TODAY, packages
+from releases import EACH_RELEASE, TODAY, packages
 
 MEMBERS = """
 cluster = "shop";
@@ -78,6 +79,36 @@ run_as = "mha4rdb";
 log_level = "[error debug]";
 addresses = ( { address = "192.0.2.10/32"; interface = "eth0"; }, { address = "198.51.100.10/24"; interface = "bond0.7"; } );
 """}
+# The same for 0.2.0.
+SECOND = {
+    **FILES,
+    "agent": FILES["agent"].replace("database = {", "database = {\n    standstill_timeout_ms = [100 600000];") + """
+hooks_socket = "/run/mha4rdb-hooks/hooks.sock";
+operate_socket = "/run/mha4rdb-operate/operate.sock";
+remote_socket = "/run/mha4rdb-remote/remote.sock";
+remote_admin = [false true];
+observe_socket = "/run/mha4rdb-observe/observe.sock";
+""",
+    "gate": """
+listeners = ( { listen = ":8008"; routes = "[health all]"; },
+              { listen = "192.0.2.11:8443"; certificate = "/etc/mha4rdb/gate.crt"; key = "/etc/mha4rdb/gate.key";
+                client_ca = "/etc/mha4rdb/gate.crt"; } );
+agent_checks = ( { listen = ":8009"; route = "/[primary replica]"; } );
+tags = { noloadbalance = [false true]; rack = "one"; };
+hooks_state = "/var/lib/mha4rdb-hooks/state";
+remote = { listen = ":7422"; client_key_file = "/etc/mha4rdb/shop.key"; socket = "/run/mha4rdb-remote/remote.sock"; };
+revoked = ( "somebody" );
+observe_socket = "/run/mha4rdb-observe/observe.sock";
+log_level = "[error debug]";
+""",
+    "hooks": """
+hooks = ( { on = "[promoted demoted]"; run = "/usr/bin/true"; style = "[patroni mha]"; timeout_ms = [100 600000]; } );
+observe_socket = "/run/mha4rdb-observe/observe.sock";
+hooks_socket = "/run/mha4rdb-hooks/hooks.sock";
+hooks_state = "/var/lib/mha4rdb-hooks/state";
+log_level = "[error debug]";
+"""}
+FILES_OF = {"e9840e4": FILES, "3af9eec": SECOND}
 
 
 def documented(release):
@@ -100,6 +131,8 @@ def check(tmp_path):
     for name, text in (("shop.key", "0123456789abcdef" * 4 + "\n"), ("db.password", "one\n"), ("replication.password", "two\n")):
         (tmp_path / name).write_text(text)
         (tmp_path / name).chmod(0o600)
+    subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=gate -keyout gate.key -out gate.crt".split(),
+                   cwd=tmp_path, check=True, capture_output=True)
 
     def run(release, program, text):
         path = tmp_path / (program + ".conf")
@@ -111,19 +144,35 @@ def check(tmp_path):
     return run
 
 
-@pytest.mark.parametrize("release", RELEASES)
-@pytest.mark.parametrize("program", FILES)
-def test_files_are_read(check, release, program):
-    """The release's sample, and files with every key."""
-    with open(os.path.join(packages(release).samples, program + ".conf")) as f:
-        check(release, program, f.read())
-    for choice in (1, 2):
-        text = re.sub(r"\[(\w+) (\w+)\]", lambda m: m[choice], FILES[program])
+def samples(release):
+    """(program, text) of each of its samples: agent-postgresql.conf is for the agent."""
+    for program in FILES_OF[release]:
+        for path in sorted(glob.glob(os.path.join(packages(release).samples, program + "*.conf"))):
+            with open(path) as f:
+                yield program, f.read()
+
+
+@pytest.mark.parametrize("release", EACH_RELEASE)
+def test_samples_are_read(check, release):
+    found = list(samples(release))
+    assert {program for program, _text in found} == set(FILES_OF[release])
+    for program, text in found:
         check(release, program, text)
-    if program == "agent":
-        text = re.sub(r"(?m)^ +(donate|receive|start_to_follow) = .*\n", "", text)
-        check(release, program, text.replace('"mariadb"', '"mysql"'))
 
 
-def test_every_key_is_tried():
-    assert documented(RELEASES[0]) - set(re.findall(r"(\w+) =", "".join(FILES.values()))) == set()
+@pytest.mark.parametrize("release", EACH_RELEASE)
+def test_every_key_is_read(check, release):
+    for program, file in FILES_OF[release].items():
+        for choice in (1, 2):
+            text = re.sub(r"\[(\w+) (\w+)\]", lambda m: m[choice], file)
+            check(release, program, text)
+        if program == "agent":
+            text = re.sub(r"(?m)^ +(donate|receive|start_to_follow) = .*\n", "", text)
+            check(release, program, text.replace('"mariadb"', '"mysql"'))
+
+
+@pytest.mark.parametrize("release", EACH_RELEASE)
+def test_every_key_is_tried(release):
+    """By the files above, or by a sample where only one kind of server takes it."""
+    tried = "".join([*FILES_OF[release].values(), *(re.sub("#.*", "", text) for _program, text in samples(release))])
+    assert documented(release) - set(re.findall(r"(\w+) =", tried)) == set()

@@ -4,15 +4,14 @@ import pytest
 
 from bed import wire
 from bed.host import wait_for
-from releases import RELEASES, TODAY, Running, calm, database_dies, felt_ms, hand_over, packages
+from releases import RELEASES, RELEASES_AND_KINDS, TODAY, Running, calm, database_dies, felt_ms, hand_over, newest_level, packages, wait_level
 from steps import ELECTION_MS, in_sync, no_primary_for
 
 pytestmark = pytest.mark.full
 
 
-@pytest.mark.parametrize("kind", ("mariadb", "mysql"))
 @pytest.mark.parametrize("form", ("2", "3"))
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release, kind", RELEASES_AND_KINDS)
 def test_back_before_all_are_upgraded(cluster_of, release, form, kind):
     """The new one has been the primary, and so has written to the log that all share."""
     cluster = cluster_of(release, kind, form)
@@ -36,17 +35,18 @@ def test_back_before_all_are_upgraded(cluster_of, release, form, kind):
 def test_back_too_late(cluster_of, release):
     """Ten seconds after the last data host the new features are on. An old program put back then has no power, the other hosts go
     on, and the newer package puts it right. The arbiter stays old all the time."""
+    if newest_level(packages(release)) == newest_level(TODAY):
+        pytest.skip("today's programs have no feature level that this release lacks: it is never too late")
     cluster = cluster_of(release)
     primary = cluster.begin()
     running = Running(cluster)
     replica = cluster.other(primary)
-    level = cluster.known_status().get("feature_level") or 1
     for node in (replica, primary):
         if node is cluster.primary():
             hand_over(cluster)
         node.host.install(TODAY)
         running.restart(node)
-    wait_for("the level has risen", lambda: (cluster.known_status()["feature_level"] or 1) > level, 30)
+    wait_level(cluster, TODAY)
     database_dies(cluster)
 
     primary = cluster.primary()
@@ -54,7 +54,7 @@ def test_back_too_late(cluster_of, release):
     replica.host.install(packages(release))
     replica.host.stop("agent")
     replica.host.start("agent")
-    wait_for("the old agent refuses", lambda: "this version does not know" in replica.host.log("agent"), 20)
+    wait_for("the old agent refuses", lambda: "does not know: install the version" in replica.host.log("agent"), 20)
     no_primary_for(cluster, [replica], 2 * ELECTION_MS)
     cluster.wait_acknowledged(wire.now_ns(), 20)
     assert cluster.primary() is primary

@@ -3,14 +3,13 @@
 import pytest
 
 from bed.host import wait_for
-from releases import RELEASES, TODAY, Running, database_dies, hand_over, packages, runs
+from releases import RELEASES, RELEASES_AND_KINDS, TODAY, Running, database_dies, hand_over, packages, runs
 from steps import errant, kill_database, set_aside
 
 pytestmark = pytest.mark.full
 
 
-@pytest.mark.parametrize("kind", ("mariadb", "mysql"))
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release, kind", RELEASES_AND_KINDS)
 def test_old_agent_starts_a_new_rebuild(cluster_of, release, kind):
     """On both sides of the copy, with a new dbworker before and after."""
     cluster = cluster_of(release, kind)

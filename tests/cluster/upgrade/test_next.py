@@ -1,18 +1,14 @@
 """A release that does not exist yet: today's programs with one feature level more. What they agree on today's do not know; whoever puts today's
 back, by mistake or in haste, loses neither the vote nor the log of that host."""
 
-import os
-import re
-
 import pytest
 
 from bed import wire
 from bed.host import REPOSITORY, Packages, wait_for
-from releases import Running
+from releases import Running, newest_level
 
 pytestmark = pytest.mark.full
-with open(os.path.join(REPOSITORY, "agent/cluster/level.h")) as f:
-    TODAY = int(re.search(r"^#define LEVEL_NEWEST (\d+)u$", f.read(), re.M)[1])
+TODAY = newest_level(Packages(REPOSITORY))
 
 
 def level(cluster, node):

@@ -1,15 +1,18 @@
 """A cluster of an earlier release becomes one of today's programs, one host at a time, while clients write."""
 
+import json
+
 import pytest
 
 from bed import rows
-from releases import (ORDERS, RELEASES, TODAY, Running, by_role, calm, database_dies, felt_ms, hand_over, packages, runs,
-                      worker_dies)
+from bed.host import wait_for
+from releases import (ORDERS, RELEASES, RELEASES_AND_KINDS, TODAY, Running, by_role, calm, database_dies, felt_ms, hand_over, packages, runs,
+                      wait_level, worker_dies)
 
 QUICK = [("mariadb", "2", ("replica", "arbiter", "primary"))]
 CASES = [pytest.param(release, kind, form, order, id="%s-%s-%s-%s" % (release, kind, form, "-".join(order)),
                       marks=[] if release == RELEASES[-1] and (kind, form, order) in QUICK else [pytest.mark.full])
-         for release in RELEASES for kind in ("mariadb", "mysql") for form, order in ORDERS]
+         for release, kind in RELEASES_AND_KINDS for form, order in ORDERS]
 
 
 @pytest.mark.parametrize("release, kind, form, order", CASES)
@@ -42,3 +45,28 @@ def test_rolling_upgrade(cluster_of, release, kind, form, order):
     cluster.end_writing()
     assert len(rows.changes(cluster.primary().server, cluster.writes())) == changes
     assert cluster.judge() == []
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("release, kind", RELEASES_AND_KINDS)
+def test_nothing_else_has_to_change(cluster_of, release, kind):
+    """The servers keep the settings and accounts of the release's samples, and its feature level was in force. What today's programs
+    would like to have besides is a warning at most."""
+    cluster = cluster_of(release, kind, profile="wan")
+    primary = cluster.begin()
+    wait_level(cluster, packages(release))
+    running = Running(cluster)
+    for node in (cluster.arbiter, cluster.other(primary), primary):
+        if node is cluster.primary():
+            assert cluster.mhactl("switchover", node=node).returncode == 0
+            cluster.wait_in_sync(60)
+        node.host.install(TODAY)
+        running.restart(node)
+    wait_level(cluster, TODAY)
+    for node in cluster.data:
+        found = cluster.mhactl("-o", "json", "check", node=node, timeout_s=60)
+        assert [f for f in json.loads(found.stdout)["findings"] if f["fatal"]] == []
+        wait_for("the status is green", lambda: cluster.mhactl("status", "--redundant", node=node).returncode == 0, 30)
+    cluster.primary().power_off()
+    cluster.wait_primary(60)
+    assert cluster.judge(rejoined=False) == []

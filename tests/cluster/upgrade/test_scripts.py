@@ -9,7 +9,7 @@ import os
 import pytest
 
 from bed.host import REPOSITORY, BedError, wait_for
-from releases import RELEASES, TODAY, Running, packages
+from releases import EACH_RELEASE, RELEASES, TODAY, Running, packages
 
 # With {primary} and {replica}; all of them leave the cluster as it is.
 QUESTIONS = (
@@ -93,7 +93,7 @@ def test_both_versions_answer_alike(cluster_of, release):
     assert [ask(v, replica, "status")[0] for v in (packages(release), TODAY)] == [3, 3]
 
 
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", EACH_RELEASE)
 def test_names_in_json(release):
     """In the examples that the unit tests hold `mhactl` against: each name of the release's is still there."""
     def example(tree, name):
