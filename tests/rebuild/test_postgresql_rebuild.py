@@ -558,7 +558,7 @@ def test_mistakes_change_nothing(forked):
     assert "rebuild.receive is not set" in old.receive(new, receive="").failed()
     assert "name the right one with --datadir=" in old.receive(new, receive=new.command).failed()
     assert "none.sock" in old.receive(new, receive=f"{BUILD}/mha4rdb-rebuild connect {old.dir}/none.sock").failed()
-    assert "pg_hba.conf must let" in old.receive(new, receive=old.command.replace("PGUSER=postgres", "PGUSER=app")).failed()
+    assert "no pg_hba.conf entry for host" in old.receive(new, receive=old.command.replace("=postgres", "=app")).failed()
     assert not old.orders
     check_untouched(old)
 

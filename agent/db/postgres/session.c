@@ -13,13 +13,20 @@
 #include "agent/db/password.h"
 #include "common/base/clock.h"
 
-/* Whatever the server, its database or the role have set for people is not meant for us. By default the
- * server replans a prepared statement on its first five runs, which would slow down a failover. */
-#define OWN_OPTIONS                                                                                          \
-    "-c synchronous_commit=local -c statement_timeout=0 -c lock_timeout=0 -c idle_session_timeout=0 "        \
-    "-c default_transaction_read_only=off -c default_transaction_isolation=read\\ committed "                \
-    "-c search_path=pg_catalog -c jit=off -c standard_conforming_strings=on -c client_min_messages=warning " \
-    "-c plan_cache_mode=force_generic_plan"
+/* Whatever the server, its database or the role have set for people is not meant for us. SQL_ASCII is
+ * no conversion. postgresql-receive has the same list. */
+#define SESSION_OPTIONS                                                                                    \
+    "-c statement_timeout=0 -c lock_timeout=0 -c idle_session_timeout=0 "                                  \
+    "-c idle_in_transaction_session_timeout=0 -c exit_on_error=off -c default_transaction_read_only=off "  \
+    "-c default_transaction_isolation=read\\ committed -c search_path=pg_catalog -c jit=off "              \
+    "-c max_parallel_workers_per_gather=0 -c standard_conforming_strings=on -c quote_all_identifiers=off " \
+    "-c array_nulls=on -c client_encoding=SQL_ASCII -c client_min_messages=warning -c datestyle=ISO "      \
+    "-c intervalstyle=postgres -c extra_float_digits=3 -c bytea_output=hex"
+/* The replication account commits nothing, and the check reads the server's synchronous_commit through it. By
+ * default the server replans a prepared statement on its first five runs, which would slow down a failover.
+ */
+#define OWN_OPTIONS SESSION_OPTIONS " -c synchronous_commit=local -c plan_cache_mode=force_generic_plan"
+#define TRANSACTION_TIMEOUT_VERSION 170000
 #define STATE_SHUTDOWN "57P01"
 #define STATE_NOT_READY "57P03"
 #define STATE_NO_CONNECTION_FREE "53300"
@@ -175,6 +182,18 @@ static enum error_code open_connection(struct pg_session *session, const char *c
     return PQsetnonblocking(session->connection, 1) == 0 ? ERR_OK : lose(session, err);
 }
 
+/* No option, since an older server refuses a login that names it. */
+static enum error_code lift_transaction_timeout(struct pg_session *session, struct error *err)
+{
+    enum error_code code = PQserverVersion(session->connection) >= TRANSACTION_TIMEOUT_VERSION
+                               ? pg_run(session, "SET transaction_timeout = 0", NULL, err)
+                               : ERR_OK;
+
+    if (code != ERR_OK)
+        pg_session_close(session);
+    return code;
+}
+
 enum error_code pg_connect(struct pg_session *session, const char *password, struct error *err)
 {
     static const char *const keys[] = {"host",    "port", "user", "password", "dbname", "application_name",
@@ -194,7 +213,7 @@ enum error_code pg_connect(struct pg_session *session, const char *password, str
                                          session->options),
                            err);
     explicit_bzero(own, sizeof own);
-    return code;
+    return code == ERR_OK ? lift_transaction_timeout(session, err) : code;
 }
 
 enum error_code pg_connect_other(struct pg_session *session, const char *host, unsigned port, bool physical,
@@ -202,7 +221,7 @@ enum error_code pg_connect_other(struct pg_session *session, const char *host, u
 {
     static const char *const keys[] = {
         "host",        "port",    "user",       "password", "dbname", "application_name",
-        "replication", "sslmode", "gssencmode", NULL};
+        "replication", "sslmode", "gssencmode", "options",  NULL};
     const struct db_settings *settings = session->settings;
     char number[8], user[DB_TEXT_BYTES + DB_NODE_BYTES], password[DB_TEXT_BYTES];
     enum error_code code;
@@ -210,13 +229,13 @@ enum error_code pg_connect_other(struct pg_session *session, const char *host, u
     snprintf(number, sizeof number, "%u", port);
     db_replication_user(settings, settings->node, user, sizeof user);
     password_get_replication(settings, password);
-    code = open_connection(session, keys,
-                           PG_PARAMETERS(host, number, user, password, PG_DATABASE, session->name,
-                                         physical ? "true" : "false",
-                                         settings->replication_tls ? "require" : "prefer", "disable"),
-                           err);
+    code = open_connection(
+        session, keys,
+        PG_PARAMETERS(host, number, user, password, PG_DATABASE, session->name, physical ? "true" : "false",
+                      settings->replication_tls ? "require" : "prefer", "disable", SESSION_OPTIONS),
+        err);
     explicit_bzero(password, sizeof password);
-    return code;
+    return code == ERR_OK && !physical ? lift_transaction_timeout(session, err) : code;
 }
 
 pid_t pg_session_postmaster(const struct pg_session *session)

@@ -47,7 +47,7 @@ void pg_session_close(struct pg_session *session);
 void pg_session_interrupt(struct pg_session *session);
 void pg_session_resume(struct pg_session *session);
 
-/* ---- connecting ---- */
+/* ---- connecting; no timeout, isolation level or format that is set for other clients applies ---- */
 
 /* The own server by its socket, as the agent's account, unless it is connected and not `stale`. Its commits
  * wait for no standby. `password` NULL: the one in the settings. */
