@@ -9,6 +9,7 @@
 #include "agent/api/hooks_check.h"
 #include "agent/api/reach.h"
 #include "agent/api/server_places.h"
+#include "agent/db/catalogue.h"
 #include "agent/vip/place.h"
 #include "common/base/clock.h"
 #include "common/replica/facts.h"
@@ -28,6 +29,7 @@ struct local_check {
     struct findings findings;
     uint64_t server_id;
     char limits[256];
+    char server_settings[CATALOGUE_REPORT_BYTES];
     struct reach *reach; /* NULL: not tried, or over */
     bool reached;
     char unreachable[128];
@@ -143,6 +145,7 @@ static void on_checked(void *context, enum error_code code, const char *why, con
             findings_take(&check->findings, "", reply->findings[i]);
         check->server_id = reply->server_id;
         snprintf(check->limits, sizeof check->limits, "%s", reply->limits);
+        snprintf(check->server_settings, sizeof check->server_settings, "%s", reply->settings);
     } else if (check->agent->step.input.db && check->agent->step.input.db->state == MHA__DB_STATE__DB_DOWN) {
         tell_down(check);
     } else {
@@ -296,6 +299,7 @@ static void answer(struct local_check *check)
     facts.node = (char *)agent->settings->group.node;
     facts.server_id = check->server_id;
     facts.server_limits = check->limits;
+    facts.server_settings = check->server_settings;
     if (agent->step.input.db && agent->step.input.db->version[0]) {
         facts.server_version = agent->step.input.db->version;
         facts.server_kind = (char *)kind_of(agent, facts.server_version);

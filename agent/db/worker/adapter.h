@@ -25,6 +25,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "agent/db/catalogue.h"
 #include "agent/db/finding.h"
 #include "agent/db/order.h"
 #include "agent/db/settings.h"
@@ -34,7 +35,7 @@
 
 #define VIEW_POSITION_BYTES 16384
 #define VIEW_TEXT_BYTES 512
-#define FINDINGS_MAX 32
+#define FINDINGS_MAX 48
 #define ACKNOWLEDGERS_MAX 16
 
 enum adapter_line {
@@ -181,7 +182,8 @@ struct db_finding {
 
 struct db_findings {
     uint64_t server_id;
-    char limits[256]; /* DbReply.limits */
+    char limits[256];                      /* DbReply.limits */
+    char settings[CATALOGUE_REPORT_BYTES]; /* DbReply.settings */
     unsigned count;
     struct db_finding items[FINDINGS_MAX];
 };

@@ -22,6 +22,7 @@ static void fill_findings(struct worker *worker, Mha__DbReply *reply, Mha__Findi
     }
     reply->server_id = worker->findings.server_id;
     reply->limits = worker->findings.limits;
+    reply->settings = worker->findings.settings;
     reply->n_findings = worker->findings.count;
     reply->findings = pointers;
 }
