@@ -131,52 +131,128 @@ static void property(const char *block, const char *name, char *value, size_t si
     }
 }
 
-/* A name may be a further one of another unit: Id is the unit's own. */
-static bool look_at_unit(const char *block, struct setup_host *host, char *program, size_t size)
+/* Only these are ever run to ask for their version: a wrapper might ignore the question and start a server.
+ */
+static bool is_server_program(const char *root, const char *path)
 {
-    char value[1024], *path, *end;
+    static const char *const names[] = {"mariadbd", "mysqld", "mariadbd-debug", "mysqld-debug"};
+    char full[2 * SETUP_PATH_BYTES];
+    struct stat facts;
 
-    property(block, "LoadState", value, sizeof value);
-    if (strcmp(value, "loaded") != 0)
+    snprintf(full, sizeof full, "%s%s", root, path);
+    if (path[0] != '/' || stat(full, &facts) != 0 || !S_ISREG(facts.st_mode) || !(facts.st_mode & 0111))
         return false;
-    property(block, "ExecStart", value, sizeof value);
-    path = strstr(value, "path=");
-    if (!path)
+    for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (strcmp(strrchr(path, '/') + 1, names[i]) == 0)
+            return true;
+    return false;
+}
+
+static bool program_in_command(const char *root, const char *unit, char *program, size_t size)
+{
+    static const char between_words[] = " \t\"'`;&|()=";
+    char command[4096];
+
+    property(unit, "ExecStart", command, sizeof command);
+    for (const char *word = command; *word; word += strspn(word, between_words)) {
+        size_t length = strcspn(word, between_words);
+        snprintf(program, size, "%.*s", (int)length, word);
+        if (is_server_program(root, program))
+            return true;
+        word += length;
+    }
+    return false;
+}
+
+static bool program_of_process(const char *root, const char *unit, char *program, size_t size)
+{
+    char pid[16], link[2 * SETUP_PATH_BYTES];
+    ssize_t length;
+
+    property(unit, "MainPID", pid, sizeof pid);
+    snprintf(link, sizeof link, "%s/proc/%s/exe", root, pid);
+    length = readlink(link, program, size - 1);
+    if (length < 0)
         return false;
-    end = path + strcspn(path, " ;");
-    *end = '\0';
-    snprintf(program, size, "%s", path + 5);
+    program[length] = '\0';
+    program[strcspn(program, " ")] = '\0'; /* " (deleted)", after an upgrade */
+    return is_server_program(root, program);
+}
+
+static bool program_in_usual_place(const char *root, const char *unit, char *program, size_t size)
+{
+    static const char *const folders[] = {"/usr/sbin", "/usr/libexec", "/usr/bin", "/usr/local/sbin",
+                                          "/usr/local/mysql/bin"};
+    char id[SETUP_NAME_BYTES];
+
+    property(unit, "Id", id, sizeof id);
+    for (unsigned i = 0; i < sizeof folders / sizeof folders[0]; i++) {
+        snprintf(program, size, "%s/%s", folders[i],
+                 strcmp(id, "mariadb.service") == 0 ? "mariadbd" : "mysqld");
+        if (is_server_program(root, program))
+            return true;
+    }
+    return false;
+}
+
+bool find_program(const char *root, const char *unit, char *program, size_t size)
+{
+    return program_in_command(root, unit, program, size) || program_of_process(root, unit, program, size) ||
+           program_in_usual_place(root, unit, program, size);
+}
+
+/* Of a unit that is loaded. A name may be a further one of another unit: Id is the unit's own. */
+static enum error_code look_at_unit(const char *block, struct setup_host *host, char *program, size_t size,
+                                    struct error *err)
+{
+    struct text version = {0};
+    char state[32];
+    enum error_code code;
+
     property(block, "Id", host->unit, sizeof host->unit);
-    property(block, "ActiveState", value, sizeof value);
-    host->runs = strcmp(value, "active") == 0;
-    return true;
+    property(block, "ActiveState", state, sizeof state);
+    host->runs = strcmp(state, "active") == 0;
+    if (!find_program("", block, program, size))
+        return error_set(
+            err, ERR_REFUSED,
+            "%s exists, but neither mariadbd nor mysqld is in its ExecStart, its main process or "
+            "/usr/sbin: install the server, or start it: systemctl start %s",
+            host->unit, host->unit);
+    code = run(RUN(program, "--version"), NULL, RUN_LOOK_MS, &version, err);
+    if (code == ERR_OK)
+        host->server = find_version(version.data, host->version, sizeof host->version);
+    if (code == ERR_OK && host->server == SETUP_NO_SERVER)
+        code = error_set(err, ERR_REFUSED, "%s --version names no version: %.*s", program,
+                         (int)strcspn(version.data, "\n"), version.data);
+    text_free(&version);
+    return code;
 }
 
 static enum error_code find_unit(struct setup_host *host, char *program, size_t size, struct error *err)
 {
-    struct text units = {0}, version = {0};
-    enum error_code code = run(RUN("systemctl", "show", "--property=Id,LoadState,ActiveState,ExecStart",
-                                   "mariadb.service", "mysqld.service", "mysql.service"),
-                               NULL, RUN_LOOK_MS, &units, err);
+    struct text units = {0};
+    enum error_code code =
+        run(RUN("systemctl", "show", "--property=Id,LoadState,ActiveState,ExecStart,MainPID",
+                "mariadb.service", "mysqld.service", "mysql.service"),
+            NULL, RUN_LOOK_MS, &units, err);
 
-    for (const char *block = units.data; code == ERR_OK && block && host->server == SETUP_NO_SERVER;) {
+    if (code != ERR_OK) {
+        text_free(&units);
+        return error_prefix(err, "setup needs systemd");
+    }
+    code = error_set(err, ERR_REFUSED,
+                     "there is no database server here: install one first, as by `apt install mariadb-server "
+                     "mariadb-backup`, or `dnf install mariadb-server mariadb-backup`");
+    for (const char *block = units.data; code != ERR_OK && block;) {
         const char *next = strstr(block, "\n\n");
-        if (look_at_unit(block, host, program, size) &&
-            run(RUN(program, "--version"), NULL, RUN_LOOK_MS, &version, NULL) == ERR_OK)
-            host->server = find_version(version.data, host->version, sizeof host->version);
-        text_clear(&version);
+        char state[32];
+        property(block, "LoadState", state, sizeof state);
+        if (strcmp(state, "loaded") == 0)
+            code = look_at_unit(block, host, program, size, err);
         block = next ? next + 2 : NULL;
     }
     text_free(&units);
-    text_free(&version);
-    if (code != ERR_OK)
-        return error_prefix(err, "setup needs systemd");
-    if (host->server == SETUP_NO_SERVER)
-        return error_set(
-            err, ERR_REFUSED,
-            "there is no database server here: install one first, as by `apt install mariadb-server "
-            "mariadb-backup`, or `dnf install mariadb-server mariadb-backup`");
-    return find_check_version(host->server, host->version, err);
+    return code == ERR_OK ? find_check_version(host->server, host->version, err) : code;
 }
 
 /* ---- its option files ---- */

@@ -6,6 +6,10 @@
 
 /* Of "mariadbd  Ver 10.11.6-MariaDB for ...". SETUP_NO_SERVER: neither, or no such text. */
 enum setup_server find_version(const char *text, char *version, size_t size);
+/* The mariadbd or mysqld that a unit starts, through whatever wrapper: the one that its ExecStart names, else
+ * its main process, else the one in a usual folder. `unit`: its properties Id, ExecStart and MainPID, as
+ * `systemctl show` prints them. Files are looked for below `root` ("" but in tests). false: there is none. */
+bool find_program(const char *root, const char *unit, char *program, size_t size);
 /* ERR_REFUSED: too old. */
 enum error_code find_check_version(enum setup_server server, const char *version, struct error *err);
 /* host->options_file and ->options_includer, from what stands below `root` ("" but in tests). ERR_REFUSED:

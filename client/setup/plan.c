@@ -125,7 +125,7 @@ static enum error_code check_server(const struct setup_wish *wish, const struct 
             "this server replicates with gtid_mode = %s: switch GTIDs on first, on all servers of that "
             "replication (MySQL's manual, \"Enabling GTID Transactions Online\")",
             value);
-    return ERR_OK;
+    return settings_check_plugins(host->server, facts, err);
 }
 
 static void plan_accounts(struct setup_plan *plan, const struct rendering *rendering, struct error *err,

@@ -79,6 +79,24 @@ static void compare_address(const struct server_facts *facts, struct text *resta
         need_restart(restart, "it listens on this host alone");
 }
 
+enum error_code settings_check_plugins(enum setup_server server, const struct server_facts *facts,
+                                       struct error *err)
+{
+    char master[8], slave[8];
+
+    server_variable(facts, "rpl_semi_sync_master_enabled", master, sizeof master);
+    server_variable(facts, "rpl_semi_sync_slave_enabled", slave, sizeof slave);
+    if (server != SETUP_MYSQL || (!master[0] && !slave[0]))
+        return ERR_OK;
+    return error_set(
+        err, ERR_REFUSED,
+        "this server has the old semi-sync plugins, which keep rpl_semi_sync_source and "
+        "rpl_semi_sync_replica from loading. Remove them and their options from its option files and SET "
+        "PERSIST; then run, on a replica with its receiver stopped and super_read_only off:%s%s",
+        master[0] ? " UNINSTALL PLUGIN rpl_semi_sync_master;" : "",
+        slave[0] ? " UNINSTALL PLUGIN rpl_semi_sync_slave;" : "");
+}
+
 /* The option file loads them at the next start. A server that nobody uses yet is restarted; elsewhere they
  * are installed while it serves: not logged, for no server may have a transaction that another one lacks, and
  * on a closed server, too. */

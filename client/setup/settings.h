@@ -10,5 +10,9 @@
  * wait for the next start. */
 void settings_compare(const char *options, enum setup_server server, const struct server_facts *facts,
                       struct text *now, struct text *restart);
+/* ERR_REFUSED: MySQL has rpl_semi_sync_master or _slave. Replacing them is left to its operator: commits may
+ * be relying on them, and option files that are not ours name them. */
+enum error_code settings_check_plugins(enum setup_server server, const struct server_facts *facts,
+                                       struct error *err);
 
 #endif

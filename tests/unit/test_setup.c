@@ -403,6 +403,22 @@ static void test_plugins(void)
     text_free(&facts.variables);
 }
 
+/* MariaDB's semi-sync has the names of MySQL's old plugins. */
+static void test_old_plugins(void)
+{
+    struct server_facts facts = {.asked = true, .variables = text_of("rpl_semi_sync_slave_enabled\tOFF\n")};
+    struct error err;
+
+    CU_ASSERT_EQUAL(settings_check_plugins(SETUP_MARIADB, &facts, &err), ERR_OK);
+    CU_ASSERT_EQUAL_FATAL(settings_check_plugins(SETUP_MYSQL, &facts, &err), ERR_REFUSED);
+    CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "UNINSTALL PLUGIN rpl_semi_sync_slave;"));
+    CU_ASSERT_PTR_NULL(strstr(err.text, "UNINSTALL PLUGIN rpl_semi_sync_master"));
+    text_free(&facts.variables);
+    facts.variables = text_of("rpl_semi_sync_replica_enabled\tON\n");
+    CU_ASSERT_EQUAL(settings_check_plugins(SETUP_MYSQL, &facts, &err), ERR_OK);
+    text_free(&facts.variables);
+}
+
 /* ---- what is found ---- */
 
 static void test_versions(void)
@@ -454,6 +470,53 @@ static void test_first_line(void)
     CU_ASSERT_STRING_EQUAL(line, "secret");
     unlink(path);
     CU_ASSERT_EQUAL(file_read_line(path, line, sizeof line, NULL), ERR_IO);
+}
+
+/* The server behind each kind of wrapper, and never the wrapper itself. */
+static void test_program_of_a_unit(void)
+{
+    static const char *const folders[] = {"/usr",        "/usr/sbin", "/opt",    "/run",
+                                          "/run/mysqld", "/proc",     "/proc/7", "/proc/8"};
+    static const char *const programs[] = {"/usr/sbin/mariadbd", "/opt/mariadbd", "/opt/mysqld",
+                                           "/opt/mysqld_safe", "/opt/start"};
+    static const struct {
+        const char *id, *command, *expected;
+        unsigned pid;
+    } units[] = {
+        {"mariadb", "path=/opt/mariadbd ; argv[]=/opt/mariadbd $MYSQLD_OPTS", "/opt/mariadbd", 0},
+        {"mariadb",
+         "path=/bin/sh ; argv[]=/bin/sh -c set -f; cd /run/mysqld && exec /opt/mariadbd $MYSQLD_OPTS",
+         "/opt/mariadbd", 0},
+        {"mysql", "path=/usr/bin/numactl ; argv[]=/usr/bin/numactl --interleave=all \"/opt/mysqld\"",
+         "/opt/mysqld", 0},
+        {"mysql", "path=/opt/start ; argv[]=/opt/start", "/opt/mysqld", 7},
+        {"mariadb", "path=/opt/mysqld_safe ; argv[]=/opt/mysqld_safe", "/usr/sbin/mariadbd", 8},
+        {"mariadb", "path=/opt/start ; argv[]=/opt/start", "/usr/sbin/mariadbd", 0},
+        {"mysql", "path=/opt/start ; argv[]=/opt/start", NULL, 0},
+    };
+    char root[] = "/tmp/mha-setup-XXXXXX", text[512], program[SETUP_PATH_BYTES];
+
+    CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(root));
+    for (unsigned i = 0; i < sizeof folders / sizeof folders[0]; i++)
+        put(root, folders[i], NULL);
+    for (unsigned i = 0; i < sizeof programs / sizeof programs[0]; i++) {
+        put(root, programs[i], "");
+        snprintf(text, sizeof text, "%s%s", root, programs[i]);
+        CU_ASSERT_EQUAL(chmod(text, 0700), 0);
+    }
+    snprintf(text, sizeof text, "%s/proc/7/exe", root);
+    CU_ASSERT_EQUAL(symlink("/opt/mysqld (deleted)", text), 0);
+    snprintf(text, sizeof text, "%s/proc/8/exe", root);
+    CU_ASSERT_EQUAL(symlink("/opt/start", text), 0);
+    for (unsigned i = 0; i < sizeof units / sizeof units[0]; i++) {
+        snprintf(text, sizeof text, "MainPID=%u\nExecStart={ %s ; ignore_errors=no }\nId=%s.service\n",
+                 units[i].pid, units[i].command, units[i].id);
+        CU_ASSERT_EQUAL(find_program(root, text, program, sizeof program), units[i].expected != NULL);
+        if (units[i].expected)
+            CU_ASSERT_STRING_EQUAL(program, units[i].expected);
+    }
+    snprintf(text, sizeof text, "rm -r %s", root);
+    CU_ASSERT_EQUAL(system(text), 0);
 }
 
 /* Debian's and Red Hat's layouts, and that of MySQL's own RPM, which reads no folder. */
@@ -524,6 +587,8 @@ int main(void)
     CU_ADD_TEST(suite, test_options_of_one_that_replicates);
     CU_ADD_TEST(suite, test_a_pair);
     CU_ADD_TEST(suite, test_plugins);
+    CU_ADD_TEST(suite, test_old_plugins);
+    CU_ADD_TEST(suite, test_program_of_a_unit);
     CU_ADD_TEST(suite, test_versions);
     CU_ADD_TEST(suite, test_first_line);
     CU_ADD_TEST(suite, test_option_folders);
