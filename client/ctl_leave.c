@@ -144,6 +144,9 @@ enum ctl_exit ctl_leave(struct ctl *ctl, int argc, char **argv)
                       "the arbiter here votes for several clusters, and all of them would lose it. To leave "
                       "one, say `mhactl member remove` on a database host of it, take it out of `clusters` "
                       "in " FILES_ARBITER ", and say `systemctl restart mha4rdb-arbiter`");
+    /* A host that is removed and cannot undo its setup is left with a closed server. */
+    if (setup_undo(true, NULL, &err) != ERR_OK)
+        return refuse(ctl, err.text);
     if (!removed && access(FILES_ARBITER, F_OK) == 0)
         result = ask_group(ctl, true, dry_run);
     if (!removed && result == CTL_OK && access(FILES_AGENT, F_OK) == 0)

@@ -136,7 +136,8 @@ enum error_code setup_save_members(bool arbiter, const char *cluster, const stru
 bool setup_arbiter_cluster(unsigned i, char name[SETUP_NAME_BYTES]);
 
 /* What setup_do did here, undone: the server works alone afterwards, open, started by systemd, with its data.
- * `dry_run`: printed only. The cluster has let this host go before (ctl_leave.c sees to that). */
+ * `dry_run`: printed only; with `out` NULL it only finds every reason to refuse. Otherwise the cluster has
+ * let this host go before (ctl_leave.c sees to that). */
 enum error_code setup_undo(bool dry_run, FILE *out, struct error *err);
 
 #endif

@@ -208,9 +208,9 @@ enum error_code setup_undo(bool dry_run, FILE *out, struct error *err)
         code = setup_find(SETUP_DATABASE, "", &plan->host, err);
     if (code == ERR_OK)
         code = plan_undo(plan, database ? conf.data : NULL, err);
-    if (code == ERR_OK && dry_run)
+    if (code == ERR_OK && dry_run && out)
         setup_print(plan, out);
-    else if (code == ERR_OK)
+    else if (code == ERR_OK && !dry_run)
         code = setup_do(plan, out, err);
     if (code == ERR_OK && !dry_run)
         kept_forget();
