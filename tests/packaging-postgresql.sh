@@ -97,6 +97,10 @@ for unit in postgresql@15-main postgresql@17-my-shop.2 postgresql postgresql-16;
 	done
 done
 ! generated "$root/usr/share/mha4rdb/samples/agent.conf" member | grep postgresql || fail "a member with MariaDB has PostgreSQL under its agent"
+for kind in opengauss vastbase; do
+	sed "s/kind = \"opengauss\"/kind = \"$kind\"/" "$root/usr/share/mha4rdb/samples/agent-opengauss.conf" >"$work/agent.conf"
+	! generated "$work/agent.conf" member | grep -e mariadb -e mysql || fail "a member with $kind has MariaDB under its agent"
+done
 
 # ---- the step before a start, as Red Hat's units run it, and Debian's ----
 
