@@ -8,7 +8,7 @@ the virtual IP. After each step the cluster is in sync again; in the end every a
 
 Then people and programs come, as access.py tells; `make machines TESTS=access` leaves out the day before that.
 
-Debian with MariaDB. The base system is made once (debootstrap, build/machines/base) and is read-only below each machine's own files.
+Debian with MariaDB. The base system (systems.py) is read-only below each machine's own files.
 """
 
 import contextlib
@@ -25,13 +25,12 @@ ROOT = os.path.dirname(os.path.dirname(HERE))
 sys.path.insert(0, os.path.join(ROOT, "tests", "cluster"))
 
 import access  # noqa: E402
+import systems  # noqa: E402
 from bed import evidence, wire  # noqa: E402
 from bed.host import BedError, end_on_signals, wait_for  # noqa: E402
+from systems import DEBS, PLACE, sh  # noqa: E402
 
-PLACE = os.path.join(ROOT, "build", "machines")
-BASE = os.path.join(PLACE, "base")
-DEBS = os.path.join(ROOT, "build", "deb")
-INCLUDE = "systemd,systemd-sysv,dbus,polkitd,libpam-systemd,iproute2,procps,mariadb-server,mariadb-client,mariadb-backup"
+BASE = os.path.join(PLACE, "mariadb")
 VIP = "192.0.2.10"
 NUMBERS = {"db1": 11, "db2": 12, "arb": 13}
 SWITCH = "mha-m-switch"
@@ -39,31 +38,10 @@ MS = 1_000_000
 ELECTION_S = 1
 
 
-def sh(*command, **options):
-    """Its output; BedError with it where the command fails."""
-    result = subprocess.run(command, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, **options)
-    if result.returncode:
-        raise BedError("%s: %s" % (" ".join(command), result.stdout.strip()[-2000:]))
-    return result.stdout
-
-
 def make_base():
-    if os.path.exists(BASE + "/made"):
-        return
-    print("machines: the base system is made: some minutes", flush=True)
-    shutil.rmtree(BASE, ignore_errors=True)
-    os.makedirs(PLACE, exist_ok=True)
-    sh("debootstrap", "--variant=minbase", "--include=" + INCLUDE, "bookworm", BASE, *filter(None, [os.environ.get("MIRROR")]))
-    # What the packages depend on is installed by them, on machines without a network: it is fetched here.
-    shutil.copy("/etc/resolv.conf", BASE + "/etc/resolv.conf")
-    os.makedirs(BASE + "/srv/deb")
-    for name in os.listdir(DEBS):
-        if name.endswith(".deb"):
-            shutil.copy(os.path.join(DEBS, name), BASE + "/srv/deb")
-    sh("chroot", BASE, "sh", "-c", "apt-get install -q -y --download-only --no-install-recommends /srv/deb/*.deb")
-    shutil.rmtree(BASE + "/srv/deb")
-    os.unlink(BASE + "/etc/resolv.conf")
-    open(BASE + "/made", "w").close()
+    systems.system("mariadb", systems.BOOTABLE + " mariadb-server mariadb-client mariadb-backup")
+    systems.build_packages()
+    systems.download(BASE, "--no-install-recommends ./*.deb")
 
 
 def make_switch():

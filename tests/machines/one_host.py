@@ -25,6 +25,7 @@ FIRST_WRITE_S = 20
 
 class Bed:
     SERVER = "mariadb.service"
+    PROGRAM = "mariadbd"
     CLIENT = "mariadb"
     SAMPLE = "mariadb.cnf"
     OWN_FILE = "/etc/mysql/mariadb.conf.d/60-own.cnf"
@@ -77,6 +78,7 @@ class Bed:
 class MySQL(Bed):
     """MySQL as Debian's and Ubuntu's packages lay it out, from `make servers`: Debian 12 has no package."""
     SERVER = "mysql.service"
+    PROGRAM = "mysqld"
     CLIENT = "mysql"
     SAMPLE = "mysql.cnf"
     OWN_FILE = "/etc/mysql/mysql.conf.d/own.cnf"
@@ -192,6 +194,21 @@ def test_leave(bed):
     expect("accounts are left", not bed.query("SELECT User FROM mysql.user WHERE User LIKE 'mha4rdb%'"))
     print(one.do("mhactl", "setup", "--cluster", "other", "--vip", VIP))
     bed.query("INSERT INTO shop.writes VALUES (2, 1, '')", VIP)
+
+
+def test_unit_with_a_wrapper(bed):
+    """The unit names only a script. That is never run to ask for a version: it would start a second server."""
+    one = bed.machine
+    one.shell("""printf '#!/bin/sh\\necho "$*" >>/tmp/wrapper.calls\\nexec /usr/sbin/%s\\n' >/usr/local/bin/start-database
+        chmod 755 /usr/local/bin/start-database; mkdir -p /etc/systemd/system/%s.d
+        printf '[Service]\\nExecStart=\\nExecStart=/usr/local/bin/start-database by-systemd\\n' >/etc/systemd/system/%s.d/wrapper.conf
+        systemctl daemon-reload""" % (bed.PROGRAM, bed.SERVER, bed.SERVER))
+    one.do("mhactl", "setup", "--cluster", "shop", "--vip", VIP)
+    bed.make_application()
+    bed.query("INSERT INTO shop.writes VALUES (1, 1, '')", VIP)
+    one.do("mhactl", "leave")
+    calls = one.do("cat", "/tmp/wrapper.calls")
+    expect("the wrapper was run with: " + calls, set(calls.splitlines()) == {"by-systemd"})
 
 
 def test_server_that_refuses_its_options(bed):

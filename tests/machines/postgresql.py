@@ -16,15 +16,15 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import machines
+import systems
 import psycopg2
-from machines import DEBS, ROOT, VIP, BedError, Day, sh, wait_for
+from machines import ROOT, VIP, BedError, Day, wait_for
 
 from bed import evidence, wire
 from bed.host import end_on_signals
 
 machines.SWITCH = "mha-pg-switch"  # may run beside machines.py
-machines.BASE = BASE = os.path.join(machines.PLACE, "base-postgresql")
-INCLUDE = "systemd,systemd-sysv,dbus,polkitd,libpam-systemd,iproute2,procps"
+machines.BASE = os.path.join(machines.PLACE, "postgresql")
 UNIT, OTHER_UNIT = "postgresql@15-main.service", "postgresql@15-other.service"
 DATA = "/var/lib/postgresql/15/main"
 SCHEMA = "CREATE TABLE writes (k bigint PRIMARY KEY); ALTER TABLE writes OWNER TO app"
@@ -43,21 +43,11 @@ def page():
 
 def make_base():
     """It has no server. What the page installs is fetched here, with all that apt recommends: the machines have no network."""
-    if not os.path.exists(BASE + "/bootstrapped"):
-        print("machines: the base system is made: some minutes", flush=True)
-        shutil.rmtree(BASE, ignore_errors=True)
-        os.makedirs(machines.PLACE, exist_ok=True)
-        sh("debootstrap", "--variant=minbase", "--include=" + INCLUDE, "bookworm", BASE, *filter(None, [os.environ.get("MIRROR")]))
-        open(BASE + "/bootstrapped", "w").close()
-    shutil.copy("/etc/resolv.conf", BASE + "/etc/resolv.conf")
-    shutil.copytree(DEBS, BASE + "/srv/deb", ignore=shutil.ignore_patterns("trees"), dirs_exist_ok=True)
-    try:
-        for _hosts, command in page():
-            if command.startswith("apt install"):
-                sh("chroot", BASE, "sh", "-c", "cd /srv/deb && " + command.replace("apt install", "apt-get install -q -y --download-only"))
-    finally:
-        shutil.rmtree(BASE + "/srv/deb")
-        os.unlink(BASE + "/etc/resolv.conf")
+    expect(systems.RELEASE == systems.OWN_RELEASE == "12", "docs/install-postgresql.md is for Debian 12: run this there, without DEBIAN")
+    systems.system("postgresql", systems.BOOTABLE)
+    for _hosts, command in page():
+        if command.startswith("apt install "):
+            systems.download(machines.BASE, command.removeprefix("apt install "))
 
 
 def psql(machine, statement, database="postgres", port=5432):

@@ -165,13 +165,18 @@ def day_swapped_lines(day):
 
 def day_leave(day):
     """The second database host leaves while the first one serves: its server works alone, with its data. Then it comes back by a new code.
-    What its operator has enabled beside the agent is named, and goes on."""
+    What its operator has enabled beside the agent is named, and goes on. A leave that could not finish removes nobody."""
     day.set_up()
     day.write()
     primary = day.in_sync()
     replica = next(m for m in day.data if m is not primary)
     day.start_writer()
     day.open_gates()
+    replica.shell("printf '[client]\\nuser = nobody\\n' >/root/.my.cnf")
+    said = replica.try_("mhactl", "leave")
+    expect("it leaves without a way into its server: " + said.stdout, said.returncode == 1 and "does not let root in" in said.stdout)
+    expect("it was removed by a leave that was refused", replica.name in {n["name"] for n in day.status(primary)["nodes"]})
+    replica.do("rm", "/root/.my.cnf")
     said = day.command(replica, "mhactl leave")
     expect("the gate, which runs on, is not named", "systemctl disable --now mha4rdb-gate.service\n" in said)
     wait_for("a balancer sends nobody there", lambda: day.asked(replica) == "503", 10)
