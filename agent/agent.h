@@ -15,7 +15,9 @@
 
 #include <event2/event.h>
 
+#include "agent/cluster/failing.h"
 #include "agent/cluster/step.h"
+#include "agent/cluster/verdict.h"
 #include "agent/command.h"
 #include "agent/db/dbworker.h"
 #include "agent/rebuild/child.h"
@@ -73,6 +75,11 @@ struct agent {
     struct command *server_command;
     struct repeat start_said, start_failed; /* of a database that does not come up */
     char last_waiting_for[POLICY_WHY_BYTES];
+
+    /* for the status alone */
+    struct failing failing_ops[DB_OPS], failing_start;
+    uint64_t checks_made;             /* of the own server (api/server_check.h) */
+    struct verdict_findings findings; /* of all members (api/regular.h) */
 
     /* called after each step: requests of operators wait for what it changed */
     void (*stepped)(void *context);

@@ -8,6 +8,7 @@
 #include "common/base/clock.h"
 
 #define WAITING_PREFIX 48
+#define START_COMMAND "the command that starts the database"
 
 static const char *const op_names[] = {
     [DB_OP_NONE] = "nothing",
@@ -34,6 +35,14 @@ static bool kill_worker(struct agent *agent)
     return true;
 }
 
+static void note_outcome(struct agent *agent, enum db_op op, const char *error)
+{
+    char what[64];
+
+    snprintf(what, sizeof what, "the operation \"%s\"", op_names[op]);
+    failing_note(&agent->failing_ops[op], clock_now_us(), what, error);
+}
+
 static void on_op_done(void *context, enum error_code code, const char *why, const Mha__DbReply *reply)
 {
     struct agent *agent = context;
@@ -44,6 +53,7 @@ static void on_op_done(void *context, enum error_code code, const char *why, con
         log_info("database: %s done", name);
     else
         log_warning("database: %s failed: %s", name, why);
+    note_outcome(agent, agent->step.running_op, code == ERR_OK ? NULL : why);
     step_answered(&agent->step, clock_now_us(), code == ERR_OK ? NULL : why);
     agent_wake(agent);
 }
@@ -59,6 +69,7 @@ static void on_fence_done(void *context, enum error_code code, const char *why, 
         log_notice("database: fenced");
     else
         log_warning("database: the fence is not confirmed: %s", why);
+    note_outcome(agent, DB_OP_FENCE, code == ERR_OK ? NULL : why);
     agent_wake(agent);
 }
 
@@ -98,9 +109,9 @@ static void on_server_command(void *context, const char *error)
 
     agent->server_command = NULL;
     step_server_command_ended(&agent->step, clock_now_us());
+    failing_note(&agent->failing_start, clock_now_us(), START_COMMAND, error);
     if (error && repeat_is_due(&agent->start_failed, clock_now_us(), error))
-        log_error("the command that starts the database %s%s", error,
-                  agent->start_failed.count > 1 ? ", as before" : "");
+        log_error(START_COMMAND " %s%s", error, agent->start_failed.count > 1 ? ", as before" : "");
     agent_wake(agent);
 }
 
@@ -128,6 +139,7 @@ static bool start_server(struct agent *agent)
                     &err) == ERR_OK)
         return true;
     log_error("%s", err.text);
+    failing_note(&agent->failing_start, now_us, START_COMMAND, err.text);
     return false;
 }
 
@@ -296,7 +308,10 @@ void agent_carry_out(struct agent *agent)
     if (step->input.db && step->input.db->state == MHA__DB_STATE__DB_UP) {
         repeat_forget(&agent->start_said);
         repeat_forget(&agent->start_failed);
+        agent->failing_start = (struct failing){0};
     }
+    if (step->input.db && step->input.db->state == MHA__DB_STATE__DB_DOWN) /* that explains them */
+        memset(agent->failing_ops, 0, sizeof agent->failing_ops);
     see_recipient(agent);
     for (unsigned i = 0; i < step->actions.count; i++) {
         const struct step_action *action = &step->actions.list[i];

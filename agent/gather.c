@@ -123,11 +123,36 @@ static void look_at_members(struct agent *agent)
     }
 }
 
+/* NULL: none. */
+static const char *failing_operation(struct agent *agent)
+{
+    const struct step *step = &agent->step;
+    const char *text = failing_text(&agent->failing_start, step->facts.now_us, step->facts.server_command);
+
+    for (enum db_op op = DB_OP_NONE; op < DB_OPS; op++) {
+        bool running = op == DB_OP_FENCE ? step->facts.fencing : op == step->running_op;
+        const char *failing = failing_text(&agent->failing_ops[op], step->facts.now_us, running);
+        if (!text)
+            text = failing;
+    }
+    return text;
+}
+
+/* What the report has for the status alone. */
+static void complete_report(struct agent *agent)
+{
+    const char *failing = failing_operation(agent);
+
+    agent->step.report.checks_made = agent->checks_made + 1;
+    agent->step.report.failing = (char *)(failing ? failing : "");
+}
+
 void agent_gather(struct agent *agent)
 {
     look_here(agent);
     look_at_members(agent);
     step_gather(&agent->step);
+    complete_report(agent);
 }
 
 void agent_send_report(struct agent *agent)
@@ -141,6 +166,7 @@ void agent_send_report(struct agent *agent)
         return;
     look_here(agent);
     step_report(&agent->step);
+    complete_report(agent);
     message.body_case = MHA__AGENT_MESSAGE__BODY_REPORT;
     message.report = &agent->step.report;
     size = mha__agent_message__get_packed_size(&message);

@@ -49,14 +49,15 @@ static void tell_settings(const struct arbiter_cluster *cluster, struct text *ou
     explicit_bzero(&told, sizeof told);
 }
 
-static void answer_check(const struct arbiter_cluster *cluster, uint64_t to, uint64_t id)
+static void answer_check(const struct arbiter_cluster *cluster, uint64_t to, uint64_t id, bool regular)
 {
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
     Mha__CheckFacts facts = MHA__CHECK_FACTS__INIT;
     struct replica_facts told;
     struct text settings = {0};
 
-    replica_tell_facts(cluster->replica, cluster->arbiter->settings->data_dir, &told, &facts);
+    replica_tell_facts(cluster->replica, regular ? NULL : cluster->arbiter->settings->data_dir, &told,
+                       &facts);
     tell_settings(cluster, &settings);
     facts.node = (char *)cluster->settings->node;
     if (settings.data)
@@ -73,7 +74,7 @@ void arbiter_on_message(void *context, uint64_t from, const void *data, size_t s
 
     if (message && message->body_case == MHA__AGENT_MESSAGE__BODY_REQUEST && message->request->request &&
         message->request->request->body_case == MHA__CONTROL_REQUEST__BODY_CHECK)
-        answer_check(cluster, from, message->request->id);
+        answer_check(cluster, from, message->request->id, message->request->request->check->regular);
     if (message)
         mha__agent_message__free_unpacked(message, NULL);
 }

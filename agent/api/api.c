@@ -384,7 +384,9 @@ static void on_forwarded(struct api *api, uint64_t from, const Mha__ForwardedReq
 
     if (!asked)
         return;
-    if (asked->body_case == MHA__CONTROL_REQUEST__BODY_CHECK)
+    if (asked->body_case == MHA__CONTROL_REQUEST__BODY_CHECK && asked->check->regular)
+        checks_kept(api->checks, &asker);
+    else if (asked->body_case == MHA__CONTROL_REQUEST__BODY_CHECK)
         checks_local(api->checks, &asker, asked->check->switchover);
     else if (asked->body_case == MHA__CONTROL_REQUEST__BODY_DONATE)
         donor_answer(api->donor, &asker, asked->donate);

@@ -5,6 +5,8 @@
  *   check.c        `mhactl check` and the look before a switchover: several nodes' answers, put together
  *   before.c       the hooks of this host, asked before a switchover
  *   local_check.c  what this node alone finds and knows of itself
+ *   regular.c      the check that the agent makes by itself; server_check.c is its own server's part
+ *   lasting.c      which findings of that have lasted; pure
  *   compare.c      what concerns several nodes; pure
  *   outcome.c      what became of a command
  *   donor.c        two agents about one rebuild

@@ -7,15 +7,24 @@
 
 #include "agent/api/compare.h"
 #include "agent/api/local_check.h"
+#include "agent/api/regular.h"
 #include "agent/api/server_places.h"
 #include "common/base/clock.h"
 
 #define CHECKS_MAX 16
 /* Beyond what a local check takes: both ways. */
 #define ANSWER_US (LOCAL_CHECK_US + 2000000u)
+#define KEPT_ANSWER_US 3000000u
 #define TROUBLE_BYTES 256
 
-enum purpose { PURPOSE_NONE, PURPOSE_LOCAL, PURPOSE_ALL, PURPOSE_OBSERVE, PURPOSE_SWITCHOVER };
+enum purpose {
+    PURPOSE_NONE,
+    PURPOSE_LOCAL,
+    PURPOSE_ALL,
+    PURPOSE_OBSERVE,
+    PURPOSE_SWITCHOVER,
+    PURPOSE_REGULAR
+};
 
 struct gathering;
 
@@ -53,6 +62,9 @@ struct checks {
     check_switchover_done done;
     void *context;
     struct gathering list[CHECKS_MAX];
+    struct gathering round; /* of the regular check: it takes no operator's place */
+    struct regular regular;
+    struct server_check server;
     bool observed; /* a look for observers is under way */
     struct observer_list observers;
     Mha__ControlReply *told; /* to them, the last time; NULL: nothing */
@@ -86,6 +98,11 @@ static void on_local(void *context, const Mha__ControlReply *reply)
         snprintf(part->trouble, sizeof part->trouble, "the agent is out of memory");
 }
 
+static uint64_t answer_us(const struct gathering *gathering)
+{
+    return gathering->purpose == PURPOSE_REGULAR ? KEPT_ANSWER_US : ANSWER_US;
+}
+
 static void on_answered(void *context, const Mha__ControlReply *reply)
 {
     struct part *part = context;
@@ -94,7 +111,8 @@ static void on_answered(void *context, const Mha__ControlReply *reply)
         on_local(part, reply);
     else
         snprintf(part->trouble, sizeof part->trouble,
-                 "connected, but there was no answer in %u s: does it hang?", ANSWER_US / 1000000);
+                 "connected, but there was no answer in %u s: does it hang?",
+                 (unsigned)(answer_us(part->gathering) / 1000000));
     part->over = true;
 }
 
@@ -112,7 +130,11 @@ static struct part *add_part(struct gathering *gathering, const struct replica_m
 
 static void ask_self(struct gathering *gathering, struct part *part, bool switchover, uint64_t target)
 {
-    gathering->local = local_check_start(gathering->checks->agent, switchover, target, on_local, part);
+    if (gathering->purpose == PURPOSE_REGULAR) {
+        local_check_kept(&gathering->checks->server, on_local, part);
+        return;
+    }
+    gathering->local = local_check_start(&gathering->checks->server, switchover, target, on_local, part);
     if (gathering->local)
         return;
     part->over = true;
@@ -128,13 +150,15 @@ static void ask_other(struct gathering *gathering, struct part *part, const stru
 
     check.local = true;
     check.switchover = switchover;
+    check.regular = gathering->purpose == PURPOSE_REGULAR;
     request.body_case = MHA__CONTROL_REQUEST__BODY_CHECK;
     request.check = &check;
     if (!member->connected)
         snprintf(part->trouble, sizeof part->trouble, "%s", member->trouble);
     else if (!replica_formed(agent->replica))
         snprintf(part->trouble, sizeof part->trouble, "%s", replica_forming(agent->replica));
-    else if (forward_send(gathering->checks->forwards, member->id, &request, ANSWER_US, on_answered, part))
+    else if (forward_send(gathering->checks->forwards, member->id, &request, answer_us(gathering),
+                          on_answered, part))
         return;
     else
         snprintf(part->trouble, sizeof part->trouble, "it could not be asked: too much is under way");
@@ -264,6 +288,7 @@ static void finish_all(struct gathering *gathering)
     warn_in_an_outage(gathering->checks->agent, &findings);
     take_findings(gathering, &findings);
     compare(gathering, &findings);
+    regular_take(&gathering->checks->regular, &findings, true);
     reply.n_findings = findings.count;
     reply.findings = findings.items;
     if (findings.incomplete)
@@ -273,6 +298,16 @@ static void finish_all(struct gathering *gathering)
     asker_reply(gathering->checks->agent, &gathering->asker, &reply);
     if (gathering->purpose == PURPOSE_OBSERVE)
         keep_for_observers(gathering->checks, &reply);
+    findings_free(&findings);
+}
+
+static void finish_round(struct gathering *gathering)
+{
+    struct findings findings = {0};
+
+    take_findings(gathering, &findings);
+    compare(gathering, &findings);
+    regular_take(&gathering->checks->regular, &findings, false);
     findings_free(&findings);
 }
 
@@ -304,6 +339,8 @@ static void finish(struct gathering *gathering)
         finish_all(gathering);
     else if (gathering->purpose == PURPOSE_SWITCHOVER)
         finish_switchover(gathering);
+    else if (gathering->purpose == PURPOSE_REGULAR)
+        finish_round(gathering);
     else if (gathering->parts[0].reply)
         asker_reply(agent, &gathering->asker, gathering->parts[0].reply);
     else
@@ -331,7 +368,9 @@ static void ask(struct gathering *gathering, const struct replica_member *member
 {
     struct part *part = add_part(gathering, member);
 
-    if (member->self)
+    if (gathering->purpose == PURPOSE_REGULAR && !regular_asks(&gathering->checks->regular, part->name))
+        part->over = true;
+    else if (member->self)
         ask_self(gathering, part, switchover, target);
     else
         ask_other(gathering, part, member, switchover);
@@ -369,6 +408,23 @@ void checks_local(struct checks *checks, const struct asker *asker, bool switcho
 
     if (gathering)
         ask_members(gathering, false, 0, switchover);
+}
+
+struct kept_answer {
+    struct agent *agent;
+    const struct asker *asker;
+};
+
+static void on_kept(void *context, const Mha__ControlReply *reply)
+{
+    const struct kept_answer *answer = context;
+
+    asker_reply(answer->agent, answer->asker, (Mha__ControlReply *)reply);
+}
+
+void checks_kept(struct checks *checks, const struct asker *asker)
+{
+    local_check_kept(&checks->server, on_kept, &(struct kept_answer){checks->agent, asker});
 }
 
 void checks_all(struct checks *checks, const struct asker *asker)
@@ -424,21 +480,29 @@ void checks_switchover(struct checks *checks, const struct asker *asker, const M
     }
 }
 
+static void step_gathering(struct gathering *gathering)
+{
+    if (gathering->purpose == PURPOSE_NONE)
+        return;
+    if (gathering->local && local_check_step(gathering->local)) {
+        local_check_free(gathering->local);
+        gathering->local = NULL;
+    }
+    for (unsigned i = 0; i < gathering->count; i++)
+        if (!gathering->parts[i].over)
+            return;
+    finish(gathering);
+}
+
 void checks_step(struct checks *checks)
 {
-    for (unsigned i = 0; i < CHECKS_MAX; i++) {
-        struct gathering *gathering = &checks->list[i];
-        bool over = true;
-        if (gathering->purpose == PURPOSE_NONE)
-            continue;
-        if (gathering->local && local_check_step(gathering->local)) {
-            local_check_free(gathering->local);
-            gathering->local = NULL;
-        }
-        for (unsigned k = 0; k < gathering->count; k++)
-            over = over && gathering->parts[k].over;
-        if (over)
-            finish(gathering);
+    for (unsigned i = 0; i < CHECKS_MAX; i++)
+        step_gathering(&checks->list[i]);
+    server_check_step(&checks->server);
+    step_gathering(&checks->round);
+    if (checks->round.purpose == PURPOSE_NONE && regular_begin_round(&checks->regular)) {
+        checks->round = (struct gathering){.purpose = PURPOSE_REGULAR, .checks = checks};
+        ask_members(&checks->round, true, 0, false);
     }
 }
 
@@ -449,7 +513,12 @@ struct checks *checks_new(struct agent *agent, struct forwards *forwards, check_
 
     if (!checks)
         return NULL;
-    *checks = (struct checks){.agent = agent, .forwards = forwards, .done = done, .context = context};
+    *checks = (struct checks){.agent = agent,
+                              .forwards = forwards,
+                              .done = done,
+                              .context = context,
+                              .regular.agent = agent,
+                              .server.agent = agent};
     TAILQ_INIT(&checks->observers);
     return checks;
 }
@@ -470,5 +539,9 @@ void checks_free(struct checks *checks)
         asker_reply_text(checks->agent, &checks->list[i].asker, "the agent is being stopped", "");
         free_gathering(&checks->list[i]);
     }
+    if (checks->round.purpose != PURPOSE_NONE)
+        free_gathering(&checks->round);
+    regular_free(&checks->regular);
+    server_check_free(&checks->server);
     free(checks);
 }

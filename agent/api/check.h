@@ -3,7 +3,8 @@
  *
  * Every agent answers a local check (local_check.h) to whoever asks it. The agent that an operator asks for
  * all sends that question to each member and adds what concerns several (compare.h). The leader, before it
- * agrees to a switchover, asks itself and the target for what would stand in the way now. */
+ * agrees to a switchover, asks itself and the target for what would stand in the way now. The rounds of the
+ * regular check (regular.h) are made here too. */
 #ifndef MHA_API_CHECK_H
 #define MHA_API_CHECK_H
 
@@ -26,6 +27,8 @@ void checks_free(struct checks *checks); /* who still waits is told that the age
 
 /* The asker is answered, sooner or later, with findings and facts. */
 void checks_local(struct checks *checks, const struct asker *asker, bool switchover);
+/* The same at once, with what the regular check found last. */
+void checks_kept(struct checks *checks, const struct asker *asker);
 /* The asker is answered with the findings of all. */
 void checks_all(struct checks *checks, const struct asker *asker);
 /* The same for those whom anybody may be: one look serves all who ask until CHECKS_FRESH_US after it. */

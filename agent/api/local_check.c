@@ -20,7 +20,8 @@ enum worker_part { WORKER_TO_ASK, WORKER_ASKED, WORKER_DONE };
 
 struct local_check {
     struct agent *agent;
-    bool switchover;
+    struct server_check *kept;
+    bool switchover, regular;
     uint64_t target; /* of the switchover; 0: none, or not known here */
     local_check_done done;
     void *context;
@@ -135,12 +136,10 @@ static void tell_down(struct local_check *check)
                  db->trouble);
 }
 
-static void on_checked(void *context, enum error_code code, const char *why, const Mha__DbReply *reply)
+/* `reply` NULL: there is none, for the reason `why`. */
+static void take_result(struct local_check *check, const Mha__DbReply *reply, const char *why)
 {
-    struct local_check *check = context;
-
-    check->part = WORKER_DONE;
-    if (code == ERR_OK && reply) {
+    if (reply) {
         for (size_t i = 0; i < reply->n_findings; i++)
             findings_take(&check->findings, "", reply->findings[i]);
         check->server_id = reply->server_id;
@@ -153,6 +152,16 @@ static void on_checked(void *context, enum error_code code, const char *why, con
                      "mhactl check   (once more; if it stays, journalctl -n 50 -u mha4rdb-agent there)",
                      "its server could not be checked: %s", why);
     }
+}
+
+static void on_checked(void *context, enum error_code code, const char *why, const Mha__DbReply *reply)
+{
+    struct local_check *check = context;
+
+    check->part = WORKER_DONE;
+    take_result(check, code == ERR_OK ? reply : NULL, why);
+    if (!check->switchover)
+        server_check_keep(check->kept, code, why, reply);
     agent_wake(check->agent);
 }
 
@@ -193,8 +202,10 @@ static void ask_worker(struct local_check *check)
     name_source(check, &body);
     request.body_case = MHA__DB_REQUEST__BODY_CHECK;
     request.check = &body;
-    if (dbworker_request(agent->worker, &request, check->deadline_us, on_checked, check, &err) == ERR_OK)
-        check->part = WORKER_ASKED;
+    if (dbworker_request(agent->worker, &request, check->deadline_us, on_checked, check, &err) != ERR_OK)
+        return;
+    check->part = WORKER_ASKED;
+    server_check_yield(check->kept);
 }
 
 /* ---- the answer ---- */
@@ -290,11 +301,11 @@ static void answer(struct local_check *check)
     Mha__CheckFacts facts = MHA__CHECK_FACTS__INIT;
     Mha__VipState vip = MHA__VIP_STATE__INIT;
     struct vip_place place;
-    struct replica_facts told;
+    struct replica_facts told = {0};
     struct text settings = {0};
     char vip_text[VIP_ADDRESS_BYTES + VIP_INTERFACE_BYTES + 16];
 
-    replica_tell_facts(agent->replica, agent->settings->data_dir, &told, &facts);
+    replica_tell_facts(agent->replica, check->regular ? NULL : agent->settings->data_dir, &told, &facts);
     agent_settings_tell_now(agent->settings, &agent->step.input.settings, agent->config_path, &settings);
     facts.node = (char *)agent->settings->group.node;
     facts.server_id = check->server_id;
@@ -316,14 +327,30 @@ static void answer(struct local_check *check)
     text_free(&settings);
 }
 
-struct local_check *local_check_start(struct agent *agent, bool switchover, uint64_t target,
+void local_check_kept(struct server_check *kept, local_check_done done, void *context)
+{
+    struct local_check check = {
+        .agent = kept->agent, .regular = true, .done = done, .context = context, .began_us = clock_now_us()};
+
+    agent_gather(check.agent);
+    if (kept->reply || kept->error[0])
+        take_result(&check, kept->reply, kept->error);
+    judge_program(&check);
+    judge_numbers(&check);
+    answer(&check);
+    findings_free(&check.findings);
+}
+
+struct local_check *local_check_start(struct server_check *kept, bool switchover, uint64_t target,
                                       local_check_done done, void *context)
 {
+    struct agent *agent = kept->agent;
     struct local_check *check = calloc(1, sizeof *check);
 
     if (!check)
         return NULL;
     check->agent = agent;
+    check->kept = kept;
     check->switchover = switchover;
     check->target = target;
     check->done = done;

@@ -7,7 +7,7 @@
 #ifndef MHA_API_LOCAL_CHECK_H
 #define MHA_API_LOCAL_CHECK_H
 
-#include "agent/agent.h"
+#include "agent/api/server_check.h"
 
 #define LOCAL_CHECK_US 15000000u
 
@@ -18,9 +18,13 @@ struct local_check;
 typedef void (*local_check_done)(void *context, const Mha__ControlReply *reply);
 
 /* `switchover`: only what would stand in the way of one now; on the primary `target` is where it would go to
- * (0: not asked), and is tried as a source. NULL: no memory. */
-struct local_check *local_check_start(struct agent *agent, bool switchover, uint64_t target,
+ * (0: not asked), and is tried as a source. The result of a whole check goes into `kept` too. NULL: no
+ * memory. */
+struct local_check *local_check_start(struct server_check *kept, bool switchover, uint64_t target,
                                       local_check_done done, void *context);
+/* The answer for a round of the regular check, made of what is kept: `done` is called before this returns.
+ * Warnings are left out where they would cost anything. */
+void local_check_kept(struct server_check *kept, local_check_done done, void *context);
 /* After each step of the agent. true: it is over, `done` was called. */
 bool local_check_step(struct local_check *check);
 /* While the worker is asked (local_check_step has not said true), only when the agent itself ends. */

@@ -3,6 +3,7 @@
 
 #include "agent/api/api.h"
 #include "agent/api/config.h"
+#include "agent/api/lasting.h"
 #include "common/replica/facts.h"
 
 /* Asked seldom: some file systems take their time over that, and heartbeats wait. */
@@ -19,7 +20,9 @@ struct status_storage {
     char changing[256];
     char summary[512];
     char upgrade[512];
-    char if_one_fails[2048];
+    struct verdict verdict;
+    Mha__Verdict verdict_message;
+    Mha__Finding *findings[LASTING_MAX]; /* those of one node stand together */
 };
 
 /* Everything but `state` points into the agent, which lives longer than the packing of the reply. */
@@ -38,7 +41,6 @@ static void fill_node(const struct policy_input *input, const struct policy_node
     out->role = (char *)policy_node_role(input, node);
     out->leader = node->id != 0 && node->id == input->raft->leader;
     out->in_sync = cluster_sync_find(&input->state->sync, node->id) != NULL;
-    out->health = (char *)policy_node_health(input, node);
     if (!report)
         return;
     out->database = report->database;
@@ -50,6 +52,32 @@ static void fill_node(const struct policy_input *input, const struct policy_node
     out->set_aside = report->set_aside;
     out->database_host = report->database_host;
     out->database_port = report->database_port;
+    if (reachable)
+        out->failing = report->failing;
+}
+
+static void fill_verdict(const struct agent *agent, struct status_storage *storage)
+{
+    const struct policy_input *input = &agent->step.input;
+    size_t used = 0;
+
+    verdict_make(input, &agent->findings, &storage->verdict);
+    mha__verdict__init(&storage->verdict_message);
+    storage->verdict_message.successors = storage->verdict.successors;
+    storage->verdict_message.redundancy_lost = storage->verdict.redundancy_lost;
+    storage->reply.verdict = &storage->verdict_message;
+    storage->reply.if_one_fails = storage->verdict.if_one_fails;
+    for (unsigned i = 0; i < input->node_count; i++) {
+        Mha__NodeStatus *node = &storage->nodes[i];
+        if (!node->health[0])
+            node->health = storage->verdict.health[i];
+        node->findings = &storage->findings[used];
+        for (size_t k = 0; k < agent->findings.count && used < LASTING_MAX; k++)
+            if (verdict_counts(input, &input->nodes[i], agent->findings.items[k])) {
+                storage->findings[used++] = agent->findings.items[k];
+                node->n_findings++;
+            }
+    }
 }
 
 static void fill_members(struct agent *agent, struct status_storage *storage)
@@ -137,14 +165,13 @@ Mha__StatusReply *api_status_make(struct agent *agent)
             storage->reply.vip_holder = (char *)node->name;
     }
     storage->reply.has_quorum = reachable > voters / 2;
+    fill_verdict(agent, storage);
     fill_members(agent, storage);
     fill_host(agent, &storage->reply);
-    policy_summary(input, storage->summary, sizeof storage->summary, storage->if_one_fails,
-                   sizeof storage->if_one_fails);
+    policy_summary(input, storage->summary, sizeof storage->summary);
     storage->reply.summary = (char *)(!storage->reply.formed      ? replica_forming(agent->replica)
                                       : storage->reply.removed[0] ? storage->reply.removed
                                                                   : storage->summary);
-    storage->reply.if_one_fails = storage->if_one_fails;
     if (!storage->reply.state) {
         free(storage);
         return NULL;

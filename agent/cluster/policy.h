@@ -28,7 +28,7 @@
  *   follow.c       everybody else: close, freeze, follow, start the server
  *   explain.c      what a forced failover would lose
  *   level.c        the feature level: raised once all programs understand it
- *   summary.c      sentences for the operator */
+ *   summary.c      sentences for the operator; verdict.h has those on health and on the next failure */
 #ifndef MHA_CLUSTER_POLICY_H
 #define MHA_CLUSTER_POLICY_H
 
@@ -367,7 +367,7 @@ bool policy_node_reachable(const struct policy_input *input, const struct policy
  * later: the same numbers mean other transactions in the two. What the primary reported last counts, however
  * long ago. false too where one of them is not known. */
 bool policy_numbers_differ(const struct policy_input *input, const Mha__DbObservation *db);
-void policy_summary(const struct policy_input *input, char *summary, size_t summary_size, char *if_one_fails,
-                    size_t if_one_fails_size);
+/* What is, in a sentence. What would be after one more failure: verdict.h. */
+void policy_summary(const struct policy_input *input, char *text, size_t size);
 
 #endif

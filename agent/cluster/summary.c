@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"
+#include "agent/cluster/writes_hang.h"
 
 const char *policy_node_health(const struct policy_input *input, const struct policy_node *node)
 {
@@ -88,11 +89,11 @@ static bool writes_wait(const struct policy_input *input, const struct policy_no
     if (!db || db->acknowledgement_wait_ms < WAIT_LEAST_MS)
         return false;
     why_writes_wait(input, primary, why, sizeof why);
-    if (db->acknowledgement_wait_ms < 10000)
+    if (db->acknowledgement_wait_ms < WRITES_HANG_MS)
         snprintf(text, size, "%s serves, but writes have waited for an acknowledgement for %llu ms: %s.",
                  primary->name, (unsigned long long)db->acknowledgement_wait_ms, why);
     else
-        snprintf(text, size, "%s serves, but writes have waited for an acknowledgement for %llu s: %s.",
+        snprintf(text, size, "%s is open, but writes have waited for an acknowledgement for %llu s: %s.",
                  primary->name, (unsigned long long)db->acknowledgement_wait_ms / 1000, why);
     return true;
 }
@@ -133,98 +134,11 @@ static void summarise(const struct policy_input *input, char *text, size_t size)
                  state->sync.acks, state->sync.acks == 1 ? "" : "s");
 }
 
-/* A replica that could join the sync set at once. */
-static bool has_standby(const struct policy_input *input)
+void policy_summary(const struct policy_input *input, char *text, size_t size)
 {
-    for (unsigned i = 0; i < input->node_count; i++)
-        if (!cluster_sync_find(&input->state->sync, input->nodes[i].id) &&
-            policy_willing(input, &input->nodes[i]))
-            return true;
-    return false;
-}
-
-/* Somebody else may be promoted in its place. */
-static bool has_successor_to(const struct policy_input *input, const struct policy_node *primary)
-{
-    char why[POLICY_WHY_BYTES];
-
-    for (unsigned i = 0; i < input->node_count; i++)
-        if (&input->nodes[i] != primary && policy_node_reachable(input, &input->nodes[i]) &&
-            policy_promotable(input, &input->nodes[i], why, sizeof why))
-            return true;
-    return false;
-}
-
-/* Some other member can apply what it has received. */
-static bool has_sound_member(const struct policy_input *input, const struct policy_node *primary)
-{
-    for (unsigned i = 0; i < input->node_count; i++) {
-        const struct policy_node *node = &input->nodes[i];
-        if (node != primary && cluster_sync_find(&input->state->sync, node->id) &&
-            !policy_cannot_apply(policy_fresh_db(input, node)))
-            return true;
-    }
-    return false;
-}
-
-/* One sentence for each single failure that would hurt. */
-static void next_failure(const struct policy_input *input, char *text, size_t size)
-{
-    const struct cluster_state *state = input->state;
-    unsigned all, reachable = voters_reachable(input, &all);
-    bool spare_vote = reachable - 1 > all / 2;
-    size_t used = 0;
-
-    text[0] = '\0';
-    if (all == 1) {
-        snprintf(text, size,
-                 "Any failure of this host stops the service until it is back: there is no other node.");
-        return;
-    }
-    for (unsigned i = 0; i < input->node_count && used < size; i++) {
-        const struct policy_node *node = &input->nodes[i];
-        const char *then;
-        if (!policy_node_reachable(input, node))
-            continue;
-        if (node->learner)
-            then = "nothing changes for clients";
-        else if (!spare_vote)
-            then = "no quorum: everything is fenced until a member is back";
-        else if (node->id == state->primary.node && state->pause.id)
-            then = "it restarts in place, or nobody takes over before the pause is over";
-        else if (node->id == state->primary.node && policy_may_lose(input))
-            then = has_successor_to(input, node)
-                       ? "the node that lags least takes over, and acknowledged writes may be lost"
-                       : "no other node lags little enough to take over";
-        else if (node->id == state->primary.node && state->sync.acks == 0)
-            then = "no other node may be promoted: the service stops until it is back, or an operator "
-                   "accepts the loss of data";
-        else if (node->id == state->primary.node)
-            then = has_sound_member(input, node)
-                       ? "a member of the sync set takes over, nothing is lost"
-                       : "nobody takes over: no replica can apply what it has received";
-        else if (!cluster_sync_find(&state->sync, node->id))
-            then = "nothing changes for clients";
-        else if (state->sync.count - 2 >= state->sync.acks)
-            then = "nothing changes for clients: enough others acknowledge, and it leaves the sync set";
-        else if (has_standby(input))
-            then = "writes wait until another replica acknowledges in its place, then go on";
-        else
-            then = "writes wait until it has left the sync set, then go on";
-        used += (size_t)snprintf(text + used, size - used, "%sIf %s fails: %s.", used ? "\n" : "", node->name,
-                                 then);
-    }
-}
-
-void policy_summary(const struct policy_input *input, char *summary, size_t summary_size, char *if_one_fails,
-                    size_t if_one_fails_size)
-{
-    if (input->cannot_apply) {
-        snprintf(summary, summary_size, "Ask another node: what this one knows of the cluster is old. %s.",
+    if (input->cannot_apply)
+        snprintf(text, size, "Ask another node: what this one knows of the cluster is old. %s.",
                  input->cannot_apply);
-        if_one_fails[0] = '\0';
-        return;
-    }
-    summarise(input, summary, summary_size);
-    next_failure(input, if_one_fails, if_one_fails_size);
+    else
+        summarise(input, text, size);
 }

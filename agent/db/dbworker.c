@@ -19,7 +19,7 @@ struct waiting {
     struct event *deadline;
 };
 
-enum waiting_slot { WAITING_REQUEST, WAITING_FENCE, WAITING_COUNT };
+enum waiting_slot { WAITING_REQUEST, WAITING_FENCE, WAITING_CHECK, WAITING_COUNT };
 
 struct dbworker {
     struct dbworker_callbacks callbacks;
@@ -102,6 +102,12 @@ static void on_fence_deadline(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd, (void)what;
     on_deadline(arg, WAITING_FENCE);
+}
+
+static void on_check_deadline(evutil_socket_t fd, short what, void *arg)
+{
+    (void)fd, (void)what;
+    on_deadline(arg, WAITING_CHECK);
 }
 
 /* Takes `reply` over. */
@@ -217,9 +223,10 @@ enum error_code dbworker_spawn(struct event_base *base, const struct dbworker_co
     worker->ended = event_new(base, worker->child.pidfd, EV_READ | EV_PERSIST, on_ended, worker);
     worker->waiting[WAITING_REQUEST].deadline = evtimer_new(base, on_request_deadline, worker);
     worker->waiting[WAITING_FENCE].deadline = evtimer_new(base, on_fence_deadline, worker);
+    worker->waiting[WAITING_CHECK].deadline = evtimer_new(base, on_check_deadline, worker);
     if (!worker->readable || !worker->ended || !worker->waiting[WAITING_REQUEST].deadline ||
-        !worker->waiting[WAITING_FENCE].deadline || event_add(worker->readable, NULL) != 0 ||
-        event_add(worker->ended, NULL) != 0) {
+        !worker->waiting[WAITING_FENCE].deadline || !worker->waiting[WAITING_CHECK].deadline ||
+        event_add(worker->readable, NULL) != 0 || event_add(worker->ended, NULL) != 0) {
         code = error_set(err, ERR_NO_MEMORY, "no memory for a dbworker's events");
         goto failed_child;
     }
@@ -306,6 +313,12 @@ enum error_code dbworker_request(struct dbworker *worker, Mha__DbRequest *reques
                                  dbworker_reply reply, void *context, struct error *err)
 {
     return send_waiting(worker, WAITING_REQUEST, request, deadline_us, reply, context, err);
+}
+
+enum error_code dbworker_check(struct dbworker *worker, Mha__DbRequest *request, uint64_t deadline_us,
+                               dbworker_reply reply, void *context, struct error *err)
+{
+    return send_waiting(worker, WAITING_CHECK, request, deadline_us, reply, context, err);
 }
 
 enum error_code dbworker_fence(struct dbworker *worker, const char *reason, uint64_t deadline_us,

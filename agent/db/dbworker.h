@@ -77,6 +77,11 @@ enum error_code dbworker_request(struct dbworker *worker, Mha__DbRequest *reques
 bool dbworker_busy(const struct dbworker *worker);    /* an operation of dbworker_request is under way */
 bool dbworker_fencing(const struct dbworker *worker); /* a fence that was asked for is under way */
 
+/* A regular check (DbCheck.regular), beside an operation: it neither takes the place of one nor makes the
+ * worker busy. Otherwise as dbworker_request. */
+enum error_code dbworker_check(struct dbworker *worker, Mha__DbRequest *request, uint64_t deadline_us,
+                               dbworker_reply reply, void *context, struct error *err);
+
 /* At any time, beside an operation. A fence makes the worker give up the operation under way. */
 enum error_code dbworker_fence(struct dbworker *worker, const char *reason, uint64_t deadline_us,
                                dbworker_reply reply, void *context, struct error *err);

@@ -406,6 +406,12 @@ void vip_release(struct vip *vip, uint64_t epoch)
     note_change(vip);
 }
 
+void vip_ask(struct vip *vip)
+{
+    if (vip->answered_id == vip->last_id)
+        send_query(vip);
+}
+
 const struct vip_state *vip_get_state(const struct vip *vip)
 {
     return &vip->state;

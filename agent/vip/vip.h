@@ -73,6 +73,10 @@ void vip_lease(struct vip *vip, uint64_t epoch, uint64_t deadline_us);
  * sent once. */
 void vip_release(struct vip *vip, uint64_t epoch);
 
+/* Ask for a sign of life, unless an answer is owed already. Without a lease to renew nothing else is sent,
+ * and a vipd that hangs would count as connected. */
+void vip_ask(struct vip *vip);
+
 /* Never NULL; valid until vip_free. */
 const struct vip_state *vip_get_state(const struct vip *vip);
 

@@ -17,7 +17,7 @@ bool replica_disk_free(const char *data_dir, uint64_t *mb)
 void replica_tell_facts(const struct replica *replica, const char *data_dir, struct replica_facts *storage,
                         Mha__CheckFacts *out)
 {
-    if (replica_disk_free(data_dir, &out->disk_free_mb))
+    if (data_dir && replica_disk_free(data_dir, &out->disk_free_mb))
         out->data_dir = (char *)data_dir;
     out->program_version = (char *)MHA_VERSION;
     out->wall_clock_us = clock_wall_us();

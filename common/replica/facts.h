@@ -11,7 +11,7 @@ struct replica_facts {
 };
 
 /* This program's version and what its wall clock shows, the members that it has no connection to, and the
- * room on the disk of `data_dir`. */
+ * room on the disk of `data_dir` (NULL: not that; some file systems take their time). */
 void replica_tell_facts(const struct replica *replica, const char *data_dir, struct replica_facts *storage,
                         Mha__CheckFacts *out);
 

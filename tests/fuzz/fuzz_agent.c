@@ -8,6 +8,7 @@
 
 #include "agent.pb-c.h"
 #include "agent/cluster/policy.h"
+#include "agent/cluster/verdict.h"
 #include "tests/fuzz/fuzz.h"
 
 enum { A = 1, B = 2, C = 3, NODES = 3 };
@@ -171,13 +172,15 @@ static void check_proposal(void)
 
 static void look(void)
 {
-    char summary[256], if_one_fails[512], error[256];
+    char summary[256], error[256];
+    struct verdict verdict;
     struct cluster_command command;
 
     memset(summary, 'x', sizeof summary);
-    memset(if_one_fails, 'x', sizeof if_one_fails);
-    policy_summary(&w.input, summary, sizeof summary, if_one_fails, sizeof if_one_fails);
-    FUZZ_CHECK(memchr(summary, 0, sizeof summary) && memchr(if_one_fails, 0, sizeof if_one_fails),
+    policy_summary(&w.input, summary, sizeof summary);
+    verdict_make(&w.input, NULL, &verdict);
+    FUZZ_CHECK(memchr(summary, 0, sizeof summary) &&
+                   memchr(verdict.if_one_fails, 0, sizeof verdict.if_one_fails),
                "the summary ends");
     for (unsigned i = 0; i < NODES; i++)
         FUZZ_CHECK(policy_node_role(&w.input, &w.nodes[i]) && policy_node_health(&w.input, &w.nodes[i]),

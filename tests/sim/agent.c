@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/cluster/verdict.h"
 #include "tests/sim/agent_internal.h"
 #include "tests/sim/cluster_check.h"
 #include "tests/sim/dbworker.h"
@@ -49,8 +50,12 @@ const char *agent_waiting_for(const struct cluster *cluster, unsigned host)
 void agent_summary(const struct cluster *cluster, unsigned host, char *summary, size_t summary_size,
                    char *if_one_fails, size_t if_one_fails_size)
 {
-    policy_summary(&agent_of(cluster, host)->step.input, summary, summary_size, if_one_fails,
-                   if_one_fails_size);
+    const struct policy_input *input = &agent_of(cluster, host)->step.input;
+    struct verdict verdict;
+
+    policy_summary(input, summary, summary_size);
+    verdict_make(input, NULL, &verdict);
+    snprintf(if_one_fails, if_one_fails_size, "%.*s", (int)if_one_fails_size - 1, verdict.if_one_fails);
 }
 
 uint64_t agent_applied_index(const struct cluster *cluster, unsigned host)

@@ -1,4 +1,5 @@
 /* The feature level: raised once every data member understands it; and a node whose program is too old. */
+#include "agent/cluster/verdict.h"
 #include "tests/unit/policy_fixture.h"
 
 static void understand(unsigned a, unsigned b)
@@ -226,14 +227,16 @@ static void test_too_old_to_be_asked_for(void)
 /* Its state is that of the entry before the first that it could not read: another node may be the primary. */
 static void test_too_old_to_tell(void)
 {
-    char summary[512], next[2048];
+    char summary[512];
+    struct verdict verdict;
 
     all_well();
     w.input.cannot_apply = "entry 8 is newer";
-    policy_summary(&w.input, summary, sizeof summary, next, sizeof next);
+    policy_summary(&w.input, summary, sizeof summary);
+    verdict_make(&w.input, NULL, &verdict);
     CU_ASSERT_PTR_NOT_NULL(strstr(summary, "Ask another node"));
     CU_ASSERT_PTR_NOT_NULL(strstr(summary, "entry 8 is newer"));
-    CU_ASSERT_STRING_EQUAL(next, "");
+    CU_ASSERT_STRING_EQUAL(verdict.if_one_fails, "");
 }
 
 int main(void)

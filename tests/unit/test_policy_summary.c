@@ -1,66 +1,74 @@
 /* The state in words. */
+#include "agent/cluster/verdict.h"
 #include "tests/unit/policy_fixture.h"
+
+static char summary[512];
+static struct verdict verdict;
+
+static void describe(void)
+{
+    policy_summary(&w.input, summary, sizeof summary);
+    verdict_make(&w.input, NULL, &verdict);
+}
 
 static void test_summary(void)
 {
-    char summary[512], next[2048];
-
     all_well();
-    policy_summary(&w.input, summary, sizeof summary, next, sizeof next);
+    describe();
     CU_ASSERT_STRING_EQUAL(summary, "a serves; every commit waits for 1 acknowledgement.");
-    CU_ASSERT_PTR_NOT_NULL(strstr(next, "If a fails: a member of the sync set takes over, nothing is lost."));
-    CU_ASSERT_PTR_NOT_NULL(strstr(next, "If arb fails: nothing changes for clients."));
+    CU_ASSERT_PTR_NOT_NULL(
+        strstr(verdict.if_one_fails, "If a fails: a member of the sync set takes over, nothing is lost."));
+    CU_ASSERT_PTR_NOT_NULL(strstr(verdict.if_one_fails, "If arb fails: nothing changes for clients."));
     w.db[B].applier_failed = true;
     w.db[B].drained = false;
-    policy_summary(&w.input, summary, sizeof summary, next, sizeof next);
+    describe();
     CU_ASSERT_PTR_NOT_NULL(
-        strstr(next, "If a fails: nobody takes over: no replica can apply what it has received."));
+        strstr(verdict.if_one_fails,
+               "If a fails: no other node is fit to take over; b: it cannot apply what it has received."));
     w.nodes[2].heard_us = 0;
-    policy_summary(&w.input, summary, sizeof summary, next, sizeof next);
-    CU_ASSERT_PTR_NOT_NULL(strstr(next, "If b fails: no quorum"));
+    describe();
+    CU_ASSERT_PTR_NOT_NULL(strstr(verdict.if_one_fails, "If b fails: no quorum"));
     w.nodes[1].heard_us = 0;
-    policy_summary(&w.input, summary, sizeof summary, next, sizeof next);
+    describe();
     CU_ASSERT_PTR_NOT_NULL(strstr(summary, "Missing: b arb"));
 }
 
 static void test_summary_of_several(void)
 {
-    char summary[512], next[2048];
-
     group_is_well(3, DB_WAITS_COUNT);
-    policy_summary(&w.input, summary, sizeof summary, next, sizeof next);
-    CU_ASSERT_PTR_NOT_NULL(strstr(next, "If a fails: a member of the sync set takes over, nothing is lost."));
+    describe();
     CU_ASSERT_PTR_NOT_NULL(
-        strstr(next, "If b fails: nothing changes for clients: enough others acknowledge"));
+        strstr(verdict.if_one_fails, "If a fails: a member of the sync set takes over, nothing is lost."));
+    CU_ASSERT_PTR_NOT_NULL(
+        strstr(verdict.if_one_fails, "If b fails: nothing changes for clients: enough others acknowledge"));
     sync_is(2, 1);
-    policy_summary(&w.input, summary, sizeof summary, next, sizeof next);
-    CU_ASSERT_PTR_NOT_NULL(strstr(next, "If b fails: writes wait until another replica acknowledges"));
-    CU_ASSERT_PTR_NOT_NULL(strstr(next, "If c fails: nothing changes for clients."));
+    describe();
+    CU_ASSERT_PTR_NOT_NULL(
+        strstr(verdict.if_one_fails, "If b fails: writes wait until another replica acknowledges"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(verdict.if_one_fails, "If c fails: nothing changes for clients."));
     w.nodes[2].learner = true; /* it has no vote */
-    policy_summary(&w.input, summary, sizeof summary, next, sizeof next);
-    CU_ASSERT_PTR_NOT_NULL(strstr(next, "If b fails: no quorum"));
-    CU_ASSERT_PTR_NOT_NULL(strstr(next, "If c fails: nothing changes for clients."));
+    describe();
+    CU_ASSERT_PTR_NOT_NULL(strstr(verdict.if_one_fails, "If b fails: no quorum"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(verdict.if_one_fails, "If c fails: nothing changes for clients."));
 }
 
 /* What a client of the primary sees of it, and why. */
 static void test_writes_wait(void)
 {
-    char summary[512], next[2048];
-
     all_well();
     w.db[A].acknowledgement_wait_ms = 900;
-    policy_summary(&w.input, summary, sizeof summary, next, sizeof next);
+    describe();
     CU_ASSERT_STRING_EQUAL(summary, "a serves; every commit waits for 1 acknowledgement.");
     w.db[A].acknowledgement_wait_ms = 2300;
     w.db[B].state = MHA__DB_STATE__DB_HUNG;
-    policy_summary(&w.input, summary, sizeof summary, next, sizeof next);
+    describe();
     CU_ASSERT_STRING_EQUAL(
         summary, "a serves, but writes have waited for an acknowledgement for 2300 ms: b: database hangs.");
     w.db[A].acknowledgement_wait_ms = 12300;
     w.db[B].state = MHA__DB_STATE__DB_UP;
     w.db[B].receiving = true;
     w.db[B].acknowledging = false;
-    policy_summary(&w.input, summary, sizeof summary, next, sizeof next);
+    describe();
     CU_ASSERT_PTR_NOT_NULL(strstr(summary, "for 12 s: b gives no acknowledgements."));
 }
 

@@ -354,7 +354,7 @@ static enum error_code check_all(struct adapter *adapter, struct session *sessio
         code = if_allowed(adapter, session, check_replication(adapter, session, out, err), out);
     if (code == ERR_OK)
         code = if_allowed(adapter, session, check_log_filters(session, out, err), out);
-    if (code == ERR_OK)
+    if (code == ERR_OK && !request->regular)
         code = if_allowed(adapter, session, sql_check_tables(adapter, session, out, err), out);
     if (code == ERR_OK)
         code = if_allowed(adapter, session, kind->start(session, request->booted_writable, out, err), out);

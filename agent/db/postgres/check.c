@@ -276,7 +276,7 @@ static enum error_code check_as_standby(struct pg_check *check)
     code = pg_run(check->session, "SET search_path = pg_catalog", NULL, check->err);
     if (code == ERR_OK)
         code = pg_check_commit_setting(check);
-    if (code == ERR_OK && !check->standby)
+    if (code == ERR_OK && !check->standby && !check->request->regular)
         code = pg_find(check, false, FINDING_TABLES_UNLOGGED, unlogged_tables, NULL);
     return code;
 }

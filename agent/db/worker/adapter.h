@@ -197,6 +197,8 @@ struct check_request {
                               * switchover from here, at its target; "": nowhere */
     unsigned source_port;
     bool copies; /* MariaDB: mariadb-donate and mariadb-receive are to find their programs */
+    /* The agent's own, every few seconds: the same fatal findings, without the warnings that cost much. */
+    bool regular;
 };
 
 struct adapter_kind {

@@ -55,7 +55,7 @@ struct operation {
 /* The same of a check. */
 struct check_order {
     uint64_t id;
-    bool switchover, copies;
+    bool switchover, copies, regular;
     char host[DB_TEXT_BYTES]; /* "": no login there */
     unsigned port;
 };
@@ -338,7 +338,8 @@ void worker_learn_disks(struct worker *worker);
 /* ---- worker_check.c ---- */
 
 bool worker_check_start(struct worker *worker);
-/* Runs beside whatever else is under way. One at a time: a newer one takes the place of one that waits. */
+/* Runs beside whatever else is under way. One at a time: a newer one takes the place of one that waits. A
+ * regular one gives way to any other. */
 void worker_check(struct worker *worker, uint64_t id, const Mha__DbCheck *check);
 
 /* ---- worker_late.c ---- */

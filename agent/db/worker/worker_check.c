@@ -37,6 +37,7 @@ static void check_job(void *context)
         .source_host = order->host,
         .source_port = order->port,
         .copies = order->copies,
+        .regular = order->regular,
     };
 
     worker->check_code = worker->kind->check(worker->adapter, &worker->check_call, &request,
@@ -74,7 +75,8 @@ static void answer(struct worker *worker)
     Mha__DbObservation observation;
 
     if (worker->check_code != ERR_OK) {
-        log_warning("check: %s", worker->check_error.text);
+        if (!worker->checking.regular) /* the agent logs what lasts of those */
+            log_warning("check: %s", worker->check_error.text);
         worker_answer_error(worker, worker->checking.id,
                             worker->check_error.text[0] ? worker->check_error.text : "check failed");
         return;
@@ -100,8 +102,11 @@ static void on_check_done(void *context)
 
 void worker_check(struct worker *worker, uint64_t id, const Mha__DbCheck *check)
 {
-    struct check_order order = {
-        .id = id, .switchover = check->switchover, .copies = check->copies, .port = check->source_port};
+    struct check_order order = {.id = id,
+                                .switchover = check->switchover,
+                                .copies = check->copies,
+                                .regular = check->regular,
+                                .port = check->source_port};
 
     snprintf(order.host, sizeof order.host, "%s", check->source_host);
     if (order.host[0] && (order.port == 0 || order.port > 65535)) {
@@ -111,6 +116,14 @@ void worker_check(struct worker *worker, uint64_t id, const Mha__DbCheck *check)
     if (!task_busy(&worker->check_task)) {
         begin(worker, &order);
         return;
+    }
+    if (order.regular && worker->check_pending.id && !worker->check_pending.regular) {
+        worker_answer_error(worker, id, "another check is waiting");
+        return;
+    }
+    if (worker->checking.regular && !order.regular) {
+        atomic_store(&worker->check_call.stop, STOP_NEWER);
+        worker->kind->interrupt(worker->adapter, LINE_CHECK);
     }
     worker_answer_error(worker, worker->check_pending.id, "given up for a newer request");
     worker->check_pending = order;

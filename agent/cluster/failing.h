@@ -1,0 +1,31 @@
+/* failing.h - which of the agent's own operations keeps failing, for NodeReport.failing. Pure: no clock, no
+ * I/O.
+ *
+ * One failure is nothing unusual while servers come and go. An operation keeps failing once it has failed
+ * again FAILING_US after the first time, without a success in between. That ends with its next success, or
+ * when it has not been tried for FAILING_FORGOTTEN_US: then it is no longer wanted. */
+#ifndef MHA_CLUSTER_FAILING_H
+#define MHA_CLUSTER_FAILING_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/base/error.h"
+
+#define FAILING_US 3000000u
+#define FAILING_FORGOTTEN_US 15000000u
+
+/* Of one kind of operation. Zeroed: it has not failed. */
+struct failing {
+    uint64_t first_us, last_us; /* failures */
+    uint64_t tried_us;          /* it was last seen under way */
+    char text[ERROR_TEXT_BYTES];
+};
+
+/* `what` has ended; `error` NULL: well. */
+void failing_note(struct failing *failing, uint64_t now_us, const char *what, const char *error);
+/* "`what` keeps failing: `error`", or NULL. `running`: it is being tried now, which may take long; to be
+ * asked at least once a second. */
+const char *failing_text(struct failing *failing, uint64_t now_us, bool running);
+
+#endif

@@ -1,0 +1,279 @@
+#include "agent/cluster/verdict.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/cluster/policy_internal.h"
+
+/* What the sentences are made of. Arrays are as the input's nodes. */
+struct assessment {
+    const struct policy_input *input;
+    const struct policy_node *primary; /* NULL: none */
+    unsigned voters, heard, successors;
+    char fault[POLICY_NODES_MAX][VERDICT_HEALTH_BYTES / 2]; /* "": none that counts */
+    const char *obstacle[POLICY_NODES_MAX]; /* why it could not take over; NULL: it could, or need not */
+};
+
+static void append(char *text, size_t size, const char *format, ...) __attribute__((format(printf, 3, 4)));
+
+static void append(char *text, size_t size, const char *format, ...)
+{
+    size_t used = strlen(text);
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text + used, size - used, format, args);
+    va_end(args);
+    for (char *c = text + used; *c; c++) /* a server's message may have several lines */
+        if ((unsigned char)*c < ' ')
+            *c = ' ';
+}
+
+/* ---- one member ---- */
+
+bool verdict_takes_part(const struct policy_input *input, const struct policy_node *node)
+{
+    const Mha__DbObservation *db = policy_fresh_db(input, node);
+
+    if (!policy_node_reachable(input, node) || node->learner || cluster_aside_find(input->state, node->id))
+        return false;
+    return node->arbiter || (db && db->state != MHA__DB_STATE__DB_UNKNOWN && !policy_dead(db));
+}
+
+bool verdict_counts(const struct policy_input *input, const struct policy_node *node,
+                    const Mha__Finding *finding)
+{
+    return finding->fatal && strcmp(finding->node, node->name) == 0 && verdict_takes_part(input, node);
+}
+
+static const char *failing_of(const struct policy_input *input, const struct policy_node *node)
+{
+    return node->report && policy_node_reachable(input, node) ? node->report->failing : "";
+}
+
+/* The first one, and how many follow. */
+static void describe_fault(const struct policy_input *input, const struct verdict_findings *findings,
+                           const struct policy_node *node, char *text, size_t size)
+{
+    unsigned count = 0;
+
+    if (failing_of(input, node)[0] && verdict_takes_part(input, node)) {
+        append(text, size, "%.400s", failing_of(input, node));
+        count++;
+    }
+    for (size_t i = 0; findings && i < findings->count; i++) {
+        const Mha__Finding *finding = findings->items[i];
+        if (verdict_counts(input, node, finding) && count++ == 0)
+            append(text, size, "%.64s: %.400s", finding->subject, finding->problem);
+    }
+    if (count > 1)
+        append(text, size, " (and %u more)", count - 1);
+}
+
+/* NULL: it has the address, could take it, or there is none. */
+static const char *vip_trouble(const struct policy_input *input, const struct policy_node *node)
+{
+    const Mha__VipState *vip = node->report ? node->report->vip : NULL;
+
+    if (!input->settings.has_vip || node->arbiter)
+        return NULL;
+    return vip && vip->trouble[0] ? vip->trouble : NULL;
+}
+
+static void describe_health(const struct policy_input *input, const struct policy_node *node,
+                            const char *fault, char *text, size_t size)
+{
+    const char *seen = policy_node_health(input, node);
+    const char *more = fault[0] ? fault : failing_of(input, node);
+
+    if (strcmp(seen, "ok") != 0)
+        append(text, size, "%.500s%s%s", seen, more[0] ? "; " : "", more);
+    else if (more[0])
+        append(text, size, "%s", more);
+    else if (vip_trouble(input, node))
+        append(text, size, "VIP: %s", vip_trouble(input, node));
+    else
+        append(text, size, "ok");
+}
+
+static const char *obstacle_of(const struct policy_input *input, const struct policy_node *node,
+                               const char *health)
+{
+    if (strcmp(health, "ok") != 0)
+        return health;
+    if (!cluster_sync_find(&input->state->sync, node->id) && !policy_may_lose(input))
+        return "it is not in the sync set";
+    if (policy_cannot_apply(policy_fresh_db(input, node)))
+        return "it cannot apply what it has received";
+    if (!node->report || !node->report->promotable)
+        return node->report && node->report->waiting_for[0] ? node->report->waiting_for
+                                                            : "it may not be promoted";
+    return NULL;
+}
+
+/* ---- one more failure ---- */
+
+struct outcome {
+    const char *then;
+    bool harmless;
+};
+
+static bool has_spare_vote(const struct assessment *all)
+{
+    return all->heard > all->voters / 2 + 1;
+}
+
+/* `except` may be NULL. */
+static bool has_fault(const struct assessment *all, const struct policy_node *except)
+{
+    for (unsigned i = 0; i < all->input->node_count; i++)
+        if (&all->input->nodes[i] != except && all->fault[i][0])
+            return true;
+    return false;
+}
+
+/* A replica that could join the sync set at once. */
+static bool has_standby(const struct policy_input *input)
+{
+    for (unsigned i = 0; i < input->node_count; i++)
+        if (!cluster_sync_find(&input->state->sync, input->nodes[i].id) &&
+            policy_willing(input, &input->nodes[i]))
+            return true;
+    return false;
+}
+
+/* The primary's own faults count too: it may be acknowledging what no replica has. And the policy may promote
+ * a member with a fault though another has none. */
+static struct outcome without_primary(const struct assessment *all)
+{
+    const struct policy_input *input = all->input;
+
+    if (input->state->pause.id)
+        return (struct outcome){"it restarts in place, or nobody takes over before the pause is over", false};
+    if (input->state->sync.acks == 0 && !policy_may_lose(input))
+        return (struct outcome){
+            "no other node may be promoted: the service stops until it is back, or an operator accepts the "
+            "loss of data",
+            false};
+    if (all->successors == 0)
+        return (struct outcome){"no other node is fit to take over", false};
+    if (has_fault(all, NULL))
+        return (struct outcome){"a safe takeover is not assured", false};
+    if (policy_may_lose(input))
+        return (struct outcome){"the node that lags least takes over, and acknowledged writes may be lost",
+                                true};
+    return (struct outcome){"a member of the sync set takes over, nothing is lost", true};
+}
+
+static struct outcome without_sync_member(const struct assessment *all, const struct policy_node *node)
+{
+    const struct sync_set *sync = &all->input->state->sync;
+
+    if (has_fault(all, node))
+        return (struct outcome){"writes may hang", false};
+    if (sync->count - 2 >= sync->acks)
+        return (struct outcome){
+            "nothing changes for clients: enough others acknowledge, and it leaves the sync set", true};
+    if (has_standby(all->input))
+        return (struct outcome){"writes wait until another replica acknowledges in its place, then go on",
+                                true};
+    return (struct outcome){"writes wait until it has left the sync set, then go on", true};
+}
+
+static struct outcome without(const struct assessment *all, const struct policy_node *node)
+{
+    if (!node->learner && !has_spare_vote(all))
+        return (struct outcome){"no quorum: everything is fenced until a member is back", false};
+    if (node == all->primary)
+        return without_primary(all);
+    if (cluster_sync_find(&all->input->state->sync, node->id))
+        return without_sync_member(all, node);
+    return (struct outcome){"nothing changes for clients", true};
+}
+
+/* "; db2: ..." for each member with a fault, and, where nobody could take over, for each that should. */
+static void append_causes(const struct assessment *all, char *text, size_t size)
+{
+    for (unsigned i = 0; i < all->input->node_count; i++) {
+        const char *cause = all->fault[i][0] ? all->fault[i] : all->successors ? NULL : all->obstacle[i];
+        if (cause)
+            append(text, size, "; %s: %s", all->input->nodes[i].name, cause);
+    }
+}
+
+/* The causes are given once: in the line of the primary, or of this node while the primary is not heard. */
+static void describe_failures(const struct assessment *all, char *text, size_t size)
+{
+    const struct policy_input *input = all->input;
+    char causes[2048] = "";
+
+    append_causes(all, causes, sizeof causes);
+    if (all->voters == 1) {
+        append(text, size,
+               "Any failure of this host stops the service until it is back: there is no other node%s.",
+               causes);
+        return;
+    }
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        bool explained =
+            all->primary && policy_node_reachable(input, all->primary) ? node == all->primary : node->self;
+        struct outcome outcome = without(all, node);
+        if (!policy_node_reachable(input, node))
+            continue;
+        if (text[0] && strlen(text) + 1 < size)
+            strcat(text, "\n");
+        append(text, size, "If %s fails: %s%s.", node->name, outcome.then,
+               explained && (has_fault(all, NULL) || (node == all->primary && !outcome.harmless)) ? causes
+                                                                                                  : "");
+    }
+}
+
+/* Every outcome that is not harmless has one of these reasons. */
+static void describe_redundancy(const struct assessment *all, char *text, size_t size)
+{
+    if (!all->primary)
+        append(text, size, "there is no primary");
+    else if (all->input->state->pause.id)
+        append(text, size, "during a pause nobody takes over; mhactl resume ends it");
+    else if (all->voters == 1)
+        append(text, size, "there is no other node");
+    else if (!has_spare_vote(all))
+        append(text, size, "%u of %u members are heard, and without one of these nothing could be opened",
+               all->heard, all->voters);
+    else if (all->successors == 0)
+        append(text, size, "nobody could take over from %s", all->primary->name);
+    else if (!without_primary(all).harmless)
+        append(text, size, "a safe takeover from %s is not assured", all->primary->name);
+    else
+        return;
+    append_causes(all, text, size);
+}
+
+void verdict_make(const struct policy_input *input, const struct verdict_findings *findings,
+                  struct verdict *out)
+{
+    struct assessment all = {.input = input, .primary = policy_find_node(input, input->state->primary.node)};
+
+    memset(out, 0, sizeof *out);
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        all.voters += !node->learner;
+        all.heard += !node->learner && policy_node_reachable(input, node);
+        describe_fault(input, findings, node, all.fault[i], sizeof all.fault[i]);
+        describe_health(input, node, all.fault[i], out->health[i], sizeof out->health[i]);
+        if (node == all.primary || node->arbiter)
+            continue;
+        all.obstacle[i] = obstacle_of(input, node, out->health[i]);
+        all.successors += !all.obstacle[i];
+    }
+    if (input->cannot_apply) {
+        append(out->redundancy_lost, sizeof out->redundancy_lost,
+               "what this node knows of the cluster is old: ask another");
+        return;
+    }
+    out->successors = all.successors;
+    describe_failures(&all, out->if_one_fails, sizeof out->if_one_fails);
+    describe_redundancy(&all, out->redundancy_lost, sizeof out->redundancy_lost);
+}

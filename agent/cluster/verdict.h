@@ -1,0 +1,41 @@
+/* verdict.h - how well each member is, what one more failure would do, and whether the cluster would survive
+ * it. All three come from one pure function, so that they cannot contradict each other:
+ *
+ *   - the cluster is redundant only if every sentence of `if_one_fails` is a harmless one;
+ *   - a member whose health is not "ok" is not counted as a successor;
+ *   - a fault of a member that takes part is in its health, in `if_one_fails` and in `redundancy_lost`.
+ *
+ * A fault is a fatal finding of the regular check, or an operation that keeps failing (NodeReport.failing).
+ * The verdict is for people and their monitoring: the policy decides nothing by it. */
+#ifndef MHA_CLUSTER_VERDICT_H
+#define MHA_CLUSTER_VERDICT_H
+
+#include "agent/cluster/policy.h"
+
+#define VERDICT_HEALTH_BYTES 1024
+
+/* Fatal findings that have lasted; each names its member in `node`. */
+struct verdict_findings {
+    size_t count;
+    Mha__Finding *const *items;
+};
+
+struct verdict {
+    char health[POLICY_NODES_MAX][VERDICT_HEALTH_BYTES]; /* as the input's nodes: "ok", or what is wrong */
+    unsigned successors;                                 /* members that could take over now */
+    char redundancy_lost[2048]; /* why one more failure could stop the service; "": it could not */
+    char if_one_fails[8192];    /* a line for each member that is heard */
+};
+
+/* `findings` may be NULL. Whether clients can write now is not part of it. */
+void verdict_make(const struct policy_input *input, const struct verdict_findings *findings,
+                  struct verdict *out);
+
+/* Whether the next failure can involve this member. One that is not heard, has no running server, is joining,
+ * being rebuilt or in maintenance is counted out already, and what is found there says nothing new. */
+bool verdict_takes_part(const struct policy_input *input, const struct policy_node *node);
+/* Whether `finding` counts as a fault of that member. */
+bool verdict_counts(const struct policy_input *input, const struct policy_node *node,
+                    const Mha__Finding *finding);
+
+#endif
