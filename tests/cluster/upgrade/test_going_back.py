@@ -4,7 +4,7 @@ import pytest
 
 from bed import wire
 from bed.host import wait_for
-from releases import RELEASES, RELEASES_AND_KINDS, TODAY, Running, calm, database_dies, felt_ms, hand_over, newest_level, packages, wait_level
+from releases import RELEASES, RELEASES_AND_KINDS, TODAY, Running, back, calm, database_dies, felt_ms, hand_over, newest_level, packages, wait_level
 from steps import ELECTION_MS, in_sync, no_primary_for
 
 pytestmark = pytest.mark.full
@@ -34,9 +34,7 @@ def test_back_before_all_are_upgraded(cluster_of, release, form, kind):
 @pytest.mark.parametrize("release", RELEASES)
 def test_back_too_late(cluster_of, release):
     """Ten seconds after the last data host the new features are on. An old program put back then has no power, the other hosts go
-    on, and the newer package puts it right. The arbiter stays old all the time."""
-    if newest_level(packages(release)) == newest_level(TODAY):
-        pytest.skip("today's programs have no feature level that this release lacks: it is never too late")
+    on, and the newer package puts it right. The arbiter stays old all the time. For a release that knows today's level it is never too late."""
     cluster = cluster_of(release)
     primary = cluster.begin()
     running = Running(cluster)
@@ -54,6 +52,13 @@ def test_back_too_late(cluster_of, release):
     replica.host.install(packages(release))
     replica.host.stop("agent")
     replica.host.start("agent")
+    if newest_level(packages(release)) == newest_level(TODAY):
+        since = wire.now_ns()
+        wait_for("the old agent is back", lambda: back(cluster, replica, since), 20)
+        cluster.wait_in_sync(60)
+        database_dies(cluster)
+        assert cluster.judge() == []
+        return
     wait_for("the old agent refuses", lambda: "does not know: install the version" in replica.host.log("agent"), 20)
     no_primary_for(cluster, [replica], 2 * ELECTION_MS)
     cluster.wait_acknowledged(wire.now_ns(), 20)

@@ -58,6 +58,7 @@ def test_nothing_else_has_to_change(cluster_of, release, kind):
     running = Running(cluster)
     for node in (cluster.arbiter, cluster.other(primary), primary):
         if node is cluster.primary():
+            wait_for("the replica can take over", lambda: cluster.mhactl("switchover", "--check", node=node).returncode == 0, 30, 0.5)
             assert cluster.mhactl("switchover", node=node).returncode == 0
             cluster.wait_in_sync(60)
         node.host.install(TODAY)
