@@ -10,14 +10,20 @@
  *     as the way to end a wait.
  *   - synchronous_commit is at least `on`. Setting it lower is no error, so applications run unchanged.
  *
+ * The same goes for background workers. Those of subscriptions lower the setting by default, and confirm to
+ * their publisher what they have committed, which is never sent again.
+ *
  * It is compiled against the server's headers, and shares no code with the rest of mha4rdb. */
 #include "postgres.h"
 
 #include <signal.h>
 
 #include "access/xact.h"
+#include "access/xlog.h"
 #include "fmgr.h"
 #include "miscadmin.h"
+#include "replication/logicalworker.h"
+#include "replication/syncrep.h"
 #include "tcop/utility.h"
 #include "utils/guc.h"
 
@@ -28,19 +34,19 @@ void _PG_init(void); /* later fmgr.h declares it */
 #endif
 
 static char *exempt_role;
+static bool guards_subscriptions = true;
 static bool cancels_blocked;
 static ProcessUtility_hook_type run_utility;
 
-/* Autovacuum and the workers of subscriptions answer no client, and lower the setting on purpose. The agent
- * writes its epoch record while the server is still closed. The role that logged in counts, not one that was
- * set afterwards. */
+/* Autovacuum answers nobody, and lowers the setting on purpose. The agent writes its epoch record while the
+ * server is still closed. The role that logged in counts, not one that was set afterwards. */
 static bool is_guarded(void)
 {
     char *role;
     bool exempt;
 
     if (MyBackendType != B_BACKEND)
-        return false;
+        return MyBackendType == B_BG_WORKER;
     role = GetUserNameFromId(GetAuthenticatedUserId(), true);
     if (!role)
         return true; /* dropped since */
@@ -74,9 +80,31 @@ static void begin_commit(void)
     CHECK_FOR_INTERRUPTS(); /* a cancel that has arrived already would end the wait as well */
 }
 
+/* At the end of each transaction of a subscription's worker, its first included, which is over before it
+ * connects to the publisher. */
+static void guard_subscription(void)
+{
+    static bool has_waited;
+
+    /* In the way that the worker sets it, and for good: it ends prepared transactions past all hooks. */
+    if (synchronous_commit < SYNCHRONOUS_COMMIT_REMOTE_FLUSH)
+        SetConfigOption("synchronous_commit", "on", PGC_BACKEND, PGC_S_OVERRIDE);
+    if (has_waited)
+        return;
+    /* It will confirm all that this server has, also a commit over whose wait the last worker was ended. */
+    begin_commit();
+    HOLD_INTERRUPTS();
+    SyncRepWaitForLSN(GetFlushRecPtr(NULL), true);
+    RESUME_INTERRUPTS();
+    CHECK_FOR_INTERRUPTS();
+    has_waited = true;
+}
+
 static void on_transaction(XactEvent event, void *context)
 {
     (void)context;
+    if (event == XACT_EVENT_PRE_COMMIT && IsLogicalWorker() && !RecoveryInProgress())
+        guard_subscription();
     if (event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PRE_PREPARE) {
         if (TransactionIdIsValid(GetTopTransactionIdIfAny())) /* else it has written nothing */
             begin_commit();
@@ -119,6 +147,10 @@ void _PG_init(void)
     DefineCustomStringVariable("mha4rdb_guard.exempt_role", "The role of mha4rdb's agent.",
                                "Its commits may be cancelled, and need not wait for a standby.", &exempt_role,
                                "mha4rdb", PGC_SIGHUP, 0, NULL, NULL, NULL);
+    /* For `mhactl check`: a server keeps the library that it was started with, whatever is installed. */
+    DefineCustomBoolVariable("mha4rdb_guard.subscriptions", "The workers of subscriptions are guarded.", NULL,
+                             &guards_subscriptions, true, PGC_INTERNAL, GUC_NO_SHOW_ALL | GUC_NO_RESET_ALL,
+                             NULL, NULL, NULL);
     MarkGUCPrefixReserved("mha4rdb_guard");
     RegisterXactCallback(on_transaction, NULL);
     run_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
