@@ -71,7 +71,10 @@
     FINDING(LOST_AND_FOUND, "lost-and-found", "datadir") \
     FINDING(REBUILD_PROGRAM, "rebuild-program", "rebuild") \
     FINDING(GUARD_MISSING, "guard-missing", "shared_preload_libraries") \
+    FINDING(CONFIGURATION_ERROR, "configuration-error", "configuration") \
     /* what is in a server */ \
+    FINDING(SUBSCRIPTION_COMMITS, "subscription-commits", "subscriptions") \
+    FINDING(SLOTS_FULL, "slots-full", "max_replication_slots") \
     FINDING(EVENT_WRITES, "event-writes", "event_scheduler") \
     FINDING(EVENT_OFF, "event-off", "event_scheduler") \
     FINDING(GTID_SLAVE_POS, "gtid-slave-pos", "gtid_slave_pos") \

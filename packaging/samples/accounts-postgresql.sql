@@ -95,6 +95,67 @@ BEGIN
     RETURN QUERY SELECT DISTINCT line::bigint FROM string_to_table(pg_read_file('pg_stat_tmp/mha4rdb.disks'), E'\n') line WHERE line <> '';
 END $$;
 
+-- What in the server's files, as they are now, would keep it from starting. It changes nothing, and shows no value that could be a secret.
+CREATE FUNCTION mha4rdb.file_errors() RETURNS TABLE (file text, line integer, error text, stops_reload boolean)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+    entries pg_file_settings[] := ARRAY(SELECT f FROM pg_file_settings f);
+    coming jsonb; -- the settings of the next start
+    detail text;
+BEGIN
+    -- These stop a reload as a whole.
+    RETURN QUERY SELECT coalesce(f.sourcefile, current_setting('config_file')), nullif(f.sourceline, 0), concat_ws(': ', f.error, f.name), true
+        FROM unnest(entries) f WHERE f.error !~ 'could not be applied|without restarting';
+    IF FOUND THEN RETURN; END IF;
+
+    -- Invalid values. Those that only wait for a restart have the same error, and some are checked against this database or transaction.
+    RETURN QUERY SELECT f.sourcefile, f.sourceline, 'invalid value for ' || s.name, false
+        FROM unnest(entries) f JOIN pg_settings s ON lower(s.name) = lower(f.name) WHERE f.error IS NOT NULL AND NOT s.pending_restart
+        AND s.name !~ '\.|^transaction_(isolation|read_only|deferrable)|tablespace|^default_(text_search_config|table_access_method)';
+
+    SELECT jsonb_object_agg(s.name, jsonb_build_array(coalesce(f.setting, CASE s.source WHEN 'configuration file' THEN s.boot_val ELSE s.setting END),
+                                                      f.sourcefile, f.sourceline) ORDER BY f.seqno) INTO coming
+        FROM pg_settings s LEFT JOIN unnest(entries) f ON lower(f.name) = s.name AND s.source <> 'command line'
+        WHERE s.name ~ '^(ssl|shared_preload_libraries|dynamic_library_path)';
+
+    RETURN QUERY SELECT coalesce(coming #>> '{shared_preload_libraries, 1}', 'its command line'), (coming #>> '{shared_preload_libraries, 2}')::integer,
+            format('the library %s of shared_preload_libraries is not installed', library), false
+        FROM string_to_table(coming #>> '{shared_preload_libraries, 0}', ',') element, btrim(element, E' \t"') library
+        WHERE library <> '' AND NOT EXISTS (SELECT FROM string_to_table(coming #>> '{dynamic_library_path, 0}' || ':.', ':') folder,
+            unnest('{"", .so}'::text[]) suffix, replace(CASE WHEN library ~ '/' THEN '' ELSE folder || '/' END || library || suffix, '$libdir',
+            (SELECT setting FROM pg_config WHERE name = 'PKGLIBDIR')) path WHERE (pg_stat_file(path, true)).size IS NOT NULL);
+
+    file := current_setting('hba_file'); stops_reload := false;
+    BEGIN
+        RETURN QUERY SELECT coalesce(to_jsonb(r) ->> 'file_name', file), r.line_number, 'pg_hba.conf: ' || coalesce(r.error, 'invalid line'), false
+            FROM pg_hba_file_rules r WHERE r.type IS NULL;
+        IF NOT EXISTS (SELECT FROM pg_hba_file_rules) THEN error := file || ' has no entries'; RETURN NEXT; END IF;
+    EXCEPTION WHEN undefined_file OR insufficient_privilege THEN error := SQLERRM; RETURN NEXT;
+    END;
+
+    IF coming #>> '{ssl, 0}' !~* '^(on|t|y|1)' THEN RETURN; END IF;
+    BEGIN
+        FOR file IN SELECT coming -> name ->> 0 FROM unnest('{ssl_cert_file, ssl_key_file, ssl_ca_file, ssl_crl_file}'::text[]) name LOOP
+            IF file <> '' AND position('-----BEGIN' IN pg_read_binary_file(file)) = 0 THEN
+                error := file || ' holds nothing in PEM format'; RETURN NEXT; RETURN;
+            END IF;
+        END LOOP;
+        -- SQL can see neither a file's mode nor a key's public half. The paths go by standard input, never into the command.
+        file := coming #>> '{ssl_key_file, 0}';
+        EXECUTE format('COPY (VALUES (%L), (%L)) TO PROGRAM %L', file, coming #>> '{ssl_cert_file, 0}', $shell$
+            exec 2>/dev/null; read -r key; read -r certificate; me=$(id -u)
+            [ -z "$(find -L "$key" -uid "$me" -perm /077 -o ! -uid "$me" \( ! -uid 0 -o -perm /037 \))" ] || exit 77
+            a=$(openssl pkey -in "$key" -passin pass: -pubout) && b=$(openssl x509 -in "$certificate" -noout -pubkey) || exit 0
+            [ "$a" = "$b" ] || exit 78$shell$);
+    EXCEPTION WHEN undefined_file OR insufficient_privilege OR wrong_object_type THEN error := SQLERRM; RETURN NEXT;
+    WHEN external_routine_exception THEN
+        GET STACKED DIAGNOSTICS detail = PG_EXCEPTION_DETAIL;
+        error := file || CASE WHEN detail ~ '\m77\M' THEN ' must belong to the server''s user with mode 0600, or to root with 0640'
+                              WHEN detail ~ '\m78\M' THEN ' is not the key of ' || (coming #>> '{ssl_cert_file, 0}') END;
+        IF error IS NOT NULL THEN RETURN NEXT; END IF;
+    END;
+END $$;
+
 REVOKE ALL ON ALL FUNCTIONS IN SCHEMA mha4rdb FROM PUBLIC;
 GRANT USAGE ON SCHEMA mha4rdb TO mha4rdb, mha4rdb_replication;
 GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA mha4rdb TO mha4rdb;

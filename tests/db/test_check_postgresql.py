@@ -266,6 +266,18 @@ def test_a_logical_slot(node):
     assert second.server.value("(SELECT plugin FROM pg_replication_slots WHERE slot_name = 'feed')") == "pgoutput"
 
 
+@pytest.mark.full
+def test_slots_that_are_all_taken(primary, standby):
+    for one in (standby, primary):
+        one.server.query("SELECT pg_create_physical_replication_slot('feed_' || n) FROM generate_series((SELECT count(*) + 1 FROM "
+                         "pg_replication_slots), current_setting('max_replication_slots')::int) n")
+        [finding] = one.find("slots-full")
+        assert finding["fatal"] == (one is standby) == ("slots-full" in names(one.look(switchover=True)))
+        one.paste(finding)
+        one.restart()
+        one.expect_nothing()
+
+
 def as_standby(server, name="test"):
     return f"host={server.host} port={server.port} user={REPLICATION_USER} password={REPLICATION_PASSWORD} application_name={name}"
 
@@ -309,9 +321,9 @@ def test_each_right(primary):
     for name, harm in harms:
         primary.server.query(harm)
         primary.cure(name)
-    primary.server.query("DROP FUNCTION mha4rdb.disks")  # it came later, and only shortens a wait
+    primary.server.query("DROP FUNCTION mha4rdb.disks, mha4rdb.file_errors")  # they came later, and the agent can do without
     [finding] = primary.find("schema-missing")
-    assert "disks()" in finding["problem"] and not finding["fatal"]
+    assert "disks(), file_errors()" in finding["problem"] and not finding["fatal"]
     primary.paste(finding, errors=True)
     primary.expect_nothing()
     for function in re.findall(r"CREATE FUNCTION (mha4rdb\.\w+)", accounts):

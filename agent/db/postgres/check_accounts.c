@@ -129,7 +129,7 @@ bool pg_check_replication_login(struct pg_check *check, const char *host, unsign
 
 #define OWN_FUNCTIONS                                                                              \
     "unnest('{read_wal, skip_timelines, end_sessions, end_receiver, stop_server, store_password, " \
-    "write_file, disks}'"                                                                          \
+    "write_file, disks, file_errors}'"                                                             \
     "::text[])"
 
 /* By the catalogues: looking a name up in the schema takes a right that may be the missing one. */
@@ -145,7 +145,7 @@ static const char schema_missing[] =
     "   WHERE NOT EXISTS (SELECT FROM pg_proc WHERE proname = name AND pronamespace = " IN_SCHEMA ")"
     "  UNION ALL SELECT 'the table epoch'"
     "   WHERE NOT EXISTS (SELECT FROM pg_class WHERE relname = 'epoch' AND relnamespace = " IN_SCHEMA ")"
-    " ) missing(name) HAVING bool_or(name <> 'disks()') = $1::boolean";
+    " ) missing(name) HAVING bool_or(name NOT IN ('disks()', 'file_errors()')) = $1::boolean";
 
 static const char functions_powerless[] =
     "SELECT format('mha4rdb.%s() does not run as a superuser, and fails when the agent needs it', proname),"
@@ -197,6 +197,12 @@ enum error_code pg_check_own_rights(struct pg_check *check)
         code = pg_find(check, true, FINDING_RIGHT_MISSING, functions_powerless, NULL);
     if (code == ERR_OK && !check->request->switchover)
         code = pg_find(check, false, FINDING_FUNCTIONS_PUBLIC, functions_public, NULL);
+    if (code == ERR_OK)
+        code = pg_check_files(check);
+    if (code == ERR_OK && (check->standby || !check->request->switchover))
+        code = pg_check_slots(check);
+    if (code == ERR_OK && !check->standby && !check->request->switchover)
+        code = pg_check_subscriptions(check);
     return code;
 }
 

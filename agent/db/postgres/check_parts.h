@@ -33,6 +33,13 @@ enum error_code pg_check_settings(struct pg_check *check, bool all);
 /* By a session that does not set synchronous_commit for itself, as the agent's do. */
 enum error_code pg_check_commit_setting(struct pg_check *check);
 
+/* check_files.c. Passed over where the schema lacks its function. */
+enum error_code pg_check_files(struct pg_check *check);
+
+/* check_replication.c. */
+enum error_code pg_check_subscriptions(struct pg_check *check);
+enum error_code pg_check_slots(struct pg_check *check);
+
 /* check_accounts.c. A login that fails is a finding, and leaves the session closed. */
 enum error_code pg_check_own_login(struct pg_check *check);
 enum error_code pg_check_own_rights(struct pg_check *check);

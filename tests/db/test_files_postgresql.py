@@ -1,0 +1,144 @@
+"""Mistakes in the files of a PostgreSQL server that goes on running. The server itself is the judge: `check` names a file if, and only if, the
+server would not start with it."""
+
+import contextlib
+import os
+import re
+import subprocess
+
+import pytest
+from postgresql_server import HBA, REPLICATION_USER
+from sql_server import SERVER_UID, give
+from test_check_postgresql import Node, names
+
+pytestmark = pytest.mark.kinds("postgresql")
+
+FINDING = "configuration-error"
+CONF, AUTO, RULES = "postgresql.conf", "postgresql.auto.conf", "pg_hba.conf"
+# The file, its new last line, and what the finding is to say.
+MISTAKES = [
+    (CONF, "log_conections = on", "log_conections"),
+    (CONF, "work_mem 4 MB", "syntax error"),
+    (AUTO, "work_mem = 'secret'", "work_mem"),
+    (CONF, "shared_buffers = '8 bananas'", "shared_buffers"),
+    (CONF, "include 'gone.conf'", "gone.conf"),
+    (CONF, "shared_preload_libraries = 'plpgsql, pg_stat_statement'", "pg_stat_statement"),
+    (RULES, "host all all 192.0.2.0/24 scram", "scram"),
+    (CONF, "ssl = on", "server.crt"),
+]
+HARMLESS = [
+    (CONF, "shared_buffers = 9MB"),  # waits for a restart
+    (CONF, "work_mem = 'nonsense'\nwork_mem = 5MB"),
+    (CONF, "default_text_search_config = 'public.of_another_database'"),
+    (CONF, "some_extension.setting = 'anything'"),
+    (CONF, "include_if_exists 'gone.conf'"),
+    (CONF, """shared_preload_libraries = '$libdir/plpgsql, "pgoutput.so"'"""),
+    (CONF, "ssl_cert_file = 'gone.crt'"),
+    (RULES, "hostssl all all 192.0.2.0/24 md5"),  # never matches, since ssl is off
+]
+
+
+@pytest.fixture
+def node(make_server, make_worker):
+    server = make_server(1)
+    made = Node(make_worker(server, kill=server.kill_command, replication_user=REPLICATION_USER))
+    made.worker.up()
+    return made
+
+
+def lines(path):
+    with open(path) as f:
+        return f.readlines()
+
+
+def take_out(path, number):
+    kept = lines(path)
+    del kept[number - 1]
+    with open(path, "w") as f:
+        f.writelines(kept)
+
+
+def correct(finding):
+    """As a person would who knows no better than to take the line out."""
+    number, path = re.match(r"correct line (\d+) of (\S+)   ", finding["remedy"]).groups()
+    take_out(path, int(number))
+
+
+def starts(server):
+    server.stop()
+    with contextlib.suppress(AssertionError):
+        return bool(server.start())
+    return False
+
+
+def test_each_mistake_is_named(node):
+    """Before any reload, to the source of a switchover as well as to its target."""
+    for file, line, said in MISTAKES:
+        node.configure(line, file)
+        found = node.find(FINDING)
+        assert said in found[0]["problem"] and "secret" not in str(found) and all(f["fatal"] for f in found), found
+        assert FINDING in names(node.look(switchover=True))
+        if "ssl" in line:
+            node.configure("ssl = off")
+        else:
+            correct(found[0])
+        node.expect_nothing()
+    node.worker.open(3)
+    node.configure(MISTAKES[0][1])
+    node.find(FINDING, switchover=True)
+
+
+def test_what_is_no_mistake(node):
+    for file, line in HARMLESS:
+        node.configure(line, file)
+        assert node.look() == [], line
+    assert starts(node.server)
+    node.worker.up()
+    path = os.path.join(node.server.data, CONF)
+    kept = [line for line in lines(path) if not line.startswith("max_connections")]
+    with open(path, "w") as f:
+        f.writelines(kept)
+    assert node.look() == []
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("file, line", [mistake[:2] for mistake in MISTAKES])
+def test_the_server_agrees(make_server, file, line):
+    server = make_server(1)
+    with open(os.path.join(server.data, file), "a") as f:
+        f.write(line + "\n")
+    assert not starts(server)
+
+
+def test_rules_that_are_gone(node):
+    path = os.path.join(node.server.data, RULES)
+    for harm in (lambda: os.truncate(path, 0), lambda: os.unlink(path)):
+        harm()
+        assert RULES in node.find(FINDING)[0]["problem"]
+        with open(path, "w") as f:
+            f.write(HBA)
+        node.expect_nothing()
+
+
+def make_certificate(server, key="server.key"):
+    subprocess.run(f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=n1 -keyout {key} -out server.crt".split(),
+                   cwd=server.data, check=True, capture_output=True)
+    give(os.path.join(server.data, key), SERVER_UID)
+
+
+@pytest.mark.full
+def test_a_renewal_that_went_wrong(node):
+    server = node.server
+    key = os.path.join(server.data, "server.key")
+    node.configure("ssl = on")
+    for harm, said in ((lambda: os.chmod(key, 0o644), "server.key"), (lambda: os.unlink(key), "server.key"),
+                       (lambda: os.truncate(os.path.join(server.data, "server.crt"), 0), "server.crt"),
+                       (lambda: make_certificate(server, "new.key"), "server.key")):
+        make_certificate(server)
+        os.chmod(key, 0o600)
+        node.restart()
+        node.expect_nothing()
+        harm()
+        [finding] = node.find(FINDING)
+        assert said in finding["problem"]
+        assert not starts(server)
