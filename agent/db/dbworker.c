@@ -22,6 +22,7 @@ struct waiting {
 enum waiting_slot { WAITING_REQUEST, WAITING_FENCE, WAITING_CHECK, WAITING_COUNT };
 
 struct dbworker {
+    char members[DBWORKER_REQUEST_BYTES_MAX]; /* as it was last told them, each with a line feed */
     struct dbworker_callbacks callbacks;
     void *context;
     struct event_base *base;
@@ -368,6 +369,27 @@ bool dbworker_timeouts(struct dbworker *worker, unsigned probe_ms, unsigned stan
     request.body_case = MHA__DB_REQUEST__BODY_TIMEOUTS;
     request.timeouts = &timeouts;
     return send_request(worker, &request, NULL) == ERR_OK;
+}
+
+bool dbworker_members(struct dbworker *worker, const char *const *names, size_t count)
+{
+    Mha__DbRequest request = MHA__DB_REQUEST__INIT;
+    Mha__DbMembers members = MHA__DB_MEMBERS__INIT;
+    char text[sizeof worker->members] = "";
+    size_t used = 0;
+
+    for (size_t i = 0; i < count && used < sizeof text; i++)
+        used += (size_t)snprintf(text + used, sizeof text - used, "%s\n", names[i]);
+    if (strcmp(text, worker->members) == 0)
+        return true;
+    members.n_names = count;
+    members.names = (char **)names;
+    request.body_case = MHA__DB_REQUEST__BODY_MEMBERS;
+    request.members = &members;
+    if (send_request(worker, &request, NULL) != ERR_OK)
+        return false;
+    strcpy(worker->members, text);
+    return true;
 }
 
 bool dbworker_stop(struct dbworker *worker)

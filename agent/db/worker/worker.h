@@ -16,6 +16,8 @@
  *   worker_health.c   dead, hung or full
  *   worker_tend.c     what is looked after now and then
  *   worker_numbers.c  GTIDs that were reset
+ *   worker_records.c  epoch records that a dump has replaced
+ *   worker_upkeep.c   what is put right without an order
  *   worker_server.c   the server's process
  *   worker_fence.c    the lease's end and the ladder
  *   worker_request.c  the agent's operations
@@ -125,6 +127,39 @@ struct worker_numbers {
     uint64_t noted;             /* some seconds before that */
     uint64_t doubted_us;        /* somebody may have reset it then; 0: not that is known */
     uint64_t since_us;          /* the mark of a reset that its table does not have yet; 0: none */
+    uint64_t mark;              /* the one that counts */
+    bool overwritten;           /* its table has notes that this server's workers did not write */
+};
+
+/* Of the table of epochs, in this start of the server: worker_records.c. */
+struct worker_records {
+    uint64_t newest; /* the newest record of this cluster's that was seen; 0: none */
+    bool older_data;
+    uint64_t logged;
+    uint64_t wrong_since_us; /* the table says otherwise since then; 0: it does not */
+    uint64_t found;          /* what it says then */
+};
+
+enum upkeep_job { UPKEEP_RECORD, UPKEEP_NOTES, UPKEEP_ACCOUNT, UPKEEP_JOBS };
+
+struct upkeep_outcome {
+    uint64_t again_us;             /* no look from before that begins the job again */
+    char failure[VIEW_TEXT_BYTES]; /* "": none */
+};
+
+/* worker_upkeep.c */
+struct worker_upkeep {
+    struct task task;
+    unsigned member_count;
+    char members[ACKNOWLEDGERS_MAX][DB_NODE_BYTES]; /* the data nodes */
+    struct upkeep_outcome outcomes[UPKEEP_JOBS];
+    uint64_t began_us;
+    /* the job's arguments and results */
+    enum upkeep_job job;
+    uint64_t epoch;
+    char node[DB_NODE_BYTES];
+    enum error_code code;
+    struct error error;
 };
 
 struct worker {
@@ -148,6 +183,8 @@ struct worker {
     bool view_is_old; /* the last look found it alive, but could not look */
     uint64_t view_us; /* when that look began */
     struct worker_numbers numbers;
+    struct worker_records records;
+    struct worker_upkeep upkeep;
     struct server_process server;
     struct event *server_event;
     void (*server_gone)(struct worker *worker); /* told at once */
@@ -371,6 +408,21 @@ void worker_forget_health(struct worker *worker);
 
 /* After every look: has somebody reset the server's GTIDs? The mark of that goes into the view. */
 void worker_see_numbers(struct worker *worker);
+
+/* ---- worker_records.c ---- */
+
+/* After every look, before anything is judged by it: the record that counts goes into the view. `first`: of
+ * this start of the server. */
+void worker_see_records(struct worker *worker, bool first);
+
+/* ---- worker_upkeep.c ---- */
+
+bool worker_upkeep_start(struct worker *worker);
+void worker_take_members(struct worker *worker, const Mha__DbMembers *members);
+/* After every look: begins what is needed. What has failed goes into the view. */
+void worker_keep_up(struct worker *worker);
+/* For an operation. false: the ops line is not free yet, and will be soon. */
+bool worker_reclaim_ops_line(struct worker *worker);
 
 /* ---- worker_server.c ---- */
 
