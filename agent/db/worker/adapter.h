@@ -151,6 +151,7 @@ struct adapter_call {
     bool needs_fence;                   /* a close that has failed has begun to shut the server down */
     int shutdown_fd; /* an eventfd, written when a switchover has shut new clients out for good */
     pid_t ending; /* the operation has stopped this server, whose processes may take long to end; 0: none */
+    bool kill_ending; /* at once: left alone, it would still write to its log */
 };
 
 /* Carries an order out. ERR_BUSY: stopped early, as asked. What is done by then, by enum db_op:

@@ -192,6 +192,7 @@ int worker_run(const struct db_settings *settings, const char *node, int agent_f
     struct event_config *config = event_config_new();
 
     worker.settings = *settings;
+    worker.settings.lock_path = lock_path;
     worker.agent_fd = agent_fd;
     strncpy(worker.node, node, sizeof worker.node - 1);
     server_process_init(&worker.server);

@@ -82,6 +82,7 @@ static void begin(struct worker *worker)
     worker->call.order = &operation->order;
     worker->call.needs_fence = false;
     worker->call.ending = 0;
+    worker->call.kill_ending = false;
     atomic_store(&worker->call.stop, STOP_NONE);
     timer_set(worker->ops_timer, worker->call.deadline_us + PATIENCE_ALLOWANCE_US);
     if (operation->order.op == DB_OP_FOLLOW)
@@ -192,8 +193,13 @@ static void on_ops_done(void *context)
     worker->answering_failed = worker->ops_code != ERR_OK;
     if (worker->ops_code != ERR_OK && worker->call.needs_fence)
         worker_fence(worker, "a switchover has begun to shut it down", 0);
-    if (worker->call.ending && worker->call.ending == worker->server.pid)
+    if (worker->call.ending && worker->call.ending == worker->server.pid) {
         worker_server_ends(worker);
+        if (worker->call.kill_ending && worker->kill_remains_us && server_process_lives(&worker->remains)) {
+            worker->kill_remains_us = now_us;
+            worker_hasten_end(worker, now_us);
+        }
+    }
     worker_judge(worker);
     worker->look_again = true;
 }
