@@ -53,7 +53,7 @@ static void answer_check(const struct arbiter_cluster *cluster, uint64_t to, uin
 {
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
     Mha__CheckFacts facts = MHA__CHECK_FACTS__INIT;
-    struct replica_facts told;
+    struct replica_facts told = {0};
     struct text settings = {0};
 
     replica_tell_facts(cluster->replica, regular ? NULL : cluster->arbiter->settings->data_dir, &told,

@@ -11,18 +11,20 @@ bool check_is_fatal(const Mha__ControlReply *reply)
     return false;
 }
 
+json_t *finding_to_json(const Mha__Finding *finding)
+{
+    return json_pack("{s:o s:o s:o s:o s:o s:b}", "name",
+                     finding->name[0] ? ctl_text_json(finding->name) : json_null(), "node",
+                     finding->node[0] ? ctl_text_json(finding->node) : json_null(), "subject",
+                     ctl_text_json(finding->subject), "problem", ctl_text_json(finding->problem), "remedy",
+                     ctl_text_json(finding->remedy), "fatal", finding->fatal);
+}
+
 json_t *check_to_json(const Mha__ControlReply *reply)
 {
     json_t *array = json_array();
 
-    for (size_t i = 0; i < reply->n_findings; i++) {
-        const Mha__Finding *finding = reply->findings[i];
-        json_array_append_new(
-            array, json_pack("{s:o s:o s:o s:o s:o s:b}", "name",
-                             finding->name[0] ? ctl_text_json(finding->name) : json_null(), "node",
-                             finding->node[0] ? ctl_text_json(finding->node) : json_null(), "subject",
-                             ctl_text_json(finding->subject), "problem", ctl_text_json(finding->problem),
-                             "remedy", ctl_text_json(finding->remedy), "fatal", finding->fatal));
-    }
+    for (size_t i = 0; i < reply->n_findings; i++)
+        json_array_append_new(array, finding_to_json(reply->findings[i]));
     return json_pack("{s:o s:b}", "findings", array, "fatal", check_is_fatal(reply));
 }

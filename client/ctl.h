@@ -146,13 +146,18 @@ bool status_primary_open(const Mha__StatusReply *status);
 const Mha__Switchover *status_switchover(const Mha__StatusReply *status);
 const Mha__Pause *status_pause(const Mha__StatusReply *status);
 const Mha__Force *status_force(const Mha__StatusReply *status);
-/* A cluster that serves: formed, a quorum, an open primary that is reachable, the address (if it has one)
+/* Formed, a quorum, a primary that is reachable and whose server is open now, the address (if there is one)
  * held by that node. */
+bool status_has_open_primary(const Mha__StatusReply *status);
+/* There is one, and its commits have waited for WRITES_HANG_MS. */
+bool status_writes_hang(const Mha__StatusReply *status);
+/* Clients can write: there is one, and its commits do not hang. */
 bool status_is_serving(const Mha__StatusReply *status);
 /* The word of an arbiter, which sees the members but knows no database, no primary and no address. */
 bool status_is_arbiters(const Mha__StatusReply *status);
 /* Of an arbiter: the group has a leader and a quorum. Of an agent: it serves. */
 bool status_is_fine(const Mha__StatusReply *status);
+#define STATUS_WHY_BYTES 2048
 /* After any one further failure somebody would serve. false: `why` says what is missing, for a person. */
 bool status_is_redundant(const Mha__StatusReply *status, char *why, size_t size);
 /* Members other than the primary that could take over now, as the configured durability demands. */
@@ -201,6 +206,7 @@ bool failover_confirm(struct ctl *ctl, const char *to);                  /* ctl_
 void check_print(const struct ctl *ctl, const Mha__ControlReply *reply); /* ctl_check.c */
 /* The findings alone, by node, in the order in which the nodes first occur. */
 void check_print_findings(const struct ctl *ctl, const Mha__ControlReply *reply); /* ctl_check.c */
+json_t *finding_to_json(const Mha__Finding *finding);                             /* check_json.c */
 json_t *check_to_json(const Mha__ControlReply *reply);                            /* check_json.c */
 bool check_is_fatal(const Mha__ControlReply *reply);                              /* check_json.c */
 /* One node's rebuild in a few words, "copying from db1: 1.2 of 3.4 GB (35 %)"; "" when none runs. */

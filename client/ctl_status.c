@@ -11,7 +11,7 @@ enum ctl_exit ctl_status(struct ctl *ctl, int argc, char **argv)
                                          {0}};
     Mha__ControlReply *reply;
     enum ctl_exit result;
-    char why[512];
+    char why[STATUS_WHY_BYTES];
     bool fine;
 
     if (!ctl_read_options(ctl, argc, argv, options))

@@ -2,6 +2,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "agent/cluster/writes_hang.h"
 #include "client/ctl.h"
 
 const Mha__NodeStatus *status_find_node(const Mha__StatusReply *status, uint64_t id)
@@ -66,7 +67,7 @@ const Mha__Force *status_force(const Mha__StatusReply *status)
     return force && force->id != 0 ? force : NULL;
 }
 
-bool status_is_serving(const Mha__StatusReply *status)
+bool status_has_open_primary(const Mha__StatusReply *status)
 {
     const Mha__NodeStatus *primary = status_primary(status);
 
@@ -74,9 +75,27 @@ bool status_is_serving(const Mha__StatusReply *status)
         return false;
     if (!primary->self && !primary->reachable)
         return false;
-    if (primary->database && primary->database->state != MHA__DB_STATE__DB_UP)
+    /* The replicated state says "opened" until the next promotion: also of a server that has restarted, and
+     * on a member that has not caught up with the log yet. Only a pause keeps a primary open beyond its term.
+     */
+    if (primary->database && (primary->database->state != MHA__DB_STATE__DB_UP || !primary->database->open))
+        return false;
+    if (status->term > status_epoch(status) && !status_pause(status))
         return false;
     return status->vip[0] == '\0' || strcmp(status->vip_holder, primary->name) == 0;
+}
+
+bool status_writes_hang(const Mha__StatusReply *status)
+{
+    const Mha__DbObservation *database =
+        status_has_open_primary(status) ? status_primary(status)->database : NULL;
+
+    return database && database->acknowledgement_wait_ms >= WRITES_HANG_MS;
+}
+
+bool status_is_serving(const Mha__StatusReply *status)
+{
+    return status_has_open_primary(status) && !status_writes_hang(status);
 }
 
 bool status_is_arbiters(const Mha__StatusReply *status)

@@ -116,19 +116,29 @@ static json_t *last_rebuild_to_json(const Mha__RebuildState *rebuild)
                      text_or_null(rebuild->reason));
 }
 
+static json_t *findings_to_json(const Mha__NodeStatus *node)
+{
+    json_t *array = json_array();
+
+    for (size_t i = 0; i < node->n_findings; i++)
+        json_array_append_new(array, finding_to_json(node->findings[i]));
+    return array;
+}
+
 static json_t *node_to_json(const Mha__NodeStatus *node)
 {
-    return json_pack("{s:o s:o s:s s:o s:b s:b s:b s:o s:o s:b s:b s:o s:b s:o s:o s:o s:o s:o s:o s:o}",
-                     "name", ctl_text_json(node->name), "id", identity(node->id), "kind",
-                     status_kind_name(node->kind), "address", text_or_null(node->address), "voter",
-                     node->voter, "self", node->self, "reachable", node->self || node->reachable,
-                     "heard_ms_ago", number(node->heard_ms_ago), "role", text_or_null(node->role), "leader",
-                     node->leader, "in_sync", node->in_sync, "health", text_or_null(node->health),
-                     "promotable", node->promotable, "waiting_for", text_or_null(node->waiting_for),
-                     "program_version", text_or_null(node->program_version), "database",
-                     database_to_json(node->database), "vip", vip_to_json(node->vip), "rebuild",
-                     rebuild_to_json(node->rebuild), "last_rebuild", last_rebuild_to_json(node->rebuild),
-                     "set_aside", text_or_null(node->set_aside));
+    return json_pack(
+        "{s:o s:o s:s s:o s:b s:b s:b s:o s:o s:b s:b s:o s:o s:o s:b s:o s:o s:o s:o s:o s:o s:o}", "name",
+        ctl_text_json(node->name), "id", identity(node->id), "kind", status_kind_name(node->kind), "address",
+        text_or_null(node->address), "voter", node->voter, "self", node->self, "reachable",
+        node->self || node->reachable, "heard_ms_ago", number(node->heard_ms_ago), "role",
+        text_or_null(node->role), "leader", node->leader, "in_sync", node->in_sync, "health",
+        text_or_null(node->health), "findings", findings_to_json(node), "failing",
+        text_or_null(node->failing), "promotable", node->promotable, "waiting_for",
+        text_or_null(node->waiting_for), "program_version", text_or_null(node->program_version), "database",
+        database_to_json(node->database), "vip", vip_to_json(node->vip), "rebuild",
+        rebuild_to_json(node->rebuild), "last_rebuild", last_rebuild_to_json(node->rebuild), "set_aside",
+        text_or_null(node->set_aside));
 }
 
 static json_t *nodes_to_json(const Mha__StatusReply *status)
@@ -306,17 +316,19 @@ json_t *history_to_json(const Mha__StatusReply *status)
 json_t *status_to_json(const Mha__StatusReply *status)
 {
     json_t *vip = json_null();
-    char lost[512];
+    char lost[STATUS_WHY_BYTES];
     bool redundant = status_is_redundant(status, lost, sizeof lost);
 
     if (status->vip[0])
         vip = json_pack("{s:o s:o}", "address", ctl_text_json(status->vip), "holder",
                         text_or_null(status->vip_holder));
     return json_pack(
-        "{s:o s:o s:o s:b s:b s:b s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o "
+        "{s:o s:o s:o s:o s:b s:b s:b s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o "
+        "s:o "
         "s:o s:o s:o s:o s:o s:o s:o s:o}",
         "cluster", ctl_text_json(status->cluster), "self", ctl_text_json(status->self), "serving",
-        status_is_arbiters(status) ? json_null() : json_boolean(status_is_serving(status)), "formed",
+        status_is_arbiters(status) ? json_null() : json_boolean(status_is_serving(status)), "writes_hang",
+        status_is_arbiters(status) ? json_null() : json_boolean(status_writes_hang(status)), "formed",
         status->formed, "quorum", status->has_quorum, "confirmed", status->confirmed, "term",
         number(status->term), "leader", text_or_null(status->leader), "lease_ms", number(status->lease_ms),
         "applied_index", number(status->applied_index), "summary", text_or_null(status->summary),

@@ -1,4 +1,5 @@
-/* Can the cluster bear one more failure? Read from what a status of any release says. */
+/* Can the cluster bear one more failure? The agent says so (agent/cluster/verdict.h); for one of 0.2.0 or
+ * before it is worked out from the rest of its status. */
 #include <stdio.h>
 #include <string.h>
 
@@ -46,6 +47,8 @@ unsigned status_count_successors(const Mha__StatusReply *status)
 {
     unsigned count = 0;
 
+    if (status->verdict)
+        return status->verdict->successors;
     for (size_t i = 0; i < status->n_nodes; i++)
         count += may_succeed(status, status->nodes[i]) && !obstacle(status, status->nodes[i])[0];
     return count;
@@ -74,6 +77,8 @@ bool status_is_redundant(const Mha__StatusReply *status, char *why, size_t size)
         snprintf(why, size, "an arbiter knows nothing of the databases: ask a database host");
     else if (!status_is_serving(status))
         snprintf(why, size, "clients cannot write now");
+    else if (status->verdict)
+        return snprintf(why, size, "%s", status->verdict->redundancy_lost) == 0;
     else if (status_pause(status))
         snprintf(why, size, "during a pause nobody takes over; mhactl resume ends it");
     else

@@ -238,11 +238,24 @@ static const char *short_health(const Mha__NodeStatus *node)
     return kind[0] ? kind : "see the notes";
 }
 
+/* A fault stands whole in the notes, so its beginning will do. */
+static void show_health(struct table *nodes, unsigned column, const Mha__NodeStatus *node)
+{
+    const char *health = short_health(node);
+    int length = (int)strlen(health);
+    bool cut = length > HEALTH_WIDTH && (node->n_findings || node->failing[0]);
+
+    if (cut)
+        for (length = HEALTH_WIDTH - 3; length > 0 && health[length] != ' ';)
+            length--;
+    table_set(nodes, column, strcmp(health, "ok") == 0 ? CTL_GREEN : CTL_RED, "%.*s%s", length, health,
+              cut ? "..." : "");
+}
+
 static void show_node(struct table *nodes, const Mha__NodeStatus *node, bool databases_known)
 {
     const char *position = "";
     char shown[POSITION_WIDTH];
-    bool ok = strcmp(node->health, "ok") == 0;
     bool synced = !is_data(node) || !databases_known || node->in_sync;
 
     if (node->database)
@@ -259,7 +272,7 @@ static void show_node(struct table *nodes, const Mha__NodeStatus *node, bool dat
     show_lag(nodes, 4, node);
     table_set(nodes, 5, CTL_PLAIN, "%s", shown);
     show_agent(nodes, 6, node);
-    table_set(nodes, 7, ok ? CTL_GREEN : CTL_RED, "%s", short_health(node));
+    show_health(nodes, 7, node);
 }
 
 /* What a node has to say beyond its row; `any`: a note was printed before. */
@@ -331,7 +344,7 @@ static void note_receiver(const struct ctl *ctl, bool *any, const Mha__StatusRep
 
     if (!database->receiver_stopped || database->frozen_term || database->state != MHA__DB_STATE__DB_UP ||
         !(node->self || node->reachable) || strcmp(node->role, "replica") != 0 ||
-        !status_is_serving(status) || is_aside(status, node))
+        !status_has_open_primary(status) || is_aside(status, node))
         return;
     if (!database->applying)
         show_note(ctl, any, node->name, "its receiver is stopped, and its applier too");
@@ -384,6 +397,18 @@ static void note_waiting(const struct ctl *ctl, bool *any, const Mha__NodeStatus
         show_note(ctl, any, node->name, "%.*s", (int)(end - node->waiting_for), node->waiting_for);
 }
 
+static void note_faults(const struct ctl *ctl, bool *any, const Mha__NodeStatus *node)
+{
+    if (node->failing[0])
+        show_note(ctl, any, node->name, "%s", node->failing);
+    for (size_t i = 0; i < node->n_findings; i++) {
+        const Mha__Finding *finding = node->findings[i];
+        show_note(ctl, any, node->name, "%s: %s", finding->subject, finding->problem);
+        if (finding->remedy[0])
+            show_note(ctl, any, node->name, "  remedy: %s", finding->remedy);
+    }
+}
+
 static void print_notes(const struct ctl *ctl, const Mha__StatusReply *status)
 {
     bool any = false;
@@ -395,8 +420,9 @@ static void print_notes(const struct ctl *ctl, const Mha__StatusReply *status)
             note_database(ctl, &any, status, node);
         if (node->database)
             note_receiver(ctl, &any, status, node);
+        note_faults(ctl, &any, node);
         note_rebuild(ctl, &any, status, node);
-        if (node->vip && node->vip->trouble[0] && strcmp(node->vip->trouble, node->health) != 0)
+        if (node->vip && node->vip->trouble[0] && !strstr(node->health, node->vip->trouble))
             show_note(ctl, &any, node->name, "VIP: %s", node->vip->trouble);
         /* a primary that serves waits for something all the time: a replica to come back, say */
         if (is_data(node) && node->waiting_for[0] && strcmp(node->waiting_for, node->health) != 0 &&

@@ -43,17 +43,26 @@ static void counter(struct writer *writer, const char *metric, const char *help)
     begin(writer, metric, "counter", help);
 }
 
-/* `label`: one more than scope and name; NULL: none. */
-static void labels(struct writer *writer, const char *label, const char *value)
+static void put_label(FILE *out, const char *label, const char *value)
+{
+    fprintf(out, "\",%s=\"", label);
+    put_value(out, value);
+}
+
+static void begin_labels(struct writer *writer)
 {
     fprintf(writer->out, "mha4rdb_%s{scope=\"", writer->metric);
     put_value(writer->out, writer->scope);
     fputs("\",name=\"", writer->out);
     put_value(writer->out, writer->name);
-    if (label) {
-        fprintf(writer->out, "\",%s=\"", label);
-        put_value(writer->out, value);
-    }
+}
+
+/* `label`: one more than scope and name; NULL: none. */
+static void labels(struct writer *writer, const char *label, const char *value)
+{
+    begin_labels(writer);
+    if (label)
+        put_label(writer->out, label, value);
     fputs("\"} ", writer->out);
 }
 
@@ -140,12 +149,42 @@ static void write_last_change(struct writer *writer, const Mha__ClusterState *st
     sample_us(writer, "phase", "announced", phases->announced_us);
 }
 
+static void sample_fault(struct writer *writer, const char *member, const char *cause)
+{
+    begin_labels(writer);
+    put_label(writer->out, "member", member);
+    put_label(writer->out, "cause", cause);
+    fputs("\"} 1\n", writer->out);
+}
+
+static void write_faults(struct writer *writer, const Mha__StatusReply *status)
+{
+    gauge(writer, "fault",
+          "1 for each fatal finding of the regular check, and for an operation that keeps failing.");
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        const Mha__NodeStatus *node = status->nodes[i];
+        if (node->failing[0])
+            sample_fault(writer, node->name, "operation");
+        for (size_t k = 0; k < node->n_findings; k++) {
+            size_t first = 0;
+            while (strcmp(node->findings[first]->name, node->findings[k]->name) != 0)
+                first++;
+            if (first == k) /* Prometheus takes no series twice */
+                sample_fault(writer, node->name, node->findings[k]->name);
+        }
+    }
+}
+
 static void write_cluster(struct writer *writer, const Mha__StatusReply *status)
 {
     const Mha__SyncSet *sync = status->state ? status->state->sync : NULL;
+    char why[STATUS_WHY_BYTES];
 
     simple(writer, "serving", status_is_serving(status),
            "Whether clients can write, by what this member knows.");
+    simple(writer, "redundant", status_is_redundant(status, why, sizeof why),
+           "Whether they could still write after the failure of any one member.");
+    write_faults(writer, status);
     simple(writer, "successors", status_count_successors(status),
            "Other members that could take over now, as the configured durability demands.");
     simple(writer, "sync_members", sync ? (int64_t)sync->n_members : 0,

@@ -161,7 +161,8 @@ static bool means_this_cluster(const Mha__StatusReply *status, const char *hint)
 /* A primary that clients can write to. Of itself this node says so only while it has the right to be one. */
 static const Mha__NodeStatus *writable(const struct gate_view *view)
 {
-    const Mha__NodeStatus *primary = status_is_serving(view->status) ? status_primary(view->status) : NULL;
+    const Mha__NodeStatus *primary =
+        status_has_open_primary(view->status) ? status_primary(view->status) : NULL;
 
     return primary && primary->self && health_not_primary(view) ? NULL : primary;
 }

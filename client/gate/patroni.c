@@ -138,7 +138,7 @@ json_t *patroni_node(const struct gate_view *view)
         json_object_set_new(json, "tags", tags_to_json(view));
     if (status_pause(status))
         json_object_set_new(json, "pause", json_true());
-    if (!status_is_serving(status))
+    if (!status_has_open_primary(status))
         json_object_set_new(json, "cluster_unlocked", json_true());
     return json;
 }

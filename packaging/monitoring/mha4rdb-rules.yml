@@ -9,7 +9,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: Clients of {{ $labels.scope }} cannot write
-      description: No member knows of a primary that serves. "mhactl status" on any member says what is missing.
+      description: No member knows of a primary that serves, or its commits hang. "mhactl status" on any member says what is missing.
   - alert: Mha4rdbAgentDown
     expr: up{job="mha4rdb"} == 0
     for: 1m
@@ -45,6 +45,13 @@ groups:
     annotations:
       summary: Nobody could take over in {{ $labels.scope }}
       description: '"mhactl status --redundant" says why.'
+  - alert: Mha4rdbFault
+    expr: max by (scope, member, cause) (mha4rdb_fault) == 1
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.member }} of {{ $labels.scope }} has a fault: {{ $labels.cause }}'
+      description: The next failure may cost rows or the service. "mhactl status" has the details, and the remedy of a finding.
   - alert: Mha4rdbNoQuorumMargin
     expr: max by (scope) (mha4rdb_quorum_margin) == 0
     for: 2m

@@ -81,7 +81,7 @@ class Prometheus:
         for alert in self.api("alerts")["alerts"]:
             labels, texts = alert["labels"], " ".join(alert["annotations"].values())
             assert not re.search(r"<no value>|<error|  |^ ", texts), alert
-            node = labels.get("name") or names.get(labels.get("instance"), "")
+            node = labels.get("name") or labels.get("member") or names.get(labels.get("instance"), "")
             found[("%s %s" % (labels["alertname"].replace("Mha4rdb", ""), node)).strip()] = alert["state"]
         return found
 
@@ -114,10 +114,10 @@ class Prometheus:
 
 
 def expect_documented_names(prometheus):
-    """Without mha4rdb-hooks there are no counts of hooks."""
+    """Without mha4rdb-hooks there are no counts of hooks, and without a fault there is no series of one."""
     documented = set(re.findall(r"^\.It Cm (\w+)", read("man", "mha4rdb-metrics.7"), re.M))
     scraped = {name for name in prometheus.api("label/__name__/values") if name.startswith("mha4rdb_")}
-    assert scraped == {name for name in documented if not name.startswith("mha4rdb_hook_")}
+    assert scraped == {name for name in documented if not name.startswith(("mha4rdb_hook_", "mha4rdb_fault"))}
 
 
 def expect_dashboard(prometheus):
@@ -180,7 +180,7 @@ def test_alerts_name_what_is_wrong_with_a_node(make_cluster):
 
     replica.server.forbid_start()
     replica.host.kill("database")
-    prometheus.expect_only("MemberOut " + replica.name, "NoSuccessor")
+    prometheus.expect_only("MemberOut " + replica.name, "NoSuccessor", "Fault " + replica.name)
     replica.server.allow_start()
     cluster.wait_in_sync(60)
     prometheus.expect_only()

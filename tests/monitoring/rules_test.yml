@@ -61,6 +61,8 @@ tests:
   - {series: 'mha4rdb_database_writable{scope="two",name="db2"}', values: '1x40'}
   - {series: 'mha4rdb_acknowledgement_wait_seconds{scope="wait",name="db1"}', values: '10+15x40'}
   - {series: 'mha4rdb_successors{scope="lone",name="db1"}', values: '0x40'}
+  - {series: 'mha4rdb_fault{scope="unsafe",name="db1",member="db2",cause="setting"}', values: '1x40'}
+  - {series: 'mha4rdb_fault{scope="unsafe",name="db2",member="db2",cause="setting"}', values: '1x40'}
   - {series: 'mha4rdb_quorum_margin{scope="lone",name="db1"}', values: '0x40'}
   - {series: 'mha4rdb_quorum_margin{scope="lone",name="db2"}', values: '-1x40'}
   - {series: 'mha4rdb_primary{scope="out",name="db2"}', values: '0x40'}
@@ -85,6 +87,7 @@ tests:
     - {labels: 'ALERTS{alertname="Mha4rdbTwoWritable",alertstate="firing",scope="two",severity="critical"}', value: 1}
     - {labels: 'ALERTS{alertname="Mha4rdbWritesHang",alertstate="firing",name="db1",scope="wait",severity="critical"}', value: 1}
     - {labels: 'ALERTS{alertname="Mha4rdbNoSuccessor",alertstate="firing",scope="lone",severity="warning"}', value: 1}
+    - {labels: 'ALERTS{alertname="Mha4rdbFault",alertstate="firing",cause="setting",member="db2",scope="unsafe",severity="warning"}', value: 1}
     - {labels: 'ALERTS{alertname="Mha4rdbNoQuorumMargin",alertstate="firing",scope="lone",severity="warning"}', value: 1}
     - {labels: 'ALERTS{alertname="Mha4rdbMemberOut",alertstate="firing",name="db2",scope="out",severity="warning"}', value: 1}
     - {labels: 'ALERTS{alertname="Mha4rdbSetAside",alertstate="firing",name="db2",scope="out",severity="warning"}', value: 1}

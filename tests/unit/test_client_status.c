@@ -233,6 +233,42 @@ static void test_serving(void)
     CU_ASSERT_FALSE(status_is_serving(&it.status));
 }
 
+static void test_serving_needs_the_present_epoch(void)
+{
+    make_healthy(&it);
+    it.database[0].open = false; /* restarted */
+    CU_ASSERT_FALSE(status_is_serving(&it.status));
+    make_healthy(&it);
+    it.status.term++;
+    CU_ASSERT_FALSE(status_is_serving(&it.status));
+    it.pause.id = 1;
+    CU_ASSERT_TRUE(status_is_serving(&it.status));
+}
+
+static void test_writes_hang(void)
+{
+    make_healthy(&it);
+    it.database[0].acknowledgement_wait_ms = 4999;
+    CU_ASSERT_TRUE(status_is_fine(&it.status));
+    it.database[0].acknowledgement_wait_ms = 5000;
+    CU_ASSERT_FALSE(status_is_fine(&it.status));
+    CU_ASSERT_TRUE(status_writes_hang(&it.status) && status_has_open_primary(&it.status));
+    expect_redundancy(&it.status, "clients cannot write now");
+}
+
+static void test_the_agents_verdict_counts(void)
+{
+    Mha__Verdict verdict = MHA__VERDICT__INIT;
+
+    make_healthy(&it);
+    it.status.verdict = &verdict;
+    verdict.successors = 2;
+    expect_redundancy(&it.status, "");
+    CU_ASSERT_EQUAL(status_count_successors(&it.status), 2);
+    verdict.redundancy_lost = s("db2: fsync is off");
+    expect_redundancy(&it.status, "db2: fsync is off");
+}
+
 static void test_history(void)
 {
     make_healthy(&it);
@@ -417,6 +453,9 @@ int main(void)
     CU_ADD_TEST(suite, test_receiver_stopped);
     CU_ADD_TEST(suite, test_long_remedy);
     CU_ADD_TEST(suite, test_redundancy);
+    CU_ADD_TEST(suite, test_serving_needs_the_present_epoch);
+    CU_ADD_TEST(suite, test_writes_hang);
+    CU_ADD_TEST(suite, test_the_agents_verdict_counts);
     CU_ADD_TEST(suite, test_serving);
     CU_ADD_TEST(suite, test_history);
     CU_ADD_TEST(suite, test_failover_explained);

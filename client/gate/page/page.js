@@ -85,7 +85,7 @@ function underWay(status) {
     return "A leader is being elected.";
   if (move && primary.node === move.from)
     return move.from + " hands over to " + move.to + ": its writes are being stopped.";
-  if (!status.nodes.some((node) => node.name === primary.node && node.reachable && node.health === "ok"))
+  if (!status.nodes.some((node) => node.name === primary.node && node.reachable && node.database && node.database.state === "up"))
     return "A successor to " + primary.node + " is being looked for.";
   return primary.open ? "The address moves to " + primary.node + "." : primary.node + " is being opened for writes.";
 }
@@ -113,13 +113,15 @@ function judge(status) {
     return {level: "warn", sentence: "The cluster has not begun yet.", detail: status.summary};
   if (!status.quorum) // what it knows of the others is old
     return {level: "bad", sentence: status.self + " hears no majority of the members.", detail: status.summary + ". The others may serve: see their pages."};
-  if (!status.serving)
+  if (!status.serving && !status.writes_hang)
     return {level: "bad", sentence: "Clients cannot write.", detail: underWay(status), runs: true};
   const name = status.primary.node;
   const own = status.nodes.find((node) => node.name === name);
   const wait = own && own.database ? own.database.acknowledgement_wait_ms : 0;
-  if (wait >= 1000)
+  if (status.writes_hang)
     return {level: "bad", sentence: "Writes to " + name + " hang.", detail: status.summary};
+  if (wait >= 1000)
+    return {level: "warn", sentence: "Writes to " + name + " wait.", detail: status.summary};
   return {
     level: status.redundant && !findingsOf(status).some((finding) => finding.fatal) ? "good" : "warn",
     sentence: "Clients can write. " + name + primarySince(status) + ".",
@@ -193,7 +195,7 @@ function roleOf(node) {
 function troublesOf(node) {
   const vip = node.vip && node.vip.trouble, failed = node.rebuild && node.rebuild.failed;
   const health = node.reachable || !node.health || node.health.includes("not heard") ? node.health : "not heard: " + node.health;
-  const troubles = [node.health === "ok" ? null : health, node.waiting_for, vip && "address: " + vip, failed && "rebuild failed: " + failed];
+  const troubles = [node.health === "ok" ? null : health, node.waiting_for, vip && !(health || "").includes(vip) && "address: " + vip, failed && "rebuild failed: " + failed];
   return troubles.filter((text, i) => text && troubles.indexOf(text) === i);
 }
 

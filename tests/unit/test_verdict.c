@@ -1,0 +1,205 @@
+/* Health, the next failure and redundancy agree with each other in every combination of troubles; and what is
+ * shown of findings and failures, when. */
+#include "agent/api/lasting.h"
+#include "agent/cluster/failing.h"
+#include "agent/cluster/verdict.h"
+#include "tests/unit/policy_fixture.h"
+
+#define SECOND_US 1000000u
+
+enum trouble { WELL, SILENT, DOWN, APPLIER, NO_VIP, FINDING, FAILING, NOT_PROMOTABLE, MAINTENANCE, TROUBLES };
+enum mode { USUAL, ALONE, AVAILABLE, PAUSED, MODES };
+
+static struct verdict verdict;
+static struct findings found;
+static Mha__VipState vips[NODES];
+static const char *const causes[NODES] = {"", "cause-a", "cause-b", "cause-c", "cause-d"};
+
+static void judge(void)
+{
+    verdict_make(&w.input, &(struct verdict_findings){found.count, found.items}, &verdict);
+}
+
+static void cause(uint64_t id, enum trouble trouble)
+{
+    mha__vip_state__init(&vips[id]);
+    w.report[id].vip = &vips[id];
+    if (trouble == SILENT && !w.nodes[id - 1].self)
+        w.nodes[id - 1].heard_us = w.nodes[id - 1].reported_us = 1;
+    if (trouble == DOWN)
+        w.db[id].state = MHA__DB_STATE__DB_DOWN;
+    if (trouble == APPLIER && id != A) {
+        w.db[id].applier_failed = true;
+        w.db[id].drained = false;
+    }
+    if (trouble == NO_VIP)
+        vips[id].trouble = (char *)causes[id];
+    if (trouble == FINDING || trouble == MAINTENANCE)
+        findings_add(&found, w.nodes[id - 1].name, true, FINDING_VERSION, "", "%s", causes[id]);
+    if (trouble == FAILING)
+        w.report[id].failing = (char *)causes[id];
+    if (trouble == NOT_PROMOTABLE)
+        w.report[id].promotable = false;
+    if (trouble == MAINTENANCE)
+        w.state.asides[w.state.aside_count++] = (struct cluster_aside){.id = id, .node = id};
+}
+
+/* Read as an operator would: by its words. */
+static bool promises_service(const char *text)
+{
+    static const char *const good[] = {
+        "fails: nothing changes for clients", "fails: a member of the sync set takes over",
+        "fails: the node that lags least takes over", "fails: writes wait until"};
+    unsigned lines = 1, harmless = 0;
+
+    for (const char *at = text; *at; at++) {
+        lines += *at == '\n';
+        for (size_t i = 0; *at == 'f' && i < sizeof good / sizeof good[0]; i++)
+            harmless += strncmp(at, good[i], strlen(good[i])) == 0;
+    }
+    return harmless == lines;
+}
+
+static bool agrees(unsigned count, const enum trouble troubles[])
+{
+    bool redundant = verdict.redundancy_lost[0] == '\0', fine = true;
+    unsigned well_replicas = 0;
+
+    for (uint64_t id = A; id <= count; id++) {
+        enum trouble trouble = troubles[id];
+        const char *health = verdict.health[id - 1];
+        bool ok = strcmp(health, "ok") == 0;
+        well_replicas += id != A && ok && trouble != APPLIER && trouble != NOT_PROMOTABLE;
+        if (trouble == FINDING || trouble == FAILING)
+            fine &= strstr(health, causes[id]) && strstr(verdict.if_one_fails, causes[id]) &&
+                    strstr(verdict.redundancy_lost, causes[id]) &&
+                    !strstr(verdict.if_one_fails, "nothing is lost");
+        if (trouble == NO_VIP)
+            fine &= strstr(health, causes[id]) != NULL;
+        if (trouble == WELL || trouble == MAINTENANCE)
+            fine &= ok && !strstr(verdict.redundancy_lost, causes[id]);
+    }
+    if (policy_node_reachable(&w.input, &w.nodes[0])) /* else clients cannot write, which says more */
+        fine &= redundant == promises_service(verdict.if_one_fails);
+    return fine && verdict.successors <= well_replicas && (verdict.successors > 0 || !redundant);
+}
+
+/* Returns how many of them are redundant. */
+static unsigned try_all_troubles(unsigned count, enum mode mode, uint64_t asked)
+{
+    unsigned combinations = 1, redundant = 0;
+
+    for (unsigned i = 0; i < count; i++)
+        combinations *= TROUBLES;
+    for (unsigned number = 0; number < combinations; number++) {
+        enum trouble troubles[NODES];
+        if (count == 2)
+            all_well();
+        else
+            group_is_well(count, DB_WAITS_COUNT);
+        seen_from(asked);
+        if (mode == ALONE || mode == AVAILABLE)
+            sync_is(1, 0);
+        w.input.settings.durability_available = mode == AVAILABLE;
+        w.state.pause.id = mode == PAUSED;
+        for (unsigned id = A, rest = number; id <= count; id++, rest /= TROUBLES) {
+            w.report[id].durability_available = mode == AVAILABLE;
+            cause(id, troubles[id] = (enum trouble)(rest % TROUBLES));
+        }
+        judge();
+        findings_free(&found);
+        redundant += verdict.redundancy_lost[0] == '\0';
+        if (!agrees(count, troubles)) {
+            printf("\n%u nodes, mode %d, troubles %u:\n%s\nnot redundant: %s\n", count, mode, number,
+                   verdict.if_one_fails, verdict.redundancy_lost);
+            CU_FAIL_FATAL("the verdict contradicts itself");
+        }
+    }
+    return redundant;
+}
+
+static void test_no_contradiction(void)
+{
+    for (unsigned count = 1; count <= 4; count++)
+        for (enum mode mode = USUAL; mode < MODES; mode++)
+            for (uint64_t asked = A; asked <= count && asked <= B; asked++)
+                CU_ASSERT_EQUAL(try_all_troubles(count, mode, asked) > 0,
+                                count > 1 && (mode == USUAL || mode == AVAILABLE));
+}
+
+static void test_the_address_cannot_be_taken(void)
+{
+    all_well();
+    w.vip_b.trouble = (char *)"eth0 is down";
+    judge();
+    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1], "VIP: eth0 is down");
+    CU_ASSERT_PTR_NOT_NULL(
+        strstr(verdict.if_one_fails, "If a fails: no other node is fit to take over; b: VIP: eth0 is down."));
+    CU_ASSERT_STRING_EQUAL(verdict.redundancy_lost, "nobody could take over from a; b: VIP: eth0 is down");
+}
+
+static void test_a_message_of_several_lines(void)
+{
+    all_well();
+    w.report[B].failing = (char *)"ERROR: no\nDETAIL: never";
+    judge();
+    CU_ASSERT_PTR_NOT_NULL(strstr(verdict.if_one_fails, "b: ERROR: no DETAIL: never.\n"));
+}
+
+static void test_findings_must_last(void)
+{
+    struct lasting lasting = {0};
+    struct findings none = {0}, round = {0};
+
+    findings_add(&round, "b", true, FINDING_VERSION, "", "old");
+    findings_add(&round, "b", false, FINDING_CLOCK, "", "only a warning");
+    lasting_take(&lasting, &round, SECOND_US);
+    lasting_take(&lasting, &round, LASTING_US);
+    CU_ASSERT_EQUAL(lasting.shown_count, 0);
+    lasting_take(&lasting, &none, LASTING_US);
+    lasting_drop_others(&lasting, &round, LASTING_US);
+    lasting_take(&lasting, &round, 2 * LASTING_US);
+    CU_ASSERT_EQUAL(lasting.shown_count, 0);
+    findings_add(&round, "a", true, FINDING_VERSION, "", "newer");
+    lasting_take(&lasting, &round, 3 * LASTING_US);
+    CU_ASSERT_EQUAL_FATAL(lasting.shown_count, 1);
+    CU_ASSERT_STRING_EQUAL(lasting.shown[0]->node, "b");
+    lasting_take(&lasting, &(struct findings){.incomplete = true}, 3 * LASTING_US);
+    lasting_drop_others(&lasting, &round, 3 * LASTING_US);
+    CU_ASSERT_EQUAL(lasting.shown_count, 1);
+    lasting_drop_others(&lasting, &none, 3 * LASTING_US);
+    CU_ASSERT_EQUAL(lasting.shown_count, 0);
+    findings_free(&round);
+    lasting_free(&lasting);
+}
+
+static void test_operations_that_keep_failing(void)
+{
+    struct failing failing = {0};
+    uint64_t now_us = NOW_US;
+
+    failing_note(&failing, now_us, "it", "first");
+    CU_ASSERT_PTR_NULL(failing_text(&failing, now_us += FAILING_US, false));
+    failing_note(&failing, now_us, "it", "second");
+    CU_ASSERT_STRING_EQUAL(failing_text(&failing, now_us, false), "it keeps failing: second");
+    CU_ASSERT_PTR_NOT_NULL(failing_text(&failing, now_us += 2 * FAILING_FORGOTTEN_US, true));
+    CU_ASSERT_PTR_NULL(failing_text(&failing, now_us += FAILING_FORGOTTEN_US + 1, false));
+    failing_note(&failing, now_us, "it", "third");
+    CU_ASSERT_PTR_NULL(failing_text(&failing, now_us, false));
+    failing_note(&failing, now_us += FAILING_US, "it", "fourth");
+    failing_note(&failing, now_us, "it", NULL);
+    CU_ASSERT_PTR_NULL(failing_text(&failing, now_us, false));
+}
+
+int main(void)
+{
+    static const struct policy_test tests[] = {
+        {"no contradiction", test_no_contradiction},
+        {"the address cannot be taken", test_the_address_cannot_be_taken},
+        {"a message of several lines", test_a_message_of_several_lines},
+        {"findings must last", test_findings_must_last},
+        {"operations that keep failing", test_operations_that_keep_failing},
+    };
+
+    return run_policy_tests("verdict", tests, sizeof tests / sizeof tests[0]);
+}
