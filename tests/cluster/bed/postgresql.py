@@ -145,7 +145,7 @@ max_connections = 400
         host.file("etc/pg_hba.conf", HBA.format(superuser=SUPERUSER, agent=AGENT_USER, replication=self.REPLICATION_USER, app=APP_USER,
                                                 network=hosts.NETWORK))
         self.config_file = host.file("etc/postgresql.conf", self.configuration() + extra)
-        self.environment = environment
+        self.environment = {**(environment or {}), "POSTGRESQL_CONF": self.config_file}
         self.before_start = ["/bin/sh", "-c", '/bin/sh "$0" "$1" && shift && exec "$@"', host.program("postgresql-before-start"), self.datadir]
         self.write_service(self.before_start)
 
