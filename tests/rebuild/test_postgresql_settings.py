@@ -92,6 +92,33 @@ def test_transaction_timeout_does_not_reach_our_sessions(nodes):  # noqa: F811
     check_rejoins(old, new)
 
 
+@pytest.mark.parametrize("place", ["file", pytest.param("command line", marks=pytest.mark.full)])
+def test_replay_is_not_resumed_at_a_recovery_target(nodes, place):  # noqa: F811
+    """That would end the recovery, and what was received behind the target would not be saved."""
+    old, new, ahead = nodes(), nodes(), nodes()
+    serve(old, new, ahead)
+    ahead.server.stop()
+    if place == "file":
+        with open(ahead.path("postgresql.conf"), "a") as f:
+            f.write("recovery_target_name = 'point'\n")
+    else:
+        ahead.server.options.append("--recovery_target_name=point")
+    ahead.server.start(closed=False)
+    ahead.caught_up(old)
+    new.caught_up(old)
+    new.stop_following()
+    old.run("SELECT pg_create_restore_point('point')", "INSERT INTO orders VALUES (777001)")
+    wait_for(lambda: ahead.server.value(f"pg_last_wal_receive_lsn() >= '{old.lsn()}' AND pg_get_wal_replay_pause_state() = 'paused'"))
+    new.promote(5)
+    if place == "command line":
+        assert "recovery_target_name" in ahead.receive(new).failed()
+        assert ahead.server.value("pg_is_in_recovery()")
+        ahead.server.options.clear()
+    ahead.receive(new).done()
+    assert "777001" in saved(ahead)
+    check_rejoins(ahead, new)
+
+
 def test_the_scripts_override_all_that_the_programs_do():
     """The rebuild may not hand options to the script, whose sessions are a superuser's. So they have a list each."""
     def options(path):

@@ -11,19 +11,57 @@
 #define POLL_US 20000u
 #define SAMPLE_BYTES 256
 
+static enum error_code restart(struct job *job, struct query *own, struct error *err)
+{
+    enum error_code code = server_stop(job, own, err);
+
+    return code == ERR_OK ? server_start(job, own, err) : code;
+}
+
 /* A primary cannot be made read-only, but each start makes a standby. */
 static enum error_code make_standby(struct job *job, struct query *own, struct error *err)
 {
     enum error_code code;
 
     log_notice("the server is no standby; it is restarted as one");
-    code = server_stop(job, own, err);
-    if (code == ERR_OK)
-        code = server_start(job, own, err);
+    code = restart(job, own, err);
     if (code == ERR_OK && !own->look.standby)
         code = error_set(err, ERR_REFUSED,
                          "the server does not start as a standby; database.start must run "
                          "postgresql-before-start first");
+    return code;
+}
+
+/* What keeps a standby from replaying all that it has, and is not cured by resuming; "": nothing. */
+static enum error_code find_obstacle(struct query *own, char *out, size_t size, struct error *err)
+{
+    enum error_code code =
+        pg_value(query_session(own),
+                 "SELECT format('has %s = %L (source: %s)', name, setting, source) FROM pg_settings "
+                 "WHERE name ~ '^recovery_target(_lsn|_name|_time|_xid)?$' AND setting <> ''",
+                 NULL, out, size, err);
+
+    if (code == ERR_OK && !out[0] && own->look.starting)
+        snprintf(out, size, "has paused before the end of its own WAL");
+    return code;
+}
+
+/* Replay that is resumed at a recovery target ends there, short of what is to be saved. A start clears the
+ * target, and raises the limits that replay has paused for. */
+static enum error_code clear_obstacle(struct job *job, struct query *own, struct error *err)
+{
+    char obstacle[160];
+    enum error_code code = find_obstacle(own, obstacle, sizeof obstacle, err);
+
+    if (code != ERR_OK || !obstacle[0])
+        return code;
+    log_notice("the server %s; it is restarted", obstacle);
+    if ((code = restart(job, own, err)) == ERR_OK)
+        code = find_obstacle(own, obstacle, sizeof obstacle, err);
+    if (code == ERR_OK && obstacle[0])
+        return error_set(err, ERR_REFUSED,
+                         "the server %s, after a restart too; see its log, correct that and ask again",
+                         obstacle);
     return code;
 }
 
@@ -53,6 +91,8 @@ enum error_code compare_quiet(struct job *job, struct query *own, struct error *
         code = query_look(own, err);
     if (code == ERR_OK && !own->look.standby && !own->look.empty)
         code = make_standby(job, own, err);
+    if (code == ERR_OK && own->look.standby)
+        code = clear_obstacle(job, own, err);
     if (code == ERR_OK && (own->look.has_receiver || own->look.conninfo[0]))
         code = pg_end_receiver(query_session(own), &own->look, next_look, &(struct quieting){job, own}, err);
     return code;

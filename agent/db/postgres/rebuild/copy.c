@@ -266,6 +266,8 @@ static enum error_code start(struct receive *receive, struct error *err)
     receive->own->patience_us = 0;
     if (code == ERR_TIMEOUT && receive->own->not_ready_us)
         code = stream_until_ready(receive, err);
+    else if (code == ERR_OK && receive->own->look.starting)
+        return compare_quiet(receive->job, receive->own, err);
     if (code == ERR_REFUSED)
         return error_prefix(err,
                             "after the copy, the donor's accounts count here too: give the agent's account "

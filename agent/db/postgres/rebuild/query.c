@@ -57,7 +57,7 @@ enum error_code query_connect_own(struct query *own, const struct db_settings *s
     own->own = true;
     if (code == ERR_OK)
         code = query_look(own, err);
-    if (code == ERR_OK && own->look.starting)
+    if (code == ERR_OK && own->look.starting && !own->look.paused)
         return error_set(err, ERR_IO, "it still replays its WAL");
     if (code == ERR_OK || !own->session.not_ready)
         own->not_ready_us = 0;

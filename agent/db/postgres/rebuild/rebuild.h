@@ -26,8 +26,8 @@ struct query {
 
 struct query *query_open(void);
 void query_free(struct query *query);
-/* ERR_IO also while it has not replayed what it had at its start. ERR_TIMEOUT: it has been running for
- * `patience_us`, if that is set, and lets nobody in. */
+/* ERR_IO also while it has not replayed what it had at its start, unless it has paused: that is for
+ * compare_quiet. ERR_TIMEOUT: it has been running for `patience_us`, if that is set, and lets nobody in. */
 enum error_code query_connect_own(struct query *own, const struct db_settings *settings, unsigned read_s,
                                   struct error *err);
 enum error_code query_connect_other(struct query *other, const struct db_settings *settings, const char *host,
