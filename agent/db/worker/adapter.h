@@ -53,6 +53,8 @@ enum adapter_line {
     LINE_NUDGE,
     LINE_NUDGE_LAST = LINE_NUDGE + 2,
     LINE_TEND,
+    LINE_RECORD,  /* connected while the epoch record is restored */
+    LINE_RESERVE, /* by which the others get a connection on a full server; of whichever thread needs one */
     LINE_COUNT
 };
 
@@ -82,6 +84,8 @@ struct db_view {
     bool acknowledgers_known;
     unsigned acknowledger_count;
     char acknowledgers[ACKNOWLEDGERS_MAX][DB_NODE_BYTES];
+    unsigned account_count; /* nodes that have such an account here, locked or not; known with the former */
+    char accounts[ACKNOWLEDGERS_MAX][DB_NODE_BYTES];
     unsigned acknowledging_clients;
     bool not_ready; /* it listens, but starts or shuts down; nothing else is filled in */
     unsigned waiting_commits;
@@ -115,6 +119,7 @@ struct db_view {
     /* Grows with each transaction of this server's own in its log, not with what it applies as a replica; 0:
      * not told. Growing while it is read-only: somebody writes all the same. */
     uint64_t own_writes;
+    char own_last[96];        /* the GTID of the last of them; "": not told */
     bool own_writes_received; /* all of them may have come by replication, after a crash that had cut them off
                                */
     Mha__DbTrouble trouble_kind;
@@ -145,6 +150,7 @@ struct adapter_call {
     atomic_int stop;                        /* enum adapter_stop */
     atomic_uint_fast64_t writable_until_us; /* the lease that an opening may rely on; 0: none */
     uint64_t deadline_us;
+    bool leased;                        /* the lease of the order's epoch lived when the call began */
     const struct db_order *order;       /* NULL: a check */
     char position[VIEW_POSITION_BYTES]; /* promote: the epoch record's own, or if it was there before, the end
                                          * of the log */
@@ -267,6 +273,13 @@ struct adapter_kind {
     /* Writes a row that is logged, as a client would: done once it is acknowledged. */
     enum error_code (*write_logged)(struct adapter *adapter, struct error *err);
 
+    /* ---- record line ---- */
+
+    /* On an open primary: logs that the table of epochs holds this record, and no other. NULL: no dump
+     * replaces it. */
+    enum error_code (*restore_record)(struct adapter *adapter, uint64_t epoch, const char *node,
+                                      struct error *err);
+
     /* ---- doubt line ---- */
 
     /* Why the server owes an answer. Asks nothing that waits for a disk or a lock. NULL: this adapter
@@ -283,7 +296,7 @@ struct adapter_kind {
      * Acknowledgements stay demanded throughout. */
     enum error_code (*fence)(struct adapter *adapter, uint64_t deadline_us, struct error *err);
 
-    /* Who can write to a closed server all the same, for a person. */
+    /* What a person does about a write to a closed server. */
     const char *intruder;
     /* Ends the sessions of all accounts but our own that can write though the server is read-only; `who`:
      * whose they were, "" if none was there. NULL: it is no matter of accounts. */
@@ -292,6 +305,10 @@ struct adapter_kind {
     /* ---- ops line ---- */
 
     adapter_operation *operations[DB_OPS];
+    /* Between two operations, unlogged, on a closed server too; NULL: not needed. The one makes the account
+     * by which `node` replicates, locked; the other writes what note_numbers was told. */
+    enum error_code (*make_account)(struct adapter *adapter, const char *node, struct error *err);
+    enum error_code (*write_notes)(struct adapter *adapter, struct error *err);
 
     /* ---- check line ---- */
 

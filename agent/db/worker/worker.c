@@ -86,6 +86,9 @@ static void handle_request(struct worker *worker, const Mha__DbRequest *request)
     case MHA__DB_REQUEST__BODY_TIMEOUTS:
         take_timeouts(worker, request->timeouts);
         break;
+    case MHA__DB_REQUEST__BODY_MEMBERS:
+        worker_take_members(worker, request->members);
+        break;
     case MHA__DB_REQUEST__BODY_FENCE:
         worker_fence(worker, request->fence->reason, request->id);
         break;

@@ -26,10 +26,10 @@
 #define GROWTH_BYTES_PER_S 4000000u
 #define TELL_AGAIN_US 250000
 
-#define LET_GO                                                                                          \
-    "clients were told \"committed\" though no replica had acknowledged it: somebody's KILL ended the " \
-    "wait, and "                                                                                        \
-    "that of others with it"
+#define LET_GO                                                                                               \
+    "clients were told \"committed\" though no replica had acknowledged it (Rpl_semi_sync_master_no_tx has " \
+    "grown); "                                                                                               \
+    "use no KILL on a commit that waits, for that has this effect"
 
 static uint64_t timeout_us(const struct worker *worker)
 {
@@ -144,17 +144,17 @@ static bool hangs(const struct worker *worker, uint64_t now_us, struct hang *out
             return true;
     }
     if (worker->log_answer == LOG_IS_OFF) {
-        snprintf(
-            out->text, sizeof out->text,
-            "its binary log is off until it is restarted: a new file of it could not be made (no inodes, "
-            "too many open files?); clients were told \"committed\" of what no replica can have");
+        snprintf(out->text, sizeof out->text,
+                 "its binary log is off until it is restarted, though log_bin is on: no replica can have "
+                 "what clients have "
+                 "committed since; the server's error log has the reason");
         return true;
     }
     if (worker->log_answer == LOG_REFUSES) {
         out->kind = MHA__DB_TROUBLE__DB_TROUBLE_READ_ONLY_FILES;
         snprintf(out->text, sizeof out->text,
-                 "its binary log does not hold what the server counts as written (a file system that became "
-                 "read-only, a device that fails, a session that was killed while it waited for room?)");
+                 "its binary log does not hold what the server counts as written: SHOW BINLOG EVENTS fails "
+                 "at the log's end; see the server's error log");
         return true;
     }
     if (worker->writes_refused_in_a_row >= 2) {
@@ -403,7 +403,8 @@ bool worker_see_intruder(struct worker *worker, const struct earlier_look *befor
         if (!intruded_lately(worker, now_us)) {
             log_error("the database is closed, but somebody has written to it");
             snprintf(worker->intruder, sizeof worker->intruder,
-                     "it is closed, but somebody has written to it: %s", worker->kind->intruder);
+                     "it is closed, but somebody has written to it: its own log has grown%s%s; %s",
+                     view->own_last[0] ? " to " : "", view->own_last, worker->kind->intruder);
         }
         worker->intruded_us = now_us;
     }

@@ -129,6 +129,19 @@ static void tell_mark(struct worker *worker)
         worker->view.numbers_since_us = worker->numbers.since_us;
 }
 
+/* A dump that is loaded brings another server's notes. Those that were seen here go on counting. */
+static void keep_notes(struct worker *worker)
+{
+    struct worker_numbers *numbers = &worker->numbers;
+    struct db_view *view = &worker->view;
+
+    numbers->overwritten =
+        numbers->seen && (view->numbers_since_us != numbers->mark || view->noted_logged > view->logged);
+    if (numbers->overwritten)
+        view->numbers_since_us = numbers->mark;
+    numbers->mark = view->numbers_since_us;
+}
+
 void worker_see_numbers(struct worker *worker)
 {
     struct worker_numbers *numbers = &worker->numbers;
@@ -146,7 +159,8 @@ void worker_see_numbers(struct worker *worker)
         return;
     }
     if (was_reset(worker)) {
-        log_error("somebody has reset the server's binary log and GTIDs: its numbers mean other transactions "
+        log_error("the server's binary log and GTIDs have gone back, as when they are reset: its numbers "
+                  "count as those of other transactions "
                   "now, and no other server holds what was written since");
         numbers->since_us = time_of_day_us();
         numbers->seen = false;
@@ -156,7 +170,8 @@ void worker_see_numbers(struct worker *worker)
         numbers->since_us = 0; /* it is noted */
     }
     tell_mark(worker);
+    keep_notes(worker);
     remember(worker);
-    worker->kind->note_numbers(worker->adapter, view->numbers_since_us, numbers->since_us != 0,
-                               numbers->noted);
+    worker->kind->note_numbers(worker->adapter, view->numbers_since_us,
+                               numbers->since_us != 0 || numbers->overwritten, numbers->noted);
 }

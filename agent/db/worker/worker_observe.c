@@ -179,6 +179,7 @@ static void seen_up(struct worker *worker)
     worker->has_view = true;
     worker->not_ready = false;
     worker->view_is_old = false;
+    worker_see_records(worker, first);
     /* a look that began before a freeze was done may come back after it */
     if (!worker->view.receiver_stopped && worker->probe_began_us > worker->operation_us)
         worker->frozen_term = 0;
@@ -199,6 +200,7 @@ static void seen_up(struct worker *worker)
         worker_note_open(worker, 0);
     remember_write(worker);
     worker_see_numbers(worker);
+    worker_keep_up(worker);
     if (worker_see_intruder(worker, &before))
         worker_expel(worker);
     worker_see_let_go(worker, &before);
@@ -211,12 +213,14 @@ static void seen_up(struct worker *worker)
 static void seen_busy(struct worker *worker)
 {
     const struct error *err = &worker->probe_error;
+    Mha__DbTrouble kind = worker->probe_view.trouble_kind;
 
+    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE)
+        kind = MHA__DB_TROUBLE__DB_TROUBLE_NO_CONNECTION_FREE;
     answered(worker);
     worker->view_is_old = true;
     worker_set_state(worker, MHA__DB_STATE__DB_UP, "");
-    if (trouble_look(&worker->trouble, clock_now_us(), MHA__DB_TROUBLE__DB_TROUBLE_NO_CONNECTION_FREE,
-                     err->text) == TROUBLE_BEGINS)
+    if (trouble_look(&worker->trouble, clock_now_us(), kind, err->text) == TROUBLE_BEGINS)
         log_warning("trouble: %s", err->text);
 }
 
@@ -347,6 +351,6 @@ bool worker_observe_start(struct worker *worker)
     worker->doubt_timer = timer_new(worker->base, on_doubt_timer, worker);
     return worker->probe_timer && worker->doubt_timer && worker_health_start(worker) &&
            worker_check_start(worker) && worker_login_start(worker) && worker_disk_start(worker) &&
-           worker_commits_start(worker) &&
+           worker_commits_start(worker) && worker_upkeep_start(worker) &&
            task_start(&worker->probe_task, "dbw-probe", worker->base, on_probe_done, worker);
 }

@@ -80,6 +80,7 @@ static void begin(struct worker *worker)
     worker->call.deadline_us =
         now_us + patience_operation_us(operation->order.op, operation->order.timeout_us);
     worker->call.order = &operation->order;
+    worker->call.leased = lease_lives(&worker->right.lease, now_us, operation->order.epoch);
     worker->call.needs_fence = false;
     worker->call.ending = 0;
     worker->call.kill_ending = false;
@@ -104,6 +105,8 @@ void worker_next_operation(struct worker *worker)
     const char *why;
 
     if (worker->pending.id == 0 || worker->running.id || worker->answering.id || worker->right.fencing)
+        return;
+    if (!worker_reclaim_ops_line(worker))
         return;
     worker->running = worker->pending;
     worker->pending.id = 0;
