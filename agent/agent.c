@@ -253,6 +253,9 @@ enum error_code agent_start(struct agent *agent, struct event_base *base,
     snprintf(agent->received_path, sizeof agent->received_path, "%s/" RECEIVED_FILE, settings->data_dir);
     note_read(agent->received_path, text, sizeof text);
     received_read(text, &agent->step.received);
+    snprintf(agent->promotion_path, sizeof agent->promotion_path, "%s/" VERIFY_FILE, settings->data_dir);
+    note_read(agent->promotion_path, text, sizeof text);
+    verify_read(text, &agent->step.promotion);
     cluster_state_init(&agent->state);
     if (settings->trace.path[0] && (code = open_trace(agent, err)) != ERR_OK)
         return code;

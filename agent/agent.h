@@ -41,6 +41,7 @@ struct agent {
     const char *dbworker_program;
     char dbworker_lock[REPLICA_PATH_BYTES + 32];
     char received_path[REPLICA_PATH_BYTES + 32];
+    char promotion_path[REPLICA_PATH_BYTES + 32];
 
     struct net *net;
     struct replica *replica;

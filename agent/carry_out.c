@@ -1,4 +1,5 @@
 /* carry_out.c - what the step said, done; and what came of it, told to the step. */
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -6,6 +7,7 @@
 #include "agent/agent.h"
 #include "agent/rebuild/set_aside.h"
 #include "common/base/clock.h"
+#include "common/base/note.h"
 
 #define WAITING_PREFIX 48
 #define START_COMMAND "the command that starts the database"
@@ -224,6 +226,19 @@ static void see_recipient(struct agent *agent)
 
 /* ---- raft ---- */
 
+/* Not synced: a failover would wait for the disk once more. */
+static bool note_promotion(const struct agent *agent)
+{
+    char text[VERIFY_TEXT_BYTES];
+
+    verify_write(&agent->step.promotion, text);
+    if (note_write(agent->promotion_path, text))
+        return true;
+    log_warning("cannot write %s: %s; if the agent restarts now, the promotion is not verified",
+                agent->promotion_path, strerror(errno));
+    return false;
+}
+
 static bool propose(struct agent *agent, const struct cluster_command *command)
 {
     struct error err;
@@ -282,6 +297,8 @@ static bool carry_out(struct agent *agent, const struct step_action *action)
         return rebuild_child_cancel(agent->rebuild);
     case STEP_REBUILD:
         return start_rebuild(agent, action);
+    case STEP_NOTE_PROMOTION:
+        return note_promotion(agent);
     case STEP_PROPOSE:
         return propose(agent, action->command);
     case STEP_END_LEASE:

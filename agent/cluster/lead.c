@@ -291,7 +291,7 @@ void policy_lead(struct policy_tracker *tracker, const struct policy_input *inpu
         policy_wait(output, "elected; the first entry of the term is not committed yet");
         return;
     }
-    if (policy_end_force(tracker, input, output))
+    if (!tracker->breached && policy_end_force(tracker, input, output))
         return;
     if (input->state->primary.node == 0) {
         policy_first_start(input, output);
@@ -304,4 +304,5 @@ void policy_lead(struct policy_tracker *tracker, const struct policy_input *inpu
     serves = input->db && input->db->open && input->db->state == MHA__DB_STATE__DB_UP;
     if (!serves && !output->transfer_to)
         policy_end_asides(tracker, input, output); /* one that serves does more: policy_keep_asides */
+    policy_end_standing(tracker, input, output);
 }

@@ -22,6 +22,9 @@
  *   sync_change.c  what such a step proposes
  *   available.c    durability = "available": how far a replica lags
  *   commit_rule.c  the leader: the rule in the server, and the end of the log under it
+ *   breach.c       the leader: the server was seen under a weaker rule
+ *   stuck_commits.c  the leader: commits wait, and no remedy has helped
+ *   verify.c       servers that lack what a promotion counted on, or have left the cluster's history
  *   requests.c     the leader: switchover, pause, forced failover, settings, who may leave the group
  *   rebuild.c      databases that are made anew, nodes that are drained
  *   maintenance.c  nodes that are kept out while somebody works on their hosts
@@ -227,6 +230,11 @@ struct policy_tracker {
     uint64_t failed_node;     /* who was to join then: another one goes first */
     uint64_t locked_out_us;   /* when the server let no replica connect, last; 0: never */
     uint64_t strangers_since_us; /* more replicas acknowledge to it than may; 0: they do not */
+
+    bool breached;        /* the open server was seen under a weaker rule, and k is not 0 yet */
+    bool commits_stuck;   /* for so long that the server is given up */
+    uint64_t progress;    /* how far the members have received, as one number ... */
+    uint64_t progress_us; /* ... and when that last changed */
 
     struct policy_ailing ailing[POLICY_NODES_MAX]; /* as the nodes of the input */
     uint64_t drained_since_us;                     /* somebody is drained */

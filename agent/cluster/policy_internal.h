@@ -14,6 +14,9 @@
 /* A primary that stands alone lets the others know that often how far it has written. */
 #define POLICY_WRITTEN_US 10000000u
 
+/* A primary whose commits have waited for so long, with none acknowledged, is given up. */
+#define POLICY_COMMITS_STUCK_US 20000000u
+
 /* A failed operation on the database is tried again after this. */
 #define POLICY_RETRY_US 200000u
 
@@ -151,6 +154,24 @@ bool policy_old_primary_suffices(const struct policy_input *input, const struct 
 const struct policy_node *policy_ahead_outside(const struct policy_input *input);
 /* The sync set with which this node is to be promoted. */
 void policy_sync_after_promotion(const struct policy_input *input, struct sync_set *out);
+
+/* ---- verify.c ---- */
+
+/* The position that its promotion counted on, if its server has not applied all of that; NULL: no such thing.
+ */
+const char *policy_shortfall(const struct policy_node *node);
+/* Its server has a shortfall, or is on a timeline that no agent began: it may lack acknowledged writes, and
+ * its position stands for nobody. If so, `why` gets what was seen. */
+bool policy_is_suspect(const struct policy_input *input, const struct policy_node *node, char *why,
+                       size_t why_size);
+
+/* ---- breach.c, stuck_commits.c: on the node that serves ---- */
+
+void policy_track_breach(struct policy_tracker *tracker, const struct policy_input *input);
+/* After all else was decided: a breach goes before any other proposal, and before a handover. */
+void policy_end_standing(const struct policy_tracker *tracker, const struct policy_input *input,
+                         struct policy_output *output);
+bool policy_commits_are_stuck(struct policy_tracker *tracker, const struct policy_input *input);
 
 /* ---- take_back.c ---- */
 

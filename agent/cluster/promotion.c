@@ -33,6 +33,13 @@ static bool refuse(char *why, size_t size, const char *text)
     return false;
 }
 
+static bool is_suspect(const struct policy_input *input, const struct policy_node *node)
+{
+    char why[POLICY_WHY_BYTES];
+
+    return policy_is_suspect(input, node, why, sizeof why);
+}
+
 static const Mha__DbObservation *old_primary_heard(const struct policy_input *input)
 {
     const struct policy_node *old = policy_find_node(input, input->state->primary.node);
@@ -40,8 +47,7 @@ static const Mha__DbObservation *old_primary_heard(const struct policy_input *in
     return old ? policy_fresh_db(input, old) : NULL;
 }
 
-/* The old primary, heard in this term, fenced and frozen: it holds every write that it ever acknowledged.
- * NULL otherwise. */
+/* The old primary, heard in this term, fenced and frozen; NULL otherwise. */
 static const Mha__DbObservation *old_primary_fenced(const struct policy_input *input)
 {
     const Mha__DbObservation *db = old_primary_heard(input);
@@ -49,6 +55,14 @@ static const Mha__DbObservation *old_primary_fenced(const struct policy_input *i
     if (!db || db->state != MHA__DB_STATE__DB_UP || !db->fenced || db->frozen_term != input->raft->term)
         return NULL;
     return db;
+}
+
+/* The same where nothing shows that it has lost something: it holds every write that it ever acknowledged. */
+static const Mha__DbObservation *old_primary_whole(const struct policy_input *input)
+{
+    const Mha__DbObservation *db = old_primary_fenced(input);
+
+    return db && !is_suspect(input, policy_find_node(input, input->state->primary.node)) ? db : NULL;
 }
 
 bool policy_start_loses_nothing(const struct policy_input *input)
@@ -115,7 +129,7 @@ static struct represented represent(const struct policy_input *input, const stru
         if (member->node == state->primary.node)
             continue;
         r.others++;
-        if (!db)
+        if (!db || is_suspect(input, node))
             continue;
         if (node != candidate && own && was_reset_since(db, own)) {
             reset = has_more(input, candidate, db) ? node : reset;
@@ -163,12 +177,23 @@ bool policy_kept_out(const struct policy_input *input, const struct policy_node 
     return true;
 }
 
+static bool refuse_suspect(const struct policy_input *input, const struct policy_node *node, char *why,
+                           size_t why_size, const char *seen)
+{
+    if (node->id != input->state->primary.node)
+        return policy_refuse_to_lose(input, node, why, why_size, seen);
+    snprintf(why, why_size,
+             "%s; it stays closed. To choose a primary: mhactl failover --to NODE --accept-data-loss", seen);
+    return false;
+}
+
 bool policy_promotable(const struct policy_input *input, const struct policy_node *node, char *why,
                        size_t why_size)
 {
     const struct cluster_state *state = input->state;
     const struct sync_member *member = cluster_sync_find(&state->sync, node->id);
     const Mha__DbObservation *db = policy_fresh_db(input, node);
+    char seen[POLICY_WHY_BYTES];
 
     why[0] = '\0';
     if (node->arbiter)
@@ -199,6 +224,8 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
         return false;
     if (state->force.id && state->force.node == node->id)
         return true;
+    if (policy_is_suspect(input, node, seen, sizeof seen))
+        return refuse_suspect(input, node, why, why_size, seen);
     if (input->settings.kind->begins_as_copy &&
         (db->empty || (node->id != state->primary.node && policy_numbers_differ(input, db))) &&
         state->primary.opened)
@@ -230,7 +257,7 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
     }
     if (!member || counts_as(member, db) || holds_what_others_represent(input, node))
         return true;
-    const Mha__DbObservation *old = old_primary_fenced(input);
+    const Mha__DbObservation *old = old_primary_whole(input);
     if (old && policy_has_all_of(db, old, old->executed))
         return true;
     snprintf(why, why_size,
@@ -297,7 +324,7 @@ bool policy_positions_heard(const struct policy_input *input, const struct polic
                             size_t why_size)
 {
     const struct cluster_state *state = input->state;
-    const Mha__DbObservation *old = old_primary_fenced(input);
+    const Mha__DbObservation *old = old_primary_whole(input);
     struct represented r;
     char unused[POLICY_WHY_BYTES];
 
@@ -322,7 +349,7 @@ bool policy_positions_heard(const struct policy_input *input, const struct polic
         return true;
     if (old && policy_has_all_of(input->db, old, old->executed))
         return true;
-    if (policy_may_take_back(input, input->self, old))
+    if (policy_may_take_back(input, input->self, old_primary_fenced(input)))
         return true;
     snprintf(why, why_size, "positions of %u of the %u other sync members are needed, %u heard%s", r.needed,
              r.others, r.heard, old ? "; the old primary holds writes that this node lacks" : "");
@@ -434,7 +461,7 @@ void policy_sync_after_promotion(const struct policy_input *input, struct sync_s
         const struct policy_node *node = policy_find_node(input, member->node);
         const Mha__DbObservation *db = policy_frozen_db(input, node);
         if (!db || node->self || policy_is_leaving(node) || policy_is_too_old(node) ||
-            !counts_as(member, db) ||
+            !counts_as(member, db) || is_suspect(input, node) ||
             (!db->drained && !db->applying) || /* told to follow it may drop what it cannot apply */
             policy_is_other_history(db, input->db) || !policy_holds(input->db->received, db->executed) ||
             !policy_holds(input->db->received, db->received))

@@ -165,6 +165,8 @@ static const char *primary_trouble(const struct policy_input *input)
         return NULL;
     if (db->state == MHA__DB_STATE__DB_DOWN)
         return "its database is down";
+    if (policy_shortfall(input->self))
+        return "its database lacks what its promotion counted on";
     /* Where a full disk is all that is wrong, killing it helps only if another node takes over. */
     if (db->state == MHA__DB_STATE__DB_HUNG && !policy_is_held_up(db) &&
         (policy_disk_trouble(db) ? policy_best_other(input) != NULL : policy_ends_hung(input)))
@@ -291,6 +293,8 @@ void policy_serve(struct policy_tracker *tracker, const struct policy_input *inp
     output->waiting_for[0] = '\0';
     if (policy_stopped_to_close(tracker, input) && policy_switchover_step(tracker, input, output))
         return;
+    if (policy_commits_are_stuck(tracker, input))
+        trouble = "its commits have waited for too long, and no remedy has helped";
     if (!trouble && input->raft->lease_ended &&
         !(state->switchover.id && state->switchover.to != input->self->id))
         trouble = "its lease was ended";

@@ -129,6 +129,7 @@ static void move_leadership(struct step *step)
 void step_decide(struct step *step, struct policy_tracer *tracer)
 {
     struct policy_output *output = &step->output;
+    const struct cluster_command *proposed;
 
     step->actions.count = 0;
     end_hung_worker(step);
@@ -141,8 +142,11 @@ void step_decide(struct step *step, struct policy_tracer *tracer)
     if (output->server_op != SERVER_OP_NONE && !step->facts.server_command && !step->stopping)
         step_add(step, STEP_START_SERVER);
     rebuild(step);
-    if (output->propose && !step->proposed_index)
-        step_add(step, STEP_PROPOSE)->command = &output->command;
+    proposed = output->propose && !step->proposed_index ? &output->command : NULL;
+    if (verify_update(&step->promotion, &step->input, proposed))
+        step_add(step, STEP_NOTE_PROMOTION);
+    if (proposed)
+        step_add(step, STEP_PROPOSE)->command = proposed;
     move_leadership(step);
     step_end_pause(step);
     step_add(step, STEP_CAMPAIGN_DELAY)->length_us = output->campaign_delay_us;

@@ -21,6 +21,7 @@
 
 #include "agent/cluster/received.h"
 #include "agent/cluster/trace.h"
+#include "agent/cluster/verify.h"
 
 struct step_member {
     struct policy_node node; /* heard_us: its last frame; the own node needs neither that nor a report */
@@ -71,8 +72,9 @@ enum step_act {
     STEP_WATCH,       /* every interval_us, for length_us */
     STEP_START_SERVER,
     STEP_CANCEL_REBUILD,
-    STEP_REBUILD, /* from `donor`, known, discard; the rest stands in `output` */
-    STEP_PROPOSE, /* command */
+    STEP_REBUILD,        /* from `donor`, known, discard; the rest stands in `output` */
+    STEP_NOTE_PROMOTION, /* step.promotion has changed: write it down */
+    STEP_PROPOSE,        /* command */
     STEP_END_LEASE,
     STEP_RELEASED,
     STEP_TRANSFER, /* output.transfer_to */
@@ -114,6 +116,7 @@ struct step {
 
     struct policy_tracker tracker;
     struct received_memory received;
+    struct verify_note promotion;
 
     uint64_t proposed_index; /* 0: none open */
     uint64_t proposed_term;

@@ -60,6 +60,7 @@ void step_report(struct step *step)
     report->cannot_apply = facts->cannot_apply[0] != '\0';
     report->observed_ms = db && now_us > db->observed_us ? (now_us - db->observed_us) / 1000 : 0;
     report->unserved_us = policy_unserved_us(&step->tracker, db, now_us);
+    report->shortfall = (char *)verify_shortfall(&step->promotion, facts->state, facts->id, db);
     report->vip = (Mha__VipState *)facts->vip;
     step->input.db = db;
     step->input.vip = facts->vip_connected ? facts->vip : NULL;

@@ -9,6 +9,7 @@
  * nobody. Everything else that the primary holds is binding: it stands for every acknowledged write, as an
  * old primary does in the promotion rule. That the node once held those writes is not enough, for since it
  * left the sync set its log may have been cut.
+ * Where the primary lacks what its promotion counted on (verify.h), that position is binding as well.
  *
  * This is for PostgreSQL, which starts as a standby. A MySQL or MariaDB that was restored from a backup gives
  * what is then written on it the GTIDs of the transactions it lost, and would seem to hold them. */
@@ -29,6 +30,7 @@ bool policy_may_take_back(const struct policy_input *input, const struct policy_
     const struct cluster_state *state = input->state;
     const struct cluster_change *served = last_opened(state);
     const Mha__DbObservation *db = policy_fresh_db(input, node);
+    const struct policy_node *closed = policy_find_node(input, state->primary.node);
     struct position own, binding, record;
 
     if (!policy_rule_names(input))
@@ -38,6 +40,8 @@ bool policy_may_take_back(const struct policy_input *input, const struct policy_
         return false;
     if (!db || !primary || primary->state != MHA__DB_STATE__DB_UP || !primary->fenced ||
         policy_is_other_history(db, primary))
+        return false;
+    if (policy_shortfall(closed) && !policy_holds(db->received, policy_shortfall(closed)))
         return false;
     /* One that can follow joins instead: then neither has to be rebuilt. */
     if (db->receiving || !policy_diverged(db->received, primary->received))

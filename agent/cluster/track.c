@@ -279,6 +279,7 @@ void policy_track(struct policy_tracker *tracker, const struct policy_input *inp
     first_seen(&tracker->closed_us, !db->open, db->observed_us);
     if (db->open)
         tracker->closed_us = 0;
+    policy_track_breach(tracker, input);
     track_opening(tracker, input);
     track_near(tracker, input);
     if (policy_rule_names(input) || db->acknowledging_clients <= policy_acknowledgers_most(input))

@@ -241,6 +241,7 @@ void agent_started(struct cluster *cluster, unsigned host)
     forget(cluster, agent);
     agent_tell_settings(cluster, host);
     received_read(cluster->hosts[host].received, &agent->step.received);
+    verify_read(cluster->hosts[host].promotion, &agent->step.promotion);
     cluster_state_init(&agent->state);
     if (cluster->world->trace_file)
         agent->tracer =

@@ -27,6 +27,7 @@
 
 #include "agent/cluster/policy.h"
 #include "agent/cluster/received.h"
+#include "agent/cluster/verify.h"
 #include "tests/sim/counts.h"
 #include "tests/sim/rebuild_model.h"
 #include "tests/sim/room.h"
@@ -68,6 +69,7 @@ struct host {
     struct agent_model *agent;
     struct rebuild_model rebuild;
     char received[RECEIVED_TEXT_BYTES]; /* the agent's, on its disk */
+    char promotion[VERIFY_TEXT_BYTES];  /* the same */
 };
 
 struct cluster;
@@ -76,8 +78,10 @@ typedef void (*cluster_call)(struct cluster *cluster, unsigned host, const void 
 struct cluster_faults {
     /* An operation of the worker's, by enum db_op, fails at once with this chance. */
     unsigned op_fails_permille[WORLD_NODES_MAX][DB_OPS];
-    bool record_refused[WORLD_NODES_MAX];           /* by a named-wait server, once it is promoted */
-    uint64_t statement_hangs_us[WORLD_NODES_MAX];   /* each takes so much longer */
+    bool record_refused[WORLD_NODES_MAX];         /* by a named-wait server, once it is promoted */
+    unsigned promotion_loses[WORLD_NODES_MAX];    /* its next promotion drops so many transactions */
+    bool rule_removed;                            /* by hand: commits go unchecked until k = 0 is committed */
+    uint64_t statement_hangs_us[WORLD_NODES_MAX]; /* each takes so much longer */
     uint64_t replication_delay_us[WORLD_NODES_MAX]; /* on the way to this replica, on top of the network's */
     bool vip_refused[WORLD_NODES_MAX];              /* the kernel refuses the address */
     bool start_fails[WORLD_NODES_MAX];              /* the start command fails */

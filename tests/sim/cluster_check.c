@@ -150,7 +150,7 @@ static void check_rule(struct cluster *cluster, unsigned host, const struct txn 
     unsigned acks = cluster->check->state.sync.acks, held;
     unsigned in_force = server->kind == SERVER_NAMED_WAIT ? server->postgres.answered_under : server->acks;
 
-    if (!cluster_check_is_primary(cluster, host))
+    if (!cluster_check_is_primary(cluster, host) || cluster->faults.rule_removed)
         return;
     held = holders(cluster, host, (unsigned)(txn - server->log.txns));
     if (in_force < acks)
@@ -393,6 +393,8 @@ void cluster_check_applied(struct cluster *cluster, uint64_t index, const struct
         accept_loss(cluster, cluster->hosts[cluster_host_of(command->node)].server, 0);
     else if (command->kind == COMMAND_PROMOTE && cluster->config.available)
         accept_what_lags(cluster, command);
+    if (command->kind == COMMAND_SYNC && check->state.sync.acks == 0)
+        cluster->faults.rule_removed = false;
     check->changes += command->kind == COMMAND_PROMOTE;
     counts_add(&cluster->world->counts, COUNT_LEVEL_RAISED, command->kind == COMMAND_LEVEL);
     count_command(cluster, command, members);

@@ -438,6 +438,14 @@ uint64_t server_write(struct cluster *cluster, unsigned host)
     return cluster->next_uid;
 }
 
+void server_lose_tail(struct server *server, unsigned count)
+{
+    if (count == 0)
+        return;
+    log_cut(&server->relay, 0);
+    log_cut(&server->log, count < server->log.count ? server->log.count - count : 0);
+}
+
 void server_write_errant(struct cluster *cluster, unsigned host)
 {
     append_own(cluster, cluster->hosts[host].server, (struct txn){.committed = true});

@@ -158,6 +158,9 @@ void server_write_errant(struct cluster *cluster, unsigned host);
  * sent.) */
 void server_reset_numbers(struct cluster *cluster, unsigned host);
 
+/* Its last `count` transactions are gone, and so is what it had only received: a recovery target, say. */
+void server_lose_tail(struct server *server, unsigned count);
+
 void log_append(struct log *log, const struct txn *txn);
 void log_cut(struct log *log, unsigned count);
 bool log_has_gtid(const struct log *log, uint32_t server, uint64_t sequence, unsigned *index);

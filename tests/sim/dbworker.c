@@ -147,6 +147,7 @@ static void sample(struct cluster *cluster, unsigned host, struct worker_view *v
     view->acks = server->acks;
     view->acks_enforced = true;
     view->waiting = server_waiting(server);
+    view->answered = server->log.count - server->log.uncommitted;
     for (unsigned i = 0; i < cluster->data_count; i++)
         if (i != host && !server->replicas[i].barred && !cluster->config.shared_account)
             view->acknowledgers |= 1u << i;
@@ -203,6 +204,11 @@ static void seen_up(struct cluster *cluster, unsigned host)
     struct right_seen seen;
 
     answered(cluster, host);
+    if (first || worker->sampled.read_only || worker->sampled.waiting == 0 ||
+        worker->sampled.answered != worker->view.answered)
+        worker->waits_since_us = 0;
+    else if (worker->waits_since_us == 0)
+        worker->waits_since_us = worker->probe_began_us;
     worker->view = worker->sampled;
     worker->view_us = worker->probe_began_us;
     if (cluster->hosts[host].server->disk_hangs)

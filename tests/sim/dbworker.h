@@ -31,6 +31,7 @@ struct worker_view {
     uint64_t written_epoch;
     uint64_t numbers_since_us;
     unsigned acks, waiting;
+    unsigned answered; /* commits so far */
     bool acks_enforced;
     unsigned acknowledgers; /* hosts, as bits */
     bool has_source, receiving, receiver_stopped, applying, applier_failed, applies_late, drained,
@@ -56,8 +57,9 @@ struct worker_rule {
 
 struct worker_model {
     struct right right;
-    uint64_t agent_life; /* of the agent that it belongs to */
-    uint64_t replied_us; /* when the agent gets the last reply */
+    uint64_t agent_life;     /* of the agent that it belongs to */
+    uint64_t waits_since_us; /* commits do, with none answered since; 0: they do not */
+    uint64_t replied_us;     /* when the agent gets the last reply */
     Mha__DbState state;
     char trouble[128];
 

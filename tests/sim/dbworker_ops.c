@@ -136,6 +136,10 @@ static void on_statement(struct cluster *cluster, unsigned host, const void *dat
         late_statement(cluster, host, statement);
         return;
     }
+    if (worker->running.op == DB_OP_PROMOTE) {
+        server_lose_tail(cluster->hosts[host].server, cluster->faults.promotion_loses[host]);
+        cluster->faults.promotion_loses[host] = 0;
+    }
     result.outcome = worker_carry_out(cluster, host);
     cluster_after(cluster, host, PROCESS_WORKER, 0, on_result, &result, sizeof result);
 }

@@ -51,6 +51,9 @@ static void fill_observation(struct cluster *cluster, unsigned host, uint64_t ob
         out->acks = view->acks;
         out->acks_enforced = view->acks_enforced;
         out->waiting_commits = view->waiting;
+        if (worker->state == MHA__DB_STATE__DB_UP && worker->waits_since_us &&
+            observed_us > worker->waits_since_us)
+            out->acknowledgement_wait_ms = (observed_us - worker->waits_since_us) / 1000;
         out->receiving = view->receiving;
         out->applying = view->applying;
         out->applier_failed = view->applier_failed;

@@ -370,6 +370,36 @@ static bool do_goes_back(struct policy_story *story, unsigned count, char **word
     return true;
 }
 
+static bool do_loses(struct policy_story *story, unsigned count, char **words)
+{
+    unsigned host, lost = (unsigned)strtoul(words[2], NULL, 10);
+
+    if (count != 3 || !policy_story_host(story, words[1], &host))
+        return false;
+    if (strcmp(words[0], "promotion-loses") == 0) {
+        story->cluster->faults.promotion_loses[host] = lost;
+        return true;
+    }
+    server_receiver_stop(story->cluster, host);
+    server_lose_tail(story->cluster->hosts[host].server, lost);
+    postgres_promote(story->cluster, host);
+    return true;
+}
+
+static bool do_rule_removed(struct policy_story *story, unsigned count, char **words)
+{
+    unsigned host;
+
+    if (count != 2 || !policy_story_host(story, words[1], &host))
+        return false;
+    story->cluster->faults.rule_removed = true;
+    if (story->cluster->config.kind == SERVER_NAMED_WAIT)
+        postgres_set_rule(story->cluster, host, (struct named_rule){.acks = 0});
+    else
+        server_set_rule(story->cluster, host, 0);
+    return true;
+}
+
 static bool do_replicates_anew(struct policy_story *story, unsigned count, char **words)
 {
     unsigned host;
@@ -611,6 +641,9 @@ static const struct {
     {"start", 3, do_switch},
     {"errant", 2, do_errant},
     {"goes-back", 3, do_goes_back},
+    {"promotion-loses", 3, do_loses},
+    {"promotes-itself", 3, do_loses},
+    {"rule-removed", 2, do_rule_removed},
     {"reset", 2, do_reset},
     {"replicates-anew", 2, do_replicates_anew},
     {"replicates-no-more", 2, do_replicates_no_more},

@@ -24,6 +24,9 @@
  *   log A lost | works            its binary log was removed: no replica that connects gets anything
  *   errant A [60]                 a transaction of the server's own, or so many
  *   goes-back A 20                a backup is restored while it is off: so many transactions are gone
+ *   promotion-loses A 5           its next promotion drops its last transactions
+ *   promotes-itself A 5           PostgreSQL ends its recovery so many transactions early, on a new timeline
+ *   rule-removed A                by hand: its commits wait for nobody
  *   reset A                       its binary log and GTIDs, by hand
  *   replicates-anew A             STOP SLAVE; START SLAVE by hand
  *   replicates-no-more A          STOP SLAVE by hand

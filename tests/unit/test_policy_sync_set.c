@@ -185,7 +185,7 @@ static void test_a_rule_that_is_not_enforced_is_set_again(void)
     decide();
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_SET_COMMIT_RULE);
     CU_ASSERT_EQUAL(w.out.order.acks, 1);
-    /* nor is anybody dropped by a rule that is not enforced, and the drop is no reason not to mend it */
+    /* nor is anybody counted on after a rule that is not enforced, and a drop is no reason not to set it */
     group_is_well(3, DB_WAITS_COUNT);
     w.db[A].acks_enforced = false;
     decide();
@@ -196,7 +196,7 @@ static void test_a_rule_that_is_not_enforced_is_set_again(void)
     w.raft.round_sent_us = w.input.now_us - 1;
     acknowledgers_at_a("b");
     decide();
-    CU_ASSERT_FALSE(w.out.propose);
+    CU_ASSERT_TRUE(w.out.propose && w.out.command.sync.acks == 0 && w.out.command.sync.count == 1);
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_SET_COMMIT_RULE);
     CU_ASSERT_EQUAL(w.out.order.acks, 1);
 }

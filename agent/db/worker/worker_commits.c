@@ -1,4 +1,5 @@
-/* How long writes have waited for an acknowledgement: for the status alone. Nothing is decided by it.
+/* How long writes have waited for an acknowledgement: for the status, and for the policy's last resort
+ * (agent/cluster/stuck_commits.c). Under a rule of 0 too: a server may not have put that in force.
  *
  * Clients' own commits show it, as long as there are any: some wait, and the server has counted no
  * acknowledgement since. On a primary where nobody writes a small logged write is made every ten seconds,
@@ -66,9 +67,9 @@ void worker_see_commits(struct worker *worker)
     commits->acknowledged = view->acknowledged;
     if (moved || view->read_only)
         commits->moved_us = worker->probe_began_us;
-    if (moved || view->read_only || view->acks == 0 || view->waiting_commits == 0)
+    if (moved || view->read_only || view->waiting_commits == 0)
         commits->waits_since_us = 0;
-    if (view->waiting_commits && !view->read_only && view->acks && commits->waits_since_us == 0)
+    if (view->waiting_commits && !view->read_only && commits->waits_since_us == 0)
         commits->waits_since_us = worker->probe_began_us;
 }
 

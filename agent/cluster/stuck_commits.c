@@ -1,0 +1,35 @@
+/* stuck_commits.c - writes never hang for good. A replica that does not acknowledge is dropped within seconds
+ * (sync_set.c). If commits still wait long after that, the agent's remedies have failed, for whatever reason,
+ * and the server is given up like a dead one: a member takes over, or it restarts in place. Nothing is lost,
+ * since no commit that waits has been acknowledged. */
+#include "agent/cluster/policy_internal.h"
+
+/* Changes while a member receives: one large transaction may take longer than the bound. PostgreSQL
+ * acknowledges WAL as it arrives, so there the wait itself shows that. */
+static uint64_t progress_of_members(const struct policy_input *input)
+{
+    uint64_t sum = 0;
+
+    for (unsigned i = 0; i < input->state->sync.count && !policy_rule_names(input); i++) {
+        const struct policy_node *node = policy_find_node(input, input->state->sync.members[i].node);
+        if (node && !node->self && node->report && node->report->database)
+            sum += node->report->database->received_log;
+    }
+    return sum;
+}
+
+bool policy_commits_are_stuck(struct policy_tracker *tracker, const struct policy_input *input)
+{
+    uint64_t progress = progress_of_members(input);
+
+    if (progress != tracker->progress) {
+        tracker->progress = progress;
+        tracker->progress_us = input->now_us;
+    }
+    /* It stays so: the fence ends the wait before it has ended the server's powers. */
+    tracker->commits_stuck =
+        tracker->commits_stuck || (input->db && input->db->open &&
+                                   input->db->acknowledgement_wait_ms * 1000 >= POLICY_COMMITS_STUCK_US &&
+                                   input->now_us - tracker->progress_us >= POLICY_COMMITS_STUCK_US);
+    return tracker->commits_stuck;
+}

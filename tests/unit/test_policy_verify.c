@@ -1,0 +1,148 @@
+/* Verification before an opening, a breach of the commit rule, and commits that wait in vain. */
+#include "agent/cluster/verify.h"
+#include "tests/unit/policy_fixture.h"
+
+static struct verify_note note;
+
+/* B has been promoted at 0-1-10. */
+static void b_is_promoted(void)
+{
+    b_leads_after_a_died();
+    w.db[B].frozen_term = TERM + 1;
+    decide();
+    verify_read("", &note);
+    CU_ASSERT_TRUE(verify_update(&note, &w.input, &w.out.command));
+    applied();
+}
+
+static const char *shortfall(void)
+{
+    return verify_shortfall(&note, &w.state, B, &w.db[B]);
+}
+
+static void test_shortfall(void)
+{
+    b_is_promoted();
+    CU_ASSERT_STRING_EQUAL(shortfall(), "");
+    w.db[B].executed = (char *)"0-1-10,0-2-11";
+    CU_ASSERT_STRING_EQUAL(shortfall(), "");
+    w.db[B].executed = (char *)"0-1-9,0-2-11";
+    CU_ASSERT_STRING_EQUAL(shortfall(), "0-1-10");
+    w.db[B].numbers_since_us = 5; /* its GTIDs were reset by hand */
+    CU_ASSERT_STRING_EQUAL(shortfall(), "");
+}
+
+static void promote_again(Mha__ChangeKind kind)
+{
+    struct cluster_command command = {.kind = COMMAND_PROMOTE,
+                                      .change = kind,
+                                      .node = B,
+                                      .epoch = w.state.primary.epoch + 1,
+                                      .replaces_epoch = w.state.primary.epoch,
+                                      .sync = w.state.sync};
+
+    command.sync.version++;
+    verify_update(&note, &w.input, &command);
+    CU_ASSERT_PTR_NULL(cluster_state_apply(&w.state, &command));
+}
+
+static void test_binds_until_forced(void)
+{
+    b_is_promoted();
+    w.db[B].executed = w.db[B].received = (char *)"0-1-9";
+    for (unsigned i = 0; i < CLUSTER_HISTORY_MAX + 1; i++) {
+        promote_again(MHA__CHANGE_KIND__CHANGE_RESTART);
+        CU_ASSERT_STRING_EQUAL(shortfall(), "0-1-10");
+    }
+    promote_again(MHA__CHANGE_KIND__CHANGE_FORCED);
+    CU_ASSERT_STRING_EQUAL(shortfall(), "");
+}
+
+static void test_binds_until_open(void)
+{
+    b_is_promoted();
+    w.state.primary.opened = true;
+    CU_ASSERT_FALSE(verify_update(&note, &w.input, NULL));
+    w.db[B].open = true;
+    CU_ASSERT_TRUE(verify_update(&note, &w.input, NULL));
+    CU_ASSERT_EQUAL(note.epoch, 0);
+}
+
+static void test_note_on_disk(void)
+{
+    static char text[VERIFY_TEXT_BYTES];
+
+    b_is_promoted();
+    verify_write(&note, text);
+    verify_read("8 0", &note);
+    CU_ASSERT_EQUAL(note.epoch, 0);
+    verify_read(text, &note);
+    CU_ASSERT_EQUAL(note.epoch, TERM + 1);
+    CU_ASSERT_STRING_EQUAL(note.position, "0-1-10");
+}
+
+static bool lowers(void)
+{
+    return w.out.propose && w.out.command.kind == COMMAND_SYNC && w.out.command.sync.acks == 0;
+}
+
+/* The server dies in the moment after the breach was seen. */
+static void test_breach_goes_before_a_handover(void)
+{
+    all_well();
+    w.db[A].acks = 0;
+    decide();
+    CU_ASSERT_EQUAL(w.out.order.op, DB_OP_SET_COMMIT_RULE);
+    CU_ASSERT_TRUE(lowers());
+    w.db[A].state = MHA__DB_STATE__DB_DOWN;
+    w.db[A].open = w.vip.held = false;
+    decide();
+    CU_ASSERT_EQUAL(w.out.transfer_to, 0);
+    CU_ASSERT_TRUE(lowers());
+    applied();
+    decide();
+    CU_ASSERT_EQUAL(w.out.transfer_to, 0);
+    CU_ASSERT_FALSE(w.out.propose);
+}
+
+static void test_breach_of_a_named_rule(void)
+{
+    group_is_well(3, DB_WAITS_NAMED);
+    w.db[A].acknowledging_clients = 2;
+    w.db[A].acks_enforced = false; /* it is being proven */
+    decide();
+    CU_ASSERT_FALSE(lowers());
+    w.acknowledgers[1] = (char *)"*";
+    decide();
+    CU_ASSERT_TRUE(lowers());
+}
+
+static void test_stuck_commits(void)
+{
+    all_well();
+    w.db[A].acknowledgement_wait_ms = POLICY_COMMITS_STUCK_US / 1000;
+    w.db[B].received_log = 1; /* one large transaction is arriving */
+    decide();
+    later(POLICY_COMMITS_STUCK_US - 1);
+    decide();
+    CU_ASSERT_EQUAL(w.out.lease_epoch, TERM);
+    later(1);
+    decide();
+    CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FENCE);
+    CU_ASSERT_EQUAL(w.out.lease_epoch, 0);
+}
+
+int main(void)
+{
+    static const struct policy_test tests[] = {
+        {"a shortfall", test_shortfall},
+        {"the note binds until an operator forces a promotion", test_binds_until_forced},
+        {"the note binds until the server is open", test_binds_until_open},
+        {"the note on disk", test_note_on_disk},
+        {"a breach goes before a handover", test_breach_goes_before_a_handover},
+        {"a breach of a named rule", test_breach_of_a_named_rule},
+        {"stuck commits", test_stuck_commits},
+    };
+
+    return run_policy_tests("policy: verification", tests, sizeof tests / sizeof tests[0]);
+}
