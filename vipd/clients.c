@@ -81,8 +81,10 @@ static void tickle(const struct helper *helper, const struct segment_ends *ends)
     const struct sockaddr_in to = {.sin_family = AF_INET, .sin_addr = ends->to};
     uint8_t segment[SEGMENT_BYTES];
 
-    segment_tickle(ends, segment);
-    sendto(helper->raw, segment, sizeof segment, MSG_DONTWAIT, (const struct sockaddr *)&to, sizeof to);
+    for (enum tickle kind = TICKLE_ACK; kind < TICKLE_KINDS; kind++) {
+        segment_tickle(ends, kind, segment);
+        sendto(helper->raw, segment, sizeof segment, MSG_DONTWAIT, (const struct sockaddr *)&to, sizeof to);
+    }
 }
 
 static void tickle_found(void *context, const struct inet_diag_msg *found)

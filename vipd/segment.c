@@ -79,9 +79,9 @@ bool segment_refuse(const uint8_t *packet, size_t size, uint8_t out[SEGMENT_BYTE
     return true;
 }
 
-void segment_tickle(const struct segment_ends *ends, uint8_t out[SEGMENT_BYTES])
+void segment_tickle(const struct segment_ends *ends, enum tickle kind, uint8_t out[SEGMENT_BYTES])
 {
-    const struct tcphdr bare = {.ack = 1};
+    const struct tcphdr flags = {.ack = 1, .syn = kind == TICKLE_SYN_ACK};
 
-    write_segment(ends, &bare, out);
+    write_segment(ends, &flags, out);
 }

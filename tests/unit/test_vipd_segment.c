@@ -111,7 +111,10 @@ static void test_a_tickle_fits_no_connection(void)
     uint8_t out[SEGMENT_BYTES];
     struct packet tickle;
 
-    segment_tickle(&ends, out);
+    segment_tickle(&ends, TICKLE_SYN_ACK, out);
+    tickle = checked(out);
+    CU_ASSERT(tickle.tcp.ack && tickle.tcp.syn && !tickle.tcp.rst && !tickle.tcp.fin);
+    segment_tickle(&ends, TICKLE_ACK, out);
     tickle = checked(out);
     CU_ASSERT(tickle.tcp.ack && !tickle.tcp.syn && !tickle.tcp.rst && !tickle.tcp.fin);
     CU_ASSERT(tickle.tcp.source == htons(3306) && tickle.tcp.dest == htons(40000));

@@ -208,7 +208,18 @@ def test_the_holder_lists_its_clients(net, vipd, serve):  # noqa: F811
     agent.release(1)
 
 
-def test_clients_of_a_dead_host_are_told_by_the_next_one(net, vipd, serve):  # noqa: F811
+@pytest.fixture(params=["open", "firewall"])
+def clients_host(request, net):
+    """Its firewall is as firewalld and ufw set it up: only what belongs to a known connection comes in."""
+    rules = ("add table ip clients; add chain ip clients input { type filter hook input priority 0; policy drop; };"
+             "add rule ip clients input ct state established,related accept")
+    if request.param == "firewall":
+        run("ip", "netns", "exec", net.right, "nft", rules)
+    yield
+    run("ip", "netns", "exec", net.right, "nft", "delete table ip clients", check=False)
+
+
+def test_clients_of_a_dead_host_are_told_by_the_next_one(net, vipd, serve, clients_host):  # noqa: F811
     """They wait for an answer, and have nothing under way."""
     vipd.start()
     hold(vipd)
