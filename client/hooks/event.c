@@ -6,6 +6,7 @@
 
 #include "client/ctl.h"
 #include "client/gate/health.h"
+#include "client/lib/drained.h"
 
 #define COPY(out, text) snprintf(out, sizeof(out), "%s", text)
 
@@ -23,6 +24,7 @@ static void place(const Mha__StatusReply *status, uint64_t id, struct event_plac
     if (!node)
         return;
     COPY(out->name, node->name);
+    out->in_maintenance = node_is_drained(status, node);
     out->port = place_of_node(node, out->host, sizeof out->host);
     snprintf(out->address, sizeof out->address, strchr(out->host, ':') ? "[%s]:%u" : "%s:%u", out->host,
              out->port);
@@ -121,6 +123,7 @@ static void begin(struct hook_event *event, enum hook_kind kind, uint64_t epoch,
     event->role = !health_not_primary(view)                                   ? "primary"
                   : kind == HOOK_FENCED || strcmp(self->role, "primary") == 0 ? "closed"
                                                                               : "replica";
+    event->paused = status_pause(view->status) != NULL;
     event->change = "";
     status_wall_time(view->wall_us, event->at);
     snprintf(event->id, sizeof event->id, "%s-%s-%" PRIu64 "-%s-%" PRIu64, event->cluster, event->node, epoch,

@@ -9,8 +9,8 @@
 #include "client/gate/place.h"
 #include "client/hooks/next.h"
 
-enum hook_style { STYLE_PLAIN, STYLE_PATRONI, STYLE_KEEPALIVED, STYLE_MHA, STYLE_MHA_REPORT };
-#define HOOK_STYLES (STYLE_MHA_REPORT + 1)
+enum hook_style { STYLE_PLAIN, STYLE_PATRONI, STYLE_KEEPALIVED, STYLE_MHA, STYLE_MHA_REPORT, STYLE_MHA_STOP };
+#define HOOK_STYLES (STYLE_MHA_STOP + 1)
 /* As in hooks.conf; "" for STYLE_PLAIN: no arguments. */
 extern const char *const hook_style_names[HOOK_STYLES];
 
@@ -21,6 +21,7 @@ extern const char *const hook_style_names[HOOK_STYLES];
 struct event_place {             /* a node and its database */
     char name[EVENT_NAME_BYTES]; /* "": there is none */
     char host[PLACE_HOST_BYTES];
+    bool in_maintenance;
     unsigned port;                       /* 0: not known */
     char address[PLACE_HOST_BYTES + 16]; /* "192.0.2.11:3306"; "": there is none */
 };
@@ -35,6 +36,7 @@ struct hook_event {
     uint64_t epoch;     /* struct next */
     char reason[EVENT_TEXT_BYTES], by[EVENT_NAME_BYTES], at[32];
     bool may_lose;      /* acknowledged writes */
+    bool paused;        /* the cluster */
     uint64_t outage_us; /* 0: not known */
     struct event_place old, new;
     char replicas[EVENT_HOSTS_BYTES];     /* database hosts but the old primary's: "192.0.2.12:3306,..." */
@@ -54,6 +56,8 @@ void hook_event_free(struct hook_event *event);
 
 /* Does `style` have a word for the event? */
 bool hook_event_has_words(enum hook_kind kind, enum hook_style style);
+/* Has a program of that style anything to do? Nobody is stopped where there was no other primary. */
+bool hook_event_concerns(const struct hook_event *event, enum hook_style style);
 
 /* Texts with NULL at the end, as exec wants them; NULL: no memory. Freed with hook_event_free_texts. */
 char **hook_event_arguments(const struct hook_event *event, enum hook_style style, const char *program);

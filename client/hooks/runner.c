@@ -169,7 +169,7 @@ static void run_next(struct runner *runner)
         const struct hook_settings *hook = &settings->list[runner->position++];
         enum standing standing;
 
-        if (hook->on != runner->event.kind)
+        if (hook->on != runner->event.kind || !hook_event_concerns(&runner->event, hook->style))
             continue;
         if (hook->on == HOOK_BEFORE_SWITCHOVER && !is_asked(runner))
             break;

@@ -44,7 +44,8 @@ static void read_hook(struct config_file *file, const config_setting_t *group, s
                     on);
     else if (!out->style && style[0])
         config_fail(file, setting_of(group, "style"),
-                    "\"%s\" is no style; write \"patroni\", \"keepalived\", \"mha\" or \"mha-report\", or "
+                    "\"%s\" is no style; write \"patroni\", \"keepalived\", \"mha\", \"mha-stop\" or "
+                    "\"mha-report\", or "
                     "leave it out: the environment tells everything",
                     style);
     else if (!hook_event_has_words(out->on, out->style))

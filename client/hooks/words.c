@@ -8,13 +8,14 @@
 #include "client/ctl.h"
 #include "client/hooks/event.h"
 
-const char *const hook_style_names[HOOK_STYLES] = {"", "patroni", "keepalived", "mha", "mha-report"};
+const char *const hook_style_names[HOOK_STYLES] = {"",    "patroni",    "keepalived",
+                                                   "mha", "mha-report", "mha-stop"};
 
 /* What each style calls the event; NULL: it has no word for it. */
 static const char *const words[HOOK_KINDS][HOOK_STYLES] = {
     [HOOK_BEFORE_SWITCHOVER] = {""},
     [HOOK_FAILOVER_BEGUN] = {""},
-    [HOOK_PROMOTED] = {"", "on_role_change", "MASTER", "start", "succeeded"},
+    [HOOK_PROMOTED] = {"", "on_role_change", "MASTER", "start", "succeeded", "stop"},
     [HOOK_DEMOTED] = {"", "on_role_change", "BACKUP", "stop"},
     [HOOK_FENCED] = {"", "on_stop", "FAULT"},
     [HOOK_FAILOVER_FAILED] = {"", NULL, NULL, NULL, "failed"},
@@ -23,6 +24,11 @@ static const char *const words[HOOK_KINDS][HOOK_STYLES] = {
 bool hook_event_has_words(enum hook_kind kind, enum hook_style style)
 {
     return words[kind][style] != NULL;
+}
+
+bool hook_event_concerns(const struct hook_event *event, enum hook_style style)
+{
+    return style != STYLE_MHA_STOP || event->old.name[0];
 }
 
 struct list {
@@ -122,9 +128,11 @@ char **hook_event_arguments(const struct hook_event *event, enum hook_style styl
         add(&list, "100");
         break;
     case STYLE_MHA:
+    case STYLE_MHA_STOP:
         add(&list, "--command=%s", word);
         add_mha_place(&list, "orig_master", &event->old);
-        add_mha_place(&list, "new_master", &event->new);
+        if (style == STYLE_MHA)
+            add_mha_place(&list, "new_master", &event->new);
         break;
     case STYLE_MHA_REPORT:
         add_report(&list, event, word);
@@ -186,12 +194,17 @@ static void add_orchestrators(struct list *list, const struct hook_event *event)
     add(list, "ORC_FAILURE_TYPE=DeadMaster");
     add(list, "ORC_INSTANCE_TYPE=master");
     add(list, "ORC_IS_MASTER=true");
+    add(list, "ORC_IS_CO_MASTER=false");
+    add(list, "ORC_IS_DOWNTIMED=%s", event->old.in_maintenance ? "true" : "false");
+    add(list, "ORC_AUTO_MASTER_RECOVERY=%s", event->paused ? "false" : "true");
+    add(list, "ORC_AUTO_INTERMEDIATE_MASTER_RECOVERY=false");
     add(list, "ORC_FAILURE_DESCRIPTION=%s", event->reason);
     add(list, "ORC_COMMAND=%s", orchestrator_command(event));
     add(list, "ORC_FAILED_HOST=%s", event->old.host);
     add(list, "ORC_FAILED_PORT=%u", event->old.port);
     add(list, "ORC_FAILURE_CLUSTER=%s", event->old.address);
     add(list, "ORC_FAILURE_CLUSTER_ALIAS=%s", event->cluster);
+    add(list, "ORC_FAILURE_CLUSTER_DOMAIN=%s", event->vip);
     add(list, "ORC_COUNT_REPLICAS=%u", event->replica_count);
     add(list, "ORC_REPLICA_HOSTS=%s", event->replicas);
     add(list, "ORC_LOST_REPLICAS=%s", event->lost);

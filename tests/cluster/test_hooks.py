@@ -18,6 +18,8 @@ hooks = (
     {{ on = "promoted"; run = "{dir}/etc/patroni"; style = "patroni"; }},
     {{ on = "promoted"; run = "{dir}/etc/keepalived"; style = "keepalived"; }},
     {{ on = "promoted"; run = "{dir}/etc/mha"; style = "mha"; }},
+    {{ on = "promoted"; run = "{dir}/etc/catalogue"; style = "mha-stop"; }},
+    {{ on = "promoted"; run = "{dir}/etc/catalogue"; style = "mha"; }},
     {{ on = "promoted"; run = "{dir}/etc/report"; style = "mha-report"; }},
     {{ on = "failover_begun"; run = "{dir}/etc/orchestrator"; }},
     {{ on = "promoted"; run = "{dir}/etc/orchestrator"; }},
@@ -58,6 +60,9 @@ GetOptions(
 ) or exit 1;
 open(my $told, '>>', '{told}/mha') or die;
 print $told "$command: from $orig_master_ip:$orig_master_port to $new_master_ip:$new_master_port\\n";
+""",
+    "catalogue": """#!/bin/sh
+echo "$1 $2" >>{told}/catalogue
 """,
     "report": """#!/usr/bin/env perl
 use strict;
@@ -180,6 +185,7 @@ def test_scripts_of_other_tools(make_cluster):
     wait_told(old, "orchestrator", [words % (("failover_begun",) + places), words % (("promoted",) + places)])
     wait_told(old, "mha", ["start: from %s:3306 to %s:3306" % places])
     wait_told(new, "mha", ["stop: from %s:3306 to %s:3306" % places])
+    wait_told(old, "catalogue", ["--command=%s --orig_master_host=%s" % (command, new.host.address) for command in ("stop", "start")])
     wait_told(new, "keepalived", ["INSTANCE shop BACKUP"])
 
     # What was cut off is reported again, as the same event.

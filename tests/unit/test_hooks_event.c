@@ -39,7 +39,7 @@ static void compare_event(const char *file)
 
     CU_ASSERT_PTR_NOT_NULL_FATAL(out);
     for (enum hook_style style = STYLE_PLAIN; style < HOOK_STYLES; style++)
-        if (hook_event_has_words(event.kind, style)) {
+        if (hook_event_has_words(event.kind, style) && hook_event_concerns(&event, style)) {
             fprintf(out, "== %s\n", style ? hook_style_names[style] : "arguments");
             print_texts(out, hook_event_arguments(&event, style, "/hook"));
         }
