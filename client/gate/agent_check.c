@@ -1,5 +1,5 @@
-/* HAProxy's agent check. Always two words: "up" alone does not end a drain, and a percentage of a small
- * weight is rounded down to 0, which leaves no server. */
+/* HAProxy's agent check. Only "up" or "down": "ready" would end a maintenance or a drain that an operator
+ * has set in HAProxy, and a percentage of a small weight is rounded down to 0, which leaves no server. */
 #include <stdio.h>
 
 #include "client/gate/health.h"
@@ -15,7 +15,7 @@ void gate_agent_check(const struct gate_view *view, const char *route, char *out
         wrong = health.why;
     }
     if (wrong[0])
-        snprintf(out, size, "down ready #%s\n", wrong);
+        snprintf(out, size, "down #%s\n", wrong);
     else
-        snprintf(out, size, "up ready\n");
+        snprintf(out, size, "up\n");
 }

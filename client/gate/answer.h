@@ -52,7 +52,7 @@ struct gate_answer {
 /* `target`: path and query as asked, percent-encoded. Always fills `out`; 404 for what there is not. */
 void gate_answer(const struct gate_view *view, const char *target, struct gate_answer *out);
 
-/* HAProxy's agent check of a health route: "up ready\n" or "down ready #why\n". */
+/* HAProxy's agent check of a health route: "up\n" or "down #why\n". */
 void gate_agent_check(const struct gate_view *view, const char *route, char *out, size_t size);
 
 #endif

@@ -155,7 +155,10 @@ static const struct route {
     {"/async", ASKS_ASYNC, false},
     {"/asynchronous", ASKS_ASYNC, false},
     {"/read-only-sync", ASKS_PRIMARY | ASKS_SYNC, false},
+    {"/read-only-synchronous", ASKS_PRIMARY | ASKS_SYNC, false},
     {"/read-only-quorum", ASKS_PRIMARY | ASKS_SYNC, false},
+    {"/standby-leader", 0, false},
+    {"/standby_leader", 0, false},
     {"/readiness", ASKS_PRIMARY | ASKS_REPLICA, true},
     {"/ready", ASKS_PRIMARY | ASKS_REPLICA, true},
 };
@@ -181,6 +184,8 @@ static const char *judge_role(const struct gate_view *view, unsigned asks, const
 {
     const char *why = health_not_primary(view);
 
+    if (!asks)
+        return "no standby cluster";
     if (asks == ASKS_PRIMARY || ((asks & ASKS_PRIMARY) && !why))
         return why;
     return not_wanted(view, asks, wanted);

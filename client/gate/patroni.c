@@ -37,14 +37,38 @@ static json_t *timeline_of(const Mha__StatusReply *status, const Mha__NodeStatus
     return json_integer((json_int_t)epoch);
 }
 
-/* "10.11.6-MariaDB" -> 101106 */
+#define POSTGRESQL "PostgreSQL "
+
+/* "10.11.6-MariaDB" -> 101106, "PostgreSQL 15.4" -> 150004 */
 static json_int_t version_number(const char *version)
 {
     unsigned major = 0, minor = 0, patch = 0;
 
+    if (sscanf(version, POSTGRESQL "%3u.%4u", &major, &minor) > 0)
+        return (json_int_t)major * 10000 + minor;
     if (sscanf(version, "%3u.%2u.%2u", &major, &minor, &patch) < 2)
         return 0;
     return (json_int_t)major * 10000 + minor * 100 + patch;
+}
+
+/* The end of "1@0/3000148,2@0/5000060" in bytes; null for GTIDs, and where it is not known. */
+static json_t *location_of(const char *position)
+{
+    const char *last = strrchr(position, '@');
+    unsigned high, low;
+
+    if (!last || sscanf(last, "@%8x/%8x", &high, &low) != 2)
+        return json_null();
+    return json_integer((json_int_t)((uint64_t)high << 32 | low));
+}
+
+static json_t *xlog_to_json(const Mha__DbObservation *database, bool primary)
+{
+    if (primary)
+        return json_pack("{s:o}", "location", location_of(database->executed));
+    return json_pack("{s:o s:o s:n s:b}", "received_location", location_of(database->received),
+                     "replayed_location", location_of(database->executed), "replayed_timestamp", "paused",
+                     !database->applying);
 }
 
 static json_t *tags_to_json(const struct gate_view *view)
@@ -130,6 +154,10 @@ json_t *patroni_node(const struct gate_view *view)
                      ctl_text_json(status->cluster), "name", ctl_text_json(self->name));
     if (self->database && version_number(self->database->version))
         json_object_set_new(json, "server_version", json_integer(version_number(self->database->version)));
+    if (self->database && strchr(self->database->executed, '@'))
+        json_object_set_new(json, "xlog", xlog_to_json(self->database, primary));
+    if (!health_not_replica(view) && self->in_sync)
+        json_object_set_new(json, "sync_standby", json_true());
     if (primary)
         json_object_set_new(json, "replication", replication_to_json(status));
     else if (!health_not_replica(view))

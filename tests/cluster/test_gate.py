@@ -79,14 +79,14 @@ def documented(language):
         return re.findall(r"```%s\n(.*?)```" % language, f.read(), re.S)
 
 
-def start_haproxy(cluster, agent_check=False):
+def start_haproxy(cluster, agent_check=False, first=""):
     """On the application's host, with the configuration of docs/monitoring.md and a line for each of this cluster's servers."""
     text, by_agent = documented("haproxy")
     if agent_check:
         text = text[:text.index("listen writes")] + by_agent + text[text.index("listen reads"):]
     servers = ["    server %s %s:3306\n" % (node.name, node.host.address) for node in cluster.data]
     assert text.count("".join(servers[:2])) == 2
-    path = cluster.client.file("etc/haproxy.cfg", text.replace("".join(servers[:2]), "".join(servers)))
+    path = cluster.client.file("etc/haproxy.cfg", first + text.replace("".join(servers[:2]), "".join(servers)))
     cluster.client.service("haproxy", ["/usr/sbin/haproxy", "-db", "-f", path])
     cluster.client.start("haproxy")
 
@@ -202,8 +202,8 @@ def test_writes_follow_the_primary_through_haproxy(make_cluster):
         old = cluster.primary()
         assert [code(n.host) for n in cluster.data] == [200 if n is old else 503 for n in cluster.data]
         wait_for("the other one is a replica", lambda: code(cluster.other(old).host, "/replica") == 200, 10)
-        assert answer(dial(old.host, port=8010)) == b"up ready\n"
-        assert answer(dial(cluster.other(old).host, port=8010)).startswith(b"down ready #")
+        assert answer(dial(old.host, port=8010)) == b"up\n"
+        assert answer(dial(cluster.other(old).host, port=8010)).startswith(b"down #")
         wait_routed(cluster, READS, [cluster.other(old)])
 
         # Those who hold connections and say nothing are in nobody's way.

@@ -1,12 +1,16 @@
 """HAProxy as docs/monitoring.md sets it up, when hosts die and replicas fall behind. test_gate.py has the case that `make check` runs."""
 
+import csv
+import os
+import socket
+
 import pytest
 
 from bed import wire
 from bed.host import wait_for
 from bed.server import ERRORS
 from steps import switch_over
-from test_gate import READS, WRITES, cluster_with_gates, session, start_haproxy, wait_routed
+from test_gate import READS, WRITES, answer, cluster_with_gates, session, start_haproxy, wait_routed
 
 
 def is_ended(connection):
@@ -56,3 +60,32 @@ def test_writes_go_to_the_primary_and_reads_to_replicas(make_cluster, kind, chec
     cluster.wait_in_sync(90)
     expect_routes(cluster, new, [left, old])
     assert cluster.judge() == []
+
+
+@pytest.mark.full
+def test_what_an_operator_sets_in_haproxy_stays(make_cluster):
+    """Through a switchover too, at which the gates' answers change."""
+    cluster = cluster_with_gates(make_cluster, profile="wan")
+    old = cluster.begin(writer=False)
+    new = cluster.other(old)
+    path = os.path.join(cluster.client.dir, "haproxy.sock")
+    start_haproxy(cluster, agent_check=True, first="global\n    stats socket %s level admin\n" % path)
+
+    def command(text):
+        connection = socket.socket(socket.AF_UNIX)
+        connection.connect(path)
+        return answer(connection, text.encode() + b"\n").decode()
+
+    def states():
+        return {row["svname"]: row["status"].split()[0] for row in csv.DictReader(command("show stat writes 4 -1").splitlines())}
+
+    wait_routed(cluster, WRITES, [old])
+    for state in ("drain", "maint"):
+        command("set server writes/%s state %s" % (new.name, state))
+        assert switch_over(cluster).returncode == 0
+        wait_for("HAProxy has heard the gates", lambda: states()[old.name] == "DOWN", 20)
+        cluster.wait_in_sync(60)
+        wait_for("it is still so", lambda: states()[new.name] == state.upper(), 5)
+        command("set server writes/%s state ready" % new.name)
+        wait_routed(cluster, WRITES, [new])
+        old, new = new, old

@@ -141,8 +141,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     FUZZ_CHECK(ask(&view, "/primary") == 503 || status->primary_until_us > NOW_US,
                "the right to be the primary ends");
     gate_agent_check(&view, target, check, sizeof check);
-    FUZZ_CHECK(strcmp(check, "up ready\n") == 0 || strncmp(check, "down ready #", 12) == 0,
-               "HAProxy can read it");
+    FUZZ_CHECK(strcmp(check, "up\n") == 0 || strncmp(check, "down #", 6) == 0, "HAProxy can read it");
     FUZZ_CHECK(strchr(check, '\n') == check + strlen(check) - 1, "it is one line");
     if (status)
         mha__status_reply__free_unpacked(status, NULL);

@@ -26,6 +26,9 @@ static const struct {
     {"/async", 503, 503, 200},
     {"/asynchronous", 503, 503, 200},
     {"/read-only-sync", 200, 200, 503},
+    {"/read-only-synchronous", 200, 200, 503},
+    {"/standby-leader", 503, 503, 503},
+    {"/standby_leader", 503, 503, 503},
     {"/read-only-quorum", 200, 200, 503},
     {"/health", 200, 200, 200},
     {"/liveness", 200, 200, 200},
@@ -58,7 +61,7 @@ static void test_primary_ends(void)
     expect_code("/primary", 200);
     view.now_us++;
     expect_code("/primary", 503);
-    expect_check("/primary", "down ready #not the primary\n");
+    expect_check("/primary", "down #not the primary\n");
 
     /* the agent is being restarted during a pause: the deadline alone counts */
     stand_beside(0);
@@ -70,13 +73,13 @@ static void test_primary_ends(void)
 
     stand_beside(0);
     it.database[0].open = false;
-    expect_check("/", "down ready #not open for writes\n");
+    expect_check("/", "down #not open for writes\n");
     stand_beside(0);
     it.node[0].role = s("closed"); /* promoted, and the epoch is not open yet */
     expect_code("/leader", 503);
     stand_beside(0);
     it.database[0].state = MHA__DB_STATE__DB_HUNG;
-    expect_check("/primary", "down ready #database hangs\n");
+    expect_check("/primary", "down #database hangs\n");
     expect_code("/health", 503);
     stand_beside(0);
     it.status.primary_until_us = 0; /* an older agent */
@@ -87,28 +90,28 @@ static void test_replica_ends(void)
 {
     stand_beside(1);
     it.database[1].applying = false;
-    expect_check("/replica", "down ready #does not apply\n");
+    expect_check("/replica", "down #does not apply\n");
     expect_code("/health", 200);
     stand_beside(1);
     it.database[1].receiving = false;
-    expect_check("/replica", "down ready #does not receive\n");
+    expect_check("/replica", "down #does not receive\n");
     stand_beside(1);
     maintain_db2();
-    expect_check("/replica", "down ready #taken out of service\n");
+    expect_check("/replica", "down #taken out of service\n");
     expect_code("/health", 200);
     stand_beside(1);
     it.node[1].role = s("closed");
-    expect_check("/replica", "down ready #not a replica\n");
+    expect_check("/replica", "down #not a replica\n");
     stand_beside(1);
     it.database[1].state = MHA__DB_STATE__DB_DOWN;
-    expect_check("/replica", "down ready #database is down\n");
+    expect_check("/replica", "down #database is down\n");
     stand_beside(1);
     view.now_us = view.heard_us + GATE_STALE_US;
-    expect_check("/replica", "down ready #agent does not answer\n");
+    expect_check("/replica", "down #agent does not answer\n");
     expect_code("/liveness", 503);
     view.now_us--;
-    expect_check("/replica", "up ready\n");
-    expect_check("/primary", "down ready #replica\n");
+    expect_check("/replica", "up\n");
+    expect_check("/primary", "down #replica\n");
 }
 
 static void test_nothing_known(void)
@@ -119,7 +122,7 @@ static void test_nothing_known(void)
     for
         EACH_ROUTE
     expect_code(routes[i].path, 503);
-    expect_check("/primary", "down ready #agent does not answer\n");
+    expect_check("/primary", "down #agent does not answer\n");
 }
 
 /* No data, and a member all the same. */
@@ -159,7 +162,7 @@ static void test_parameters(void)
     expect_code("/replica?replication_state=streaming", 200);
     expect_code("/replica?cachebust=17&x", 200);
     view.tags = unbalanced;
-    expect_check("/replica", "down ready #tag noloadbalance\n");
+    expect_check("/replica", "down #tag noloadbalance\n");
 
     stand_beside(0); /* tags and lag are asked of replicas alone */
     expect_code("/primary?tag_zone=south&lag=0ms", 200);

@@ -38,6 +38,20 @@ static void test_patroni(void)
     expect_text("/cluster", 200, "\"api_url\": \"https://192.0.2.12:8443/patroni\"");
 }
 
+static void test_patroni_on_postgresql(void)
+{
+    for (unsigned i = 0; i < 2; i++) {
+        stand_beside(i);
+        it.database[i].version = s("PostgreSQL 15.4");
+        it.database[i].executed = s("1@0/3000148,2@1/10");
+        it.database[i].received = s("1@0/3000148,2@1/20");
+        expect_text("/patroni", 200, "\"server_version\": 150004");
+        expect_text("/patroni", 200, i ? "\"replayed_location\": 4294967312" : "\"location\": 4294967312");
+    }
+    expect_text("/patroni", 200, "\"received_location\": 4294967328");
+    expect_text("/patroni", 200, "\"sync_standby\": true");
+}
+
 static void test_orchestrator(void)
 {
     stand_beside(0);
