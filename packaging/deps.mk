@@ -28,5 +28,5 @@ deps: ## install what the build needs (Debian, as root)
 test-deps: ## install what the build, the tests, the demo and the linters need (Debian, as root)
 	$(call install_missing,$(TEST_PACKAGES))
 
-full-deps: ## install what `make check-full` needs besides: a browser (Debian, as root)
+full-deps: ## install what `make check-full` needs besides: a browser and PgBouncer (Debian, as root)
 	$(call install_missing,$(ALL_PACKAGES))
