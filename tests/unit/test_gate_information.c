@@ -189,6 +189,7 @@ static void add(CU_pSuite suite)
 {
     CU_ADD_TEST(suite, test_status);
     CU_ADD_TEST(suite, test_patroni);
+    CU_ADD_TEST(suite, test_patroni_on_postgresql);
     CU_ADD_TEST(suite, test_orchestrator);
     CU_ADD_TEST(suite, test_orchestrator_arguments);
     CU_ADD_TEST(suite, test_orchestrator_replicas);
