@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/api/compare_catalogue.h"
 #include "agent/vip/vip.h"
 #include "common/net/net.h"
 
@@ -737,6 +738,7 @@ void compare_nodes(const struct compare_input *input, struct findings *out)
     compare_programs(input, out);
     compare_settings(input, out);
     compare_limits(input, out);
+    compare_catalogue(input, out);
     compare_clocks(input, out);
     check_disks(input, out);
     compare_vip(input, out);

@@ -53,8 +53,10 @@ class Template:
         self.as_user = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/passwd && exec "$@"', passwd] + as_server_user()
         subprocess.run(self.as_user + [program("initdb"), "-D", self.data, "-U", "postgres", "--no-sync", "--no-locale", "--wal-segsize=1"],
                        check=True, capture_output=True, cwd="/")
+        with open(os.path.join(self.data, "PG_VERSION")) as f:
+            settings = sample("postgresql.conf").replace("#reserved_", "reserved_" if int(f.read()) >= 16 else "#reserved_")
         with open(os.path.join(self.data, "postgresql.conf"), "a") as f:
-            f.write(sample("postgresql.conf") + SMALL + f"listen_addresses = '{Server.host}'\n")
+            f.write(settings + SMALL + f"listen_addresses = '{Server.host}'\n")
         with open(os.path.join(self.data, "pg_hba.conf"), "w") as f:
             f.write(HBA)
         server = Server(self, 0, data=self.data).start(closed=False)

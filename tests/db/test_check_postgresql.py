@@ -33,10 +33,18 @@ SETTINGS = {
     "max_replication_slots": "3",
     "wal_keep_size": "0",
     "max_slot_wal_keep_size": "-1",
-    "wal_sender_timeout": "1min",
-    "wal_receiver_timeout": "0",
     "wal_retrieve_retry_interval": "5s",
+    "idle_replication_slot_timeout": "1h",
+    "reserved_connections": "0",
+    "recovery_end_command": "true secret",
+    "data_sync_retry": "on",
+    "ignore_invalid_pages": "on",
+    "ignore_checksum_failure": "on",
+    "zero_damaged_pages": "on",
+    "pre_auth_delay": "1",
+    "post_auth_delay": "1",
 }
+SLOW = ("pre_auth_delay", "post_auth_delay")  # tried in test_catalogue.py
 
 
 class Node:
@@ -146,7 +154,7 @@ def test_settings(make_server, make_worker):
     server = make_server(1, start=False)
     server.start(closed=False)
     known = {row["name"] for row in server.query("SELECT name FROM pg_settings")}
-    wrong = {name: value for name, value in SETTINGS.items() if name in known and name != "allow_alter_system"}
+    wrong = {name: value for name, value in SETTINGS.items() if name in known and name not in ("allow_alter_system", *SLOW)}
     wrong["synchronous_commit"] = "remote_write"
     if server.value("current_setting('data_checksums')") == "on":
         del wrong["wal_log_hints"]

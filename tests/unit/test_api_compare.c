@@ -112,6 +112,50 @@ static void test_healthy(void)
     expect_nothing();
 }
 
+static void test_server_settings(void)
+{
+    make_healthy();
+    facts[DB1].server_settings = s("port=3306\nsql_mode=ANSI\nserver_uid=a\nof_a_later_release=1\n");
+    expect_nothing(); /* an older program reports none */
+    facts[DB2].server_settings = s("no value\nsql_mode=ANSI\nserver_uid=b\nof_a_later_release=2\nold_mode=");
+    expect_nothing();
+    facts[DB2].server_settings = s("sql_mode=\n");
+    EXPECT("db2", false, "sql_mode", "it is empty, and ANSI on db1");
+    EXPECT("db2", false, "sql_mode", "[mysqld] sql_mode = \"ANSI\"");
+    facts[DB1].server_settings = s("sql_mode=a\"b\n");
+    EXPECT("db2", false, "sql_mode", "give sql_mode the same value");
+
+    facts[DB1].server_settings = s("port=3306\n");
+    facts[DB2].server_settings = s("port=3307\n");
+    EXPECT("db2", false, "port", "virtual IP");
+    input.vip = "";
+    expect_nothing();
+    facts[DB1].server_settings = s("time_zone=SYSTEM\n");
+    facts[DB2].server_settings = s("time_zone=+01:00\n");
+    input.primary = "db2";
+    EXPECT("db1", false, "time_zone", "default_time_zone");
+}
+
+static void test_where_a_server_listens(void)
+{
+    static const char *const good[] = {"", "*", "0.0.0.0", "::", "127.0.0.1, 192.0.2.10", "shop.example"};
+    static const char *const bad[] = {"127.0.0.1", "localhost,::1", "192.0.2.12", "192.0.2.100"};
+    char report[64];
+
+    make_healthy();
+    facts[DB2].server_settings = report;
+    for (size_t i = 0; i < sizeof good / sizeof good[0]; i++) {
+        snprintf(report, sizeof report, "bind_address=%s\n", good[i]);
+        expect_nothing();
+    }
+    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
+        snprintf(report, sizeof report, "bind_address=%s\n", bad[i]);
+        EXPECT("db2", false, "bind_address", "does not listen at 192.0.2.10");
+    }
+    input.vip = "";
+    expect_nothing();
+}
+
 static void test_not_heard(void)
 {
     make_healthy();
@@ -458,6 +502,8 @@ int main(void)
     CU_ADD_TEST(suite, test_versions);
     CU_ADD_TEST(suite, test_programs);
     CU_ADD_TEST(suite, test_settings);
+    CU_ADD_TEST(suite, test_server_settings);
+    CU_ADD_TEST(suite, test_where_a_server_listens);
     CU_ADD_TEST(suite, test_clocks);
     CU_ADD_TEST(suite, test_whose_clock_is_wrong);
     CU_ADD_TEST(suite, test_disks);

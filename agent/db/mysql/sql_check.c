@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/db/mysql/sql.h"
+#include "agent/db/mysql/sql_check_settings.h"
 #include "agent/db/password.h"
 
 #define LOG_SECONDS_LEAST 86400u    /* terabytes are copied for many hours */
@@ -52,6 +53,7 @@ static unsigned server_id_of(const char *node)
 
 struct variables {
     const struct sql_check *kind;
+    enum catalogue_server server;
     const char *node;
     struct db_findings *out;
 };
@@ -94,6 +96,7 @@ static void check_variable(void *context, MYSQL_ROW row)
         sql_finding(out, false, FINDING_INIT_CONNECT, "take init_connect out of my.cnf   (and a restart)",
                     "it is %.100s: what clients write without a log is on one node alone", value);
     kind->variable(name, value, out);
+    sql_check_setting(variables->server, name, value, out);
     if (strcasecmp(name, "server_id") == 0 && out->server_id <= 1) {
         snprintf(remedy, sizeof remedy, "[mysqld] server_id = %u   (and a restart)",
                  server_id_of(variables->node));
@@ -106,8 +109,12 @@ static enum error_code check_variables(struct adapter *adapter, struct session *
                                        struct db_findings *out, struct error *err)
 {
     struct variables variables = {.kind = adapter->sql->check, .node = adapter->settings->node, .out = out};
+    char names[CATALOGUE_NAMES_BYTES];
 
-    return session_ask_rows(session, STATEMENT_CHECK_VARIABLES, NO_ARGUMENTS, check_variable, &variables,
+    variables.server = session->dialect.kind == DIALECT_MARIADB ? CATALOGUE_MARIADB : CATALOGUE_MYSQL;
+    /* Only these: to read some of the others the server takes locks that commits hold. */
+    catalogue_names(variables.server, CATALOGUE_REQUIRED | CATALOGUE_EQUAL | CATALOGUE_LISTENS, names);
+    return session_ask_rows(session, STATEMENT_CHECK_VARIABLES, ARGUMENTS(names), check_variable, &variables,
                             err);
 }
 

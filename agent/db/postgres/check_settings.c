@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/db/postgres/check_leftovers.h"
 #include "agent/db/postgres/check_parts.h"
 
 #define RELOAD " SELECT pg_reload_conf();"
@@ -43,21 +44,30 @@ static const struct wanted {
      "a standby that was away during a failover, and an old primary, may need a whole copy", 1, LONG_MAX},
     {"max_slot_wal_keep_size", "4GB", WARNS, "the slot of a standby that stays away fills the primary's disk",
      0, LONG_MAX},
-    {"wal_sender_timeout", "4s", WARNS,
-     "a standby whose connection broke silently cannot use its slot again until that has passed", 1, 30000},
-    {"wal_receiver_timeout", "4s", WARNS, "a connection to the primary that broke silently is noticed late",
-     1, 30000},
     {"wal_retrieve_retry_interval", "100ms", WARNS,
      "a standby may wait that long before it connects to a new primary, and commits wait with it", 1, 1000},
+    {"idle_replication_slot_timeout", "0", WARNS,
+     "a standby that was away for that long loses its slot, and may then need a whole copy", 0, 0},
+    {"reserved_connections", "8", WARNS,
+     "while clients hold all connections, the agent cannot open one, for instance to run this check", 1,
+     LONG_MAX},
+    {"recovery_end_command", "", WARNS,
+     "every promotion waits for that command, and crashes if the command is not found", 0, 0},
+    {"data_sync_retry", "off", WARNS,
+     "after a failed fsync it goes on, though the kernel may have dropped the data", 0, 0},
+    {"ignore_invalid_pages", "off", WARNS,
+     "as a standby it would skip WAL that it cannot apply, and lack those rows", 0, 0},
+    {"ignore_checksum_failure", "off", WARNS,
+     "damaged pages are used, and reach the standbys through the WAL", 0, 0},
+    {"zero_damaged_pages", "off", WARNS, "the rows of a damaged page are dropped with no more than a warning",
+     0, 0},
+    {"pre_auth_delay", "0", WARNS, "every login waits that long, those of a failover too", 0, 0},
+    {"post_auth_delay", "0", WARNS, "every login waits that long, those of a failover too", 0, 0},
 };
 
 /* The agent sets these by ALTER SYSTEM, over which the command line prevails. */
 static const char *const agents_own[] = {"synchronous_standby_names", "primary_conninfo",
                                          "primary_slot_name"};
-
-/* A standby stops replaying where one of these is smaller than on its primary. */
-static const char *const limits[] = {"max_connections", "max_worker_processes", "max_wal_senders",
-                                     "max_prepared_transactions", "max_locks_per_transaction"};
 
 #define ASK_SETTINGS "SELECT name, setting, current_setting(name), context, source FROM pg_settings"
 enum column { NAME, VALUE, SHOWN, CONTEXT, SOURCE };
@@ -123,15 +133,43 @@ static void check_agents_own(struct pg_check *check, const PGresult *rows, const
                "it is given on the server's command line, where the agent cannot change it");
 }
 
+/* On a standby this is fatal, and has a finding of its own. */
+static void check_dormant_delay(struct pg_check *check, const PGresult *rows)
+{
+    static const struct wanted delay = {
+        .name = "recovery_min_apply_delay",
+        .value = "0",
+        .weight = WARNS,
+        .problem =
+            "once this node is a standby its replay stays that far behind, which holds up a failover to it"};
+
+    if (!check->standby)
+        check_wanted(check, rows, &delay);
+}
+
+/* ---- what the members compare ---- */
+
 static void tell_limits(const PGresult *rows, struct db_findings *out)
 {
+    char names[CATALOGUE_NAMES_BYTES], *rest;
     size_t used = 0;
 
-    for (size_t i = 0; i < sizeof limits / sizeof limits[0] && used < sizeof out->limits; i++) {
-        int row = row_of(rows, limits[i]);
+    catalogue_names(CATALOGUE_POSTGRESQL, CATALOGUE_LIMIT, names);
+    for (char *name = strtok_r(names, ",", &rest); name && used < sizeof out->limits;
+         name = strtok_r(NULL, ",", &rest)) {
+        int row = row_of(rows, name);
         if (row >= 0)
-            used += (size_t)snprintf(out->limits + used, sizeof out->limits - used, "%s=%s\n", limits[i],
+            used += (size_t)snprintf(out->limits + used, sizeof out->limits - used, "%s=%s\n", name,
                                      PQgetvalue(rows, row, VALUE));
+    }
+}
+
+static void report_settings(const PGresult *rows, struct db_findings *out)
+{
+    for (int row = 0; row < PQntuples(rows); row++) {
+        bool hidden = is(rows, row, SHOWN, "(disabled)"); /* archive_command without archive_mode */
+        catalogue_report(CATALOGUE_POSTGRESQL, PQgetvalue(rows, row, NAME),
+                         hidden ? "" : PQgetvalue(rows, row, SHOWN), out->settings);
     }
 }
 
@@ -178,7 +216,14 @@ enum error_code pg_check_settings(struct pg_check *check, bool all)
         check_agents_own(check, rows, agents_own[i]);
     check_guard_role(check, rows);
     tell_limits(rows, check->out);
+    if (all) {
+        check_dormant_delay(check, rows);
+        report_settings(rows, check->out);
+    }
     PQclear(rows);
+    code = pg_check_leftovers(check, all);
+    if (code != ERR_OK)
+        return code;
     return all && !check->guarded ? pg_find(check, false, FINDING_GUARD_MISSING, guard_missing, NULL)
                                   : ERR_OK;
 }

@@ -154,7 +154,8 @@ max_connections = 400
         self.host.service(SERVICE, command, uid=self.run.users.database, env=self.environment, group_stop=signal.SIGINT)
 
     def configuration(self):
-        return sample(self.SAMPLE) + self.CONFIGURATION.format(
+        text = sample(self.SAMPLE)
+        return (text.replace("#reserved_", "reserved_") if self.major() >= 16 else text) + self.CONFIGURATION.format(
             datadir=self.datadir, etc=os.path.join(self.host.dir, "etc"), sockets=self.sockets, port=self.PORT, server_id=self.server_id,
             min_wal_mb=max(8, 5 * self.SEGMENT_MB))
 
