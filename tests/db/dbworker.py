@@ -76,6 +76,10 @@ database = {{
         self.socket.send(SCHEMA.encode("DbRequest", {"id": self.next_id, body: values}))
         return self.next_id
 
+    def tell(self, body, **values):
+        """What is not answered."""
+        self.socket.send(SCHEMA.encode("DbRequest", {body: values}))
+
     def receive(self, timeout):
         """Takes what arrives; True if something did."""
         if not select.select([self.socket], [], [], max(0, timeout))[0]:

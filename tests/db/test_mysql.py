@@ -337,7 +337,7 @@ def test_what_super_read_only_does_not_refuse_is_named(pair):
     with contextlib.closing(first.server.app()) as after, after.cursor() as c:
         c.execute("XA COMMIT 'a'")
     seen = first.wait(lambda o: o["trouble"])
-    assert "XA COMMIT" in seen["trouble"] and seen["executed"] == first.server.position()
+    assert first.server.value("@@server_uuid") in seen["trouble"] and seen["executed"] == first.server.position()
 
 
 def test_tagged_transactions(pair):

@@ -253,5 +253,7 @@ def test_a_look_that_runs_into_a_lock_is_no_shutdown(make_worker, server):
     worker.open(3)
     with server.root() as cursor:
         cursor.execute("LOCK TABLES mha4rdb.epoch WRITE")
-        worker.wait(lambda o: o["state"] not in ("DB_UP", "DB_HUNG") or o["fenced"], 15)
+        for _ in range(3):
+            seen = worker.fresh()
+            assert seen["state"] == "DB_UP" and seen["open"] and seen["written_epoch"] == 3
     assert worker.up()["open"] and "shuts down" not in worker.tail()

@@ -390,7 +390,7 @@ def test_commits_that_wait_for_an_acknowledgement_are_no_hang(server, worker):
 # ---- connections ----
 
 
-CONNECTIONS = {"mariadb": 5, "mysql": 7}  # that an open server's worker keeps
+CONNECTIONS = {"mariadb": 6, "mysql": 8}  # that an open server's worker keeps
 
 
 def test_no_connection_free(make_server, make_worker, kind):

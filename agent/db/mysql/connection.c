@@ -1,6 +1,7 @@
 #include "agent/db/mysql/connection.h"
 
 #include <errmsg.h>
+#include <mysqld_error.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +10,11 @@
 #endif
 
 #include "agent/db/password.h"
+
+/* Error numbers that only the one or the other client library has in its header. */
+#define LOCKED_MYSQL 3118
+#define INSECURE_TRANSPORT 3159
+#define LOCKED_MARIADB 4151
 
 MYSQL *connection_new(unsigned connect_s, unsigned read_s)
 {
@@ -110,11 +116,29 @@ static bool dial(MYSQL *mysql, const struct db_settings *settings, const char *h
     return mysql_real_connect(mysql, host, user, password, NULL, port, NULL, 0) != NULL;
 }
 
+bool connection_is_locked_out(MYSQL *mysql)
+{
+    return mysql_errno(mysql) == LOCKED_MYSQL || mysql_errno(mysql) == LOCKED_MARIADB;
+}
+
+const char *connection_tls_note(MYSQL *mysql)
+{
+    unsigned number = mysql_errno(mysql);
+
+    if (mysql->server_capabilities & CLIENT_SSL ||
+        (number != ER_ACCESS_DENIED_ERROR && number != INSECURE_TRANSPORT))
+        return "";
+    return "; that server offers no TLS, so it also answers like this if require_secure_transport is on or "
+           "the account has REQUIRE SSL";
+}
+
 bool connection_needs_tls(const struct db_settings *settings, const char *host, unsigned port,
                           const char *user, unsigned timeout_s)
 {
     MYSQL *mysql = settings->replication_tls ? NULL : connection_new(timeout_s, timeout_s);
-    bool taken = mysql && dial(mysql, settings, host, port, user, true) && mysql_get_ssl_cipher(mysql);
+    /* an account that is locked has got further than without TLS */
+    bool taken = mysql && (dial(mysql, settings, host, port, user, true) ? mysql_get_ssl_cipher(mysql) != NULL
+                                                                         : connection_is_locked_out(mysql));
 
     if (mysql)
         mysql_close(mysql);

@@ -44,9 +44,22 @@ struct row {
     "GRANTEE = CONCAT('\\'', REPLACE(CURRENT_USER(), '@', '\\'@\\''), '\\'') AND IS_GRANTABLE = 'YES' AND "
 
 /* Rows 2 and 3 of the probe's table; see worker_numbers.c. */
-#define PROBE_NUMBERS                                                                                  \
-    "SELECT COALESCE(MAX(IF(id = 2, written_us, 0)), 0), COALESCE(MAX(IF(id = 3, written_us, 0)), 0) " \
-    "FROM mha4rdb.probe WHERE id IN (2, 3)"
+#define PROBE_NUMBERS                                                                            \
+    "COALESCE(MAX(IF(id = 2, written_us, 0)), 0), COALESCE(MAX(IF(id = 3, written_us, 0)), 0), " \
+    "COUNT(*) FROM mha4rdb.probe WHERE id IN (1, 2, 3)"
+
+#define RECORDS "COALESCE(MAX(epoch), 0), COALESCE(MIN(epoch) = 0, 0) FROM mha4rdb.epoch"
+
+/* A look waits for nobody's lock on our own tables. MySQL's lock_wait_timeout has no less than a second. */
+#define MARIADB_SELECT_NOWAIT "SET STATEMENT lock_wait_timeout = 0 FOR SELECT "
+#define MYSQL_SELECT_NOWAIT "SELECT /*+ MAX_EXECUTION_TIME(100) */ "
+
+/* Statements about accounts do not heed lock_wait_timeout (tried on 10.11). */
+#define MARIADB_ON_ACCOUNTS "SET STATEMENT sql_log_bin = 0, max_statement_time = 1 FOR "
+
+/* Messages in English, for some are searched for words; and nothing of ours in the slow query log. */
+#define SESSION_LOGGING \
+    "lc_messages = 'en_US', long_query_time = 31536000, min_examined_row_limit = 4294967295, "
 
 #define MYSQL_FOLLOW                                                                      \
     "CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?1, SOURCE_PORT = $2, SOURCE_USER = ?3, " \
@@ -57,11 +70,18 @@ static const struct row rows[] = {
     /* Our own sessions: no limits of a global default (sql_select_limit cuts SHOW's answers too), no
        reconnect after a night, nothing that waits for a metadata lock for ever. */
     {STATEMENT_SESSION_SETUP, MARIADB,
-     "SET SESSION wait_timeout = 31536000, net_read_timeout = 60, net_write_timeout = 60, lock_wait_timeout "
+     "SET SESSION " SESSION_LOGGING
+     "wait_timeout = 31536000, net_read_timeout = 60, net_write_timeout = 60, lock_wait_timeout "
      "= 10, "
      "innodb_lock_wait_timeout = 5, max_statement_time = 0, autocommit = 1, sql_mode = '', "
      "tx_read_only = 0, sql_big_selects = 1, sql_select_limit = 18446744073709551615, group_concat_max_len = "
      "1048576"},
+
+    /* max_user_connections does not bind who has CONNECTION ADMIN. */
+    {STATEMENT_LIMITS_ASK, MARIADB, "SELECT @@global.max_connections, 0"},
+    {STATEMENT_CONNECTED, MARIADB, "SHOW GLOBAL STATUS LIKE 'Threads_connected'"},
+    {STATEMENT_LIMITS_SWAP, MARIADB,
+     "SET GLOBAL max_connections = IF(@@global.max_connections = $1, $2, @@global.max_connections)"},
 
     {STATEMENT_VARIABLES, MARIADB,
      "SELECT @@global.version AS version, " MARIADB_IS_READ_ONLY
@@ -82,7 +102,7 @@ static const struct row rows[] = {
     {STATEMENT_WRITTEN_EPOCH, MARIADB, "SELECT COALESCE(MAX(epoch), 0) FROM mha4rdb.epoch"},
     {STATEMENT_OLDER_DATA_NOTE, MARIADB,
      "INSERT IGNORE INTO mha4rdb.epoch (epoch, node) VALUES (0, 'had data')"},
-    {STATEMENT_OLDER_DATA, MARIADB, "SELECT COUNT(*) FROM mha4rdb.epoch WHERE epoch = 0"},
+    {STATEMENT_RECORDS, MARIADB, MARIADB_SELECT_NOWAIT RECORDS},
     {STATEMENT_USER_SCHEMAS, MARIADB,
      "SELECT COUNT(*) FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN "
      "('information_schema', 'mysql', 'performance_schema', 'sys', 'mha4rdb', 'test', "
@@ -98,7 +118,7 @@ static const struct row rows[] = {
      "SET STATEMENT lock_wait_timeout = 0, innodb_lock_wait_timeout = 0, sql_log_bin = 0 FOR "
      "INSERT INTO mha4rdb.probe (id, written_us) VALUES (1, $1) ON DUPLICATE KEY UPDATE written_us = "
      "VALUES(written_us)"},
-    {STATEMENT_NUMBERS, MARIADB, PROBE_NUMBERS},
+    {STATEMENT_NUMBERS, MARIADB, MARIADB_SELECT_NOWAIT PROBE_NUMBERS},
     {STATEMENT_RESETS, MARIADB, "SHOW GLOBAL STATUS LIKE 'Com_reset'"},
 
     /* Unlike row 1 it is logged, and so the same on all servers. */
@@ -126,7 +146,8 @@ static const struct row rows[] = {
      "FROM information_schema.PROCESSLIST"},
 
     {STATEMENT_SESSIONS, MARIADB,
-     "SELECT ID, USER, COMMAND, COALESCE(STATE, '') FROM information_schema.PROCESSLIST "
+     "SELECT ID, USER, COMMAND, COALESCE(STATE, ''), INFO LIKE 'REPLACE INTO mha4rdb.probe %' FROM "
+     "information_schema.PROCESSLIST "
      "WHERE USER NOT IN ('system user', 'event_scheduler') AND COMMAND NOT IN ('Binlog Dump', 'Daemon')"},
     {STATEMENT_KILL, MARIADB, "KILL HARD CONNECTION $1"},
     {STATEMENT_PRIVILEGED_SESSIONS, MARIADB,
@@ -146,7 +167,8 @@ static const struct row rows[] = {
      "FROM information_schema.PROCESSLIST WHERE USER NOT IN ('system user', 'event_scheduler', ?1) "
      "AND COMMAND NOT IN ('Binlog Dump', 'Sleep', 'Daemon') ORDER BY TIME_MS DESC LIMIT 1"},
 
-    {STATEMENT_LOCK_PATIENCE, MARIADB, "SET SESSION lock_wait_timeout = $1"},
+    {STATEMENT_LOCK_PATIENCE, MARIADB,
+     "SET SESSION lock_wait_timeout = $1, innodb_lock_wait_timeout = LEAST($1, 5)"},
     /* Threads of the applier's that wait for a client's lock: of a whole table or more, or of a row. For rows
        they also wait for one another. */
     {STATEMENT_APPLIER_HELD, MARIADB,
@@ -200,20 +222,25 @@ static const struct row rows[] = {
     /* 524288 is REPLICATION SLAVE; who has a role at login may have it by that. The table is locked while a
        GRANT waits for its acknowledgement. */
     {STATEMENT_REPLICATION_ACCOUNTS, MARIADB,
-     "SET STATEMENT max_statement_time = 0.25 FOR SELECT User, Host, COALESCE(JSON_VALUE(Priv, "
+     "SET STATEMENT max_statement_time = 0.25, lock_wait_timeout = 1 FOR SELECT User, Host, "
+     "COALESCE(JSON_VALUE(Priv, "
      "'$.account_locked'), 0), "
      "COALESCE(JSON_VALUE(Priv, '$.access'), 0) & 524288 != 0 OR "
      "COALESCE(JSON_VALUE(Priv, '$.default_role'), '') != '' FROM mysql.global_priv "
      "WHERE LEFT(User, CHAR_LENGTH(?1)) = ?1 AND COALESCE(JSON_VALUE(Priv, '$.is_role'), 0) = 0"},
-    {STATEMENT_ACCOUNT_LOCK, MARIADB, "SET STATEMENT sql_log_bin = 0 FOR ALTER USER ?1@?2 ACCOUNT LOCK"},
-    {STATEMENT_ACCOUNT_UNLOCK, MARIADB, "SET STATEMENT sql_log_bin = 0 FOR ALTER USER ?1@?2 ACCOUNT UNLOCK"},
+    {STATEMENT_ACCOUNT_LOCK, MARIADB, MARIADB_ON_ACCOUNTS "ALTER USER ?1@?2 ACCOUNT LOCK"},
+    {STATEMENT_ACCOUNT_UNLOCK, MARIADB, MARIADB_ON_ACCOUNTS "ALTER USER ?1@?2 ACCOUNT UNLOCK"},
     {STATEMENT_ACCOUNT_MAY_MAKE, MARIADB,
      "SELECT 1 FROM information_schema.USER_PRIVILEGES WHERE " OF_OUR_ACCOUNT
-     "PRIVILEGE_TYPE = 'REPLICATION SLAVE' AND NOT " MARIADB_IS_READ_ONLY},
-    {STATEMENT_ACCOUNT_PASSWORD, MARIADB, "SELECT PASSWORD(?1)"},
+     "PRIVILEGE_TYPE = 'REPLICATION SLAVE'"},
+    {STATEMENT_ACCOUNT_PASSWORD, MARIADB,
+     "SELECT JSON_VALUE(Priv, '$.authentication_string'), JSON_VALUE(Priv, '$.plugin') FROM "
+     "mysql.global_priv "
+     "WHERE User = ?1 AND Host = ?2"},
     {STATEMENT_ACCOUNT_MAKE, MARIADB,
-     "CREATE USER IF NOT EXISTS ?1@?2 IDENTIFIED BY PASSWORD ?3 PASSWORD EXPIRE NEVER"},
-    {STATEMENT_ACCOUNT_GRANT, MARIADB, "GRANT REPLICATION SLAVE ON *.* TO ?1@?2"},
+     MARIADB_ON_ACCOUNTS "CREATE USER IF NOT EXISTS ?1@?2 IDENTIFIED VIA ?4 USING ?3 ACCOUNT LOCK "
+                         "PASSWORD EXPIRE NEVER"},
+    {STATEMENT_ACCOUNT_GRANT, MARIADB, MARIADB_ON_ACCOUNTS "GRANT REPLICATION SLAVE ON *.* TO ?1@?2"},
     {STATEMENT_SESSIONS_OF, MARIADB,
      "SELECT ID, USER, COMMAND, COALESCE(STATE, '') FROM information_schema.PROCESSLIST "
      "WHERE USER IN (?1, 'unauthenticated user')"},
@@ -265,6 +292,16 @@ static const struct row rows[] = {
      "MASTER_USE_GTID = slave_pos, MASTER_CONNECT_RETRY = 1, MASTER_HEARTBEAT_PERIOD = $5, MASTER_SSL = $6, "
      "MASTER_SSL_VERIFY_SERVER_CERT = 0"},
 
+    {STATEMENT_PASSWORD_PAD, MARIADB, "SELECT NULL"},
+    {STATEMENT_PASSWORD_PAD, DIALECT_MARIADB, 101000,
+     "SELECT IF(@@global.general_log, HEX(@pad := RANDOM_BYTES(256)), NULL)"},
+    {STATEMENT_PASSWORD_MASKED, MARIADB,
+     "BEGIN NOT ATOMIC DECLARE masked VARBINARY(256) DEFAULT UNHEX(?1); DECLARE plain VARBINARY(256) DEFAULT "
+     "''; "
+     "FOR i IN 1 .. LENGTH(masked) DO SET plain = CONCAT(plain, CHAR(ASCII(SUBSTR(masked, i)) ^ "
+     "ASCII(SUBSTR(@pad, i)))); END FOR; SET @pad = NULL; "
+     "EXECUTE IMMEDIATE CONCAT('CHANGE MASTER TO MASTER_PASSWORD = ', QUOTE(plain)); END"},
+
     {STATEMENT_SCHEMA_EXISTS, MARIADB,
      "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'mha4rdb' AND TABLE_NAME IN "
      "('epoch', 'probe')"},
@@ -280,6 +317,7 @@ static const struct row rows[] = {
      "NULL) "
      "ENGINE = InnoDB COMMENT = 'written by each server for itself, never logged'"},
     {STATEMENT_EPOCH_WRITE, MARIADB, "INSERT INTO mha4rdb.epoch (epoch, node) VALUES ($1, ?2)"},
+    {STATEMENT_EPOCH_CLEAR, MARIADB, "TRUNCATE TABLE mha4rdb.epoch"},
     {STATEMENT_LAST_GTID, MARIADB, "SELECT @@last_gtid"},
 
     {STATEMENT_CHECK_VARIABLES, MARIADB,
@@ -334,10 +372,19 @@ static const struct row rows[] = {
     /* ---- MySQL ---- */
 
     {STATEMENT_SESSION_SETUP, MYSQL,
-     "SET SESSION wait_timeout = 31536000, net_read_timeout = 60, net_write_timeout = 60, lock_wait_timeout "
+     "SET SESSION " SESSION_LOGGING
+     "wait_timeout = 31536000, net_read_timeout = 60, net_write_timeout = 60, lock_wait_timeout "
      "= 10, innodb_lock_wait_timeout = 5, max_execution_time = 0, autocommit = 1, sql_mode = '', "
      "transaction_read_only = 0, sql_big_selects = 1, sql_select_limit = 18446744073709551615, "
      "group_concat_max_len = 1048576, session_track_gtids = OWN_GTID"},
+
+    {STATEMENT_LIMITS_ASK, MYSQL, "SELECT @@global.max_connections, @@global.max_user_connections"},
+    {STATEMENT_CONNECTED, MYSQL, "SHOW GLOBAL STATUS LIKE 'Threads_connected'"},
+    {STATEMENT_LIMITS_SWAP, MYSQL,
+     "SET GLOBAL max_connections = CAST(IF(@@global.max_connections = $1, $2, @@global.max_connections) AS "
+     "UNSIGNED), GLOBAL "
+     "max_user_connections = CAST(IF(@@global.max_user_connections = $3, $4, @@global.max_user_connections) "
+     "AS UNSIGNED)"},
 
     {STATEMENT_VARIABLES, MYSQL,
      "SELECT @@global.version, @@global.read_only, @@global.gtid_executed, @@global.server_uuid, "
@@ -365,7 +412,7 @@ static const struct row rows[] = {
     {STATEMENT_WRITTEN_EPOCH, MYSQL, "SELECT COALESCE(MAX(epoch), 0) FROM mha4rdb.epoch"},
     {STATEMENT_OLDER_DATA_NOTE, MYSQL,
      "INSERT IGNORE INTO mha4rdb.epoch (epoch, node) VALUES (0, 'had data')"},
-    {STATEMENT_OLDER_DATA, MYSQL, "SELECT COUNT(*) FROM mha4rdb.epoch WHERE epoch = 0"},
+    {STATEMENT_RECORDS, MYSQL, MYSQL_SELECT_NOWAIT RECORDS},
     {STATEMENT_USER_SCHEMAS, MYSQL,
      "SELECT COUNT(*) FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN "
      "('information_schema', 'mysql', 'performance_schema', 'sys', 'mha4rdb', '#mysql50#lost+found')"},
@@ -379,10 +426,11 @@ static const struct row rows[] = {
     {STATEMENT_PROBE_WRITE, MYSQL,
      "INSERT INTO mha4rdb.probe (id, written_us) VALUES (1, $1), (2, $2), (3, $3) AS new ON DUPLICATE KEY "
      "UPDATE written_us = new.written_us"},
-    {STATEMENT_NUMBERS, MYSQL, PROBE_NUMBERS},
+    {STATEMENT_NUMBERS, MYSQL, MYSQL_SELECT_NOWAIT PROBE_NUMBERS},
 
     {STATEMENT_SESSIONS, MYSQL,
-     "SELECT ID, USER, COMMAND, COALESCE(STATE, '') FROM information_schema.PROCESSLIST "
+     "SELECT ID, USER, COMMAND, COALESCE(STATE, ''), INFO LIKE 'REPLACE INTO mha4rdb.probe %' FROM "
+     "information_schema.PROCESSLIST "
      "WHERE USER NOT IN ('system user', 'event_scheduler') AND COMMAND NOT IN ('Binlog Dump', 'Binlog Dump "
      "GTID', 'Daemon')"},
     {STATEMENT_SESSIONS_OF, MYSQL,
@@ -399,7 +447,8 @@ static const struct row rows[] = {
      "STATE LIKE 'Waiting for semi-sync%' LIMIT 1"},
 
     /* Whole seconds, one at the least. */
-    {STATEMENT_LOCK_PATIENCE, MYSQL, "SET SESSION lock_wait_timeout = $1"},
+    {STATEMENT_LOCK_PATIENCE, MYSQL,
+     "SET SESSION lock_wait_timeout = $1, innodb_lock_wait_timeout = LEAST($1, 5)"},
     {STATEMENT_APPLIER_HELD, MYSQL,
      "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER = 'system user' AND (STATE LIKE "
      "'Waiting for %lock' OR STATE = 'Waiting for table flush' OR (ID IN (SELECT trx_mysql_thread_id FROM "
@@ -408,8 +457,9 @@ static const struct row rows[] = {
      "WHERE c.USER <> 'system user' AND t.trx_rows_locked > 0)))"},
     /* No such table is there: it is refused, or waits for a lock first. So nothing is changed or logged. */
     {STATEMENT_TRY_DDL, MYSQL, "ALTER TABLE mha4rdb.no_such_table COMMENT = ''"},
-    /* Both wait for a lock before they are refused as the server is read-only. */
-    {STATEMENT_TRY_WRITE_LOCK, MYSQL, "LOCK TABLES mha4rdb.probe WRITE"},
+    /* Both wait for a server-wide lock before they are refused. Of a table that exists the first would also
+       wait for whoever writes to it: for an applier that is behind a large transaction, say. */
+    {STATEMENT_TRY_WRITE_LOCK, MYSQL, "LOCK TABLES mha4rdb.no_such_table WRITE"},
     {STATEMENT_TRY_BACKUP, MYSQL, "ANALYZE LOCAL TABLE mha4rdb.probe"},
     {STATEMENT_END_TRY, MYSQL, "UNLOCK TABLES"},
     {STATEMENT_LOCK_HOLDERS, MYSQL,
@@ -460,9 +510,10 @@ static const struct row rows[] = {
     {STATEMENT_ACCOUNT_UNLOCK, MYSQL, "ALTER USER ?1@?2 ACCOUNT UNLOCK"},
     {STATEMENT_ACCOUNT_MAY_MAKE, MYSQL,
      "SELECT 1 FROM information_schema.USER_PRIVILEGES WHERE " OF_OUR_ACCOUNT
-     "PRIVILEGE_TYPE IN ('REPLICATION SLAVE', 'BACKUP_ADMIN', 'SHOW VIEW') AND NOT @@global.read_only "
+     "PRIVILEGE_TYPE IN ('REPLICATION SLAVE', 'BACKUP_ADMIN', 'SHOW VIEW') "
      "HAVING COUNT(*) = 3"},
-    {STATEMENT_ACCOUNT_MAKE, MYSQL, "CREATE USER IF NOT EXISTS ?1@?2 IDENTIFIED BY ?3 PASSWORD EXPIRE NEVER"},
+    {STATEMENT_ACCOUNT_MAKE, MYSQL,
+     "CREATE USER IF NOT EXISTS ?1@?2 IDENTIFIED BY ?3 PASSWORD EXPIRE NEVER ACCOUNT LOCK"},
     {STATEMENT_ACCOUNT_GRANT, MYSQL, "GRANT REPLICATION SLAVE, BACKUP_ADMIN, SHOW VIEW ON *.* TO ?1@?2"},
 
     {STATEMENT_RECEIVER_STOP, MYSQL, "STOP REPLICA IO_THREAD"},
@@ -509,6 +560,9 @@ static const struct row rows[] = {
        and so the same on all servers, unlike row 1. */
     {STATEMENT_NUDGE, MYSQL,
      "REPLACE INTO mha4rdb.probe (id, written_us) VALUES (1000 + $1, UNIX_TIMESTAMP(NOW(6)) * 1000000)"},
+    /* Logged though there is no such table, and so held up by no lock on one. */
+    {STATEMENT_NUDGE_WITHOUT_TABLE, MYSQL, "DROP TABLE IF EXISTS mha4rdb.no_such_table_$1"},
+    {STATEMENT_EPOCH_CLEAR, MYSQL, "TRUNCATE TABLE mha4rdb.epoch"},
     {STATEMENT_SERVER_UUID, MYSQL, "SELECT @@global.server_uuid"},
     {STATEMENT_EXECUTED, MYSQL, "SELECT @@global.gtid_executed"},
     {STATEMENT_LOG_STATUS, MYSQL, "SHOW MASTER STATUS"},
@@ -518,7 +572,10 @@ static const struct row rows[] = {
     {STATEMENT_LOG_FOLDER, MYSQL, "SELECT @@global.log_bin_basename"},
     {STATEMENT_DATA_FOLDER, MYSQL, "SELECT @@global.datadir"},
     {STATEMENT_REDO_FOLDER, MYSQL, "SELECT @@global.innodb_log_group_home_dir"},
-    {STATEMENT_STATE_OF, MYSQL, "SELECT STATE FROM information_schema.PROCESSLIST WHERE ID = $1"},
+    {STATEMENT_STATE_OF, MYSQL,
+     "SELECT IF(EXISTS (SELECT 1 FROM information_schema.INNODB_TRX WHERE trx_mysql_thread_id = $1 AND "
+     "trx_state = 'LOCK WAIT'), 'Waiting for row lock', STATE) FROM information_schema.PROCESSLIST WHERE ID "
+     "= $1"},
     {STATEMENT_STATES, MYSQL,
      "SELECT COALESCE(STATE, ''), COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND NOT IN "
      "('Sleep', "

@@ -32,6 +32,9 @@ bool dialect_cuts_when_acknowledging(struct dialect dialect);
 enum statement {
     /* session */
     STATEMENT_SESSION_SETUP,
+    STATEMENT_LIMITS_ASK, /* max_connections; and max_user_connections where it binds us, else 0 */
+    STATEMENT_CONNECTED,
+    STATEMENT_LIMITS_SWAP, /* each of the two from what to what, unless somebody else has changed it */
     /* looking */
     STATEMENT_VARIABLES,
     STATEMENT_OWNED,
@@ -49,7 +52,7 @@ enum statement {
     STATEMENT_WRITTEN_EPOCH,
     STATEMENT_USER_SCHEMAS,
     STATEMENT_OLDER_DATA_NOTE,
-    STATEMENT_OLDER_DATA,
+    STATEMENT_RECORDS, /* for a look: the newest epoch, and whether older data are noted */
     STATEMENT_START_ROLE,
     STATEMENT_WRITE_CLOSED,
     STATEMENT_SYNC_ENGINES,
@@ -68,7 +71,7 @@ enum statement {
     STATEMENT_TELL,
     STATEMENT_DOUBT,
     /* sessions of others */
-    STATEMENT_SESSIONS,
+    STATEMENT_SESSIONS, /* the last column: it is at STATEMENT_WRITE_LOGGED or STATEMENT_NUDGE */
     STATEMENT_KILL,
     STATEMENT_KILL_USER,
     STATEMENT_SLEEPS,
@@ -106,9 +109,9 @@ enum statement {
     STATEMENT_LOG_ON,
     STATEMENT_ACCOUNT_LOCK,
     STATEMENT_ACCOUNT_UNLOCK,
-    STATEMENT_ACCOUNT_MAY_MAKE, /* a row: this server is open, and ours may make accounts for replicas */
-    STATEMENT_ACCOUNT_PASSWORD, /* MariaDB only: its hash, which STATEMENT_ACCOUNT_MAKE takes, so that no
-                                   binary log has it in clear; MySQL itself hides it in all logs */
+    STATEMENT_ACCOUNT_MAY_MAKE, /* a row: ours may make accounts for replicas */
+    STATEMENT_ACCOUNT_PASSWORD, /* MariaDB only: an account's hash and plugin, which STATEMENT_ACCOUNT_MAKE
+                                   takes, so that no log has the password; MySQL itself hides it in all */
     STATEMENT_ACCOUNT_MAKE,
     STATEMENT_ACCOUNT_GRANT,
     STATEMENT_SESSIONS_OF,
@@ -149,14 +152,18 @@ enum statement {
     STATEMENT_FOLLOW,
     STATEMENT_FOLLOW_FIRST,
     STATEMENT_FOLLOW_BY_GTID,
-    STATEMENT_FOLLOW_LATE, /* MariaDB only: $1, seconds */
+    STATEMENT_FOLLOW_LATE,  /* MariaDB only: $1, seconds */
+    STATEMENT_PASSWORD_PAD, /* MariaDB only: see mariadb_password.c */
+    STATEMENT_PASSWORD_MASKED,
     /* primary */
     STATEMENT_SCHEMA_EXISTS,
     STATEMENT_CREATE_SCHEMA,
     STATEMENT_CREATE_EPOCH,
     STATEMENT_CREATE_PROBE,
     STATEMENT_EPOCH_WRITE,
+    STATEMENT_EPOCH_CLEAR,
     STATEMENT_NUDGE,
+    STATEMENT_NUDGE_WITHOUT_TABLE,
     STATEMENT_LAST_GTID,
     /* preflight */
     STATEMENT_CHECK_VARIABLES,

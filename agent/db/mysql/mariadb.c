@@ -86,6 +86,9 @@ static void count_own_writes(const struct look *look, const struct position *rec
         if (item->server != mariadb_own_number(look->server_id))
             continue;
         view->own_writes += item->sequence;
+        if (!was_received(received, item))
+            snprintf(view->own_last, sizeof view->own_last, "%u-%u-%llu", item->domain, item->server,
+                     (unsigned long long)item->sequence);
         view->own_writes_received = view->own_writes_received && was_received(received, item);
     }
     for (unsigned i = 0; i < look->executed.count; i++)
@@ -165,6 +168,24 @@ static enum error_code look_at_start(struct session *session, struct mariadb_sta
     return code;
 }
 
+static enum error_code write_probe(struct adapter *adapter, struct session *session, struct db_view *view,
+                                   struct error *err)
+{
+    char words[128];
+    enum error_code code = sql_send_probe(adapter, session, err);
+
+    if (code == ERR_OK)
+        code = sql_finish_probe(adapter, session, view, err);
+    if (code != ERR_TIMEOUT)
+        return code;
+    snprintf(words, sizeof words, "error %u", session->last_errno);
+    code = session_run(session, STATEMENT_TRY_DDL, NO_ARGUMENTS, err);
+    if (code == ERR_IO)
+        return code;
+    sql_judge_held_write(adapter, code == ERR_TIMEOUT, words, view);
+    return ERR_OK;
+}
+
 static enum error_code probe(struct adapter *adapter, bool write, struct db_view *view, struct error *err)
 {
     struct session *session = &adapter->sessions[LINE_PROBE];
@@ -175,7 +196,7 @@ static enum error_code probe(struct adapter *adapter, bool write, struct db_view
     memset(&look, 0, sizeof look);
     if (!session_connected(session) || session_is_outdated(session))
         adapter->start.asked_by = 0; /* another start of the server may give the same number again */
-    code = session_connect(session, err);
+    code = sql_connect_probe(adapter, err);
     if (code == ERR_OK)
         session_begin_round(session);
     if (code == ERR_OK)
@@ -199,9 +220,9 @@ static enum error_code probe(struct adapter *adapter, bool write, struct db_view
     if (code == ERR_OK)
         code = look_at_start(session, &adapter->start, &look, view, err);
     if (code == ERR_OK)
-        code = sql_look_at_epoch(session, view, err);
+        code = sql_look_at_epoch(adapter, session, view, err);
     if (code == ERR_OK)
-        code = sql_look_at_numbers(session, view, err);
+        code = sql_look_at_numbers(adapter, session, view, err);
     if (code != ERR_OK)
         return code;
     view->waiting_commits = look.status.waiting;
@@ -226,8 +247,9 @@ static enum error_code probe(struct adapter *adapter, bool write, struct db_view
         view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
         snprintf(view->trouble, sizeof view->trouble, "log_bin is off; see `mhactl check`");
     }
-    return write && !view->read_only && !view->foreign ? sql_probe_write(adapter, session, view, err)
-                                                       : ERR_OK;
+    return write && !view->read_only && !view->foreign && !adapter->probe_reloads
+               ? write_probe(adapter, session, view, err)
+               : ERR_OK;
 }
 
 /* Canonical text of a GTID or a position of the server's. */
@@ -299,9 +321,13 @@ const struct adapter_kind adapter_mariadb = {
     .renew = sql_renew,
     .write_closed = mariadb_write_closed,
     .write_logged = sql_write_logged,
+    .make_account = sql_make_account,
+    .write_notes = sql_write_notes,
+    .restore_record = sql_restore_record,
     .doubt = mariadb_doubt,
     .fence = mariadb_fence,
-    .intruder = "an account that may write under read_only (see `mhactl check`)",
+    .intruder = "SHOW BINLOG EVENTS shows the statement, and `mhactl check` names the accounts that may "
+                "write under read_only",
     .expel = mariadb_expel,
     .operations = {[DB_OP_CLOSE] = sql_close,
                    [DB_OP_FREEZE] = mariadb_freeze,

@@ -1,7 +1,7 @@
 /* mariadb.h - shared by the files of the MariaDB adapter, beside sql.h: mariadb.c (the table, looking),
  * mariadb_words.c (names), mariadb_fence.c, mariadb_rule.c (commit rule), mariadb_replica.c, mariadb_own.c
  * (what changed no data), mariadb_number.c (its server_id), mariadb_tell.c, mariadb_health.c,
- * mariadb_locks.c, mariadb_check.c, mariadb_programs.c. */
+ * mariadb_locks.c, mariadb_password.c, mariadb_check.c, mariadb_programs.c. */
 #ifndef MHA_DB_MYSQL_MARIADB_H
 #define MHA_DB_MYSQL_MARIADB_H
 
@@ -73,6 +73,11 @@ enum error_code mariadb_take_number(struct session *session, bool standing_by, s
 /* Its own number again, once nothing is received any more and before anything is written: a promotion that is
  * refused earlier leaves it as it was. */
 enum error_code mariadb_leave_replication(struct session *session, struct error *err);
+
+/* mariadb_password.c */
+/* The argument of STATEMENT_PASSWORD_MASKED on this session; "": the password is to be sent as it is. */
+enum error_code mariadb_mask_password(struct session *session, const char *password, char *masked,
+                                      size_t size, struct error *err);
 
 /* mariadb_tell.c */
 enum error_code mariadb_tell(struct adapter *adapter, struct error *err);

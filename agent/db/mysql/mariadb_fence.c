@@ -21,9 +21,7 @@ enum error_code mariadb_read_only(struct adapter *adapter, struct session *sessi
     if (code == ERR_OK)
         code = sql_is_read_only(session, &read_only, err);
     if (code == ERR_OK && !read_only)
-        code =
-            error_set(err, ERR_REFUSED,
-                      "read_only is off directly after it was switched on: somebody works against the agent");
+        code = error_set(err, ERR_REFUSED, "read_only is off directly after it was switched on");
     return code;
 }
 

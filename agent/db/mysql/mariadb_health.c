@@ -101,6 +101,8 @@ enum error_code mariadb_write_closed(struct adapter *adapter, struct error *err)
     char now[32];
 
     snprintf(now, sizeof now, "%llu", (unsigned long long)clock_now_us());
+    if (code == ERR_OK && !sql_probe_may_be_written(adapter, session))
+        return error_set(err, ERR_BUSY, "mha4rdb.probe has just been emptied");
     return code == ERR_OK ? session_run(session, STATEMENT_WRITE_CLOSED, ARGUMENTS(now), err) : code;
 }
 

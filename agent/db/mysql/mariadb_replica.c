@@ -231,7 +231,8 @@ static enum error_code change_source(struct adapter *adapter, struct session *se
                                      struct error *err)
 {
     const struct db_settings *settings = adapter->settings;
-    char port_text[16], delay_text[32], user[DB_TEXT_BYTES], password[DB_TEXT_BYTES];
+    char port_text[16], delay_text[32], user[DB_TEXT_BYTES], password[DB_TEXT_BYTES],
+        masked[2 * DB_TEXT_BYTES] = "";
     enum error_code code = session_run(session, STATEMENT_REPLICA_STOP, NO_ARGUMENTS, err);
 
     own_account(settings, standing_by, user, sizeof user);
@@ -245,9 +246,11 @@ static enum error_code change_source(struct adapter *adapter, struct session *se
         code = count_own_log(session, err);
     snprintf(port_text, sizeof port_text, "%u", port);
     password_get_replication(settings, password);
+    if (code == ERR_OK)
+        code = mariadb_mask_password(session, password, masked, sizeof masked, err);
     if (code == ERR_OK) {
-        const char *const *arguments =
-            ARGUMENTS(host, port_text, user, password, HEARTBEAT_S, settings->replication_tls ? "1" : "0");
+        const char *const *arguments = ARGUMENTS(host, port_text, user, masked[0] ? "" : password,
+                                                 HEARTBEAT_S, settings->replication_tls ? "1" : "0");
         code = session_run(session, STATEMENT_FOLLOW, arguments, err);
         /* A server does not sync its notes on its source and its relay log (master.info, relay-log.info): a
          * power cut leaves them empty, and from then on every CHANGE MASTER fails with 1201 until they are
@@ -256,6 +259,8 @@ static enum error_code change_source(struct adapter *adapter, struct session *se
             session_run(session, STATEMENT_REPLICA_FORGET, NO_ARGUMENTS, err) == ERR_OK)
             code = session_run(session, STATEMENT_FOLLOW, arguments, err);
     }
+    if (code == ERR_OK && masked[0])
+        code = session_run(session, STATEMENT_PASSWORD_MASKED, ARGUMENTS(masked), err);
     snprintf(delay_text, sizeof delay_text, "%llu", (unsigned long long)before->delay_s);
     if (code == ERR_OK && before->delay_s)
         code = session_run(session, STATEMENT_FOLLOW_LATE, ARGUMENTS(delay_text), err);

@@ -165,6 +165,8 @@ static enum error_code judge_replica(struct adapter *adapter, struct look *look,
         return error_set(err, ERR_REFUSED, "its GTID set has more than %d intervals", POSITION_ITEMS_MAX);
     received = look->executed;
     view->own_writes = mysqld_last_of(&look->executed, look->uuid);
+    snprintf(view->own_last, sizeof view->own_last, "%s:%llu", look->uuid,
+             (unsigned long long)view->own_writes);
     if (replica->configured) {
         code = mysqld_parse(replica->received, &retrieved, err);
         if (code != ERR_OK)
@@ -192,16 +194,27 @@ static void judge_read_only(const struct look *look, struct db_view *view)
     view->half_closed = look->read_only && !view->read_only;
 }
 
-/* Whether the write that the session `id` has begun is held up by somebody's lock. */
-static enum error_code held_by_lock(struct session *session, unsigned long id, bool *out, struct error *err)
+/* Whether the write that the session `id` has begun is held up by somebody's lock; adapter->probe_waits. */
+static enum error_code held_by_lock(struct adapter *adapter, struct session *session, unsigned long id,
+                                    bool *out, struct error *err)
 {
-    char text[32], state[128];
+    char text[32], state[sizeof adapter->probe_waits];
     enum error_code code;
 
     snprintf(text, sizeof text, "%lu", id);
     code = session_ask_text(session, STATEMENT_STATE_OF, ARGUMENTS(text), state, sizeof state, err);
     *out = code == ERR_OK && strncmp(state, "Waiting for ", 12) == 0 && strstr(state, " lock") != NULL;
+    if (*out)
+        strcpy(adapter->probe_waits, state);
     return code == ERR_INVALID ? ERR_OK : code;
+}
+
+static void judge_held_write(struct adapter *adapter, struct db_view *view)
+{
+    const char *state = adapter->probe_waits;
+
+    sql_judge_held_write(adapter, strstr(state, "global read lock") || strstr(state, "commit lock"),
+                         state[0] ? state : "lock wait timeout", view);
 }
 
 /* The probe's row is written on a session of its own, so that one that a lock holds up holds up no look: the
@@ -215,7 +228,7 @@ static enum error_code write_probe(struct adapter *adapter, struct session *sess
 
     if (!session_connected(writer)) {
         code = session_connect(writer, err);
-        if (code == ERR_REFUSED)
+        if (code == ERR_REFUSED || code == ERR_BUSY)
             return ERR_OK; /* the look itself went well, and the login line says what this is */
         if (code == ERR_OK)
             code = session_run(writer, STATEMENT_PROBE_SETUP, NO_ARGUMENTS, err);
@@ -229,19 +242,22 @@ static enum error_code write_probe(struct adapter *adapter, struct session *sess
     if (code == ERR_OK)
         round_end(session->round, session->mysql);
     while (code == ERR_OK && !session_answered(writer, clock_now_us() + PROBE_WRITE_US)) {
-        code = held_by_lock(session, mysql_thread_id(writer->mysql), &held, err);
+        code = held_by_lock(adapter, session, mysql_thread_id(writer->mysql), &held, err);
         if (code == ERR_REFUSED && sql_judge_refused_write(session, view, err))
             return ERR_OK; /* on a full disk it has no room for the list of its sessions either */
         if (code == ERR_OK && held) {
-            view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD;
-            snprintf(view->trouble, sizeof view->trouble, "writes are held up by a lock");
+            judge_held_write(adapter, view);
             return ERR_OK;
         }
     }
     if (code != ERR_OK)
         return code;
     adapter->probe_writing = false;
-    return sql_finish_probe(writer, view, err);
+    code = sql_finish_probe(adapter, writer, view, err);
+    if (code != ERR_TIMEOUT)
+        return code;
+    judge_held_write(adapter, view);
+    return ERR_OK;
 }
 
 static enum error_code probe(struct adapter *adapter, bool write, struct db_view *view, struct error *err)
@@ -253,7 +269,7 @@ static enum error_code probe(struct adapter *adapter, bool write, struct db_view
 
     memset(view, 0, sizeof *view);
     memset(&look, 0, sizeof look);
-    code = session_connect(session, err);
+    code = sql_connect_probe(adapter, err);
     admissions = atomic_load(&adapter->admissions);
     if (code == ERR_OK)
         session_begin_round(session);
@@ -268,9 +284,9 @@ static enum error_code probe(struct adapter *adapter, bool write, struct db_view
     if (code == ERR_OK && look.executed.count == 0 && look.owned.count == 0)
         code = sql_look_for_schemas(session, view, err);
     if (code == ERR_OK)
-        code = sql_look_at_epoch(session, view, err);
+        code = sql_look_at_epoch(adapter, session, view, err);
     if (code == ERR_OK)
-        code = sql_look_at_numbers(session, view, err);
+        code = sql_look_at_numbers(adapter, session, view, err);
     if (code == ERR_OK)
         code = sql_acknowledgers(adapter, session, view, err);
     if (code != ERR_OK)
@@ -287,7 +303,9 @@ static enum error_code probe(struct adapter *adapter, bool write, struct db_view
     if (code != ERR_OK)
         return code;
     judge_trouble(adapter, &look, view);
-    return write && !view->read_only && !view->foreign ? write_probe(adapter, session, view, err) : ERR_OK;
+    return write && !view->read_only && !view->foreign && !adapter->probe_reloads
+               ? write_probe(adapter, session, view, err)
+               : ERR_OK;
 }
 
 static enum error_code unlogged(struct session *session, bool off, struct error *err)
@@ -333,12 +351,14 @@ const struct adapter_kind adapter_mysql = {
     .renew = sql_renew,
     .write_closed = mysqld_write_closed,
     .write_logged = sql_write_logged,
+    .make_account = sql_make_account,
+    .write_notes = sql_write_notes,
+    .restore_record = sql_restore_record,
     .tend = mysqld_tend,
     .doubt = mysqld_doubt,
     .prepare_fence = mysqld_prepare_fence,
     .fence = mysqld_fence,
-    .intruder = "XA COMMIT of what was prepared while it was the primary, or FLUSH; super_read_only refuses "
-                "neither. Reach the server by the virtual IP only, and flush with FLUSH LOCAL",
+    .intruder = "SHOW BINLOG EVENTS, or mysqlbinlog --include-gtids, shows the statement",
     .operations = {[DB_OP_CLOSE] = sql_close,
                    [DB_OP_FREEZE] = mysqld_freeze,
                    [DB_OP_DRAIN] = sql_drain,

@@ -39,9 +39,7 @@ static enum error_code confirm(struct session *session, struct error *err)
     enum error_code code = sql_is_read_only(session, &read_only, err);
 
     if (code == ERR_OK && !read_only)
-        code = error_set(err, ERR_REFUSED,
-                         "super_read_only is off directly after it was switched on: somebody works against "
-                         "the agent");
+        code = error_set(err, ERR_REFUSED, "super_read_only is off directly after it was switched on");
     return code;
 }
 

@@ -33,18 +33,8 @@ enum error_code mysqld_write_closed(struct adapter *adapter, struct error *err)
 /* ---- doubt ---- */
 
 /* States of sessions that tell why writes do not end. */
-static const struct {
-    const char *state;
-    Mha__DbTrouble kind;
-    const char *text;
-} reasons[] = {
-    {"Waiting for global read lock", MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD,
-     "writes are held up by FLUSH TABLES WITH READ LOCK"},
-    {"Waiting for commit lock", MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD,
-     "commits are held up by FLUSH TABLES WITH READ LOCK"},
-    {"Waiting for backup lock", MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD,
-     "writes are held up by LOCK INSTANCE FOR BACKUP"},
-};
+static const char *const reasons[] = {"Waiting for global read lock", "Waiting for commit lock",
+                                      "Waiting for backup lock"};
 #define REASONS (sizeof reasons / sizeof reasons[0])
 
 /* Tried: with a full disk under its log a server waits for space as "waiting for handler commit", like
@@ -81,12 +71,13 @@ enum error_code mysqld_doubt(struct adapter *adapter, struct doubt *out, struct 
         return code;
     while ((row = mysql_fetch_row(result)))
         for (size_t i = 0; i < best; i++)
-            if (row[0] && strcasecmp(row[0], reasons[i].state) == 0)
+            if (row[0] && strcasecmp(row[0], reasons[i]) == 0)
                 best = i;
     mysql_free_result(result);
     if (best < REASONS) {
-        out->kind = reasons[best].kind;
-        snprintf(out->text, sizeof out->text, "%s", reasons[best].text);
+        out->kind = MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD;
+        snprintf(out->text, sizeof out->text, "writes are held up by a lock on the whole server (%s)",
+                 reasons[best]);
     }
     return ERR_OK;
 }

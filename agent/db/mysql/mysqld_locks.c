@@ -43,7 +43,6 @@ static enum error_code try_all(struct session *session, bool closed, const char 
     bool held = true;
     enum error_code code = ERR_OK;
 
-    /* On an open server a commit that waits for its acknowledgement may have the probe's table. */
     if (!closed) {
         code = session_run(session, STATEMENT_TRY_DDL, NO_ARGUMENTS, err);
         held = code == ERR_TIMEOUT;
@@ -54,8 +53,6 @@ static enum error_code try_all(struct session *session, bool closed, const char 
     code = try_backup_lock(session, &held, err);
     if (held)
         *lock = BACKUP_LOCK;
-    else if (!closed)
-        *lock = GLOBAL_LOCK;
     if (code != ERR_OK || *lock)
         return code;
     code = try_global_lock(session, &held, err);

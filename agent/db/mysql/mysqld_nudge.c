@@ -7,7 +7,8 @@
  * NUDGE_AFTER_US though as many replicas as are needed are connected.
  *
  * Such a statement waits for its acknowledgement like any other, and may be stranded in the same way: hence a
- * few sessions, which are ours for as long as their statement lasts. */
+ * few sessions, which are ours for as long as their statement lasts. Somebody may have locked the table, so
+ * every other one of them logs a statement that needs none (and that a backup's lock holds up instead). */
 #include <stdio.h>
 
 #include "agent/db/mysql/mysqld.h"
@@ -41,6 +42,7 @@ void mysqld_nudge(struct adapter *adapter, const struct db_view *view, const str
     uint64_t now_us = clock_now_us();
     struct error ignored;
     char row[16];
+    int number;
 
     if (view->read_only || view->acks == 0 || view->waiting_commits == 0 ||
         view->acknowledging_clients < view->acks ||
@@ -53,8 +55,10 @@ void mysqld_nudge(struct adapter *adapter, const struct db_view *view, const str
         !session)
         return;
     nudging->nudged_us = now_us;
-    snprintf(row, sizeof row, "%d", (int)session->line - LINE_NUDGE);
+    number = (int)session->line - LINE_NUDGE;
+    snprintf(row, sizeof row, "%d", number);
     if (session_connect(session, &ignored) == ERR_OK &&
-        session_send(session, STATEMENT_NUDGE, ARGUMENTS(row), &ignored) != ERR_OK)
+        session_send(session, number % 2 ? STATEMENT_NUDGE_WITHOUT_TABLE : STATEMENT_NUDGE, ARGUMENTS(row),
+                     &ignored) != ERR_OK)
         session_close(session);
 }

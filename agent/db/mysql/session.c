@@ -27,6 +27,7 @@ void sessions_init(struct sessions *list)
 {
     memset(list, 0, sizeof *list);
     pthread_mutex_init(&list->lock, NULL);
+    pthread_mutex_init(&list->reserve_lock, NULL);
     for (int i = 0; i < LINE_COUNT; i++)
         list->entries[i].fd = -1;
 }
@@ -151,6 +152,7 @@ static enum error_code connect_failed(struct session *session, MYSQL *mysql, str
     enum error_code code;
 
     session->last_errno = number;
+    snprintf(session->refusal, sizeof session->refusal, "%s", mysql_error(mysql));
     switch (session_answer_to_login(number)) {
     case ERR_BUSY:
         code = error_set(err, ERR_BUSY, "too many connections: %s", mysql_error(mysql));
@@ -181,7 +183,7 @@ static enum error_code check_server(const struct session *session, struct error 
                      wanted ? "MariaDB 10.6" : "MySQL 8.0.27");
 }
 
-enum error_code session_connect(struct session *session, struct error *err)
+enum error_code session_try_connect(struct session *session, struct error *err)
 {
     MYSQL *mysql;
     enum error_code code;
@@ -193,7 +195,9 @@ enum error_code session_connect(struct session *session, struct error *err)
     session_close(session);
     session->last_errno = 0;
     session->logins = atomic_load(&session->list->logins);
-    mysql = connection_new(CONNECT_TIMEOUT_S, READ_TIMEOUT_S);
+    /* other lines wait for the reserve, and nobody interrupts it */
+    mysql =
+        connection_new(CONNECT_TIMEOUT_S, session->line == LINE_RESERVE ? CONNECT_TIMEOUT_S : READ_TIMEOUT_S);
     if (!mysql)
         return error_set(err, ERR_NO_MEMORY, "no memory for a connection");
     if (!begin_connect(session)) {

@@ -30,11 +30,9 @@ enum session_errno {
     SESSION_ERRNO_KILLED_MARIADB = 1927,
     SESSION_ERRNO_STATEMENT_TIMEOUT_MARIADB = 1969,
     SESSION_ERRNO_STATEMENT_TIMEOUT_MYSQL = 3024,
-    SESSION_ERRNO_LOCKED_MYSQL = 3118,
     SESSION_ERRNO_KILLED_MYSQL = 3169,
     SESSION_ERRNO_BACKUP_LOCK_MYSQL = 3857, /* STOP REPLICA, under LOCK INSTANCE FOR BACKUP */
     SESSION_ERRNO_IDLE_MYSQL = 4031,        /* closed by the server after wait_timeout */
-    SESSION_ERRNO_LOCKED_MARIADB = 4151,
 };
 
 struct session_entry {
@@ -49,6 +47,10 @@ struct sessions {
     unsigned refused;              /* bit per line: it may not connect now (a fence is under way) */
     atomic_uint logins;            /* see sessions_renew */
     atomic_bool processlist_moved; /* the server has no DIALECT_PROCESSLIST any more */
+    /* session_reserve.c */
+    pthread_mutex_t reserve_lock; /* of the next two; taken before `lock` */
+    struct session *reserve;      /* that of LINE_RESERVE; NULL: there is none */
+    uint64_t reserve_again_us;    /* it could not connect, and does not try before */
 };
 
 struct session {
@@ -60,6 +62,7 @@ struct session {
     MYSQL *mysql;           /* NULL: not connected */
     struct round *round;    /* NULL: it has none */
     struct dialect dialect; /* of the server, once connected */
+    char refusal[128];      /* the server's words, when a login last failed */
     unsigned last_errno; /* the server's or the library's (2000 and up) number of the last failure; 0: it was
                             none of theirs */
 };
@@ -87,6 +90,10 @@ enum error_code session_answer_to_login(unsigned number);
 /* Connects unless it is connected. ERR_IO: nothing listens or it broke; ERR_REFUSED: the account is refused,
  * or the server is too old; ERR_BUSY: too many connections (the server lives); ERR_TIMEOUT. */
 enum error_code session_connect(struct session *session, struct error *err);
+/* The same, but it gives up where the server has no connection free (session_reserve.c). */
+enum error_code session_try_connect(struct session *session, struct error *err);
+/* From the probe's thread, whose session is connected: the reserve is connected too, if it can be. */
+void session_keep_reserve(struct session *probe);
 void session_close(struct session *session);
 bool session_connected(const struct session *session);
 /* Its login is from before the last sessions_renew. */

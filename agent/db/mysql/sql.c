@@ -50,6 +50,7 @@ struct adapter *sql_create(const struct sql_kind *kind, const struct db_settings
     for (int i = 0; i < LINE_COUNT; i++)
         session_init(&adapter->sessions[i], settings, &adapter->list, (enum adapter_line)i);
     adapter->sessions[LINE_PROBE].round = &adapter->look;
+    adapter->list.reserve = &adapter->sessions[LINE_RESERVE];
     return adapter;
 }
 
@@ -58,6 +59,7 @@ void sql_destroy(struct adapter *adapter)
     for (int i = 0; i < LINE_COUNT; i++)
         session_close(&adapter->sessions[i]);
     pthread_mutex_destroy(&adapter->list.lock);
+    pthread_mutex_destroy(&adapter->list.reserve_lock);
     free(adapter);
 }
 
@@ -99,11 +101,34 @@ bool sql_table_missing(const struct session *session)
     return session->last_errno == ER_NO_SUCH_TABLE || session->last_errno == ER_BAD_DB_ERROR;
 }
 
+enum error_code sql_ops_unswept(struct adapter *adapter, struct session **out, struct error *err)
+{
+    struct session *session = *out = &adapter->sessions[LINE_OPS];
+
+    if (session_connected(session) && session_answered(session, 0))
+        session_close(session); /* nothing was asked: it has been ended */
+    if (!session_connected(session) || session_is_outdated(session))
+        adapter->swept_session = NULL;
+    return session_connect(session, err);
+}
+
+enum error_code sql_wait_briefly(struct session *session, bool brief, struct error *err)
+{
+    enum error_code code =
+        session_run(session, STATEMENT_LOCK_PATIENCE, ARGUMENTS(brief ? "1" : SQL_LOCK_PATIENCE_S), err);
+
+    if (code != ERR_OK && !brief)
+        session_close(session);
+    return code;
+}
+
 enum error_code sql_write_logged(struct adapter *adapter, struct error *err)
 {
     struct session *session = &adapter->sessions[LINE_COMMITS];
     enum error_code code = session_connect(session, err);
 
+    if (code == ERR_OK)
+        code = sql_wait_briefly(session, true, err); /* a close would wait for it */
     return code == ERR_OK ? session_run(session, STATEMENT_WRITE_LOGGED, NO_ARGUMENTS, err) : code;
 }
 

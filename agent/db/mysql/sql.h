@@ -161,6 +161,13 @@ struct mariadb_start {
     bool to_follow;
 };
 
+/* What our own tables held when a look could last read them, on the probe's present connection. */
+struct sql_tables {
+    bool epoch_known, notes_known;
+    uint64_t written_epoch, numbers_since_us, noted_logged;
+    bool older_data;
+};
+
 struct adapter {
     const struct sql_kind *sql;
     struct db_findings login_findings; /* the login line's */
@@ -176,10 +183,15 @@ struct adapter {
     atomic_bool was_full;                       /* MySQL: one of them, since its log was written on last */
     atomic_bool log_is_gone;                    /* MySQL: see mysqld_log.c */
     bool probe_writing;                         /* MySQL: LINE_PROBE_WRITE has a write under way */
-    struct mysqld_nudging nudging;              /* the probe's thread */
-    struct mariadb_own own;                     /* the probe's thread */
-    struct mariadb_start start;                 /* the probe's thread */
-    atomic_uint admissions;                     /* changes of `admit`: odd while the agent may write */
+    char probe_waits[128];              /* MySQL: its state, when it was last seen to wait for a lock */
+    uint64_t probe_locked_us;           /* since when its table is locked; 0: it is not */
+    struct sql_tables tables;           /* the probe's thread */
+    atomic_uint_fast64_t probe_rows_us; /* when the probe's table was last seen with rows */
+    bool probe_reloads;                 /* the probe's thread: see sql_probe_may_be_written */
+    struct mysqld_nudging nudging;      /* the probe's thread */
+    struct mariadb_own own;             /* the probe's thread */
+    struct mariadb_start start;         /* the probe's thread */
+    atomic_uint admissions;             /* changes of `admit`: odd while the agent may write */
     atomic_uint_fast64_t numbers_since_us, noted_logged; /* see note_numbers */
     atomic_uint_fast64_t log_file; /* the number of its current file, as the log line was told last */
     atomic_bool numbers_unnoted;   /* and the table does not have it yet */
@@ -244,6 +256,11 @@ bool sql_is_replication_user(const struct db_settings *settings, const char *use
 bool sql_no_such_session(const struct session *session);
 /* The last statement failed because what it names does not exist. */
 bool sql_table_missing(const struct session *session);
+/* The ops line, connected, for what is done between two operations: nobody needs to be ended before. */
+enum error_code sql_ops_unswept(struct adapter *adapter, struct session **out, struct error *err);
+/* Until it is called with `brief` false, the session waits for a lock for a second at most. One that cannot
+ * be set back is closed. */
+enum error_code sql_wait_briefly(struct session *session, bool brief, struct error *err);
 /* A row of its own, logged, and so the same on all servers. */
 enum error_code sql_write_logged(struct adapter *adapter, struct error *err);
 /* Around something that the agent writes itself: both are always called, whether or not the first one or what
@@ -260,13 +277,19 @@ void sql_finding_about(struct db_findings *out, bool fatal, enum finding what, c
 
 /* What its table notes of its own numbers, and how often somebody began a RESET. After the position: one that
  * changed that is counted by then. */
-enum error_code sql_look_at_numbers(struct session *session, struct db_view *view, struct error *err);
+enum error_code sql_look_at_numbers(struct adapter *adapter, struct session *session, struct db_view *view,
+                                    struct error *err);
+/* false: the probe's table has just lost its rows, as it does while a dump is loaded, whose INSERT would fail
+ * over a row of ours: on the primary the load would end, on a replica the applier. */
+bool sql_probe_may_be_written(struct adapter *adapter, struct session *session);
 /* Of each row of STATEMENT_LOG_STATUS; the context is the adapter. */
 void sql_read_log_file(void *context, MYSQL_ROW row);
 uint64_t sql_log_file(struct adapter *adapter);
 void sql_note_numbers(struct adapter *adapter, uint64_t since_us, bool unnoted, uint64_t logged);
 /* On the ops line: writes that down where the probe writes nothing, for the server is closed. */
 void sql_write_numbers(struct adapter *adapter, struct session *session);
+/* The same between two operations. */
+enum error_code sql_write_notes(struct adapter *adapter, struct error *err);
 
 /* sql_look.c */
 
@@ -285,17 +308,23 @@ enum error_code sql_semi_sync_status(const struct sql_status_names *names, struc
                                      struct semi_sync_status *out, struct error *err);
 /* For a look at a server that has no GTID: whether it has no schema of its owner's either. */
 enum error_code sql_look_for_schemas(struct session *session, struct db_view *view, struct error *err);
-/* The newest epoch record, and whether there is one. */
-enum error_code sql_look_at_epoch(struct session *session, struct db_view *view, struct error *err);
-/* Writes the probe's row; a lock that somebody holds is told in the view. */
+/* Connects the probe line, and the reserve beside it. */
+enum error_code sql_connect_probe(struct adapter *adapter, struct error *err);
+/* A look has found one of our tables locked (`err`), and has never seen it otherwise: ERR_BUSY. */
+enum error_code sql_table_unseen(const char *table, struct db_view *view, struct error *err);
+/* The newest epoch record, and whether there is one; as it was before, while somebody has locked the table.
+ */
+enum error_code sql_look_at_epoch(struct adapter *adapter, struct session *session, struct db_view *view,
+                                  struct error *err);
+/* Writes the probe's row. ERR_TIMEOUT: somebody holds a lock. */
 enum error_code sql_send_probe(struct adapter *adapter, struct session *session, struct error *err);
-enum error_code sql_finish_probe(struct session *session, struct db_view *view, struct error *err);
+enum error_code sql_finish_probe(struct adapter *adapter, struct session *session, struct db_view *view,
+                                 struct error *err);
+/* That, into the view, with the server's `words`. `server_wide`: it is no lock on the probe's table alone. */
+void sql_judge_held_write(struct adapter *adapter, bool server_wide, const char *words, struct db_view *view);
 /* What the server refused for want of room, or of a file system that can be written, is told in the view;
  * false: it is about something else. */
 bool sql_judge_refused_write(const struct session *session, struct db_view *view, const struct error *err);
-/* Both. */
-enum error_code sql_probe_write(struct adapter *adapter, struct session *session, struct db_view *view,
-                                struct error *err);
 
 /* sql_space.c */
 
@@ -383,6 +412,7 @@ adapter_operation sql_drain;
 enum error_code sql_acknowledgers(struct adapter *adapter, struct session *session, struct db_view *view,
                                   struct error *err);
 adapter_operation sql_set_acknowledging;
+enum error_code sql_make_account(struct adapter *adapter, const char *node, struct error *err);
 
 /* sql_primary.c */
 
@@ -390,6 +420,8 @@ adapter_operation sql_close;
 adapter_operation sql_promote;
 adapter_operation sql_open;
 adapter_operation sql_set_commit_rule;
+enum error_code sql_restore_record(struct adapter *adapter, uint64_t epoch, const char *node,
+                                   struct error *err);
 
 /* sql_locks.c */
 
@@ -421,8 +453,8 @@ enum error_code sql_check_tables(struct adapter *adapter, struct session *sessio
 
 /* sql_check_accounts.c */
 
-/* The server has refused the agent's own account with error `number`. */
-void sql_check_refused(struct adapter *adapter, unsigned number, struct db_findings *out);
+/* The server has just refused the agent's own account on that session. */
+void sql_check_refused(struct adapter *adapter, const struct session *session, struct db_findings *out);
 /* Whether the agent's own account has its rights; `all`: those for a rebuild, too. */
 enum error_code sql_check_grants(struct adapter *adapter, struct session *session, bool all,
                                  struct db_findings *out, struct error *err);

@@ -20,8 +20,10 @@
 #include "agent/db/mysql/sql.h"
 #include "agent/db/password.h"
 #include "common/base/clock.h"
+#include "common/base/log.h"
 
 #define END_SENDERS_US 5000000
+#define END_READERS_US 1000000
 #define STUCK_US 1000000
 #define LOGIN_US 500000 /* by TLS, on a busy machine */
 #define HOST_BYTES 256
@@ -64,15 +66,28 @@ struct listing {
     struct db_view *view;
 };
 
+static void add_account(struct db_view *view, const char *node)
+{
+    for (unsigned i = 0; i < view->account_count; i++)
+        if (strcmp(view->accounts[i], node) == 0)
+            return;
+    if (view->account_count < ACKNOWLEDGERS_MAX)
+        strcpy(view->accounts[view->account_count++], node);
+}
+
 static void add_acknowledger(void *context, const struct account *account)
 {
     struct listing *listing = context;
     struct db_view *view = listing->view;
     char node[DB_NODE_BYTES];
 
-    if (account->locked || !account->replicates ||
-        !db_replication_node(listing->settings, account->user, node, sizeof node) ||
+    if (!db_replication_node(listing->settings, account->user, node, sizeof node) ||
         strcmp(node, DB_STANDBY_NAME) == 0)
+        return;
+    /* one that is locked and lacks its right is half made */
+    if (account->replicates || !account->locked)
+        add_account(view, node);
+    if (account->locked || !account->replicates)
         return;
     for (unsigned i = 0; i < view->acknowledger_count; i++)
         if (strcmp(view->acknowledgers[i], node) == 0)
@@ -131,9 +146,10 @@ static void compare(void *context, const struct account *account)
     snprintf(wanted->host, sizeof wanted->host, "%s", account->host);
 }
 
-/* Without logging, and on a server that is closed too. */
+/* On a server that is closed too, and never logged: a logged statement would wait for an acknowledgement with
+ * all accounts locked, that of the replica which is to give it among them. */
 static enum error_code change_account(struct adapter *adapter, struct session *session,
-                                      enum statement statement, const char *user, const char *host,
+                                      enum statement statement, const char *const *arguments,
                                       struct error *err)
 {
     struct error ignored;
@@ -142,7 +158,10 @@ static enum error_code change_account(struct adapter *adapter, struct session *s
     if (code == ERR_OK)
         code = adapter->sql->unlogged ? adapter->sql->unlogged(session, true, err) : ERR_OK;
     if (code == ERR_OK)
-        code = session_run(session, statement, ARGUMENTS(user, host), err);
+        code = sql_wait_briefly(session, true, err);
+    if (code == ERR_OK)
+        code = session_run(session, statement, arguments, err);
+    sql_wait_briefly(session, false, &ignored);
     if (adapter->sql->unlogged && adapter->sql->unlogged(session, false, &ignored) != ERR_OK)
         session_close(session); /* what it writes next must be logged */
     ended = sql_end_own_write(adapter, session, code == ERR_OK ? err : &ignored);
@@ -167,38 +186,65 @@ static void note_model(void *context, const struct account *account)
         snprintf(model->host, sizeof model->host, "%s", account->host);
 }
 
-static void note_text(void *context, MYSQL_ROW row)
+static void note_row(void *context, MYSQL_ROW row)
 {
-    snprintf(context, DB_TEXT_BYTES, "%s", row[0] ? row[0] : "");
+    (void)row;
+    *(bool *)context = true;
 }
 
-/* As that of who stands by, which is everywhere: with its host parts and password. Logged, so that every
- * replica gets it. Only on a primary that is open, and only where the agent's own account may pass on what it
- * needs. */
+struct credential {
+    char secret[DB_TEXT_BYTES]; /* the password, or its hash by `plugin` */
+    char plugin[64];
+};
+
+static void note_credential(void *context, MYSQL_ROW row)
+{
+    struct credential *credential = context;
+
+    snprintf(credential->secret, sizeof credential->secret, "%s", row[0] ? row[0] : "");
+    snprintf(credential->plugin, sizeof credential->plugin, "%s", row[1] ? row[1] : "");
+}
+
+static enum error_code copy_account(struct adapter *adapter, struct session *session,
+                                    const struct model *model, const char *user, struct error *err)
+{
+    struct credential credential = {.secret = ""};
+    enum error_code code = ERR_OK;
+
+    if (dialect_text(STATEMENT_ACCOUNT_PASSWORD, session->dialect))
+        code = session_ask_rows(session, STATEMENT_ACCOUNT_PASSWORD, ARGUMENTS(model->user, model->host),
+                                note_credential, &credential, err);
+    else
+        password_get_replication(adapter->settings, credential.secret);
+    if (code == ERR_OK)
+        code = change_account(adapter, session, STATEMENT_ACCOUNT_MAKE,
+                              ARGUMENTS(user, model->host, credential.secret, credential.plugin), err);
+    explicit_bzero(&credential, sizeof credential);
+    return code == ERR_OK
+               ? change_account(adapter, session, STATEMENT_ACCOUNT_GRANT, ARGUMENTS(user, model->host), err)
+               : code;
+}
+
+/* As that of who stands by, which is everywhere: with its host parts and password; and locked. Each server's
+ * agent makes it there, where its own account may pass on what it needs. */
 static enum error_code make_account(struct adapter *adapter, struct session *session, const char *user,
                                     struct error *err)
 {
-    char may[DB_TEXT_BYTES] = "", password[DB_TEXT_BYTES], hidden[DB_TEXT_BYTES] = "";
-    bool hashes = dialect_text(STATEMENT_ACCOUNT_PASSWORD, session->dialect) != NULL;
     struct model model = {.which = 0};
+    bool may = false;
     enum error_code code;
 
     db_replication_user(adapter->settings, DB_STANDBY_NAME, model.user, sizeof model.user);
-    password_get_replication(adapter->settings, password);
     code = visit_accounts(adapter, session, note_model, &model, err);
     if (code == ERR_OK)
-        code = session_ask_rows(session, STATEMENT_ACCOUNT_MAY_MAKE, NO_ARGUMENTS, note_text, may, err);
-    if (code == ERR_OK && (!model.seen || !may[0]))
-        code = error_set(err, ERR_REFUSED,
-                         "there is no account %.100s here; see `mhactl check` for the statement", user);
-    if (code == ERR_OK && hashes)
-        code = session_ask_rows(session, STATEMENT_ACCOUNT_PASSWORD, ARGUMENTS(password), note_text, hidden,
-                                err);
+        code = session_ask_rows(session, STATEMENT_ACCOUNT_MAY_MAKE, NO_ARGUMENTS, note_row, &may, err);
+    if (code == ERR_OK && (!model.seen || !may))
+        return error_set(
+            err, ERR_REFUSED,
+            "there is no account %.100s here, and the agent %s; see `mhactl check` for the statement", user,
+            may ? "finds no standby account to copy" : "lacks the GRANT OPTION to create it");
     while (code == ERR_OK && model.which < model.seen) {
-        code = session_run(session, STATEMENT_ACCOUNT_MAKE,
-                           ARGUMENTS(user, model.host, hashes ? hidden : password), err);
-        if (code == ERR_OK)
-            code = session_run(session, STATEMENT_ACCOUNT_GRANT, ARGUMENTS(user, model.host), err);
+        code = copy_account(adapter, session, &model, user, err);
         model.which++;
         model.seen = 0;
         if (code == ERR_OK)
@@ -206,9 +252,19 @@ static enum error_code make_account(struct adapter *adapter, struct session *ses
     }
     if (code == ERR_REFUSED)
         session_close(session); /* one that is older than our own right has not got it */
-    explicit_bzero(password, sizeof password);
-    explicit_bzero(hidden, sizeof hidden);
+    if (code == ERR_OK)
+        log_notice("the replication account %s was missing, and has been created", user);
     return code;
+}
+
+enum error_code sql_make_account(struct adapter *adapter, const char *node, struct error *err)
+{
+    struct session *session;
+    char user[DB_TEXT_BYTES];
+    enum error_code code = sql_ops_unswept(adapter, &session, err);
+
+    db_replication_user(adapter->settings, node, user, sizeof user);
+    return code == ERR_OK ? make_account(adapter, session, user, err) : code;
 }
 
 /* Each account of the node's name, whatever its host part, one after the other until all are seen so. */
@@ -229,7 +285,7 @@ static enum error_code set_locked(struct adapter *adapter, struct session *sessi
         if (wanted.other_way == 0)
             return ERR_OK;
         code = change_account(adapter, session, locked ? STATEMENT_ACCOUNT_LOCK : STATEMENT_ACCOUNT_UNLOCK,
-                              user, wanted.host, err);
+                              ARGUMENTS(user, wanted.host), err);
         if (code != ERR_OK)
             return code;
     }
@@ -312,6 +368,20 @@ static enum error_code end_senders(struct session *session, struct adapter_call 
     }
 }
 
+/* A dump locks the tables of the accounts too. The opening of a closed server waits for this, as it does for
+ * the promotion (sql_primary.c), and its clients change nothing. true: they are ended. */
+static bool end_readers(struct adapter *adapter, struct session *session, const struct error *held)
+{
+    struct error ignored;
+    bool closed;
+
+    if (sql_is_read_only(session, &closed, &ignored) != ERR_OK || !closed)
+        return false;
+    log_warning("all clients' sessions are ended, for an account cannot be changed: %s", held->text);
+    return sql_end_sessions(adapter, session, VICTIMS_CLIENTS, clock_now_us() + END_READERS_US, NULL,
+                            &ignored) == ERR_OK;
+}
+
 enum error_code sql_set_acknowledging(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     const char *node = call->order->node;
@@ -331,6 +401,8 @@ enum error_code sql_set_acknowledging(struct adapter *adapter, struct adapter_ca
     if (code == ERR_OK)
         code = sql_stopped(call, err);
     if (code == ERR_OK)
+        code = set_locked(adapter, session, user, !allowed, err);
+    if (code == ERR_TIMEOUT && end_readers(adapter, session, err))
         code = set_locked(adapter, session, user, !allowed, err);
     if (code == ERR_OK && !allowed)
         code = end_senders(session, call, user, err);

@@ -1,5 +1,6 @@
 /* The preflight's look at accounts: the rights of the agent's own, those by which replicas come, and those
  * that can write on a closed server. */
+#include <mysqld_error.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -46,23 +47,28 @@ static void note_grant(void *context, MYSQL_ROW row)
             grants->held[i] = grants->held[i] || granted(text, grants->rights[i].names[j]);
 }
 
-void sql_check_refused(struct adapter *adapter, unsigned number, struct db_findings *out)
+void sql_check_refused(struct adapter *adapter, const struct session *session, struct db_findings *out)
 {
     const struct db_settings *settings = adapter->settings;
     const char *user = settings->user, *file = settings->password_file;
     char remedy[512];
 
-    snprintf(remedy, sizeof remedy,
-             "%s CREATE USER IF NOT EXISTS `%.60s`@localhost IDENTIFIED BY ...; ALTER USER `%.60s`@localhost "
-             "IDENTIFIED BY ... "
-             "REQUIRE NONE PASSWORD EXPIRE NEVER ACCOUNT UNLOCK;" SQL_LOGGED_AGAIN
-             "   (the password in %.100s; or write the account's there)",
-             adapter->sql->check->for_accounts, user, user, file[0] ? file : "password_file of agent.conf");
-    sql_finding(
-        out, true, FINDING_ACCOUNT_REFUSED, remedy,
-        "the server refuses the agent's account %.60s@localhost (error %u): it is gone, locked or expired, "
-        "has another password, or needs TLS",
-        user, number);
+    if (session->last_errno == ER_USER_LIMIT_REACHED)
+        snprintf(remedy, sizeof remedy,
+                 "%s ALTER USER `%.60s`@localhost WITH MAX_USER_CONNECTIONS 0 MAX_CONNECTIONS_PER_HOUR 0 "
+                 "MAX_QUERIES_PER_HOUR 0 MAX_UPDATES_PER_HOUR 0;" SQL_LOGGED_AGAIN,
+                 adapter->sql->check->for_accounts, user);
+    else
+        snprintf(
+            remedy, sizeof remedy,
+            "%s CREATE USER IF NOT EXISTS `%.60s`@localhost IDENTIFIED BY ...; ALTER USER `%.60s`@localhost "
+            "IDENTIFIED BY ... "
+            "REQUIRE NONE PASSWORD EXPIRE NEVER ACCOUNT UNLOCK;" SQL_LOGGED_AGAIN
+            "   (the password in %.100s; or write the account's there)",
+            adapter->sql->check->for_accounts, user, user, file[0] ? file : "password_file of agent.conf");
+    sql_finding(out, true, FINDING_ACCOUNT_REFUSED, remedy,
+                "the server refuses the agent's account %.60s@localhost (error %u): %s", user,
+                session->last_errno, session->refusal);
 }
 
 static bool is_needed(const struct sql_right *right, const struct db_settings *settings, bool all)
@@ -125,17 +131,41 @@ static void note_namesake(void *context, MYSQL_ROW row)
         snprintf(namesake->host, sizeof namesake->host, "%s", row[1]);
 }
 
+/* The host part of the other replication accounts; rather that of who stands by, which all hosts use. */
+struct sibling {
+    const struct db_settings *settings;
+    char host[256];
+    bool of_standby;
+};
+
+static void note_sibling(void *context, MYSQL_ROW row)
+{
+    struct sibling *sibling = context;
+    char node[DB_NODE_BYTES];
+
+    if (sibling->of_standby || !row[0] || !row[1] ||
+        !db_replication_node(sibling->settings, row[0], node, sizeof node))
+        return;
+    sibling->of_standby = strcmp(node, DB_STANDBY_NAME) == 0;
+    snprintf(sibling->host, sizeof sibling->host, "%s", row[1]);
+}
+
 /* One that is there and lacks the right gets it: replicas would go on logging in as that, and not as another
  * one for all hosts. IF NOT EXISTS: where the server was closed in between, all of it is pasted again. */
-static enum error_code require_account(struct session *session, const struct sql_check *kind,
-                                       const char *user, const char *what_for, struct db_findings *out,
-                                       struct error *err)
+static enum error_code require_account(struct session *session, const struct db_settings *settings,
+                                       const struct sql_check *kind, const char *user, const char *what_for,
+                                       struct db_findings *out, struct error *err)
 {
     struct namesake namesake = {.user = user};
-    char remedy[512];
+    struct sibling sibling = {.settings = settings, .host = "%"};
+    char remedy[512], prefix[DB_TEXT_BYTES];
     enum error_code code = session_ask_rows(session, STATEMENT_REPLICATION_ACCOUNTS, ARGUMENTS(user),
                                             note_namesake, &namesake, err);
 
+    db_replication_prefix(settings, prefix, sizeof prefix);
+    if (code == ERR_OK && db_accounts_per_node(settings))
+        code = session_ask_rows(session, STATEMENT_REPLICATION_ACCOUNTS, ARGUMENTS(prefix), note_sibling,
+                                &sibling, err);
     if (code != ERR_OK)
         return code;
     if (namesake.host[0])
@@ -143,9 +173,10 @@ static enum error_code require_account(struct session *session, const struct sql
                  kind->for_accounts, kind->replica_grants, user, namesake.host, kind->replica_remedy);
     else
         snprintf(remedy, sizeof remedy,
-                 "%s CREATE USER IF NOT EXISTS `%.80s`@'%%' IDENTIFIED BY ...; GRANT %s ON *.* TO "
-                 "`%.80s`@'%%';" SQL_LOGGED_AGAIN "   (%s)",
-                 kind->for_accounts, user, kind->replica_grants, user, kind->replica_remedy);
+                 "%s CREATE USER IF NOT EXISTS `%.80s`@'%.60s' IDENTIFIED BY ...; GRANT %s ON *.* TO "
+                 "`%.80s`@'%.60s';" SQL_LOGGED_AGAIN "   (%s)",
+                 kind->for_accounts, user, sibling.host, kind->replica_grants, user, sibling.host,
+                 kind->replica_remedy);
     sql_finding(out, true, FINDING_REPLICATION_ACCOUNT_MISSING, remedy,
                 "no account %.80s with %s is seen: %s", user, kind->replica_right, what_for);
     return ERR_OK;
@@ -287,7 +318,8 @@ static enum error_code check_expiry(struct adapter *adapter, struct session *ses
              "%s ALTER USER %s PASSWORD EXPIRE NEVER;" SQL_LOGGED_AGAIN "   (on every server)",
              adapter->sql->check->for_accounts, expiring.accounts);
     sql_finding(out, false, FINDING_PASSWORDS_EXPIRE, remedy,
-                "passwords expire by default_password_lifetime, and on that day no node could replicate");
+                "passwords of the cluster's accounts have a lifetime (their own, or "
+                "default_password_lifetime), and logins fail when it ends");
     return ERR_OK;
 }
 
@@ -312,14 +344,14 @@ enum error_code sql_check_accounts(struct adapter *adapter, struct session *sess
         return code;
     if (!accounts.own_seen)
         code =
-            require_account(session, accounts.kind, accounts.own,
+            require_account(session, settings, accounts.kind, accounts.own,
                             "this node could not replicate from a server with the same accounts", out, err);
     for (unsigned i = 0; i < DONOR_RIGHTS_MAX && accounts.kind->donor_rights[i].name; i++)
         if (all && accounts.standby_seen && !accounts.donor_held[i])
             require_donor_right(accounts.kind, &accounts.kind->donor_rights[i], accounts.standby_grantee,
                                 out);
     if (code == ERR_OK && db_accounts_per_node(settings) && !accounts.standby_seen)
-        code = require_account(session, accounts.kind, accounts.standby,
+        code = require_account(session, settings, accounts.kind, accounts.standby,
                                "a node whose acknowledgements must not count could not replicate", out, err);
     return code == ERR_OK && all ? check_expiry(adapter, session, out, err) : code;
 }
@@ -327,12 +359,6 @@ enum error_code sql_check_accounts(struct adapter *adapter, struct session *sess
 /* ---- logging in ---- */
 
 #define LOGIN_TIMEOUT_S 2u
-
-/* Locked on purpose: its node's acknowledgements do not count there now. */
-static bool is_locked(unsigned number)
-{
-    return number == SESSION_ERRNO_LOCKED_MYSQL || number == SESSION_ERRNO_LOCKED_MARIADB;
-}
 
 /* false: that server has no TLS, and it is demanded: any other account gets no further. */
 static bool check_login(const struct adapter *adapter, const char *host, unsigned port, const char *user,
@@ -348,16 +374,20 @@ static bool check_login(const struct adapter *adapter, const char *host, unsigne
     code = connection_as_replica(mysql, settings, host, port, user, &err);
     if (code == ERR_REFUSED)
         sql_finding(out, true, FINDING_REPLICATION_TLS, adapter->sql->check->offer_tls, "%s", err.text);
-    else if (code != ERR_OK && !is_locked(mysql_errno(mysql)) &&
+    else if (code != ERR_OK && !connection_is_locked_out(mysql) &&
              connection_needs_tls(settings, host, port, user, LOGIN_TIMEOUT_S))
         sql_finding(out, true, FINDING_REPLICATION_NEEDS_TLS,
                     "in agent.conf, database: replication_tls = true;   (on every node, and a restart of "
                     "mha4rdb-agent, in mhactl pause)",
                     "%.60s:%u lets %.60s in by TLS alone, and replication_tls is false here", host, port,
                     user);
-    else if (code != ERR_OK && !is_locked(mysql_errno(mysql)))
-        sql_finding(out, true, FINDING_REPLICATION_LOGIN, remedy,
+    else if (code != ERR_OK && !connection_is_locked_out(mysql)) {
+        char both[512];
+
+        snprintf(both, sizeof both, "%s%s", remedy, connection_tls_note(mysql));
+        sql_finding(out, true, FINDING_REPLICATION_LOGIN, both,
                     "replicas cannot log in to %.60s:%u as %.60s: %.100s", host, port, user, err.text);
+    }
     mysql_close(mysql);
     return code != ERR_REFUSED;
 }

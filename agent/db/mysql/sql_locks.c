@@ -4,15 +4,26 @@
 
 #include "agent/db/mysql/sql.h"
 
-static void add_holder(struct db_findings *out, const char *lock, bool guessed, MYSQL_ROW row)
+#define WAITED \
+    "a test statement has waited for the lock that %.40s takes, and the server does not name its holder"
+
+/* `known`: the server has named it. Otherwise it is one of those who have the right to take that lock. */
+static void add_holder(struct db_findings *out, const char *lock, bool known, MYSQL_ROW row)
 {
     char remedy[128];
 
-    snprintf(remedy, sizeof remedy, "KILL %.20s;   or wait for the end of its backup", row[0]);
-    sql_finding(
-        out, true, FINDING_BACKUP_LOCK, remedy,
-        "%.40s is held%s by connection %.20s of %.60s@%.60s, at it for %.20s s: a switchover would end it",
-        lock, guessed ? ", it seems" : "", row[0], row[1], row[2], row[3]);
+    snprintf(remedy, sizeof remedy, "KILL %.20s;   %sor wait for the end of its backup", row[0],
+             known ? "" : "(if it is the holder) ");
+    if (known)
+        sql_finding(
+            out, true, FINDING_BACKUP_LOCK, remedy,
+            "%.40s is held by connection %.20s of %.60s@%.60s, at it for %.20s s: a switchover would end it",
+            lock, row[0], row[1], row[2], row[3]);
+    else
+        sql_finding(out, true, FINDING_BACKUP_LOCK, remedy,
+                    WAITED
+                    "; connection %.20s of %.32s@%.60s, in its state for %.20s s, has the right to take it",
+                    lock, row[0], row[1], row[2], row[3]);
 }
 
 /* `tried`: the lock that was found by trying; NULL: each row names its own. */
@@ -28,7 +39,7 @@ static enum error_code name_holders(struct adapter *adapter, struct session *ses
         return code;
     while ((row = mysql_fetch_row(result)))
         if (row[0] && row[1] && row[2] && row[3] && row[4])
-            add_holder(out, tried ? tried : row[4], tried != NULL, row);
+            add_holder(out, tried ? tried : row[4], tried == NULL, row);
     mysql_free_result(result);
     return ERR_OK;
 }
@@ -55,6 +66,6 @@ enum error_code sql_find_backups(struct adapter *adapter, struct session *sessio
     if (code == ERR_OK && out->count == before)
         sql_finding(out, true, FINDING_BACKUP_LOCK,
                     "SHOW FULL PROCESSLIST;   and end the backup, or wait for its end",
-                    "%s is held, and not told by whom: a switchover would end its session", lock);
+                    WAITED "; a switchover would end that session", lock);
     return code;
 }

@@ -19,9 +19,10 @@ enum error_code sql_fresh_login(struct adapter *adapter, struct session *session
     session->password = password;
     code = session_connect(session, err);
     session->password = NULL; /* it is the caller's */
-    if (code != ERR_REFUSED || !session->last_errno)
+    /* a limit of the account's own does not pass, as a full server does */
+    if ((code != ERR_REFUSED || !session->last_errno) && session->last_errno != ER_USER_LIMIT_REACHED)
         return code;
-    sql_check_refused(adapter, session->last_errno, out);
+    sql_check_refused(adapter, session, out);
     return ERR_OK;
 }
 
@@ -46,8 +47,10 @@ enum error_code sql_login(struct adapter *adapter, const char *password, struct 
 /* ---- the replicas' ---- */
 
 static enum error_code refuse(const struct adapter *adapter, const char *where, const char *user,
-                              unsigned number, bool needs_tls, struct error *err)
+                              MYSQL *mysql, bool needs_tls, struct error *err)
 {
+    unsigned number = mysql_errno(mysql);
+
     if (number == ER_HOST_IS_BLOCKED)
         return error_set(
             err, ERR_REFUSED,
@@ -62,10 +65,10 @@ static enum error_code refuse(const struct adapter *adapter, const char *where, 
                          "all nodes, in the group database of agent.conf, and a restart of their agents",
                          where, user, number);
     return error_set(err, ERR_REFUSED,
-                     "%s refuses the replicas' account %.80s (error %u): no replica can make a new "
-                     "connection; the way out: the account's password in %.200s on all nodes, or there: "
-                     "ALTER USER `%.80s`@... IDENTIFIED BY ... REQUIRE NONE PASSWORD EXPIRE NEVER;",
-                     where, user, number, adapter->settings->replication_password_file, user);
+                     "%s refuses the replicas' account %.80s (error %u: %.120s); compare that account there "
+                     "(SHOW CREATE USER) with %.200s%s",
+                     where, user, number, mysql_error(mysql), adapter->settings->replication_password_file,
+                     connection_tls_note(mysql));
 }
 
 /* ERR_REFUSED: that server answers, but not to this account. One that is locked is so on purpose: the
@@ -82,15 +85,15 @@ static enum error_code try_as(const struct adapter *adapter, const char *host, u
         return ERR_OK;
     code = connection_as_replica(mysql, adapter->settings, host, port, user, err);
     number = mysql_errno(mysql);
-    mysql_close(mysql);
     snprintf(where, sizeof where, "%.200s:%u", host, port);
-    if (code == ERR_OK || code == ERR_REFUSED) /* no TLS, which is demanded, say */
-        return code;
-    if (session_answer_to_login(number) != ERR_REFUSED || number == SESSION_ERRNO_LOCKED_MYSQL ||
-        number == SESSION_ERRNO_LOCKED_MARIADB)
-        return ERR_OK;
-    return refuse(adapter, where, user, number,
-                  connection_needs_tls(adapter->settings, host, port, user, DIAL_S), err);
+    /* ERR_REFUSED stays: no TLS, which is demanded, say */
+    if (code == ERR_IO && (session_answer_to_login(number) != ERR_REFUSED || connection_is_locked_out(mysql)))
+        code = ERR_OK;
+    else if (code == ERR_IO)
+        code = refuse(adapter, where, user, mysql,
+                      connection_needs_tls(adapter->settings, host, port, user, DIAL_S), err);
+    mysql_close(mysql);
+    return code;
 }
 
 enum error_code sql_login_as_replica(struct adapter *adapter, const char *host, unsigned port,

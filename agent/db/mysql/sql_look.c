@@ -7,6 +7,9 @@
 #include "agent/db/mysql/sql.h"
 #include "common/base/clock.h"
 
+/* A dump locks our tables too, for a moment. */
+#define PROBE_LOCKED_US 2000000
+
 /* InnoDB under which the file system has become read-only says "error 168" (1030), until it ends the server
  * (tried on 10.11). */
 bool sql_judge_refused_write(const struct session *session, struct db_view *view, const struct error *err)
@@ -85,20 +88,57 @@ enum error_code sql_look_for_schemas(struct session *session, struct db_view *vi
     return code;
 }
 
-enum error_code sql_look_at_epoch(struct session *session, struct db_view *view, struct error *err)
+enum error_code sql_connect_probe(struct adapter *adapter, struct error *err)
 {
-    uint64_t older = 0;
-    enum error_code code =
-        session_ask_number(session, STATEMENT_WRITTEN_EPOCH, NO_ARGUMENTS, &view->written_epoch, err);
+    struct session *session = &adapter->sessions[LINE_PROBE];
+    enum error_code code;
 
+    if (!session_connected(session)) /* it may be another start of the server */
+        adapter->tables = (struct sql_tables){.epoch_known = false};
+    code = session_connect(session, err);
+    if (code != ERR_OK)
+        return code;
+    session_keep_reserve(session);
+    return session_connected(session) ? ERR_OK
+                                      : error_set(err, ERR_IO, "the connection to the server was lost");
+}
+
+enum error_code sql_table_unseen(const char *table, struct db_view *view, struct error *err)
+{
+    view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+    error_prefix(err, "mha4rdb.%s cannot be read", table);
+    return err->code = ERR_BUSY;
+}
+
+static void read_records(void *context, MYSQL_ROW row)
+{
+    struct sql_tables *tables = context;
+
+    tables->written_epoch = row[0] ? strtoull(row[0], NULL, 10) : 0;
+    tables->older_data = sql_truth(row[1]);
+}
+
+enum error_code sql_look_at_epoch(struct adapter *adapter, struct session *session, struct db_view *view,
+                                  struct error *err)
+{
+    struct sql_tables *tables = &adapter->tables;
+    uint64_t schemas = 0;
+    enum error_code code =
+        session_ask_rows(session, STATEMENT_RECORDS, NO_ARGUMENTS, read_records, tables, err);
+
+    if (code == ERR_TIMEOUT && !tables->epoch_known)
+        return sql_table_unseen("epoch", view, err);
     if (code == ERR_REFUSED && sql_table_missing(session))
-        code = ERR_OK;
+        tables->written_epoch = 0;
+    else if (code != ERR_OK && code != ERR_TIMEOUT)
+        return code;
+    tables->epoch_known = true;
+    view->written_epoch = tables->written_epoch;
     view->foreign = view->written_epoch == 0;
     /* Who follows it is told before the first record is written, which notes it. */
-    if (code == ERR_OK)
-        code = session_ask_number(session, view->foreign ? STATEMENT_USER_SCHEMAS : STATEMENT_OLDER_DATA,
-                                  NO_ARGUMENTS, &older, err);
-    view->older_data = older > 0;
+    code = view->foreign ? session_ask_number(session, STATEMENT_USER_SCHEMAS, NO_ARGUMENTS, &schemas, err)
+                         : ERR_OK;
+    view->older_data = view->foreign ? schemas > 0 : tables->older_data;
     return code;
 }
 
@@ -112,25 +152,33 @@ enum error_code sql_send_probe(struct adapter *adapter, struct session *session,
     return session_send(session, STATEMENT_PROBE_WRITE, ARGUMENTS(now, since, logged), err);
 }
 
-enum error_code sql_finish_probe(struct session *session, struct db_view *view, struct error *err)
+enum error_code sql_finish_probe(struct adapter *adapter, struct session *session, struct db_view *view,
+                                 struct error *err)
 {
     enum error_code code = session_finish(session, STATEMENT_PROBE_WRITE, err);
 
+    if (code != ERR_TIMEOUT)
+        adapter->probe_locked_us = 0;
     if (code == ERR_OK || sql_table_missing(session))
         return ERR_OK;
-    if (code == ERR_TIMEOUT) {
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD;
-        snprintf(view->trouble, sizeof view->trouble,
-                 "writes are held up by a lock (FLUSH TABLES WITH READ LOCK, a backup?)");
-        return ERR_OK;
-    }
     return code == ERR_REFUSED && sql_judge_refused_write(session, view, err) ? ERR_OK : code;
 }
 
-enum error_code sql_probe_write(struct adapter *adapter, struct session *session, struct db_view *view,
-                                struct error *err)
+void sql_judge_held_write(struct adapter *adapter, bool server_wide, const char *words, struct db_view *view)
 {
-    enum error_code code = sql_send_probe(adapter, session, err);
-
-    return code == ERR_OK ? sql_finish_probe(session, view, err) : code;
+    if (server_wide) {
+        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD;
+        snprintf(view->trouble, sizeof view->trouble, "writes are held up by a lock on the whole server (%s)",
+                 words);
+        return;
+    }
+    if (!adapter->probe_locked_us)
+        adapter->probe_locked_us = clock_now_us();
+    if (clock_now_us() < adapter->probe_locked_us + PROBE_LOCKED_US)
+        return;
+    view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+    snprintf(view->trouble, sizeof view->trouble,
+             "a session has locked mha4rdb.probe (%s), so the agent cannot test whether the server writes; "
+             "SHOW FULL PROCESSLIST lists the sessions",
+             words);
 }

@@ -7,12 +7,49 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 
-static void read_numbers(void *context, MYSQL_ROW row)
-{
-    struct db_view *view = context;
+/* Far more than a dump takes from CREATE TABLE to INSERT. */
+#define RELOAD_US 3000000
 
-    view->numbers_since_us = row[0] ? strtoull(row[0], NULL, 10) : 0;
-    view->noted_logged = row[1] ? strtoull(row[1], NULL, 10) : 0;
+struct notes {
+    uint64_t since_us, logged, rows;
+};
+
+static void read_notes(void *context, MYSQL_ROW row)
+{
+    struct notes *notes = context;
+
+    notes->since_us = row[0] ? strtoull(row[0], NULL, 10) : 0;
+    notes->logged = row[1] ? strtoull(row[1], NULL, 10) : 0;
+    notes->rows = row[2] ? strtoull(row[2], NULL, 10) : 0;
+}
+
+/* All 0 without the table. ERR_TIMEOUT: it is locked. */
+static enum error_code ask_notes(struct adapter *adapter, struct session *session, struct notes *out,
+                                 struct error *err)
+{
+    enum error_code code;
+
+    *out = (struct notes){0};
+    code = session_ask_rows(session, STATEMENT_NUMBERS, NO_ARGUMENTS, read_notes, out, err);
+    if (out->rows)
+        atomic_store(&adapter->probe_rows_us, clock_now_us());
+    return code == ERR_REFUSED && sql_table_missing(session) ? ERR_OK : code;
+}
+
+static bool is_reloaded(struct adapter *adapter, const struct notes *notes)
+{
+    uint64_t rows_us = atomic_load(&adapter->probe_rows_us);
+
+    return notes->rows == 0 && rows_us && clock_now_us() < rows_us + RELOAD_US;
+}
+
+bool sql_probe_may_be_written(struct adapter *adapter, struct session *session)
+{
+    struct notes notes;
+    struct error ignored;
+
+    ask_notes(adapter, session, &notes, &ignored);
+    return !is_reloaded(adapter, &notes);
 }
 
 static void read_resets(void *context, MYSQL_ROW row)
@@ -35,13 +72,25 @@ uint64_t sql_log_file(struct adapter *adapter)
     return atomic_load(&adapter->log_file);
 }
 
-enum error_code sql_look_at_numbers(struct session *session, struct db_view *view, struct error *err)
+enum error_code sql_look_at_numbers(struct adapter *adapter, struct session *session, struct db_view *view,
+                                    struct error *err)
 {
-    enum error_code code =
-        session_ask_rows(session, STATEMENT_NUMBERS, NO_ARGUMENTS, read_numbers, view, err);
+    struct sql_tables *tables = &adapter->tables;
+    struct notes notes;
+    enum error_code code = ask_notes(adapter, session, &notes, err);
 
-    if (code == ERR_REFUSED && sql_table_missing(session))
+    if (code == ERR_TIMEOUT && !tables->notes_known)
+        return sql_table_unseen("probe", view, err);
+    if (code == ERR_OK) {
+        tables->notes_known = true;
+        tables->numbers_since_us = notes.since_us;
+        tables->noted_logged = notes.logged;
+    } else if (code == ERR_TIMEOUT) {
         code = ERR_OK;
+    }
+    adapter->probe_reloads = is_reloaded(adapter, &notes);
+    view->numbers_since_us = tables->numbers_since_us;
+    view->noted_logged = tables->noted_logged;
     if (code != ERR_OK || !dialect_text(STATEMENT_RESETS, session->dialect))
         return code;
     return session_ask_rows(session, STATEMENT_RESETS, NO_ARGUMENTS, read_resets, view, err);
@@ -69,19 +118,39 @@ static enum error_code write_unlogged(struct adapter *adapter, struct session *s
     return code;
 }
 
-void sql_write_numbers(struct adapter *adapter, struct session *session)
+static enum error_code write_numbers(struct adapter *adapter, struct session *session, struct error *err)
 {
-    struct error err, ignored;
+    struct error ignored;
     enum error_code code;
 
-    if (!atomic_exchange(&adapter->numbers_unnoted, false))
-        return;
-    code = sql_begin_own_write(adapter, session, &err);
+    if (!atomic_load(&adapter->numbers_unnoted) || !sql_probe_may_be_written(adapter, session))
+        return ERR_OK;
+    atomic_store(&adapter->numbers_unnoted, false);
+    code = sql_begin_own_write(adapter, session, err);
     if (code == ERR_OK)
-        code = write_unlogged(adapter, session, &err);
+        code = sql_wait_briefly(session, true, err);
+    if (code == ERR_OK)
+        code = write_unlogged(adapter, session, err);
+    sql_wait_briefly(session, false, &ignored);
     sql_end_own_write(adapter, session, &ignored);
     if (code == ERR_OK)
-        return;
+        return ERR_OK;
     atomic_store(&adapter->numbers_unnoted, true);
-    log_warning("that its GTIDs were reset is not noted in the database yet: %s", err.text);
+    return error_prefix(err, "the notes on its GTIDs are not in mha4rdb.probe yet");
+}
+
+void sql_write_numbers(struct adapter *adapter, struct session *session)
+{
+    struct error err;
+
+    if (write_numbers(adapter, session, &err) != ERR_OK)
+        log_warning("%s", err.text);
+}
+
+enum error_code sql_write_notes(struct adapter *adapter, struct error *err)
+{
+    struct session *session;
+    enum error_code code = sql_ops_unswept(adapter, &session, err);
+
+    return code == ERR_OK ? write_numbers(adapter, session, err) : code;
 }

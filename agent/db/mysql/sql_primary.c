@@ -92,7 +92,8 @@ static void shorten_log(struct session *session)
                     (unsigned long long)(size / 1000000), err.text);
 }
 
-static enum error_code write_record(struct adapter *adapter, struct session *session, bool first,
+/* `written`: the newest record in the table. */
+static enum error_code write_record(struct adapter *adapter, struct session *session, uint64_t written,
                                     uint64_t epoch, const char *node, char *position, size_t position_size,
                                     struct error *err)
 {
@@ -101,7 +102,13 @@ static enum error_code write_record(struct adapter *adapter, struct session *ses
 
     if (code == ERR_OK)
         code = create_schema(session, err);
-    if (code == ERR_OK && first)
+    if (code == ERR_OK && written > epoch) {
+        log_warning(
+            "mha4rdb.epoch holds epoch %llu, which this cluster has not reached: the table is emptied",
+            (unsigned long long)written);
+        code = session_run(session, STATEMENT_EPOCH_CLEAR, NO_ARGUMENTS, err);
+    }
+    if (code == ERR_OK && (written == 0 || written > epoch))
         code = note_older_data(session, err);
     if (code == ERR_OK)
         code = write_epoch(adapter, session, epoch, node, position, position_size, err);
@@ -157,12 +164,12 @@ static enum error_code promote(struct adapter *adapter, struct session *session,
         code = end_replication(adapter, session, err);
     if (code == ERR_OK)
         code = ask_written(session, &written, err);
-    if (code == ERR_OK && written > epoch)
+    /* While the lease of this epoch lives no later one has begun: such a record is another cluster's. */
+    if (code == ERR_OK && written > epoch && !call->leased)
         code = error_set(
             err, ERR_REFUSED,
-            "the database holds an epoch record %llu, newer than %llu; if the group was founded anew, "
-            "on every server: %s DELETE FROM mha4rdb.epoch;" SQL_LOGGED_AGAIN,
-            (unsigned long long)written, (unsigned long long)epoch, adapter->sql->check->for_accounts);
+            "the database holds an epoch record %llu, newer than %llu, of which there is no live lease",
+            (unsigned long long)written, (unsigned long long)epoch);
     if (code == ERR_OK)
         code = sql_stopped(call, err);
     if (code == ERR_OK && adapter->sql->leave_replication) {
@@ -186,7 +193,7 @@ static enum error_code promote(struct adapter *adapter, struct session *session,
     if (code == ERR_OK && read_only && acks)
         shorten_log(session);
     if (code == ERR_OK)
-        code = write_record(adapter, session, written == 0, epoch, call->order->node, call->position,
+        code = write_record(adapter, session, written, epoch, call->order->node, call->position,
                             sizeof call->position, err);
     return code == ERR_OK ? adapter->sql->rule(session, acks, err) : code;
 }
@@ -213,19 +220,19 @@ enum error_code sql_promote(struct adapter *adapter, struct adapter_call *call, 
     if (code == ERR_OK)
         code = sql_is_read_only(session, &read_only, err);
     if (code == ERR_OK && read_only)
-        code = session_run(session, STATEMENT_LOCK_PATIENCE, ARGUMENTS("1"), err);
+        code = sql_wait_briefly(session, true, err);
     if (code != ERR_OK)
         return code;
     code = promote(adapter, session, call, read_only, err);
     if (read_only && clients_hold_it_up(session, code) && sql_stopped(call, &ignored) == ERR_OK) {
-        log_warning("all clients' sessions are ended, one of them holds the promotion up: %s", err->text);
+        log_warning("all clients' sessions are ended, in case one of them holds the promotion up: %s",
+                    err->text);
         code = sql_end_sessions(adapter, session, VICTIMS_CLIENTS, clock_now_us() + SWEEP_US, NULL, err);
         if (code == ERR_OK)
             code = promote(adapter, session, call, read_only, err);
     }
-    if (read_only && session_connected(session) &&
-        session_run(session, STATEMENT_LOCK_PATIENCE, ARGUMENTS(SQL_LOCK_PATIENCE_S), &ignored) != ERR_OK)
-        session_close(session);
+    if (read_only)
+        sql_wait_briefly(session, false, &ignored);
     return code;
 }
 
@@ -356,9 +363,44 @@ enum error_code sql_close(struct adapter *adapter, struct adapter_call *call, st
 enum error_code sql_set_commit_rule(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     struct session *session;
+    struct error ignored;
     enum error_code code = sql_ops(adapter, &session, err);
 
+    /* An earlier session of ours may be queued behind the very commits that a lower rule lets go. The rule
+     * that is asked for is always safe to set; only that it is in force for good needs that session gone. */
+    if (code == ERR_TIMEOUT && session_connected(session) && sql_stopped(call, &ignored) == ERR_OK &&
+        adapter->sql->rule(session, call->order->acks, &ignored) == ERR_OK)
+        code = sql_ops(adapter, &session, err);
     if (code == ERR_OK)
         code = sql_stopped(call, err);
     return code == ERR_OK ? adapter->sql->rule(session, call->order->acks, err) : code;
+}
+
+/* ---- the epoch record, after a dump ---- */
+
+enum error_code sql_restore_record(struct adapter *adapter, uint64_t epoch, const char *node,
+                                   struct error *err)
+{
+    static const enum statement steps[] = {STATEMENT_CREATE_SCHEMA,   STATEMENT_CREATE_EPOCH,
+                                           STATEMENT_CREATE_PROBE,    STATEMENT_EPOCH_CLEAR,
+                                           STATEMENT_OLDER_DATA_NOTE, STATEMENT_EPOCH_WRITE};
+    struct session *session = &adapter->sessions[LINE_RECORD];
+    char number[32];
+    enum error_code code = session_connect(session, err);
+
+    snprintf(number, sizeof number, "%llu", (unsigned long long)epoch);
+    if (code == ERR_OK)
+        code = sql_wait_briefly(session, true, err);
+    for (size_t i = 0; code == ERR_OK && i < sizeof steps / sizeof steps[0]; i++) {
+        uint64_t closed;
+
+        /* each may wait long for its acknowledgement, and read_only does not bind our account */
+        code = session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err);
+        if (code == ERR_OK && closed)
+            code = error_set(err, ERR_BUSY, "the server has been closed");
+        if (code == ERR_OK)
+            code = session_run(session, steps[i], ARGUMENTS(number, node), err);
+    }
+    session_close(session);
+    return code == ERR_OK ? ERR_OK : error_prefix(err, "the epoch record is not restored");
 }

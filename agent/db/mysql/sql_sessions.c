@@ -124,6 +124,10 @@ static enum error_code sweep_once(struct adapter *adapter, struct session *sessi
             continue;
         if (victims == VICTIMS_BUSY_STRANGERS && only_commits(row[2], row[3]))
             continue;
+        /* The row that an earlier worker has logged does no harm however late it comes, and on MariaDB a KILL
+         * would let go the clients that commit with it. */
+        if (victims == VICTIMS_BUSY_STRANGERS && sql_truth(row[4]))
+            continue;
         if (id > highest)
             highest = id;
         if (sweep->horizon && id > sweep->horizon)

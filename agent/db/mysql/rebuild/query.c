@@ -28,7 +28,8 @@ static const char *about_tls(unsigned number, bool demanded)
     if (number != ER_ACCESS_DENIED_ERROR)
         return "";
     return demanded ? "; that can also mean that it offers no TLS, which replication_tls demands"
-                    : "; if that account has REQUIRE SSL, set replication_tls = true in agent.conf";
+                    : "; if that server has require_secure_transport, or that account REQUIRE SSL, set "
+                      "replication_tls = true in agent.conf";
 }
 
 static enum error_code connect_failed(struct query *sql, MYSQL *mysql, const char *user, const char *where,
