@@ -307,6 +307,28 @@ def test_a_setting_that_breaks_the_promise_is_named_and_refused(node, servers, n
     assert servers[1].role() == "Standby"
 
 
+@pytest.mark.parametrize("role", ["standby", pytest.param("primary", marks=full)])
+def test_a_first_channel_that_a_standby_cannot_read_is_named(node, servers, role):
+    words = files.settings(servers[0].data)["replconninfo1"].split()
+    servers[0].configure(replconninfo1=" ".join(reversed(words)))
+    if role == "standby":
+        servers[0].start()
+    else:
+        servers[0].ctl("start", "-M", "primary")
+    worker = node(1, start=False)
+    worker.wait(lambda o: o["state"] == "DB_UP" if role == "primary" else "replconninfo1" in o["trouble"])
+    assert findings(worker) == {("kind-untried", "server", False), ("setting", "replconninfo1", True)}
+
+
+def test_a_server_starts_closed_without_gs_guc(servers):
+    """After gs_install that takes only the names of its own installation, so the stand-in has none."""
+    servers[0].configure(synchronous_standby_names="")
+    before = files.settings(servers[0].data)
+    servers[0].start()
+    assert servers[0].role() == "Standby"
+    assert files.settings(servers[0].data) == {**before, "synchronous_standby_names": "ANY 1 (mha4rdb_closed)"}
+
+
 @full
 def test_a_source_without_a_channel_is_named_and_refused(node, servers):
     servers[1].configure(replconninfo2="")

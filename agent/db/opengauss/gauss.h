@@ -29,6 +29,7 @@
 #include "agent/db/postgres/timeline.h"
 #include "agent/db/worker/adapter.h"
 
+#define GAUSS_STATE_FIRST_CHANNEL "42804" /* read_disable_conn_file() cannot read replconninfo1 */
 #define GAUSS_POLL_US 2000
 #define GAUSS_RULE_BYTES 1024
 #define GAUSS_WORD_BYTES 64

@@ -47,6 +47,22 @@ static const char *value_of(const PGresult *rows, const char *name)
     return NULL;
 }
 
+/* Each look at a standby calls read_disable_conn_file(), which reads these two words (postmaster.cpp). */
+static void check_first_channel(struct pg_check *check, const char *channel)
+{
+    int matched = 0;
+
+    if (channel && sscanf(channel, " localhost=%*s localport=%n", &matched) != EOF && matched > 0)
+        return;
+    pg_finding(
+        check, true, FINDING_SETTING, "replconninfo1",
+        "replconninfo1 = 'localhost=... localport=... remotehost=... remoteport=...'   (in postgresql.conf, "
+        "in that order; then restart the server)",
+        "it is '%.150s', and does not begin with localhost= and localport=: the agent cannot look at a "
+        "standby",
+        channel ? channel : "");
+}
+
 /* By a new session that sets nothing itself. A receiver goes by application_name of postgresql.conf
  * (libpqwalreceiver.cpp, libpqrcv_connect), which only a session without a name shows. */
 static enum error_code find_settings(struct pg_check *check, bool all)
@@ -71,6 +87,7 @@ static enum error_code find_settings(struct pg_check *check, bool all)
         pg_finding(check, it->need != NEED_WISHED, FINDING_SETTING, it->name, remedy,
                    "it is '%s', not '%s': %s", present ? present : "unknown", value, it->otherwise);
     }
+    check_first_channel(check, value_of(rows, "replconninfo1"));
     PQclear(rows);
     return ERR_OK;
 }
@@ -133,6 +150,8 @@ static enum error_code find_in_server(struct pg_check *check)
     unsigned port;
     enum error_code code = gauss_look(check->session, &look, check->err);
 
+    if (code == ERR_REFUSED && strcmp(check->session->state, GAUSS_STATE_FIRST_CHANNEL) == 0)
+        return find_settings(check, !check->request->switchover);
     if (code == ERR_REFUSED)
         pg_finding(check, true, FINDING_SCHEMA_MISSING, NULL, "see accounts-opengauss.sql among the samples",
                    "%s", check->err->text);

@@ -166,6 +166,19 @@ static enum error_code look_at_receiver(struct pg_session *session, struct gauss
 
 /* ---- a primary ---- */
 
+/* A walsender shows as "WalSender to Standby[db2]" (walsender.cpp, SetReportAppName). */
+static void take_sender_name(const char *shown, struct gauss_sender *out)
+{
+    static const char prefix[] = "WalSender to Standby[";
+
+    if (strncmp(shown, prefix, strlen(prefix)) != 0) {
+        snprintf(out->name, sizeof out->name, "%s", shown);
+        return;
+    }
+    shown += strlen(prefix);
+    snprintf(out->name, sizeof out->name, "%.*s", (int)strcspn(shown, "]"), shown);
+}
+
 enum error_code gauss_look_at_senders(struct pg_session *session, struct gauss_look *look, struct error *err)
 {
     PGresult *rows;
@@ -178,7 +191,7 @@ enum error_code gauss_look_at_senders(struct pg_session *session, struct gauss_l
         struct gauss_sender sender = {.streams = strcmp(PQgetvalue(rows, i, 1), "Streaming") == 0,
                                       .counts = strcmp(PQgetvalue(rows, i, 2), "0") != 0};
 
-        snprintf(sender.name, sizeof sender.name, "%s", PQgetvalue(rows, i, 0));
+        take_sender_name(PQgetvalue(rows, i, 0), &sender);
         lsn_parse(PQgetvalue(rows, i, 3), &sender.flushed);
         if (look->sender_count == GAUSS_SENDERS_MAX)
             code = error_set(err, ERR_REFUSED, "the server has more than %d walsenders", GAUSS_SENDERS_MAX);
@@ -267,8 +280,10 @@ enum error_code gauss_look(struct pg_session *session, struct gauss_look *out, s
         code = out->standby ? look_at_receiver(session, out, err) : look_at_commits(session, out, err);
     if (code == ERR_OK) /* last, so that a standby seen frozen has its final one */
         code = look_at_position(session, out, err);
-    if (code == ERR_REFUSED &&
-        (strncmp(session->state, "42", 2) == 0 || strcmp(session->state, "3F000") == 0))
+    if (code == ERR_REFUSED && strcmp(session->state, GAUSS_STATE_FIRST_CHANNEL) == 0)
+        add_remedy(err, "replconninfo1 must begin with localhost= and localport=, in that order");
+    else if (code == ERR_REFUSED &&
+             (strncmp(session->state, "42", 2) == 0 || strcmp(session->state, "3F000") == 0))
         add_remedy(err, "run accounts-opengauss.sql in the database " PG_DATABASE " of the primary");
     return code;
 }

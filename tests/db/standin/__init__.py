@@ -3,6 +3,6 @@
   files.py    the data directory
   server.py   roles, WAL, replay, replication and the wait of a commit
   session.py  the PostgreSQL wire protocol, and statements: SQLite evaluates them over the server's state
-  tools.py    gs_ctl, gs_guc and gsql, also under Vastbase's names
+  tools.py    gs_ctl and gsql, also under Vastbase's names
 
 Settings named standin_* make it slow, or wrong, on purpose."""

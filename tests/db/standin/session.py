@@ -20,9 +20,17 @@ INITIAL_USER = "omm"
 
 
 def activity(server):
+    """A walsender renames itself: walsender.cpp, SetReportAppName."""
     rows = [(s.pid, s.user, s.settings["application_name"], -1, "active" if s.active else "idle", s.query_start) for s in server.sessions]
-    rows += [(s.pid, INITIAL_USER, s.name, 40000, "active", server.started) for s in server.senders]
+    rows += [(s.pid, INITIAL_USER, f"WalSender to Standby[{s.name}]", 40000, "active", server.started) for s in server.senders]
     return rows + [(1, INITIAL_USER, "WorkloadMonitor", None, "active", server.started)]
+
+
+def prohibition(server, _session):
+    """postmaster.cpp, read_disable_conn_file"""
+    if not re.match(r" *localhost=\S+ +localport=\S", server.settings.get("replconninfo1", "")):
+        raise Error("42804", "get local host failed!")
+    return [(*server.connects, str(server.redo_finished).lower())]
 
 
 def receiver(server):
@@ -34,8 +42,7 @@ ACTIVITY = ("pid, usename, application_name, client_port, state, query_start REA
 TABLES = {
     "pg_stat_get_stream_replications": ("local_role, static_connections, db_state, detail_information", lambda server, _: [
         (server.role, len(files.channels(server.settings)), server.state(), server.reason if server.recovers() else "Normal")]),
-    "read_disable_conn_file": ("disconn_mode, disconn_host, disconn_port, redo_finished",
-                               lambda server, _: [(*server.connects, str(server.redo_finished).lower())]),
+    "read_disable_conn_file": ("disconn_mode, disconn_host, disconn_port, redo_finished", prohibition),
     "pg_stat_get_wal_receiver": ("channel, receiver_flush_location", lambda server, _: receiver(server)),
     "pg_stat_get_wal_senders": ("pid, state, sync_priority, receiver_flush_location",
                                 lambda server, _: [(s.pid, "Streaming", int(s.counts()), lsn(s.flushed)) for s in server.senders]),

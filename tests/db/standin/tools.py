@@ -73,13 +73,6 @@ def ctl(product, verb, *arguments):
         sys.exit(f'unrecognized operation mode "{verb}"')
 
 
-def guc(_product, verb, *arguments):
-    options = dict(getopt.getopt(arguments, "D:c:")[0])
-    name, value = options["-c"].split("=", 1)
-    assert verb == "set"
-    files.set_setting(options["-D"], name, value.strip("'"))
-
-
 def sql(_product, *arguments):
     import psycopg2
     options = dict(getopt.getopt(arguments, "mXAtd:p:h:c:")[0])
@@ -95,7 +88,7 @@ def sql(_product, *arguments):
         print("|".join(value or "" for value in row))
 
 
-PROGRAMS = {"opengauss": {"gs_ctl": ctl, "gs_guc": guc, "gsql": sql}, "vastbase": {"vb_ctl": ctl, "vb_guc": guc, "vsql": sql}}
+PROGRAMS = {"opengauss": {"gs_ctl": ctl, "gsql": sql}, "vastbase": {"vb_ctl": ctl, "vsql": sql}}
 
 if __name__ == "__main__":
     kind, = (kind for kind, names in PROGRAMS.items() if sys.argv[1] in names)
