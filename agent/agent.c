@@ -133,6 +133,7 @@ static void run_step(evutil_socket_t fd, short what, void *context)
     (void)what;
     agent_gather(agent);
     agent_pass_timeouts(agent);
+    agent_pass_members(agent);
     step_decide(&agent->step, &agent->tracer);
     agent_carry_out(agent);
     trace_flush(agent->trace);

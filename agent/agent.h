@@ -123,6 +123,8 @@ void agent_carry_out(struct agent *agent);
 void agent_spawn_worker(struct agent *agent);
 /* After agent_gather: the worker gets the timeouts in force, if they are not those that it has. */
 void agent_pass_timeouts(struct agent *agent);
+/* The same of the data nodes' names, directly after a step. */
+void agent_pass_members(struct agent *agent);
 
 /* ---- apply.c ---- */
 /* ERR_NOT_LEADER, ERR_BUSY. */

@@ -91,6 +91,19 @@ void agent_spawn_worker(struct agent *agent)
         dbworker_lease(agent->worker, lease.epoch, lease.until_us, lease.paused);
 }
 
+void agent_pass_members(struct agent *agent)
+{
+    const struct policy_input *input = &agent->step.input;
+    const char *names[POLICY_NODES_MAX];
+    size_t count = 0;
+
+    for (unsigned i = 0; i < input->node_count; i++)
+        if (input->nodes[i].id && !input->nodes[i].arbiter && !input->nodes[i].outside)
+            names[count++] = input->nodes[i].name;
+    if (agent->worker)
+        dbworker_members(agent->worker, names, count);
+}
+
 void agent_pass_timeouts(struct agent *agent)
 {
     const struct policy_settings *in_force = &agent->step.input.settings;
