@@ -80,6 +80,32 @@ def test_mysql_whose_applier_does_not_start(monkeypatch, make_server, make_worke
     assert values(second.server) == {1, 2}
 
 
+@pytest.mark.kinds("mysql")
+@pytest.mark.parametrize("also_loaded", ["", ";semisync_source.so;semisync_replica.so"])
+def test_mysql_with_the_old_semi_sync_plugins(monkeypatch, make_server, make_worker, also_loaded):
+    """They keep the new ones from loading, whether the options name those or not: the remedy says so, and works."""
+    monkeypatch.setattr(mysql_server, "SMALL", known_then(mysql_server.SMALL))
+    monkeypatch.setattr(mysql_server.Server, "OPTIONS", known_then(mysql_server.Server.OPTIONS))
+    install_mysql(monkeypatch, "8.0.28")
+    server = make_server(1, "--plugin-load=mysql_clone.so")
+    with server.unlocked() as c:
+        c.execute("SET sql_log_bin = 0")
+        for role in ("master", "slave"):
+            c.execute(f"INSTALL PLUGIN rpl_semi_sync_{role} SONAME 'semisync_{role}.so'")
+    server.stop()
+    server.start("--plugin-load=mysql_clone.so" + also_loaded)
+    worker = make_worker(server)
+    found = [f for f in fatal(worker) if f["name"] == "plugin"]
+    assert len(found) == 2 and all(old in f["problem"] for old, f in zip(("rpl_semi_sync_master", "rpl_semi_sync_slave"), found)), found
+    with server.root() as c:
+        for statement in [s for f in found for s in f["remedy"].split("   ")[0].split(";") if s]:
+            c.execute(statement)
+    server.stop()
+    server.start("--plugin-load=mysql_clone.so;" + ";".join(re.search(r"plugin_load_add = (\S+)", f["remedy"]).group(1) for f in found))
+    worker.up()
+    assert fatal(worker) == []
+
+
 # ---- PostgreSQL: the distribution's is the new one ----
 
 def add_order(server, value):

@@ -603,6 +603,9 @@ static const struct row rows[] = {
     {STATEMENT_CHECK_PLUGINS, MYSQL,
      "SELECT PLUGIN_NAME, PLUGIN_STATUS = 'ACTIVE' FROM information_schema.PLUGINS WHERE PLUGIN_NAME IN "
      "('rpl_semi_sync_source', 'rpl_semi_sync_replica', 'clone')"},
+    {STATEMENT_CHECK_OLD_PLUGIN, MYSQL,
+     "SELECT 1 FROM information_schema.PLUGINS WHERE PLUGIN_NAME = ?1 UNION SELECT 1 FROM mysql.plugin WHERE "
+     "name = ?1"},
     /* replicate_same_server_id is an option and no variable: nothing shows it. With log_replica_updates a
        start (10116) warns of it (10190, tried on 9.7); a row, if the log of this start is there and has no
        warning. */

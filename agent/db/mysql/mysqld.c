@@ -77,9 +77,9 @@ static enum error_code look_at_variables(struct adapter *adapter, struct session
 
     /* without its semi-sync plugins it does not know the variables, and is of no use here */
     if (code == ERR_REFUSED && strstr(err->text, "rpl_semi_sync"))
-        return error_set(err, code,
-                         "the semi-sync plugins are not installed: [mysqld] plugin_load_add = "
-                         "semisync_source.so and semisync_replica.so, and a restart");
+        return error_set(
+            err, code,
+            "the plugin rpl_semi_sync_source or rpl_semi_sync_replica is not loaded: run mhactl check");
     if (code != ERR_OK)
         return code;
     row = result ? mysql_fetch_row(result) : NULL;

@@ -78,10 +78,13 @@ static const struct plugin {
     const char *library;
     bool fatal;
     const char *problem;
+    const char *old; /* its name before 8.0.26; where both are to be loaded, neither is */
 } plugins[] = {
-    {"rpl_semi_sync_source", "semisync_source.so", true, "commits cannot wait for acknowledgements"},
-    {"rpl_semi_sync_replica", "semisync_replica.so", true, "this node can acknowledge nothing"},
-    {"clone", "mysql_clone.so", false, "this node can neither be rebuilt nor be a donor"},
+    {"rpl_semi_sync_source", "semisync_source.so", true, "commits cannot wait for acknowledgements",
+     "rpl_semi_sync_master"},
+    {"rpl_semi_sync_replica", "semisync_replica.so", true, "this node can acknowledge nothing",
+     "rpl_semi_sync_slave"},
+    {"clone", "mysql_clone.so", false, "this node can neither be rebuilt nor be a donor", NULL},
 };
 
 #define PLUGINS (sizeof plugins / sizeof plugins[0])
@@ -97,6 +100,37 @@ static void note_plugin(void *context, MYSQL_ROW row)
             states[i] = sql_truth(row[1]) ? PLUGIN_ACTIVE : PLUGIN_OFF;
 }
 
+static void note_row(void *context, MYSQL_ROW row)
+{
+    bool *seen = context;
+
+    *seen = row[0] != NULL;
+}
+
+/* false: the old plugin is not seen. UNINSTALL PLUGIN is no remedy: it refuses one that has failed to load.
+ */
+static bool report_old_plugin(struct session *session, const struct plugin *plugin, struct db_findings *out)
+{
+    char remedy[512];
+    struct error ignored;
+    bool seen = false;
+
+    if (!plugin->old ||
+        session_ask_rows(session, STATEMENT_CHECK_OLD_PLUGIN, ARGUMENTS(plugin->old), note_row, &seen,
+                         &ignored) != ERR_OK ||
+        !seen)
+        return false;
+    snprintf(remedy, sizeof remedy,
+             "%s DELETE FROM mysql.plugin WHERE name = '%s';" SQL_LOGGED_AGAIN
+             "   (then remove that plugin and its options from the option files, "
+             "add plugin_load_add = %s and restart)",
+             mysqld_check.for_accounts, plugin->old, plugin->library);
+    sql_finding(out, true, FINDING_PLUGIN, remedy,
+                "the old plugin %s is installed, and keeps %s from loading: %s", plugin->old, plugin->name,
+                plugin->problem);
+    return true;
+}
+
 static enum error_code check_plugins(struct session *session, struct db_findings *out, struct error *err)
 {
     enum plugin_state states[PLUGINS] = {PLUGIN_NOT_LOADED};
@@ -105,7 +139,7 @@ static enum error_code check_plugins(struct session *session, struct db_findings
         session_ask_rows(session, STATEMENT_CHECK_PLUGINS, NO_ARGUMENTS, note_plugin, states, err);
 
     for (size_t i = 0; code == ERR_OK && i < PLUGINS; i++) {
-        if (states[i] == PLUGIN_ACTIVE)
+        if (states[i] == PLUGIN_ACTIVE || report_old_plugin(session, &plugins[i], out))
             continue;
         if (states[i] == PLUGIN_OFF)
             snprintf(remedy, sizeof remedy,
@@ -119,13 +153,6 @@ static enum error_code check_plugins(struct session *session, struct db_findings
                     plugins[i].name, plugins[i].problem);
     }
     return code;
-}
-
-static void note_row(void *context, MYSQL_ROW row)
-{
-    bool *seen = context;
-
-    *seen = row[0] != NULL;
 }
 
 /* Told only where it is certain. An account that may not see the server's log is no error here. */
