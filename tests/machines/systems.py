@@ -118,7 +118,7 @@ def build_packages():
     builder = system("builder", " ".join(needed))
     print("machines: building the packages on Debian %s" % RELEASE, flush=True)
     os.makedirs(BUILD, exist_ok=True)
-    inside(builder, "make -C /src -j%d deb" % os.cpu_count(), [(ROOT, "/src"), (BUILD, "/src/build")])
+    inside(builder, "make -C /src -j%d CFLAGS=-g0 deb" % os.cpu_count(), [(ROOT, "/src"), (BUILD, "/src/build")])
 
 
 def download(path, arguments):
