@@ -201,6 +201,31 @@ static void keep_log(const struct server_facts *facts, struct text *text)
         option_set(text, "log_bin", value);
 }
 
+/* The sample's number is a minimum: a server that has more keeps that. */
+static void keep_larger(const struct server_facts *facts, const char *name, struct text *text)
+{
+    char value[32], sample[32];
+
+    server_variable(facts, name, value, sizeof value);
+    if (option_get(text->data, name, sample, sizeof sample) &&
+        strtoull(value, NULL, 10) > strtoull(sample, NULL, 10))
+        option_set(text, name, value);
+}
+
+/* Logs that it has kept so far may be part of somebody's backups. 0 keeps them for ever. */
+static void keep_expiry(const struct server_facts *facts, struct text *text)
+{
+    static const char name[] = "binlog_expire_logs_seconds";
+    char logs[8], value[32];
+
+    server_variable(facts, "log_bin", logs, sizeof logs);
+    server_variable(facts, name, value, sizeof value);
+    if (strcasecmp(logs, "ON") == 0 && strcmp(value, "0") == 0)
+        option_set(text, name, value);
+    else
+        keep_larger(facts, name, text);
+}
+
 void render_options(const struct rendering *rendering, struct text *text)
 {
     char number[32];
@@ -208,6 +233,9 @@ void render_options(const struct rendering *rendering, struct text *text)
     snprintf(number, sizeof number, "%lu", choose_server_id(rendering));
     option_set(text, "server_id", number);
     keep_log(rendering->facts, text);
+    keep_expiry(rendering->facts, text);
+    keep_larger(rendering->facts, "slave_parallel_threads", text);
+    keep_larger(rendering->facts, "replica_parallel_workers", text);
     if (rendering->facts->named.size) /* accounts that name hosts would be refused */
         option_set(text, "skip_name_resolve", rendering->host->server == SETUP_MARIADB ? "0" : "OFF");
 }

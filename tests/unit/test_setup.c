@@ -347,6 +347,32 @@ static void test_options_of_one_that_replicates(void)
     text_free(&facts.named);
 }
 
+/* The sample must not purge logs that the server has kept so far, nor slow down its applier. */
+static void test_what_a_server_has_more_of(void)
+{
+    static const struct {
+        const char *variables, *expiry, *threads;
+    } cases[] = {
+        {"log_bin\tON\nbinlog_expire_logs_seconds\t7776000\nslave_parallel_threads\t16\n", "7776000", "16"},
+        {"log_bin\tON\nbinlog_expire_logs_seconds\t0\nslave_parallel_threads\t0\n", "0", "4"},
+        {"log_bin\tON\nbinlog_expire_logs_seconds\t3600\n", "864000", "4"},
+        {"log_bin\tOFF\nbinlog_expire_logs_seconds\t0\n", "864000", "4"},
+    };
+    const struct setup_wish wanted = wish();
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct server_facts facts = {.asked = true, .variables = text_of(cases[i].variables)};
+        const struct rendering rendering = {&wanted, &mariadb, &facts};
+        struct text text = sample("mariadb.cnf");
+
+        render_options(&rendering, &text);
+        check_option(&text, "binlog_expire_logs_seconds", cases[i].expiry);
+        check_option(&text, "slave_parallel_threads", cases[i].threads);
+        text_free(&text);
+        text_free(&facts.variables);
+    }
+}
+
 /* A primary that has the default number keeps it: its replica may have this host's. The replica is closed. */
 static void test_a_pair(void)
 {
@@ -585,6 +611,7 @@ int main(void)
     CU_ADD_TEST(suite, test_accounts);
     CU_ADD_TEST(suite, test_options_of_a_new_server);
     CU_ADD_TEST(suite, test_options_of_one_that_replicates);
+    CU_ADD_TEST(suite, test_what_a_server_has_more_of);
     CU_ADD_TEST(suite, test_a_pair);
     CU_ADD_TEST(suite, test_plugins);
     CU_ADD_TEST(suite, test_old_plugins);
