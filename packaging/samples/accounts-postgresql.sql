@@ -1,6 +1,13 @@
 -- The accounts of mha4rdb for PostgreSQL, with your own passwords. Run this as a superuser in the database postgres, on every server that
 -- is no standby, before the cluster's first start:  sudo -u postgres psql -v ON_ERROR_STOP=1 -1 -f accounts-postgresql.sql postgres
 
+-- The passwords below stay out of the server's log and statistics.
+SET log_statement = none;
+SET log_min_duration_statement = -1;
+SET log_min_duration_sample = -1;
+SET log_min_error_statement = panic;
+SET pg_stat_statements.track_utility = off;
+
 -- The agent's own, on this host only: the password stands in /etc/mha4rdb/db.password. It is no superuser.
 CREATE ROLE mha4rdb LOGIN REPLICATION PASSWORD 'password one';
 GRANT pg_monitor, pg_signal_backend TO mha4rdb;
@@ -155,6 +162,23 @@ BEGIN
                               WHEN detail ~ '\m78\M' THEN ' is not the key of ' || (coming #>> '{ssl_cert_file, 0}') END;
         IF error IS NOT NULL THEN RETURN NEXT; END IF;
     END;
+END $$;
+
+-- A former primary is a standby, which archives nothing: this runs archive_command, in the background, for segments that still wait for it.
+CREATE FUNCTION mha4rdb.archive_wal(segments text[]) RETURNS void
+LANGUAGE plpgsql STRICT SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+    command text := replace(current_setting('archive_command'), '%%', E'\x01');
+    script text;
+BEGIN
+    IF current_setting('archive_mode') <> 'on' OR current_setting('archive_library') <> '' OR command = '' THEN
+        RAISE 'this server does not archive by archive_command';
+    END IF;
+    SELECT string_agg(format(E'test -e standby.signal && test -e %1$s.ready && (\n%2$s\n) && mv %1$s.ready %1$s.done || exit\n',
+        'pg_wal/archive_status/' || name, replace(replace(replace(command, '%p', 'pg_wal/' || name), '%f', name), E'\x01', '%')), '')
+        INTO script FROM unnest(segments) name WHERE name ~ '^[0-9A-F]{24}$';
+    EXECUTE format('COPY (SELECT WHERE false) TO PROGRAM %L',
+        'flock -n pg_wal/archive_status sh -c ''' || replace(script, $q$'$q$, $q$'\''$q$) || ''' &');
 END $$;
 
 REVOKE ALL ON ALL FUNCTIONS IN SCHEMA mha4rdb FROM PUBLIC;

@@ -1,5 +1,6 @@
 /* The preflight: the two roles, their logins and their rights, and the schema mha4rdb. What is wanted here is
  * what packaging/samples/accounts-postgresql.sql makes. */
+#include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -8,6 +9,7 @@
 #include "common/base/clock.h"
 
 #define OTHER_HOST_US 3000000u
+#define STATE_NOT_AUTHORISED "28000"
 #define IN_HBA "   (above the lines that refuse it; and a reload)"
 
 /* ---- logins ---- */
@@ -23,9 +25,9 @@ static void tell_refused(struct pg_check *check)
     const struct db_settings *settings = check->session->settings;
     char remedy[PG_REMEDY_BYTES];
 
-    /* Debian's and Red Hat's pg_hba.conf begin with `local all all peer`. */
-    if (lacks_hba_line(check->err) ||
-        (settings->password_file[0] && strcasestr(check->err->text, "peer auth")))
+    /* Debian's and Red Hat's pg_hba.conf begin with `local all all peer`, which asks for no password. */
+    if (lacks_hba_line(check->err) || (settings->password_file[0] && !check->session->password_asked &&
+                                       strcmp(check->session->state, STATE_NOT_AUTHORISED) == 0))
         snprintf(remedy, sizeof remedy,
                  "in pg_hba.conf: local " PG_DATABASE " \"%.63s\" scram-sha-256" IN_HBA, settings->user);
     else
@@ -60,16 +62,22 @@ enum error_code pg_check_own_login(struct pg_check *check)
     return ERR_OK;
 }
 
-/* The address that the other server has seen, which its refusal names. */
+/* The address that the other server has seen: the first one in its refusal, in whichever language that is. */
 static void seen_address(const struct pg_check *check, const struct error *err, char out[DB_TEXT_BYTES])
 {
-    const char *host = strstr(strstr(err->text, "pg_hba.conf"), "host \"");
-    char address[64];
+    for (const char *at = err->text; *at;) {
+        size_t length = strspn(at, "0123456789abcdefABCDEF.:");
+        char address[64];
+        struct in6_addr parsed;
 
-    if (host && sscanf(host, "host \"%63[0-9a-fA-F.:]\"", address) == 1)
-        snprintf(out, DB_TEXT_BYTES, "%s/%d", address, strchr(address, ':') ? 128 : 32);
-    else
-        snprintf(out, DB_TEXT_BYTES, "%s", check->session->settings->host);
+        snprintf(address, sizeof address, "%.*s", (int)length, at);
+        if (inet_pton(strchr(address, ':') ? AF_INET6 : AF_INET, address, &parsed) == 1) {
+            snprintf(out, DB_TEXT_BYTES, "%s/%d", address, strchr(address, ':') ? 128 : 32);
+            return;
+        }
+        at += length ? length : 1;
+    }
+    snprintf(out, DB_TEXT_BYTES, "%s", check->session->settings->host);
 }
 
 static void tell_replication_login(struct pg_check *check, const char *host, unsigned port,
@@ -129,7 +137,7 @@ bool pg_check_replication_login(struct pg_check *check, const char *host, unsign
 
 #define OWN_FUNCTIONS                                                                              \
     "unnest('{read_wal, skip_timelines, end_sessions, end_receiver, stop_server, store_password, " \
-    "write_file, disks, file_errors}'"                                                             \
+    "write_file, disks, file_errors, archive_wal}'"                                                \
     "::text[])"
 
 /* By the catalogues: looking a name up in the schema takes a right that may be the missing one. */
@@ -145,7 +153,8 @@ static const char schema_missing[] =
     "   WHERE NOT EXISTS (SELECT FROM pg_proc WHERE proname = name AND pronamespace = " IN_SCHEMA ")"
     "  UNION ALL SELECT 'the table epoch'"
     "   WHERE NOT EXISTS (SELECT FROM pg_class WHERE relname = 'epoch' AND relnamespace = " IN_SCHEMA ")"
-    " ) missing(name) HAVING bool_or(name NOT IN ('disks()', 'file_errors()')) = $1::boolean";
+    " ) missing(name) HAVING bool_or(name NOT IN ('disks()', 'file_errors()', 'archive_wal()')) = "
+    "$1::boolean";
 
 static const char functions_powerless[] =
     "SELECT format('mha4rdb.%s() does not run as a superuser, and fails when the agent needs it', proname),"

@@ -5,6 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/db/postgres/record.h"
+#include "agent/db/postgres/rule.h"
+
 #define HISTORY_BYTES_MAX "16777216"
 /* An idle standby's startup process is between two waits now and then. */
 #define STARTING_LOOKS 3
@@ -13,9 +16,12 @@
 #define CONSTANTS                                                                                        \
     "SELECT current_setting('server_version'), current_setting('data_directory'), s.system_identifier, " \
     "(extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint, i.wal_block_size, "             \
-    "i.bytes_per_wal_segment FROM pg_control_system() s, pg_control_init() i"
+    "i.bytes_per_wal_segment, (SELECT min(name) FROM unnest('{recovery_target, recovery_target_lsn, "    \
+    "recovery_target_name, recovery_target_time, recovery_target_xid}'::text[]) name "                   \
+    "WHERE current_setting(name) <> '') FROM pg_control_system() s, pg_control_init() i"
 
-/* The processes are listed first, and the positions read afterwards. */
+/* The processes are listed first, and the positions read afterwards. It reads no table, so no lock holds it
+ * up. */
 #define PREPARE_LOOK                                                                                        \
     "PREPARE mha4rdb_look(text) AS SELECT CASE WHEN NOT pg_is_in_recovery() THEN "                          \
     "pg_current_wal_flush_lsn() END, "                                                                      \
@@ -26,14 +32,14 @@
     "(extract(epoch FROM current_setting('recovery_min_apply_delay')::interval) * 1000)::bigint, "          \
     "current_setting('primary_conninfo'), current_setting('primary_slot_name'), "                           \
     "current_setting('synchronous_standby_names'), current_setting('fsync')::boolean, w.count, w.flushed, " \
-    "e.epoch, e.timeline_base, mha4rdb.read_wal($1, 0, 1) IS NOT NULL "                                     \
+    "mha4rdb.read_wal($1, 0, 1) IS NOT NULL "                                                               \
     "FROM (SELECT max(wait_event) FILTER (WHERE backend_type = 'startup') AS startup, "                     \
     "count(*) FILTER (WHERE backend_type = 'walreceiver') AS receivers, "                                   \
     "count(*) FILTER (WHERE wait_event = 'SyncRep') AS waiting, pg_is_in_recovery() AS replays "            \
     "FROM pg_stat_get_activity(NULL)) a "                                                                   \
-    "CROSS JOIN (SELECT count(*), max(flush_lsn) AS flushed FROM pg_stat_get_wal_senders() "                \
-    "WHERE sync_priority > 0) w "                                                                           \
-    "LEFT JOIN (SELECT epoch, timeline_base FROM mha4rdb.epoch ORDER BY epoch DESC LIMIT 1) e ON true"
+    "CROSS JOIN (SELECT count(*), string_agg(flush_lsn::text, ' ' ORDER BY flush_lsn DESC) AS flushed "     \
+    "FROM pg_stat_get_wal_senders() "                                                                       \
+    "WHERE sync_priority > 0) w"
 enum {
     FLUSHED,
     REPLAYED,
@@ -51,8 +57,6 @@ enum {
     SYNCS,
     SYNCHRONOUS,
     ACKNOWLEDGED,
-    EPOCH,
-    TIMELINE_BASE,
     NEW_HISTORY,
 };
 
@@ -135,6 +139,7 @@ static enum error_code learn(struct pg_session *session, struct pg_known *known,
     known->started_us = number_at(result, 3);
     known->page_bytes = number_at(result, 4);
     known->segment_bytes = number_at(result, 5);
+    snprintf(known->recovery_target, sizeof known->recovery_target, "%s", PQgetvalue(result, 0, 6));
     PQclear(result);
     if ((code = learn_timelines(session, known, err)) == ERR_OK &&
         (code = pg_run(session, "DEALLOCATE ALL; " PREPARE_LOOK, NULL, err)) == ERR_OK)
@@ -221,26 +226,43 @@ static enum error_code find_end(struct pg_session *session, const struct pg_know
 
 /* ---- one look ---- */
 
+/* `flushed`: the standbys' positions, the highest first. */
+static uint64_t acknowledged_by_enough(const char *flushed, const char *standby_names)
+{
+    struct pg_rule rule;
+    char text[24] = "";
+    uint64_t lsn = 0;
+
+    pg_rule_parse(standby_names, &rule);
+    for (unsigned i = 1; i < rule.acks; i++) {
+        flushed += strcspn(flushed, " ");
+        flushed += *flushed == ' ';
+    }
+    sscanf(flushed, "%23s", text);
+    lsn_parse(text, &lsn);
+    return lsn;
+}
+
 static void take_row(const PGresult *row, struct pg_known *known, struct pg_look *out)
 {
-    *out = (struct pg_look){.standby = PQgetisnull(row, 0, FLUSHED),
-                            .has_receiver = is_true(row, HAS_RECEIVER),
-                            .streams = is_true(row, STREAMS),
-                            .paused = is_true(row, PAUSED),
-                            .syncs = is_true(row, SYNCS),
-                            .lag_ms = number_at(row, LAG_MS),
-                            .delay_ms = number_at(row, DELAY_MS),
-                            .synchronous_standbys = (unsigned)number_at(row, SYNCHRONOUS),
-                            .waiting_commits = (unsigned)number_at(row, WAITING),
-                            .acknowledged = lsn_at(row, ACKNOWLEDGED),
-                            .epoch = number_at(row, EPOCH),
-                            .timeline_base = strtoll(PQgetvalue(row, 0, TIMELINE_BASE), NULL, 10)};
+    *out = (struct pg_look){
+        .standby = PQgetisnull(row, 0, FLUSHED),
+        .has_receiver = is_true(row, HAS_RECEIVER),
+        .streams = is_true(row, STREAMS),
+        .paused = is_true(row, PAUSED),
+        .syncs = is_true(row, SYNCS),
+        .lag_ms = number_at(row, LAG_MS),
+        .delay_ms = number_at(row, DELAY_MS),
+        .synchronous_standbys = (unsigned)number_at(row, SYNCHRONOUS),
+        .waiting_commits = (unsigned)number_at(row, WAITING),
+    };
     out->replayed = lsn_at(row, out->standby ? REPLAYED : FLUSHED);
     out->received = lsn_at(row, out->standby ? RECEIVED : FLUSHED);
     snprintf(out->startup_waits, sizeof out->startup_waits, "%s", PQgetvalue(row, 0, STARTUP_WAITS));
     snprintf(out->conninfo, sizeof out->conninfo, "%s", PQgetvalue(row, 0, CONNINFO));
     snprintf(out->slot, sizeof out->slot, "%s", PQgetvalue(row, 0, SLOT));
     snprintf(out->standby_names, sizeof out->standby_names, "%s", PQgetvalue(row, 0, STANDBY_NAMES));
+    out->acknowledged = acknowledged_by_enough(PQgetvalue(row, 0, ACKNOWLEDGED), out->standby_names);
     /* A receiver is asked for only once the server's own WAL is used up. */
     known->caught_up = known->caught_up || out->received > 0 ||
                        strcmp(out->startup_waits, "RecoveryRetrieveRetryInterval") == 0 ||
@@ -273,6 +295,9 @@ static enum error_code look(struct pg_session *session, struct pg_known *known, 
                             struct error *err)
 {
     enum error_code code = known->connection == session->connections ? ERR_OK : learn(session, known, err);
+    struct pg_record_state before =
+        known->records ? pg_records_get(known->records) : (struct pg_record_state){0};
+    bool unread;
     int64_t empty = 0;
 
     for (unsigned i = 0; code == ERR_OK && i < STARTING_LOOKS; i++) {
@@ -284,7 +309,9 @@ static enum error_code look(struct pg_session *session, struct pg_known *known, 
     if (code != ERR_OK || out->starting)
         return code;
     if ((code = find_way(session, known, out, err)) == ERR_OK &&
-        (code = find_end(session, known, out, err)) == ERR_OK && out->epoch == 0)
+        (code = find_end(session, known, out, err)) == ERR_OK &&
+        (code = pg_record_find(session, known, &before, out, &unread, err)) == ERR_OK && out->epoch == 0 &&
+        !unread)
         code = pg_number(session, IS_EMPTY, NULL, &empty, err);
     out->empty = empty;
     return code;
@@ -304,4 +331,9 @@ enum error_code pg_look(struct pg_session *session, struct pg_known *known, stru
                  " of the primary, as a superuser");
     }
     return code;
+}
+
+const int64_t *pg_look_base(const struct pg_look *look, uint64_t epoch)
+{
+    return look->epoch && look->epoch <= epoch ? &look->timeline_base : NULL;
 }

@@ -8,11 +8,17 @@
 
 #define PG_SETTING_BYTES 1024
 #define PG_POSITION_BYTES 1024
+/* A transaction that is flushed, and changes nothing. */
+#define PG_EMPTY_WRITE "SELECT pg_logical_emit_message(true, 'mha4rdb', '')"
+
+struct pg_records;
 
 /* What does not change while one connection lasts, or seldom. Zeroed at first; one for each session. */
 struct pg_known {
-    uint64_t connection; /* pg_session.connections that it is of */
+    uint64_t connection;        /* pg_session.connections that it is of */
+    struct pg_records *records; /* the owner's to set (record.h); NULL: each look reads the table */
     char version[64];
+    char recovery_target[32]; /* the name of the setting, if one was given at this start; else "" */
     char data_directory[DB_PATH_BYTES];
     uint64_t system_identifier, started_us; /* the latter: of the postmaster, since 1970 */
     uint64_t page_bytes, segment_bytes;
@@ -38,14 +44,17 @@ struct pg_look {
     char conninfo[PG_SETTING_BYTES], slot[DB_NODE_BYTES], standby_names[PG_SETTING_BYTES];
     bool syncs; /* fsync is on */
     unsigned synchronous_standbys, waiting_commits;
-    uint64_t acknowledged; /* the most that one of them has flushed */
+    uint64_t acknowledged; /* what as many of them as the rule asks for have flushed */
     uint64_t epoch;        /* of the newest record; 0: none */
     int64_t timeline_base;
-    bool empty; /* no record, and no database or table of anybody's */
+    bool epoch_unconfirmed; /* as in struct pg_record */
+    bool empty;             /* no record, and no database or table of anybody's */
 };
 
 /* Connects if need be. ERR_REFUSED also where the schema mha4rdb or a right is missing, with the remedy. */
 enum error_code pg_look(struct pg_session *session, struct pg_known *known, struct pg_look *out,
                         struct error *err);
+/* The base for the timeline of `epoch`; NULL: there is no record, or only another cluster's. */
+const int64_t *pg_look_base(const struct pg_look *look, uint64_t epoch);
 
 #endif

@@ -9,6 +9,7 @@
 #include "agent/db/postgres/check.h"
 #include "agent/db/worker/server_process.h"
 #include "common/base/clock.h"
+#include "common/base/log.h"
 
 #define LOGIN_US 5000000
 #define STOPPED_PAUSE_US 10000
@@ -46,6 +47,10 @@ static struct adapter *create(const struct db_settings *settings)
     }
     adapter->settings = settings;
     pthread_mutex_init(&adapter->lock, NULL);
+    pthread_mutex_init(&adapter->operating, NULL);
+    pg_records_init(&adapter->records, settings->lock_path);
+    for (unsigned i = 0; i < LINE_COUNT; i++)
+        adapter->known[i].records = &adapter->records;
     return adapter;
 }
 
@@ -99,8 +104,11 @@ static void view_rule(const struct pg_look *look, const struct pg_memory *memory
     view->acknowledged = look->acknowledged;
 }
 
-static void view_standby(const struct pg_look *look, struct pg_memory *memory, struct db_view *view)
+static void view_standby(const struct pg_known *known, const struct pg_look *look, struct pg_memory *memory,
+                         struct db_view *view)
 {
+    struct error target;
+    bool has_target = pg_refuse_recovery_target(known, &target) != ERR_OK;
     char host[DB_TEXT_BYTES];
     unsigned port;
 
@@ -109,17 +117,18 @@ static void view_standby(const struct pg_look *look, struct pg_memory *memory, s
         snprintf(view->source, sizeof view->source, "%s:%u", host, port);
     view->receiver_stopped = !view->has_source && !look->has_receiver;
     view->receiving = view->acknowledging = look->streams;
-    view->applying = !look->paused;
+    view->applying = !look->paused && !has_target;
     view->received_log = look->received;
     view->lag_ms = look->lag_ms;
     view->applier_delay_s = (look->delay_ms + 999) / 1000;
-    /* A receiver streams for a moment before its source says that the WAL is gone. */
-    if (!view->has_source ||
-        (look->streams && memory->receiver_trouble != MHA__DB_TROUBLE__DB_TROUBLE_NOT_IN_LOG) ||
+    if (!view->has_source || (look->streams && !memory->trouble_while_streaming) ||
         look->received != memory->trouble_received)
         memory->receiver_trouble = MHA__DB_TROUBLE__DB_TROUBLE_NONE;
     memory->trouble_received = look->received;
-    if (memory->receiver_trouble != MHA__DB_TROUBLE__DB_TROUBLE_NONE) {
+    if (has_target) {
+        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED;
+        memcpy(view->trouble, target.text, sizeof view->trouble);
+    } else if (memory->receiver_trouble != MHA__DB_TROUBLE__DB_TROUBLE_NONE) {
         view->trouble_kind = memory->receiver_trouble;
         memcpy(view->trouble, memory->receiver_text, sizeof view->trouble);
     } else if (look->paused) {
@@ -158,7 +167,11 @@ static void make_view(struct adapter *adapter, const struct pg_look *look, struc
     }
     view_rule(look, memory, view);
     if (look->standby)
-        view_standby(look, memory, view);
+        view_standby(known, look, memory, view);
+    if (!view->trouble_kind && adapter->housekeeping_trouble) {
+        view->trouble_kind = adapter->housekeeping_trouble;
+        memcpy(view->trouble, adapter->housekeeping_text, sizeof view->trouble);
+    }
     pg_memory_leave(adapter);
     /* Only said: it may be the one node that can serve, and where room is made by SQL. */
     if (look->standby && !look->streams && pg_mention_full_disk(known, view->trouble, sizeof view->trouble) &&
@@ -185,6 +198,17 @@ static enum error_code write_probe(struct adapter *adapter, struct db_view *view
     return code;
 }
 
+/* At a recovery target, or at limits that are smaller than the primary's were: postgresql-before-start sets
+ * both right. It counts as down meanwhile, and nothing but the probe talks to such a server. */
+static enum error_code stop_paused(struct adapter *adapter, struct error *err)
+{
+    if (pg_refuse_recovery_target(&adapter->known[LINE_PROBE], err) == ERR_OK)
+        error_set(err, ERR_TIMEOUT, "it has paused in the replay of its own WAL; its log says why");
+    log_warning("the standby is stopped, to start again: %s", err->text);
+    pg_run(&adapter->lines[LINE_PROBE], PG_STOP_STANDBY, NULL, &(struct error){0});
+    return ERR_TIMEOUT;
+}
+
 static enum error_code probe(struct adapter *adapter, bool write, struct db_view *view, struct error *err)
 {
     struct pg_session *session = &adapter->lines[LINE_PROBE];
@@ -201,6 +225,8 @@ static enum error_code probe(struct adapter *adapter, bool write, struct db_view
         blame_full_disk(session, &adapter->known[LINE_PROBE], err);
     if (code != ERR_OK)
         return view->not_ready ? ERR_TIMEOUT : code;
+    if (look.starting && look.paused)
+        return stop_paused(adapter, err);
     if (look.starting)
         return error_set(err, ERR_TIMEOUT, "it is replaying its own WAL%s%s",
                          look.startup_waits[0] ? ", and waits for " : "", look.startup_waits);
@@ -232,6 +258,7 @@ static enum error_code tend(struct adapter *adapter, struct error *err)
     struct pg_look look;
     enum error_code code = pg_look(&adapter->lines[LINE_TEND], &adapter->known[LINE_TEND], &look, err);
 
+    pg_housekeeping(adapter, code, &look);
     if (code != ERR_OK) {
         adapter->stuck_in_a_row = 0;
         return code;
@@ -305,6 +332,23 @@ static enum error_code set_acknowledging(struct adapter *adapter, struct adapter
     return error_set(err, ERR_INVALID, "who may acknowledge is named with the commit rule");
 }
 
+static enum error_code operate(struct adapter *adapter, struct adapter_call *call, struct error *err)
+{
+    static adapter_operation *const operations[DB_OPS] = {[DB_OP_CLOSE] = pg_close,
+                                                          [DB_OP_FREEZE] = pg_freeze,
+                                                          [DB_OP_DRAIN] = pg_drain,
+                                                          [DB_OP_FOLLOW] = pg_follow,
+                                                          [DB_OP_PROMOTE] = pg_promote,
+                                                          [DB_OP_OPEN] = pg_open,
+                                                          [DB_OP_SET_COMMIT_RULE] = pg_set_commit_rule};
+    enum error_code code;
+
+    pthread_mutex_lock(&adapter->operating);
+    code = operations[call->order->op](adapter, call, err);
+    pthread_mutex_unlock(&adapter->operating);
+    return code;
+}
+
 static const struct adapter_kind adapter_postgresql = {
     .name = "postgresql",
     .open_library = open_library,
@@ -324,13 +368,13 @@ static const struct adapter_kind adapter_postgresql = {
     .prepare_fence = prepare_fence,
     .fence = pg_fence,
     .intruder = "",
-    .operations = {[DB_OP_CLOSE] = pg_close,
-                   [DB_OP_FREEZE] = pg_freeze,
-                   [DB_OP_DRAIN] = pg_drain,
-                   [DB_OP_FOLLOW] = pg_follow,
-                   [DB_OP_PROMOTE] = pg_promote,
-                   [DB_OP_OPEN] = pg_open,
-                   [DB_OP_SET_COMMIT_RULE] = pg_set_commit_rule,
+    .operations = {[DB_OP_CLOSE] = operate,
+                   [DB_OP_FREEZE] = operate,
+                   [DB_OP_DRAIN] = operate,
+                   [DB_OP_FOLLOW] = operate,
+                   [DB_OP_PROMOTE] = operate,
+                   [DB_OP_OPEN] = operate,
+                   [DB_OP_SET_COMMIT_RULE] = operate,
                    [DB_OP_SET_ACKNOWLEDGING] = set_acknowledging},
     .check = check,
 };

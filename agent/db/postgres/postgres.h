@@ -9,6 +9,7 @@
  *   postgres_primary.c  promote, open, close, fence
  *   postgres_rule.c     a commit rule, set and seen to be in force
  *   postgres_disk.c     which disks it writes to, and whether one is full
+ *   postgres_housekeeping.c  spare sessions, slots, WAL that is not archived
  *   postgres_server.c   what they share: settings, stopping */
 #ifndef MHA_DB_POSTGRES_POSTGRES_H
 #define MHA_DB_POSTGRES_POSTGRES_H
@@ -17,12 +18,12 @@
 
 #include "agent/db/postgres/lines.h"
 #include "agent/db/postgres/look.h"
+#include "agent/db/postgres/record.h"
 #include "agent/db/postgres/rule.h"
 #include "agent/db/worker/adapter.h"
 
 #define PG_POLL_US 1000
-/* A transaction that is flushed, and changes nothing. */
-#define PG_EMPTY_WRITE "SELECT pg_logical_emit_message(true, 'mha4rdb', '')"
+#define PG_STOP_STANDBY "SELECT mha4rdb.stop_server('fast') WHERE pg_is_in_recovery()"
 #define PG_WAITING_WRITE PG_EMPTY_WRITE ", set_config('synchronous_commit', 'on', true)"
 
 /* Of one start of the server. */
@@ -39,22 +40,29 @@ struct pg_memory {
     char proven[PG_SETTING_BYTES]; /* the rule that every walsender is known to go by; "": none is */
     Mha__DbTrouble receiver_trouble;
     char receiver_text[VIEW_TEXT_BYTES];
-    uint64_t trouble_received; /* it is over once more than that has been received */
+    uint64_t trouble_received;    /* it is over once more than that has been received */
+    bool trouble_while_streaming; /* its receiver streams for a moment at each attempt */
 };
 
 struct adapter {
     const struct db_settings *settings;
     struct pg_session lines[LINE_COUNT]; /* sweep and nudge are the ops thread's here */
     struct pg_known known[LINE_COUNT];
-    uint64_t swept;               /* the connection of the ops line that is the only one */
+    struct pg_records records;
+    pthread_mutex_t
+        operating;  /* held by whoever uses the ops thread's lines: the tend thread keeps them connected */
+    uint64_t swept; /* the connection of the ops line that is the only one */
     uint64_t password_started_us; /* the start of the server that has been given the replication password */
     unsigned stuck_in_a_row;      /* the tend line's */
+    uint64_t stalled_at;          /* the same: what it had received when only its receiver last failed */
     struct pg_session source;     /* the tend thread's second one, to a standby's source */
     /* the same: when the disks were asked for, and of which start */
     uint64_t disks_asked_us, disks_started_us;
     pthread_mutex_t lock;
-    struct pg_memory memory;       /* under `lock` */
-    dev_t disks[STANDSTILL_DISKS]; /* the same */
+    struct pg_memory memory;             /* under `lock` */
+    dev_t disks[STANDSTILL_DISKS];       /* the same */
+    Mha__DbTrouble housekeeping_trouble; /* the same */
+    char housekeeping_text[VIEW_TEXT_BYTES];
 };
 
 /* ---- postgres_server.c ---- */
@@ -73,7 +81,8 @@ enum error_code pg_look_again(struct adapter *adapter, struct adapter_call *call
                               struct error *err);
 /* ALTER SYSTEM, without a reload. */
 enum error_code pg_alter(struct pg_session *session, const char *name, const char *value, struct error *err);
-/* Returns once every process has been signalled to read the configuration in which `name` is `value`. */
+/* Returns once every process has been signalled to read the configuration in which `name` is `value`.
+ * ERR_REFUSED: the server does not load it, and why. */
 enum error_code pg_reload(struct pg_session *session, const char *name, const char *value, struct error *err);
 /* Both. */
 enum error_code pg_set(struct pg_session *session, const char *name, const char *value, struct error *err);
@@ -81,6 +90,10 @@ enum error_code pg_set(struct pg_session *session, const char *name, const char 
  * the postmaster's pid there and returns as soon as no process of the server runs a client's statement any
  * more. */
 enum error_code pg_stop(struct pg_session *session, pid_t *ending, struct error *err);
+/* Fast shutdown: all that writes WAL ends first, and the walsenders pass on what it wrote. Returns when the
+ * server has ended, or after `wait_us`, with call->ending set to have it killed in its checkpoint. */
+enum error_code pg_stop_fast(struct pg_session *session, uint64_t wait_us, struct adapter_call *call,
+                             struct error *err);
 bool pg_is_closed(const struct pg_look *look);
 
 /* ---- postgres_disk.c ---- */
@@ -91,6 +104,14 @@ bool pg_mention_full_disk(const struct pg_known *known, char *text, size_t size)
 void pg_learn_disks(struct adapter *adapter);
 /* Only the disks, as they were learnt last. */
 enum error_code pg_doubt(struct adapter *adapter, struct doubt *out, struct error *err);
+
+/* ---- postgres_housekeeping.c ---- */
+
+/* After a look on the tend line, which has ended with `looked`. What is wrong shows in the next views. */
+void pg_housekeeping(struct adapter *adapter, enum error_code looked, const struct pg_look *look);
+/* The cluster's slots that nobody uses: those that are invalid, which their standbys then create again; or
+ * `all`, as on a former primary, where they would hold WAL for ever. */
+enum error_code pg_drop_slots(struct pg_session *session, bool all, struct error *err);
 
 /* ---- postgres_rule.c ---- */
 
@@ -106,6 +127,9 @@ enum error_code pg_stop_receiving(struct adapter *adapter, struct adapter_call *
                                   struct error *err);
 /* Now and then, after a look on the tend line. */
 enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_look *look, struct error *err);
+/* ERR_REFUSED, with the remedy: this standby has a recovery target. Resuming replay there ends recovery,
+ * without what was received since; a promotion before it makes the server crash. */
+enum error_code pg_refuse_recovery_target(const struct pg_known *known, struct error *err);
 /* false: none. */
 bool pg_source_of(const char *conninfo, char host[DB_TEXT_BYTES], unsigned *port);
 

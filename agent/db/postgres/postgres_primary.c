@@ -9,6 +9,15 @@
 
 /* For the immediate shutdown at the end of a switchover, whatever is left of its time. */
 #define STOP_US 2000000
+/* How long clients wait for a fast one. */
+#define FAST_STOP_US 1000000
+
+/* Autovacuum, the workers of subscriptions and of extensions: the agent's role may not end them. */
+#define OTHERS_WRITE                                                                                \
+    "SELECT count(*) FROM pg_stat_get_activity(NULL) WHERE backend_type NOT IN ('client backend', " \
+    "'walsender', "                                                                                 \
+    "'checkpointer', 'background writer', 'walwriter', 'walsummarizer', 'archiver', 'io worker', "  \
+    "'autovacuum launcher', 'logical replication launcher')"
 
 #define TARGET_HAS_ALL                                                                                  \
     "SELECT count(*) FROM pg_stat_replication WHERE application_name = $1 AND state = 'streaming' AND " \
@@ -52,7 +61,7 @@ static enum error_code skip_timelines(struct adapter *adapter, uint64_t epoch, c
                                       struct error *err)
 {
     uint32_t highest = adapter->known[LINE_OPS].highest;
-    uint32_t wanted = timeline_for_epoch(epoch, look->epoch ? &look->timeline_base : NULL, highest);
+    uint32_t wanted = timeline_for_epoch(epoch, pg_look_base(look, epoch), highest);
     char first[16], last[16];
 
     snprintf(first, sizeof first, "%" PRIu32, highest + 1);
@@ -100,22 +109,16 @@ static enum error_code end_recovery(struct adapter *adapter, struct adapter_call
 static enum error_code write_record(struct adapter *adapter, struct adapter_call *call,
                                     const struct pg_look *look, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS];
-    const struct db_order *order = call->order;
-    char epoch[24], base[24], lsn[24];
-    enum error_code code;
+    uint64_t lsn;
+    char text[24];
+    enum error_code code = pg_record_write(&adapter->lines[LINE_OPS], &adapter->known[LINE_OPS], look,
+                                           call->order->epoch, call->order->node, &lsn, err);
 
-    snprintf(epoch, sizeof epoch, "%" PRIu64, order->epoch);
-    snprintf(base, sizeof base, "%" PRId64,
-             timeline_base(order->epoch, look->epoch ? &look->timeline_base : NULL, look->history.timeline));
-    code = pg_run(
-        session,
-        "INSERT INTO mha4rdb.epoch (epoch, node, timeline_base) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING",
-        PG_PARAMETERS(epoch, order->node, base), err);
-    if (code == ERR_OK &&
-        (code = pg_value(session, "SELECT pg_current_wal_flush_lsn()", NULL, lsn, sizeof lsn, err)) == ERR_OK)
-        snprintf(call->position, sizeof call->position, "%" PRIu32 "@%s", look->history.timeline, lsn);
-    return code;
+    if (code != ERR_OK)
+        return code;
+    lsn_format(lsn, text, sizeof text);
+    snprintf(call->position, sizeof call->position, "%" PRIu32 "@%s", look->history.timeline, text);
+    return ERR_OK;
 }
 
 enum error_code pg_promote(struct adapter *adapter, struct adapter_call *call, struct error *err)
@@ -123,11 +126,12 @@ enum error_code pg_promote(struct adapter *adapter, struct adapter_call *call, s
     struct pg_look look;
     enum error_code code = pg_begin(adapter, call, &look, err);
 
-    if (code == ERR_OK && look.epoch > call->order->epoch)
+    if (code == ERR_OK && look.epoch > call->order->epoch && !look.epoch_unconfirmed)
         return error_set(err, ERR_REFUSED,
                          "the database holds the record of epoch %" PRIu64 ", which is newer than %" PRIu64,
                          look.epoch, call->order->epoch);
-    if (code == ERR_OK && look.standby)
+    if (code == ERR_OK && look.standby &&
+        (code = pg_refuse_recovery_target(&adapter->known[LINE_OPS], err)) == ERR_OK)
         code = end_recovery(adapter, call, &look, err);
     if (code == ERR_OK)
         code = write_record(adapter, call, &look, err);
@@ -162,7 +166,8 @@ enum error_code pg_open(struct adapter *adapter, struct adapter_call *call, stru
 /* ---- close ---- */
 
 /* A smart shutdown lets no client in any more, but keeps us and the walsenders. A fast one would make clients
- * wait for a checkpoint, and for every standby that stands still. */
+ * wait for a checkpoint, and for every standby that stands still: it is used only where something else
+ * than clients writes WAL, which the target would lack after an immediate one. */
 static enum error_code hand_over(struct pg_session *session, struct adapter_call *call, struct error *err)
 {
     const char *target = call->order->target;
@@ -193,7 +198,12 @@ static enum error_code hand_over(struct pg_session *session, struct adapter_call
            count == 0)
         code = pg_pause(session, PG_POLL_US / 2, err);
     session->deadline_us = clock_now_us() + STOP_US;
-    return code == ERR_OK ? pg_stop(session, &call->ending, err) : code;
+    if (code != ERR_OK || (code = pg_number(session, OTHERS_WRITE, NULL, &count, err)) != ERR_OK)
+        return code;
+    if (count == 0)
+        return pg_stop(session, &call->ending, err);
+    code = pg_run(session, PG_EMPTY_WRITE, NULL, err); /* only what is flushed is sent */
+    return code == ERR_OK ? pg_stop_fast(session, FAST_STOP_US, call, err) : code;
 }
 
 enum error_code pg_close(struct adapter *adapter, struct adapter_call *call, struct error *err)

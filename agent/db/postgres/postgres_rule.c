@@ -44,8 +44,11 @@ static enum error_code wait_for_none(struct pg_session *session, const char *cou
 /* A commit that waits as a client's would. It is one statement, which has no answer before its end. */
 static enum error_code begin_commit(struct pg_session *nudge, struct error *err)
 {
-    enum error_code code = pg_connect(nudge, NULL, err);
+    enum error_code code;
 
+    if (!pg_session_settle(nudge))
+        pg_session_close(nudge);
+    code = pg_connect(nudge, NULL, err);
     return code == ERR_OK ? pg_send(nudge, PG_WAITING_WRITE, NULL, err) : code;
 }
 
@@ -64,7 +67,7 @@ static enum error_code see_commit_wait(struct adapter *adapter, struct error *er
             (code = pg_receive(nudge, NULL, err)) == ERR_OK)
             code = begin_commit(nudge, err);
     }
-    pg_session_close(nudge);
+    /* It stays connected, with its commit waiting: no other connection may be free next time. */
     return code == ERR_TIMEOUT ? error_set(err, code,
                                            "commits do not wait yet: the checkpointer, which sees to that, "
                                            "is busy with a checkpoint")
@@ -78,7 +81,8 @@ static enum error_code see_commit_pass(struct adapter *adapter, struct error *er
     struct pg_session *nudge = &adapter->lines[LINE_NUDGE];
     enum error_code code;
 
-    pg_session_close(nudge); /* it may be of an earlier start */
+    if (!pg_session_settle(nudge)) /* the commit of the last proof is about to be released */
+        pg_receive(nudge, NULL, &(struct error){0});
     code = begin_commit(nudge, err);
     return code == ERR_OK ? pg_receive(nudge, NULL, err) : code;
 }

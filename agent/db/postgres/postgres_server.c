@@ -10,6 +10,9 @@
 
 /* For a postmaster to finish passing a signal on, before it is asked. */
 #define SIGNALS_US 4000
+/* A reload that has not shown after the first is looked into, and given up after the second. */
+#define RELOAD_LATE_US 50000
+#define RELOAD_FAILED_US 500000
 
 struct pg_memory *pg_memory_enter(struct adapter *adapter, enum adapter_line line)
 {
@@ -114,24 +117,58 @@ static enum error_code wait_until_all_are_signalled(struct pg_session *session, 
 /* No row while the setting $1 is not $2; else whether this session has read the configuration since $3. */
 #define HAS_RELOADED "SELECT extract(epoch FROM pg_conf_load_time()) <> $3 WHERE current_setting($1) = $2"
 
+/* From pg_file_settings, which only a superuser may read. */
+#define FILE_ERROR \
+    "SELECT concat(file, ' line ' || line, ': ', error) FROM mha4rdb.file_errors() WHERE stops_reload"
+
+static enum error_code wait_for_reload(struct pg_session *session, const char *const *parameters,
+                                       uint64_t wait_us, char reloaded[2], struct error *err)
+{
+    uint64_t until_us = clock_now_us() + wait_us;
+    enum error_code code;
+
+    while ((code = pg_value(session, HAS_RELOADED, parameters, reloaded, 2, err)) == ERR_OK && !reloaded[0] &&
+           clock_now_us() < until_us && (code = pg_pause(session, PG_POLL_US / 4, err)) == ERR_OK)
+        ;
+    return code;
+}
+
+/* ERR_OK: none, or the accounts are older than that function. */
+static enum error_code find_file_error(struct pg_session *session, const char *name, struct error *err)
+{
+    char found[VIEW_TEXT_BYTES];
+    enum error_code code = pg_value(session, FILE_ERROR, NULL, found, sizeof found, err);
+
+    if (code == ERR_OK && found[0])
+        return error_set(
+            err, ERR_REFUSED,
+            "%s cannot be changed, as the server does not reload its configuration: %s; correct that file",
+            name, found);
+    return code == ERR_REFUSED ? ERR_OK : code;
+}
+
 enum error_code pg_reload(struct pg_session *session, const char *name, const char *value, struct error *err)
 {
     char before[40], reloaded[2] = "";
+    const char *const *parameters = PG_PARAMETERS(name, value, before);
     enum error_code code =
         pg_value(session, "SELECT extract(epoch FROM pg_conf_load_time()), pg_reload_conf()", NULL, before,
                  sizeof before, err);
 
-    while (code == ERR_OK &&
-           (code = pg_value(session, HAS_RELOADED, PG_PARAMETERS(name, value, before), reloaded,
-                            sizeof reloaded, err)) == ERR_OK &&
-           !reloaded[0])
-        code = pg_pause(session, PG_POLL_US / 4, err);
+    if (code == ERR_OK)
+        code = wait_for_reload(session, parameters, RELOAD_LATE_US, reloaded, err);
+    /* After the ping it is not the postmaster that is late. */
+    if (code == ERR_OK && !reloaded[0] && (code = find_file_error(session, name, err)) == ERR_OK &&
+        (code = pg_ping(session, err)) == ERR_OK)
+        code = wait_for_reload(session, parameters, RELOAD_FAILED_US, reloaded, err);
     if (code == ERR_TIMEOUT)
+        return error_prefix(err, "the reload that changes %s", name);
+    if (code == ERR_OK && !reloaded[0])
         return error_set(
-            err, code,
-            "%s does not change by a reload: a configuration file has an error (see pg_file_settings), "
-            "or the server's command line sets it",
-            name);
+            err, ERR_REFUSED,
+            "%s has not changed after a reload; to see why, run as a superuser: SELECT * FROM "
+            "pg_file_settings WHERE error IS NOT NULL; SELECT source FROM pg_settings WHERE name = '%s';",
+            name, name);
     if (code != ERR_OK)
         return code;
     /* Where the value is what it was, the postmaster may not have begun yet. */
@@ -175,6 +212,30 @@ enum error_code pg_stop(struct pg_session *session, pid_t *ending, struct error 
         code = pg_pause(session, PG_POLL_US / 2, err);
     if (code == ERR_OK && ending)
         *ending = postmaster.pid;
+    server_process_detach(&postmaster);
+    pg_session_close(session);
+    return code;
+}
+
+enum error_code pg_stop_fast(struct pg_session *session, uint64_t wait_us, struct adapter_call *call,
+                             struct error *err)
+{
+    uint64_t until_us = clock_now_us() + wait_us;
+    struct server_process postmaster;
+    enum error_code code;
+
+    server_process_init(&postmaster);
+    if (!server_process_attach(&postmaster, pg_session_postmaster(session)))
+        return error_set(err, ERR_IO, "the server's process is not to be seen");
+    code = pg_run(session, "SELECT pg_sleep(60) FROM mha4rdb.stop_server('fast')", NULL, err);
+    if (code == ERR_IO) /* the shutdown ends this session, too */
+        code = ERR_OK;
+    while (code == ERR_OK && !server_process_is_dead(&postmaster) && clock_now_us() < until_us)
+        code = pg_pause(session, PG_POLL_US, err);
+    if (code == ERR_OK) {
+        call->ending = postmaster.pid;
+        call->kill_ending = true;
+    }
     server_process_detach(&postmaster);
     pg_session_close(session);
     return code;

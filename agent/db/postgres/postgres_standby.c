@@ -20,15 +20,25 @@
 #define STATE_FILE_REMOVED "58P01"
 #define PASSWORD_FILE "mha4rdb.pgpass" /* mha4rdb.store_password writes it */
 
-/* What this server has kept as a primary would hold its WAL for ever. */
-#define DROP_OWN_SLOTS                                                                                   \
-    "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_type = 'physical' " \
-    "AND NOT active AND NOT temporary AND slot_name LIKE 'mha4rdb\\_%'"
-
-static enum error_code resume_replay(struct pg_session *session, const struct pg_look *look,
-                                     struct error *err)
+enum error_code pg_refuse_recovery_target(const struct pg_known *known, struct error *err)
 {
-    return look->paused ? pg_run(session, "SELECT pg_wal_replay_resume()", NULL, err) : ERR_OK;
+    const char *name = known->recovery_target;
+
+    return !name[0] ? ERR_OK
+                    : error_set(err, ERR_REFUSED,
+                                "%s is set, so it cannot apply all that it receives, or be promoted; run: "
+                                "ALTER SYSTEM SET %s = ''; then stop "
+                                "this server, and its agent starts it again (if the setting is on its "
+                                "command line, remove it there)",
+                                name, name);
+}
+
+/* Never with a recovery target. */
+static enum error_code resume_replay(struct adapter *adapter, const struct pg_look *look, struct error *err)
+{
+    return look->paused && !adapter->known[LINE_OPS].recovery_target[0]
+               ? pg_run(&adapter->lines[LINE_OPS], "SELECT pg_wal_replay_resume()", NULL, err)
+               : ERR_OK;
 }
 
 /* ---- freeze ---- */
@@ -50,7 +60,7 @@ enum error_code pg_stop_receiving(struct adapter *adapter, struct adapter_call *
 {
     struct pg_session *session = &adapter->lines[LINE_OPS];
     struct operation operation = {adapter, call};
-    enum error_code code = resume_replay(session, look, err);
+    enum error_code code = resume_replay(adapter, look, err);
 
     return code == ERR_OK ? pg_end_receiver(session, look, next_look, &operation, err) : code;
 }
@@ -76,7 +86,9 @@ enum error_code pg_drain(struct adapter *adapter, struct adapter_call *call, str
         log_notice("recovery_min_apply_delay is set to 0: what was received is needed now");
         code = pg_set(session, "recovery_min_apply_delay", "0", err);
     }
-    while (code == ERR_OK && !look.drained && (code = resume_replay(session, &look, err)) == ERR_OK) {
+    while (code == ERR_OK && !look.drained && (code = resume_replay(adapter, &look, err)) == ERR_OK) {
+        if ((code = pg_refuse_recovery_target(&adapter->known[LINE_OPS], err)) != ERR_OK)
+            break;
         if (look.replayed != replayed) {
             replayed = look.replayed;
             moved_us = clock_now_us();
@@ -136,14 +148,29 @@ bool pg_source_of(const char *conninfo, char host[DB_TEXT_BYTES], unsigned *port
     return conninfo[0] != '\0';
 }
 
-static enum error_code store_password(struct pg_session *session, struct error *err)
+/* The server may log every statement with its parameters, but not the options of a login: so the password
+ * travels as one of those, in a session of its own. `spare` is not connected, before and after. */
+static enum error_code store_password(struct pg_session *spare, struct error *err)
 {
-    char password[DB_TEXT_BYTES];
+    char password[DB_TEXT_BYTES], options[PG_SETTING_BYTES + 2 * DB_TEXT_BYTES];
+    const char *usual = spare->options;
+    size_t used = (size_t)snprintf(options, PG_SETTING_BYTES, "%.990s -c mha4rdb.password=", usual);
     enum error_code code;
 
-    password_get_replication(session->settings, password);
-    code = pg_run(session, "SELECT mha4rdb.store_password($1)", PG_PARAMETERS(password), err);
+    password_get_replication(spare->settings, password);
+    for (const char *at = password; *at; at++) {
+        options[used++] = '\\';
+        options[used++] = *at;
+    }
+    options[used] = '\0';
+    spare->options = options;
+    code = pg_connect(spare, NULL, err);
+    spare->options = usual;
     explicit_bzero(password, sizeof password);
+    explicit_bzero(options, sizeof options);
+    if (code == ERR_OK)
+        code = pg_run(spare, "SELECT mha4rdb.store_password(current_setting('mha4rdb.password'))", NULL, err);
+    pg_session_close(spare);
     return code;
 }
 
@@ -172,11 +199,12 @@ static enum error_code make_slot(struct pg_session *source, const char *host, un
 }
 
 static void note_trouble(struct adapter *adapter, enum adapter_line line, Mha__DbTrouble kind,
-                         const char *text)
+                         bool while_streaming, const char *text)
 {
     struct pg_memory *memory = pg_memory_enter(adapter, line);
 
     memory->receiver_trouble = kind;
+    memory->trouble_while_streaming = while_streaming;
     snprintf(memory->receiver_text, sizeof memory->receiver_text, "%s", text);
     pg_memory_leave(adapter);
 }
@@ -193,8 +221,9 @@ static void note_failure(struct adapter *adapter, enum adapter_line line, const 
     else if (code == ERR_INVALID || (code == ERR_REFUSED && strcmp(source->state, STATE_FILE_REMOVED) == 0))
         kind = MHA__DB_TROUBLE__DB_TROUBLE_NOT_IN_LOG;
     snprintf(text, sizeof text, "it cannot receive from %.100s: %.300s", host, err->text);
+    /* A receiver streams for a moment before its source says that the WAL is gone. */
     note_trouble(adapter, line, code == ERR_OK ? MHA__DB_TROUBLE__DB_TROUBLE_NONE : kind,
-                 code == ERR_OK ? "" : text);
+                 kind == MHA__DB_TROUBLE__DB_TROUBLE_NOT_IN_LOG, code == ERR_OK ? "" : text);
 }
 
 /* Whatever fails at the source is tried again by pg_tend_receiver, as the server itself tries again. */
@@ -227,13 +256,17 @@ enum error_code pg_follow(struct adapter *adapter, struct adapter_call *call, st
     }
     make_conninfo(adapter->settings, call->order, conninfo);
     pg_slot_name(adapter->settings->node, slot);
-    code = resume_replay(session, &look, err);
+    pg_records_follow(&adapter->records, call->order->epoch);
+    code = resume_replay(adapter, &look, err);
     if (code != ERR_OK ||
         (look.streams && strcmp(look.conninfo, conninfo) == 0 && strcmp(look.slot, slot) == 0))
         return code;
     if (adapter->password_started_us != adapter->known[LINE_OPS].started_us &&
-        (code = store_password(session, err)) == ERR_OK)
+        (code = store_password(&adapter->lines[LINE_SWEEP], err)) == ERR_OK)
         adapter->password_started_us = adapter->known[LINE_OPS].started_us;
+    if (code ==
+        ERR_BUSY) /* no connection is free: its file is usually there, or pg_tend_receiver writes it */
+        code = ERR_OK;
     if (code == ERR_OK && !pg_rule_is_closed(look.standby_names))
         code = pg_alter(session, "synchronous_standby_names", RULE_CLOSED, err);
     if (code == ERR_OK && strcmp(look.slot, slot) != 0)
@@ -242,7 +275,7 @@ enum error_code pg_follow(struct adapter *adapter, struct adapter_call *call, st
         return code;
     prepare_source(adapter, call->order);
     code = pg_set(session, "primary_conninfo", conninfo, err);
-    return code == ERR_OK ? pg_run(session, DROP_OWN_SLOTS, NULL, err) : code;
+    return code == ERR_OK ? pg_drop_slots(session, true, err) : code;
 }
 
 /* ---- now and then ---- */
@@ -291,6 +324,23 @@ static bool is_stuck_on_a_history(struct adapter *adapter, const struct pg_look 
     return adapter->stuck_in_a_row >= STUCK_TENDS;
 }
 
+/* Its source streams to the agent, but not to the server: the slot is invalid there, for one. */
+static void note_stall(struct adapter *adapter, const struct pg_look *look, const char *host,
+                       bool source_is_well)
+{
+    uint64_t before = adapter->stalled_at;
+    char text[VIEW_TEXT_BYTES];
+
+    adapter->stalled_at = source_is_well && look->drained ? look->received : 0;
+    if (!before || adapter->stalled_at != before)
+        return;
+    snprintf(text, sizeof text,
+             "it receives nothing from %.100s, though the agent can stream from there; the server's log has "
+             "the receiver's error",
+             host);
+    note_trouble(adapter, LINE_TEND, MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS, true, text);
+}
+
 enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_look *look, struct error *err)
 {
     struct pg_session *session = &adapter->lines[LINE_TEND], *source = &adapter->source;
@@ -305,7 +355,9 @@ enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_look *
         adapter->stuck_in_a_row = 0;
         return ERR_OK;
     }
-    if ((code = store_password(session, err)) != ERR_OK) /* its file may have another one now */
+    source->deadline_us = 0;
+    if ((code = store_password(source, err)) != ERR_OK &&
+        code != ERR_BUSY) /* its file may have another one now */
         return code;
     source->deadline_us = clock_now_us() + SOURCE_US;
     code = make_slot(source, host, port, err);
@@ -314,6 +366,7 @@ enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_look *
     if (code == ERR_OK)
         code = try_stream(source, look, adapter->known[LINE_TEND].segment_bytes, err);
     note_failure(adapter, LINE_TEND, source, host, code, err);
+    note_stall(adapter, look, host, code == ERR_OK);
     pg_session_close(source);
     if (!is_stuck_on_a_history(adapter, look, code == ERR_OK))
         return code;
@@ -321,5 +374,5 @@ enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_look *
                 ": it is stopped, to start on that one",
                 look->history.timeline);
     adapter->stuck_in_a_row = 0;
-    return pg_run(session, "SELECT mha4rdb.stop_server('fast') WHERE pg_is_in_recovery()", NULL, err);
+    return pg_run(session, PG_STOP_STANDBY, NULL, err);
 }

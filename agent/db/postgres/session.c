@@ -17,15 +17,18 @@
  * no conversion. postgresql-receive has the same list. */
 #define SESSION_OPTIONS                                                                                    \
     "-c statement_timeout=0 -c lock_timeout=0 -c idle_session_timeout=0 "                                  \
-    "-c idle_in_transaction_session_timeout=0 -c exit_on_error=off -c default_transaction_read_only=off "  \
+    "-c idle_in_transaction_session_timeout=0 -c exit_on_error=off "                                       \
     "-c default_transaction_isolation=read\\ committed -c search_path=pg_catalog -c jit=off "              \
     "-c max_parallel_workers_per_gather=0 -c standard_conforming_strings=on -c quote_all_identifiers=off " \
     "-c array_nulls=on -c client_encoding=SQL_ASCII -c client_min_messages=warning -c datestyle=ISO "      \
     "-c intervalstyle=postgres -c extra_float_digits=3 -c bytea_output=hex"
-/* The replication account commits nothing, and the check reads the server's synchronous_commit through it. By
- * default the server replans a prepared statement on its first five runs, which would slow down a failover.
+/* The replication account commits nothing, and the check reads the server's synchronous_commit and
+ * default_transaction_read_only through it. By default the server replans a prepared statement on its first
+ * five runs, which would slow down a failover.
  */
-#define OWN_OPTIONS SESSION_OPTIONS " -c synchronous_commit=local -c plan_cache_mode=force_generic_plan"
+#define OWN_OPTIONS                                                                         \
+    SESSION_OPTIONS " -c synchronous_commit=local -c default_transaction_read_only=off -c " \
+                    "plan_cache_mode=force_generic_plan"
 #define TRANSACTION_TIMEOUT_VERSION 170000
 #define STATE_SHUTDOWN "57P01"
 #define STATE_NOT_READY "57P03"
@@ -142,6 +145,7 @@ static enum error_code explain_login(struct pg_session *session, struct error *e
             memcpy(session->state, at + 3, 5);
             text = at + 9 + (at[9] == ' ');
         }
+    session->password_asked = PQconnectionUsedPassword(session->connection);
     session->not_ready = strcmp(session->state, STATE_NOT_READY) == 0;
     if (strcmp(session->state, STATE_NO_CONNECTION_FREE) == 0)
         code = ERR_BUSY;
@@ -352,6 +356,23 @@ enum error_code pg_receive(struct pg_session *session, PGresult **result, struct
     else
         PQclear(last);
     return code;
+}
+
+bool pg_session_settle(struct pg_session *session)
+{
+    struct error ignored;
+
+    if (session->connection && PQtransactionStatus(session->connection) == PQTRANS_ACTIVE) {
+        if (!pg_has_answered(session))
+            return false;
+        pg_receive(session, NULL, &ignored);
+    }
+    /* An idle session is sent nothing but its end. */
+    if (session->connection &&
+        (PQstatus(session->connection) != CONNECTION_OK ||
+         poll(&(struct pollfd){.fd = PQsocket(session->connection), .events = POLLIN}, 1, 0) > 0))
+        pg_session_close(session);
+    return true;
 }
 
 enum error_code pg_receive_stream(struct pg_session *session, struct error *err)

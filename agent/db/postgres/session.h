@@ -30,6 +30,7 @@ struct pg_session {
     uint64_t deadline_us; /* of every call; 0: none. The owner's to set */
     char state[6];        /* SQLSTATE of the last error; "": none */
     bool not_ready;       /* the last login failed since the server starts, or shuts down */
+    bool password_asked;  /* by the server, at the last login that failed */
     bool told_to_quit; /* the postmaster has begun to end all its processes at once, and this one has said so
                         */
     int wake_fd;
@@ -80,6 +81,9 @@ enum error_code pg_send(struct pg_session *session, const char *statement, const
 enum error_code pg_receive(struct pg_session *session, PGresult **result, struct error *err);
 /* pg_receive would not wait. */
 bool pg_has_answered(struct pg_session *session);
+/* Before a session is used after a long time: takes the answer that was left, and closes it if the server has
+ * ended it. false: its statement is still running. */
+bool pg_session_settle(struct pg_session *session);
 /* After START_REPLICATION: ERR_OK once the first WAL or keepalive has come. The session is closed. */
 enum error_code pg_receive_stream(struct pg_session *session, struct error *err);
 /* Waits that long, unless the session is interrupted or its deadline passes. */

@@ -1,0 +1,114 @@
+"""The table mha4rdb.epoch is locked, emptied or restored from a dump: the dbworker goes on knowing its server's epoch."""
+
+import contextlib
+
+import pytest
+from clients import wait_for
+from dbworker import Refused
+from test_postgresql import node, pair, primary, promote, rule, take_over, timeline  # noqa: F401
+
+pytestmark = pytest.mark.kinds("postgresql")
+
+LOCK = "BEGIN; LOCK mha4rdb.epoch"
+IS_LOCKED = "EXISTS (SELECT FROM pg_locks WHERE relation = 'mha4rdb.epoch'::regclass AND mode = 'AccessExclusiveLock')"
+RESTORED = {
+    "emptied": "TRUNCATE mha4rdb.epoch",
+    "older": "TRUNCATE mha4rdb.epoch; INSERT INTO mha4rdb.epoch VALUES (1, 'n1', 1)",
+    "larger": "TRUNCATE mha4rdb.epoch; INSERT INTO mha4rdb.epoch SELECT n, 'other', 700 FROM generate_series(1, 900) n",
+    "larger, on an early timeline": "TRUNCATE mha4rdb.epoch; INSERT INTO mha4rdb.epoch VALUES (900, 'other', -899)",
+    "dropped": "DROP TABLE mha4rdb.epoch",
+}
+
+
+@contextlib.contextmanager
+def locked(server, *standbys):
+    with contextlib.closing(server.connect()) as connection:
+        connection.cursor().execute(LOCK)
+        server.query("INSERT INTO orders VALUES (1)", "app")  # takes the lock's record to the standbys
+        wait_for(lambda: all(standby.value(IS_LOCKED) for standby in standbys))
+        yield
+
+
+def is_ours(worker, epoch):
+    seen = worker.up()
+    return seen["written_epoch"] == epoch and not seen["foreign"]
+
+
+def test_a_standby_that_has_replayed_a_lock_takes_over(pair):  # noqa: F811
+    first, second = pair
+    second.wait(lambda o: o["written_epoch"] == 3)
+    began = timeline(first.server)
+    with locked(first.server, second.server):
+        assert is_ours(first, 3) and is_ours(second, 3)
+        rule(first, 3, 1, "n2", "n3")
+        first.server.kill()
+    take_over(second, 5)
+    assert second.server.orders() == {1} and timeline(second.server) == began + 2
+
+
+@pytest.mark.parametrize("remembers", [True, pytest.param(False, marks=pytest.mark.full)])
+def test_a_primary_that_crashed_with_the_lock_serves_again(primary, remembers, tmp_path):  # noqa: F811
+    began = timeline(primary.server)
+    with locked(primary.server):
+        primary.end()
+        primary.server.kill()
+    if not remembers:
+        primary.lock = str(tmp_path / "lock")
+    primary.server.start()
+    assert primary.server.value(IS_LOCKED)
+    assert primary.start().open(5)["open"] and is_ours(primary, 5)
+    assert timeline(primary.server) == began + 2 if remembers else timeline(primary.server) > began + 2
+
+
+@pytest.mark.full
+def test_a_lock_that_outlives_the_promotion_only_delays_the_row(node):  # noqa: F811
+    worker = node(1, "-c", "max_prepared_transactions=1")
+    worker.open(3)
+    worker.server.query(LOCK + "; PREPARE TRANSACTION 'restore'")
+    worker.server.kill()
+    worker.server.start()
+    assert worker.open(4)["open"] and is_ours(worker, 4)
+    worker.server.query("COMMIT PREPARED 'restore'")
+    wait_for(lambda: worker.server.value("(SELECT max(epoch) FROM mha4rdb.epoch)") == 4)
+
+
+@pytest.mark.parametrize("how", [how if how == "larger" else pytest.param(how, marks=pytest.mark.full) for how in RESTORED])
+def test_restored_rows_change_neither_epoch_nor_timeline(pair, how):  # noqa: F811
+    first, second = pair
+    second.wait(lambda o: o["written_epoch"] == 3)
+    began = timeline(first.server)
+    first.server.query(RESTORED[how] + "; INSERT INTO orders VALUES (1)")
+    wait_for(lambda: second.server.orders())
+    assert is_ours(first, 3) and is_ours(second, 3)
+    first.server.kill()
+    take_over(second, 5)
+    assert is_ours(second, 5) and second.server.orders() == {1} and timeline(second.server) == began + 2
+    second.end()
+    second.server.kill()
+    second.server.start()
+    assert is_ours(second.start(), 5)
+    second.open(6)
+    assert timeline(second.server) == began + 3
+
+
+@pytest.mark.full
+def test_a_new_standby_goes_by_the_epoch_that_it_follows(primary, node):  # noqa: F811
+    began = timeline(primary.server)
+    primary.server.query(RESTORED["larger, on an early timeline"])
+    wait_for(lambda: primary.server.value("EXISTS (SELECT FROM mha4rdb.epoch WHERE epoch = 3)"))
+    second = node(2)
+    second.follow(primary.server, 3)
+    second.wait(lambda o: o["written_epoch"] == 3 and o["drained"])
+    primary.server.kill()
+    take_over(second, 4)
+    assert timeline(second.server) == began + 1
+
+
+@pytest.mark.full
+def test_an_order_of_an_earlier_epoch_is_still_refused(primary):  # noqa: F811
+    primary.end()
+    primary.server.kill()
+    primary.server.start()
+    primary.start().up()
+    with pytest.raises(Refused, match="record of epoch 3"):
+        promote(primary, 2)
