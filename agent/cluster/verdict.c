@@ -86,7 +86,10 @@ static void describe_health(const struct policy_input *input, const struct polic
 {
     const char *seen = policy_node_health(input, node);
     const char *more = fault[0] ? fault : failing_of(input, node);
+    char suspicion[POLICY_WHY_BYTES];
 
+    if (strcmp(seen, "ok") == 0 && policy_is_suspect(input, node, suspicion, sizeof suspicion))
+        seen = suspicion;
     if (strcmp(seen, "ok") != 0)
         append(text, size, "%.500s%s%s", seen, more[0] ? "; " : "", more);
     else if (more[0])

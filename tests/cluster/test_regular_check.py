@@ -10,7 +10,7 @@ import pytest
 
 from bed.faults import halted
 from bed.host import wait_for
-from steps import fail_over, hand_over, kill_database, rejoin, rewrite
+from steps import fail_over, hand_over, kill_database, rewrite
 from test_gate import cluster_with_gates, code
 from test_gate_answers import metrics
 
@@ -135,9 +135,9 @@ def test_the_regular_check_looks_at_no_table(make_cluster):
 
     replica.server.query("SET GLOBAL general_log_file = '%s'" % path, "SET GLOBAL general_log = ON")
     wait_for("it has been checked twice", lambda: statements().count("SHOW GRANTS") >= 2, MINUTE_S, 0.5)
-    assert "information_schema.TABLES" not in statements()
+    assert "'MyISAM'" not in statements()
     cluster.mhactl("check", node=primary)
-    assert "information_schema.TABLES" in statements()
+    assert "'MyISAM'" in statements()
 
 
 @pytest.mark.full
@@ -148,10 +148,13 @@ def test_passing_states_raise_no_alarm(make_cluster, kind):
     hand_over(cluster, cluster.other(first), first)
     cluster.wait_in_sync()
     old, new, _ = fail_over(cluster, lambda node: node.power_off(), 60)
-    rejoin(cluster, old)
+    old.power_on()
+    cluster.wait_in_sync()
     result = cluster.mhactl("rebuild", "--node", old.name, node=new, timeout_s=120)
     assert result.returncode == 0, result
     cluster.wait_in_sync()
+    wait_for("a check is clean", lambda: cluster.mhactl("check", node=new).returncode == 0, 10, 0.5)
+    wait_everywhere(cluster, "the feature level allows maintenance", lambda s: not s["upgrade"], 30)
     assert cluster.mhactl("maintenance", old.name, "on", node=new).returncode == 0
     with halted(old.host, "mha4rdb-vipd"):
         wait_everywhere(cluster, "its health says so", lambda s: "vipd" in member(s, old)["health"], MINUTE_S)

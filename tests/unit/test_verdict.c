@@ -138,6 +138,16 @@ static void test_the_address_cannot_be_taken(void)
     CU_ASSERT_STRING_EQUAL(verdict.redundancy_lost, "nobody could take over from a; b: VIP: eth0 is down");
 }
 
+static void test_a_server_that_lacks_what_was_counted_on(void)
+{
+    all_well();
+    w.report[B].shortfall = (char *)"0-1-99";
+    judge();
+    CU_ASSERT_PTR_NOT_NULL(strstr(verdict.health[B - 1], "0-1-99"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(verdict.redundancy_lost, "0-1-99"));
+    CU_ASSERT_EQUAL(verdict.successors, 0);
+}
+
 static void test_a_message_of_several_lines(void)
 {
     all_well();
@@ -196,6 +206,7 @@ int main(void)
     static const struct policy_test tests[] = {
         {"no contradiction", test_no_contradiction},
         {"the address cannot be taken", test_the_address_cannot_be_taken},
+        {"a server that lacks what was counted on", test_a_server_that_lacks_what_was_counted_on},
         {"a message of several lines", test_a_message_of_several_lines},
         {"findings must last", test_findings_must_last},
         {"operations that keep failing", test_operations_that_keep_failing},
