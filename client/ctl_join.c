@@ -12,6 +12,8 @@
 
 #define ENTER_US (60 * 1000000ull)
 #define REPLICATES_US (600 * 1000000ull) /* its data may have to be copied first */
+#define ACCOUNT_US (60 * 1000000ull)
+#define CHECK_TIMEOUT_MS 30000
 /* Nobody tells by himself how far it is: so often is asked. */
 #define ASK_INTERVAL_NS 200000000
 
@@ -281,6 +283,52 @@ static enum ctl_exit ask_for_copy(struct ctl *ctl, const char *node)
     return result;
 }
 
+/* NULL: this host's check has logged in to the primary with its replication account, and has found that
+ * account on its own server too. */
+static const Mha__Finding *account_finding(const Mha__ControlReply *check)
+{
+    static const char *const names[] = {"replication-account-missing", "replication-login",
+                                        "server-not-checked"};
+
+    for (size_t i = 0; i < check->n_findings; i++)
+        for (size_t k = 0; k < sizeof names / sizeof names[0]; k++)
+            if (strcmp(check->findings[i]->name, names[k]) == 0)
+                return check->findings[i];
+    return NULL;
+}
+
+/* A host that stands by replicates by a shared account. It needs its own, which the agents make, on the day
+ * when it must replace the replica in the sync set. */
+static enum ctl_exit wait_for_account(struct ctl *ctl)
+{
+    uint64_t deadline_us = clock_now_us() + ACCOUNT_US;
+    Mha__CheckRequest check = MHA__CHECK_REQUEST__INIT;
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+
+    check.local = true;
+    request.body_case = MHA__CONTROL_REQUEST__BODY_CHECK;
+    request.check = &check;
+    for (;;) {
+        Mha__ControlReply *reply;
+        enum ctl_exit result = ctl_ask(ctl, &request, CHECK_TIMEOUT_MS, &reply);
+        bool late = clock_now_us() >= deadline_us;
+
+        if (result != CTL_OK)
+            return result;
+        const Mha__Finding *finding = account_finding(reply);
+        if (finding && late)
+            fprintf(ctl->err,
+                    "mhactl join: this host is a member, but its replication account is not known to work: "
+                    "%s\n    %s\n",
+                    finding->problem, finding->remedy);
+        result = finding ? CTL_REFUSED : CTL_OK;
+        control_client_reply_free(reply);
+        if (result == CTL_OK || late)
+            return result;
+        sleep(1); /* each check costs its server some dozens of statements */
+    }
+}
+
 static void print_end(struct ctl *ctl, const Mha__StatusReply *status, const char *text)
 {
     if (ctl->json) {
@@ -294,11 +342,12 @@ static void print_end(struct ctl *ctl, const Mha__StatusReply *status, const cha
         fprintf(ctl->out, "%s\n", status->changing);
 }
 
-static enum ctl_exit wait_until_done(struct ctl *ctl, const char *cluster)
+static enum ctl_exit wait_until_done(struct ctl *ctl, const char *cluster, bool arbiter)
 {
     uint64_t deadline_us = clock_now_us() + REPLICATES_US;
     enum join_progress progress = JOIN_GOES_ON;
     char last[512] = "", text[512] = "";
+    enum ctl_exit result = CTL_OK;
     bool copied = false;
 
     while (progress != JOIN_DONE) {
@@ -308,9 +357,11 @@ static enum ctl_exit wait_until_done(struct ctl *ctl, const char *cluster)
             ctl_ask_status(ctl, cluster, false, &reply); /* which says why there is none */
         if (reply) {
             progress = join_progress(reply->status, text, sizeof text);
-            if (progress == JOIN_DONE)
+            if (progress == JOIN_DONE && !arbiter)
+                result = wait_for_account(ctl);
+            if (progress == JOIN_DONE && result == CTL_OK)
                 print_end(ctl, reply->status, text);
-            else if (strcmp(text, last) != 0)
+            else if (progress != JOIN_DONE && strcmp(text, last) != 0)
                 fprintf(ctl->err, "%s\n", text);
             memcpy(last, text, sizeof last);
             if (progress == JOIN_WANTS_COPY && !copied)
@@ -324,7 +375,7 @@ static enum ctl_exit wait_until_done(struct ctl *ctl, const char *cluster)
         if (progress != JOIN_DONE)
             wait_a_moment();
     }
-    return CTL_OK;
+    return result;
 }
 
 /* Every user of this host sees the arguments of its programs, and whoever asks from here with the code gets
@@ -389,5 +440,5 @@ enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv)
     explicit_bzero(joining.code, sizeof joining.code);
     if (joining.arbiter && strcmp(ctl->socket, CONTROL_SOCKET) == 0)
         ctl->socket = CONTROL_ARBITER_SOCKET;
-    return result == CTL_OK && !joining.dry_run ? wait_until_done(ctl, cluster) : result;
+    return result == CTL_OK && !joining.dry_run ? wait_until_done(ctl, cluster, joining.arbiter) : result;
 }
