@@ -24,7 +24,7 @@ const struct catalogue_group catalogue_postgresql[] = {
               "default_transaction_isolation exit_on_error extra_float_digits "
               "idle_in_transaction_session_timeout idle_session_timeout intervalstyle jit lock_timeout "
               "max_parallel_workers_per_gather plan_cache_mode quote_all_identifiers search_path "
-              "standard_conforming_strings statement_timeout transaction_timeout"},
+              "standard_conforming_strings statement_timeout transaction_timeout work_mem"},
     {PG, OVERRIDDEN | REQUIRED,
      .names = "default_transaction_read_only synchronous_commit"},
 
@@ -131,7 +131,7 @@ const struct catalogue_group catalogue_postgresql[] = {
               "huge_page* maintenance_* max_files_per_process max_notify_queue_pages max_parallel_* "
               "max_pred_locks_* max_stack_depth min_dynamic_shared_memory multixact_member_buffers "
               "multixact_offset_buffers notify_buffers serializable_buffers shared_buffers shared_memory_* "
-              "subtransaction_buffers temp_* transaction_buffers work_mem"},
+              "subtransaction_buffers temp_* transaction_buffers"},
     /* Plans, and vacuum. */
     {PG, IRRELEVANT,
      .names = "autovacuum_* constraint_exclusion cpu_* cursor_tuple_fraction default_statistics_target "
