@@ -5,19 +5,23 @@
 #include <unistd.h>
 
 #include "agent/api/api.h"
+#include "common/base/config.h"
 #include "common/base/notify.h"
 #include "common/replica/program.h"
 #include "common/replica/verify.h"
 
-enum own_option { OWN_DBWORKER, OWN_REBUILD };
+enum own_option { OWN_DBWORKER, OWN_REBUILD, OWN_GET };
 
 static const char usage[] = "usage: mha4rdb-agent [-c FILE] [-w DBWORKER] [-r REBUILD] [-t | -T] [-V] [-h]\n"
+                            "       mha4rdb-agent [-c FILE] -g KEY\n"
                             "       mha4rdb-agent --verify-store DIR\n"
                             "  -c FILE      configuration (default /etc/mha4rdb/agent.conf)\n"
                             "  -w DBWORKER  path of mha4rdb-dbworker (default: beside this program)\n"
                             "  -r REBUILD   path of mha4rdb-rebuild (default: beside this program)\n"
                             "  -t           check the configuration and exit\n"
                             "  -T           the same, and print the settings in force, defaults included\n"
+                            "  -g KEY       print what the file gives KEY, such as database.kind, and exit:\n"
+                            "               0 printed, 1 not set, 2 the file cannot be read\n"
                             "  --verify-store DIR\n"
                             "               tell what an agent's data_dir holds, without changing anything,\n"
                             "               and exit: 0 sound, 1 damaged, 2 not checked; it must be stopped\n"
@@ -101,11 +105,22 @@ static void warn_of_blanks(const char *path, const char *password)
             path);
 }
 
+static int print_value(const char *path, const char *key)
+{
+    struct error err;
+    bool printed = config_print_value(path, key, stdout, &err);
+
+    if (err.code != ERR_OK)
+        log_error("%s", err.text);
+    return printed ? 0 : err.code == ERR_OK ? PROGRAM_EXIT_FATAL : PROGRAM_EXIT_USAGE;
+}
+
 int main(int argc, char **argv)
 {
     static struct agent_settings settings;
     static char dbworker_path[PATH_MAX], rebuild_path[PATH_MAX];
-    struct program_option own[] = {[OWN_DBWORKER] = {.letter = 'w'}, [OWN_REBUILD] = {.letter = 'r'}};
+    struct program_option own[] = {
+        [OWN_DBWORKER] = {.letter = 'w'}, [OWN_REBUILD] = {.letter = 'r'}, [OWN_GET] = {.letter = 'g'}};
     struct program program = {.name = "mha4rdb-agent",
                               .usage = usage,
                               .config_path = "/etc/mha4rdb/agent.conf",
@@ -119,6 +134,8 @@ int main(int argc, char **argv)
     if (!program_read_options(&program, argc, argv, &exit_status))
         return exit_status;
     log_open(program.name, LOG_LEVEL_INFO);
+    if (own[OWN_GET].value)
+        return print_value(program.config_path, own[OWN_GET].value);
     if (agent_settings_read(program.config_path, &settings, &err) != ERR_OK) {
         log_error("%s", err.text);
         return PROGRAM_EXIT_USAGE;

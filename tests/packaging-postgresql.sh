@@ -84,7 +84,7 @@ generated() {
 	[ "$2" != member ] || : >"$work/host/run/mha4rdb-member"
 	# shellcheck disable=SC2086,SC2016 # words; the inner shell's
 	unshare $as_root --mount sh -ec 'mount --bind "$1/usr/libexec" /usr/libexec; mount --bind "$2/run" /run; mount --bind "$2/etc" /etc
-		for generator in "$1"/usr/lib/systemd/system-generators/*; do "$generator" "$2/output"; done
+		for generator in "$1"/usr/lib/systemd/system-generators/*; do PATH=$1/usr/sbin:$PATH "$generator" "$2/output"; done
 		cd "$2/output"; ls' - "$root" "$work/host" || echo "a generator has failed"
 }
 

@@ -270,8 +270,8 @@ if command -v systemd-analyze >/dev/null; then
 		[ "$(id -u)" != 0 ] || as_root=
 		mkdir "$1"
 		# shellcheck disable=SC2086,SC2016 # words; the inner shell's
-		unshare $as_root --mount sh -ec 'mount --bind "$1/etc" /etc/systemd/system; mount --bind "$1/run" /run; exec "$2" "$3"' \
-			- "$work" "$host/usr/lib/systemd/system-generators/mha4rdb-generator" "$1" || fail "mha4rdb-generator"
+		unshare $as_root --mount sh -ec 'mount --bind "$1/etc" /etc/systemd/system; mount --bind "$1/run" /run; PATH=$4:$PATH exec "$2" "$3"' \
+			- "$work" "$host/usr/lib/systemd/system-generators/mha4rdb-generator" "$1" "$host/usr/sbin" || fail "mha4rdb-generator"
 	}
 	generate "$work/foreign"
 	[ -z "$(ls "$work/foreign")" ] || fail "mha4rdb-generator: changes the units of a server that is no member's"
@@ -371,7 +371,7 @@ done
 
 # The unit of a MariaDB server may have MySQL's drop-in, too: a stop is left to systemd then.
 sleep 60 &
-MAINPID=$! "$host/usr/libexec/mha4rdb/mysqld-stop" "$host/usr/share/doc/mha4rdb/samples/agent.conf" || fail "mysqld-stop on MariaDB"
+PATH=$host/usr/sbin:$PATH MAINPID=$! "$host/usr/libexec/mha4rdb/mysqld-stop" "$host/usr/share/doc/mha4rdb/samples/agent.conf" || fail "mysqld-stop on MariaDB"
 kill $! || fail "mysqld-stop kills a MariaDB server"
 
 # A start that is to follow reaches the server by its unit's MYSQLD_OPTS, and where the unit knows none by a file of its own.

@@ -166,6 +166,54 @@ void config_file_close(struct config_file *file)
     config_destroy(&file->config);
 }
 
+static bool print_setting(const config_setting_t *setting, FILE *out)
+{
+    int type = setting ? config_setting_type(setting) : CONFIG_TYPE_NONE;
+
+    if (type == CONFIG_TYPE_STRING)
+        return fprintf(out, "%s\n", config_setting_get_string(setting)) > 0;
+    if (type == CONFIG_TYPE_BOOL)
+        return fprintf(out, "%s\n", config_setting_get_bool(setting) ? "true" : "false") > 0;
+    return (type == CONFIG_TYPE_INT || type == CONFIG_TYPE_INT64) &&
+           fprintf(out, "%lld\n", config_setting_get_int64(setting)) > 0;
+}
+
+static bool print_despite_mistakes(const char *path, const char *key, FILE *out)
+{
+    const char *dot = strchr(key, '.'), *value;
+    struct text alone = {0};
+    size_t size, length;
+    char group[64], *text = read_text(path, &size);
+    config_t config;
+    bool printed;
+
+    snprintf(group, sizeof group, "%.*s", dot ? (int)(dot - key) : 0, key);
+    value = text ? config_text_find_string(text, group, dot ? dot + 1 : key, &length) : NULL;
+    if (value)
+        text_add(&alone, "value = %.*s;\n", (int)length, value);
+    config_init(&config);
+    printed = value && !alone.failed && !include_line(alone.data) &&
+              config_read_string(&config, alone.data) && print_setting(config_lookup(&config, "value"), out);
+    config_destroy(&config);
+    text_free(&alone);
+    free(text);
+    return printed;
+}
+
+bool config_print_value(const char *path, const char *key, FILE *out, struct error *err)
+{
+    struct config_file file;
+    bool printed;
+
+    *err = (struct error){0};
+    if (config_file_open(&file, path, err) == ERR_OK)
+        printed = print_setting(config_lookup(&file.config, key), out);
+    else
+        printed = print_despite_mistakes(path, key, out);
+    config_file_close(&file);
+    return printed;
+}
+
 void config_fail(struct config_file *file, const config_setting_t *at, const char *format, ...)
 {
     char text[ERROR_TEXT_BYTES];

@@ -33,6 +33,12 @@ void config_show_default(struct config_file *file, const config_setting_t *group
 enum error_code config_file_open(struct config_file *file, const char *path, struct error *err);
 void config_file_close(struct config_file *file);
 
+/* For scripts: prints the value that the file gives `key` ("data_dir", "database.kind") as one line, and
+ * judges no other setting. A string is also found in a file with a syntax error, where it can be made out: a
+ * server must be stopped safely while somebody edits the file. Returns whether a value was printed; err->code
+ * says what is wrong with the file either way. */
+bool config_print_value(const char *path, const char *key, FILE *out, struct error *err);
+
 /* Records "path:line: problem; remedy" unless a problem is there already. `at` NULL: the whole file. */
 void config_fail(struct config_file *file, const config_setting_t *at, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

@@ -241,6 +241,52 @@ char *config_text_mend(const char *text)
     return out;
 }
 
+/* ---- what can still be made out ---- */
+
+/* A quote that is left open spoils only its own line. */
+static struct token next_token_in_line(struct scan *scan)
+{
+    struct token token = next_token(scan);
+
+    if (token.kind == TOKEN_STRING && (!token.closed || token.last_line > token.line)) {
+        token.kind = TOKEN_OTHER_QUOTES;
+        *scan = (struct scan){token.start + strcspn(token.start, "\n"), token.line};
+    }
+    return token;
+}
+
+static bool is_word(const struct token *token, const char *word)
+{
+    return token->kind == TOKEN_WORD && token->length == strlen(word) &&
+           strncmp(token->start, word, token->length) == 0;
+}
+
+/* A group counts at any depth: one above it may never have been closed. */
+const char *config_text_find_string(const char *text, const char *group, const char *key, size_t *length)
+{
+    struct scan scan = {text + text_mark_size(text), 1};
+    struct token name = {0}, before = {0}, token;
+    int depth = 0, wanted_depth = group[0] ? -1 : 0;
+
+    for (; (token = next_token_in_line(&scan)).kind != TOKEN_END; name = before, before = token) {
+        bool is_value = is_mark(&before, "=:");
+
+        if (is_mark(&token, "{(")) {
+            depth++;
+            if (is_value && is_word(&name, group))
+                wanted_depth = depth;
+        } else if (is_mark(&token, "})") && depth > 0) {
+            if (depth-- == wanted_depth)
+                wanted_depth = -1;
+        } else if (token.kind == TOKEN_STRING && is_value && depth == wanted_depth && is_word(&name, key)) {
+            for (struct token part = token; part.kind == TOKEN_STRING; part = next_token_in_line(&scan))
+                *length = (size_t)(part.start + part.length - token.start);
+            return token.start;
+        }
+    }
+    return NULL;
+}
+
 /* ---- what is wrong ---- */
 
 /* Where the reading stands: within brackets, and what belongs there next. */

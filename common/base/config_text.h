@@ -1,8 +1,5 @@
 /* config_text.h - the text of a configuration file as people type and save it, before libconfig reads it and
- * after it has refused to. Pure: no file is touched.
- *
- * What is mended here is plain also to the shell scripts that read the same file (mysqld-stop); all else is
- * explained. */
+ * after it has refused to. Pure: no file is touched. */
 #ifndef MHA_BASE_CONFIG_TEXT_H
 #define MHA_BASE_CONFIG_TEXT_H
 
@@ -24,5 +21,9 @@ char *config_text_mend(const char *text);
 
 /* What is wrong with a text that libconfig took for a syntax error. false: nothing that is known here. */
 bool config_text_explain(const char *text, struct config_mistake *out);
+
+/* In a text with mistakes: the quoted value of `key` in the group `group` ("": at the top), as it is written.
+ * NULL: there is none that could be made out. */
+const char *config_text_find_string(const char *text, const char *group, const char *key, size_t *length);
 
 #endif

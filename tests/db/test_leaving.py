@@ -10,7 +10,7 @@ import pytest
 
 from clients import create_orders
 from mysql_server import MYSQL
-from sql_server import ROOT
+from sql_server import BUILD, ROOT
 
 pytestmark = pytest.mark.kinds("mariadb", "mysql")
 
@@ -18,6 +18,7 @@ pytestmark = pytest.mark.kinds("mariadb", "mysql")
 def leave(worker):
     """As the package's removal does, once the agent has stopped."""
     environment = {**os.environ, "PATH": f"{MYSQL}/bin:{os.environ['PATH']}" if worker.server.kind == "mysql" else os.environ["PATH"]}
+    environment["PATH"] = f"{BUILD}:{environment['PATH']}"
     return subprocess.run([os.path.join(ROOT, "packaging/libexec/leave-server"), worker.config], env=environment, check=True, timeout=40,
                           capture_output=True, text=True).stdout
 

@@ -15,6 +15,7 @@ from clients import Raw, Writer, create_orders, stalls, values, wait_for
 from dbworker import Refused
 from mysql_server import MYSQL
 from priority import urgent
+from sql_server import BUILD
 
 pytestmark = pytest.mark.kinds("mysql")
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -610,7 +611,7 @@ def test_the_accounts_are_made_on_an_open_server_and_on_a_closed_one(server):
 
 def stop(server, worker):
     """As systemd does: ExecStop, then SIGTERM to what is left; the server's exit status."""
-    environment = {**os.environ, "MAINPID": str(server.process.pid), "PATH": f"{MYSQL}/bin:" + os.environ["PATH"]}
+    environment = {**os.environ, "MAINPID": str(server.process.pid), "PATH": f"{BUILD}:{MYSQL}/bin:" + os.environ["PATH"]}
     subprocess.run([os.path.join(ROOT, "packaging/libexec/mysqld-stop"), worker.config], env=environment, check=True, timeout=30)
     if server.process.poll() is None:
         server.process.terminate()
@@ -638,8 +639,14 @@ def three_that_wait(first, second):
 def test_a_server_with_waiting_commits_is_killed(pair):
     """A clean shutdown tells their clients "committed" (tried: all of them, after 11 s) though the replica has nothing."""
     first, _second = pair
+    with open(first.config, "r+") as f:
+        text, comments = re.subn(r"database = \{", '\\g<0>\n// kind = "mariadb";\n', f.read())
+        f.seek(0)
+        f.write(text)
+    assert comments == 1
     waiting = three_that_wait(*pair)
-    assert stop(first.server, first) == -9
+    with first.asleep():  # it would kill the server, too
+        assert stop(first.server, first) == -9
     for writer in waiting:
         writer.join(10)
         assert writer.told and writer.told != "ok"
