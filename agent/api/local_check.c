@@ -8,6 +8,7 @@
 #include "agent/api/findings.h"
 #include "agent/api/hooks_check.h"
 #include "agent/api/reach.h"
+#include "agent/api/rebuild_check.h"
 #include "agent/api/server_places.h"
 #include "agent/db/catalogue.h"
 #include "agent/vip/place.h"
@@ -378,6 +379,9 @@ bool local_check_step(struct local_check *check)
     judge_vip(check);
     judge_numbers(check);
     hooks_check(agent->config_path, &check->findings);
+    if (!check->switchover)
+        rebuild_check(agent->settings, agent->step.input.db ? agent->step.input.db->version : "",
+                      &check->findings);
     if (check->switchover && check->target)
         server_places_check(agent, check->target, &check->findings);
     answer(check);

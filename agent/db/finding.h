@@ -70,6 +70,7 @@
     FINDING(BINLOG_FILTER, "binlog-filter", NULL) \
     FINDING(LOST_AND_FOUND, "lost-and-found", "datadir") \
     FINDING(REBUILD_PROGRAM, "rebuild-program", "rebuild") \
+    FINDING(REBUILD_SOCKET, "rebuild-socket", "rebuild") \
     FINDING(GUARD_MISSING, "guard-missing", "shared_preload_libraries") \
     FINDING(CONFIGURATION_ERROR, "configuration-error", "configuration") \
     /* what is in a server */ \

@@ -306,6 +306,7 @@ ELSEWHERE = {
     "program-cannot-apply": "cluster/upgrade/test_next.py::test_todays_programs_put_back",
     "hooks-down": "cluster/test_remedies_hosts.py::test_hooks_that_nobody_runs",
     "numbers-reset": "cluster/test_reset.py::test_reset_of_the_primary",
+    "rebuild-socket": "cluster/test_rebuild_tools.py::test_a_socket_that_nobody_listens_on",
     "rebuild-program": "cluster/test_operator.py::test_check_names_a_program_that_a_rebuild_lacks",
 }
 
