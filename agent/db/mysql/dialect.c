@@ -16,6 +16,9 @@ struct row {
 /* A number until 11.8, a word since 12.0: OFF, ON, and two that forbid more. */
 #define MARIADB_IS_READ_ONLY "(CAST(@@global.read_only AS CHAR) NOT IN ('0', 'OFF'))"
 
+#define LOADED_PLUGINS \
+    "SELECT PLUGIN_NAME, PLUGIN_LIBRARY FROM information_schema.PLUGINS WHERE PLUGIN_LIBRARY IS NOT NULL"
+
 #define OTHER_TABLES                                                                                       \
     "COUNT(*), MIN(name), SUBSTRING_INDEX(GROUP_CONCAT(name ORDER BY name SEPARATOR ', '), ', ', 3) FROM " \
     "(SELECT CONCAT('`', TABLE_SCHEMA, '`.`', TABLE_NAME, '`') AS name FROM " DIALECT_TABLES_AT_RISK       \
@@ -343,6 +346,7 @@ static const struct row rows[] = {
     {STATEMENT_CHECK_KEYS, MARIADB,
      "SET STATEMENT max_statement_time = 3 FOR SELECT " KEYLESS_TABLES("INNODB_SYS_")},
     /* There may be more such tables, one for each of gtid_pos_auto_engines. */
+    {STATEMENT_LOADED_PLUGINS, MARIADB, LOADED_PLUGINS},
     {STATEMENT_CHECK_POSITIONS, MARIADB,
      "SELECT MIN(ENGINE) FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'mysql' AND TABLE_NAME LIKE "
      "'gtid_slave_pos%' HAVING SUM(ENGINE = 'InnoDB') = 0"},
@@ -600,6 +604,7 @@ static const struct row rows[] = {
      "FILTER_RULE <> ''"},
     {STATEMENT_CHECK_TABLES, MYSQL, "SELECT /*+ MAX_EXECUTION_TIME(5000) */ " OTHER_TABLES},
     {STATEMENT_CHECK_KEYS, MYSQL, "SELECT /*+ MAX_EXECUTION_TIME(3000) */ " KEYLESS_TABLES("INNODB_")},
+    {STATEMENT_LOADED_PLUGINS, MYSQL, LOADED_PLUGINS},
     {STATEMENT_CHECK_PLUGINS, MYSQL,
      "SELECT PLUGIN_NAME, PLUGIN_STATUS = 'ACTIVE' FROM information_schema.PLUGINS WHERE PLUGIN_NAME IN "
      "('rpl_semi_sync_source', 'rpl_semi_sync_replica', 'clone')"},

@@ -172,6 +172,7 @@ enum statement {
     STATEMENT_CHECK_POSITIONS, /* MariaDB only: the engine of its position as a replica, if that is not InnoDB
                                 */
     STATEMENT_CHECK_PLUGINS,
+    STATEMENT_LOADED_PLUGINS,   /* name and library */
     STATEMENT_CHECK_FILTERS,    /* MySQL only: replication filters, set before there is a source */
     STATEMENT_CHECK_OLD_PLUGIN, /* a row if the plugin ?1 is loaded, or is to be at each start */
     STATEMENT_CHECK_OWN_EVENTS,

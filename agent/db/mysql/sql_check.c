@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/db/mysql/option_files.h"
 #include "agent/db/mysql/sql.h"
 #include "agent/db/mysql/sql_check_settings.h"
 #include "agent/db/password.h"
@@ -393,6 +394,8 @@ enum error_code sql_check(struct adapter *adapter, struct adapter_call *call,
     if (code == ERR_OK && session_connected(session)) {
         code = request->switchover ? check_switchover(adapter, session, out, err)
                                    : check_all(adapter, session, request, out, err);
+        if (code == ERR_OK)
+            code = option_files_check(session, call, request->server, out, err);
     }
     session_close(session); /* it is seldom needed: a slot less that is taken */
     if (sql_stopped(call, err) != ERR_OK)

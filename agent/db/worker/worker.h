@@ -58,6 +58,7 @@ struct operation {
 struct check_order {
     uint64_t id;
     bool switchover, copies, regular;
+    pid_t server;             /* when it was begun */
     char host[DB_TEXT_BYTES]; /* "": no login there */
     unsigned port;
 };

@@ -32,6 +32,7 @@ static void check_job(void *context)
     struct worker *worker = context;
     const struct check_order *order = &worker->checking;
     struct check_request request = {
+        .server = order->server,
         .booted_writable = worker->booted_writable,
         .switchover = order->switchover,
         .source_host = order->host,
@@ -53,6 +54,7 @@ static void begin(struct worker *worker, const struct check_order *order)
         return;
     }
     worker->checking = *order;
+    worker->checking.server = worker->server.pid;
     worker->check_error = (struct error){0};
     worker->check_call.deadline_us = now_us + CHECK_LIMIT_US;
     atomic_store(&worker->check_call.stop, STOP_NONE);
