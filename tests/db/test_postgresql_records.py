@@ -112,3 +112,14 @@ def test_an_order_of_an_earlier_epoch_is_still_refused(primary):  # noqa: F811
     primary.start().up()
     with pytest.raises(Refused, match="record of epoch 3"):
         promote(primary, 2)
+
+
+def test_a_primary_works_while_a_restore_has_dropped_the_schema(pair):  # noqa: F811
+    first, second = pair
+    second.wait(lambda o: o["written_epoch"] == 3)
+    first.server.query("DROP SCHEMA mha4rdb CASCADE")
+    wait_for(lambda: second.server.value("to_regnamespace('mha4rdb') IS NULL"))
+    assert is_ours(first, 3) and is_ours(second, 3)
+    second.server.kill()
+    assert rule(first, 3, 0)["open"]
+    first.server.query("INSERT INTO orders VALUES (1)", "app")

@@ -7,11 +7,13 @@
 
 #include "agent/db/postgres/record.h"
 #include "agent/db/postgres/rule.h"
+#include "common/base/clock.h"
 
 #define HISTORY_BYTES_MAX "16777216"
 /* An idle standby's startup process is between two waits now and then. */
 #define STARTING_LOOKS 3
 #define STARTING_PAUSE_US 2000
+#define SCHEMA_RETRY_US 10000000
 
 #define CONSTANTS                                                                                        \
     "SELECT current_setting('server_version'), current_setting('data_directory'), s.system_identifier, " \
@@ -22,8 +24,8 @@
 
 /* The processes are listed first, and the positions read afterwards. It reads no table, so no lock holds it
  * up. */
-#define PREPARE_LOOK                                                                                        \
-    "PREPARE mha4rdb_look(text) AS SELECT CASE WHEN NOT pg_is_in_recovery() THEN "                          \
+#define PREPARE_LOOK(has_file)                                                                              \
+    "DEALLOCATE ALL; PREPARE mha4rdb_look(text) AS SELECT CASE WHEN NOT pg_is_in_recovery() THEN "          \
     "pg_current_wal_flush_lsn() END, "                                                                      \
     "pg_last_wal_replay_lsn(), pg_last_wal_receive_lsn(), a.startup, a.receivers > 0, a.waiting, "          \
     "(pg_stat_get_wal_receiver()).status = 'streaming', "                                                   \
@@ -31,8 +33,8 @@
     "greatest(0, extract(epoch FROM clock_timestamp() - pg_last_xact_replay_timestamp()) * 1000)::bigint, " \
     "(extract(epoch FROM current_setting('recovery_min_apply_delay')::interval) * 1000)::bigint, "          \
     "current_setting('primary_conninfo'), current_setting('primary_slot_name'), "                           \
-    "current_setting('synchronous_standby_names'), current_setting('fsync')::boolean, w.count, w.flushed, " \
-    "mha4rdb.read_wal($1, 0, 1) IS NOT NULL "                                                               \
+    "current_setting('synchronous_standby_names'), current_setting('fsync')::boolean, w.count, "            \
+    "w.flushed, " has_file " "                                                                              \
     "FROM (SELECT max(wait_event) FILTER (WHERE backend_type = 'startup') AS startup, "                     \
     "count(*) FILTER (WHERE backend_type = 'walreceiver') AS receivers, "                                   \
     "count(*) FILTER (WHERE wait_event = 'SyncRep') AS waiting, pg_is_in_recovery() AS replays "            \
@@ -40,6 +42,8 @@
     "CROSS JOIN (SELECT count(*), string_agg(flush_lsn::text, ' ' ORDER BY flush_lsn DESC) AS flushed "     \
     "FROM pg_stat_get_wal_senders() "                                                                       \
     "WHERE sync_priority > 0) w"
+#define USUAL_LOOK PREPARE_LOOK("mha4rdb.read_wal($1, 0, 1) IS NOT NULL")
+#define LOOK_WITHOUT_SCHEMA PREPARE_LOOK("$1 IN (SELECT name FROM pg_ls_waldir())")
 enum {
     FLUSHED,
     REPLAYED,
@@ -115,12 +119,31 @@ static enum error_code learn_timelines(struct pg_session *session, struct pg_kno
         return code;
     for (int i = 0; i < PQntuples(files) && code == ERR_OK && !found; i++)
         code = read_history(session, PQgetvalue(files, i, 0), &known->history, &found, err);
-    if (!found)
-        known->history = (struct timeline_history){.timeline = 1};
-    known->highest = PQntuples(files) ? (uint32_t)strtoul(PQgetvalue(files, 0, 0), NULL, 16) : 1;
-    known->replayed_on = 0;
+    if (code == ERR_OK) {
+        if (!found)
+            known->history = (struct timeline_history){.timeline = 1};
+        known->highest = PQntuples(files) ? (uint32_t)strtoul(PQgetvalue(files, 0, 0), NULL, 16) : 1;
+        known->replayed_on = 0;
+    }
     PQclear(files);
     return code;
+}
+
+/* After ERR_REFUSED: the schema mha4rdb, something in it, or a right is missing. */
+static bool lacks_schema(const struct pg_session *session)
+{
+    return strncmp(session->state, "42", 2) == 0 || strcmp(session->state, "3F000") == 0;
+}
+
+/* A restore of the database drops the schema, and grants its use again only at its very end. The timelines
+ * that were read before will do meanwhile, with a slower look. Returns `code` where that is not the case. */
+static enum error_code do_without_schema(struct pg_session *session, struct pg_known *known,
+                                         enum error_code code, struct error *err)
+{
+    if (code != ERR_REFUSED || !lacks_schema(session) || !known->has_timelines)
+        return code;
+    known->schema_retry_us = clock_now_us() + SCHEMA_RETRY_US;
+    return pg_run(session, LOOK_WITHOUT_SCHEMA, NULL, err);
 }
 
 static enum error_code learn(struct pg_session *session, struct pg_known *known, struct error *err)
@@ -131,7 +154,7 @@ static enum error_code learn(struct pg_session *session, struct pg_known *known,
     if (code != ERR_OK)
         return code;
     if (known->started_us != number_at(result, 3))
-        known->caught_up = false;
+        known->caught_up = known->has_timelines = false;
     snprintf(known->version, sizeof known->version, "PostgreSQL %.*s",
              (int)strcspn(PQgetvalue(result, 0, 0), " "), PQgetvalue(result, 0, 0));
     snprintf(known->data_directory, sizeof known->data_directory, "%s", PQgetvalue(result, 0, 1));
@@ -141,8 +164,11 @@ static enum error_code learn(struct pg_session *session, struct pg_known *known,
     known->segment_bytes = number_at(result, 5);
     snprintf(known->recovery_target, sizeof known->recovery_target, "%s", PQgetvalue(result, 0, 6));
     PQclear(result);
+    known->schema_retry_us = 0;
     if ((code = learn_timelines(session, known, err)) == ERR_OK &&
-        (code = pg_run(session, "DEALLOCATE ALL; " PREPARE_LOOK, NULL, err)) == ERR_OK)
+        (code = pg_run(session, USUAL_LOOK, NULL, err)) == ERR_OK)
+        known->has_timelines = true;
+    if ((code = do_without_schema(session, known, code, err)) == ERR_OK)
         known->connection = session->connections;
     return code;
 }
@@ -283,6 +309,8 @@ static enum error_code look_once(struct pg_session *session, struct pg_known *kn
     code = pg_query(session, statement, NULL, &row, err);
     if (code == ERR_REFUSED && strcmp(session->state, "55000") == 0) /* its recovery has ended meanwhile */
         code = pg_query(session, statement, NULL, &row, err);
+    if (code == ERR_REFUSED && (code = do_without_schema(session, known, code, err)) == ERR_OK)
+        code = pg_query(session, statement, NULL, &row, err);
     if (code != ERR_OK)
         return code;
     take_row(row, known, out);
@@ -294,7 +322,9 @@ static enum error_code look_once(struct pg_session *session, struct pg_known *kn
 static enum error_code look(struct pg_session *session, struct pg_known *known, struct pg_look *out,
                             struct error *err)
 {
-    enum error_code code = known->connection == session->connections ? ERR_OK : learn(session, known, err);
+    bool learnt = known->connection == session->connections &&
+                  (!known->schema_retry_us || clock_now_us() < known->schema_retry_us);
+    enum error_code code = learnt ? ERR_OK : learn(session, known, err);
     struct pg_record_state before =
         known->records ? pg_records_get(known->records) : (struct pg_record_state){0};
     bool unread;
@@ -323,8 +353,7 @@ enum error_code pg_look(struct pg_session *session, struct pg_known *known, stru
     enum error_code code = pg_connect(session, NULL, err);
     size_t used;
 
-    if (code == ERR_OK && (code = look(session, known, out, err)) == ERR_REFUSED &&
-        (strncmp(session->state, "42", 2) == 0 || strcmp(session->state, "3F000") == 0)) {
+    if (code == ERR_OK && (code = look(session, known, out, err)) == ERR_REFUSED && lacks_schema(session)) {
         used = strlen(err->text);
         snprintf(err->text + used, sizeof err->text - used,
                  "; run accounts-postgresql.sql in the database " PG_DATABASE

@@ -25,6 +25,8 @@ struct pg_known {
     uint32_t highest;                /* timeline with a history file, skipped ones included; 1: none has */
     struct timeline_history history; /* the newest that was not skipped */
     uint32_t replayed_on;            /* the timeline that replay was last seen on */
+    bool has_timelines;              /* of this start of the server */
+    uint64_t schema_retry_us;        /* until then it looks without the schema mha4rdb; 0: with it */
     bool caught_up;                  /* a standby has replayed all that it had at its start */
 };
 
@@ -51,7 +53,8 @@ struct pg_look {
     bool empty;             /* no record, and no database or table of anybody's */
 };
 
-/* Connects if need be. ERR_REFUSED also where the schema mha4rdb or a right is missing, with the remedy. */
+/* Connects if need be. ERR_REFUSED also where the schema mha4rdb or a right is missing, with the remedy,
+ * unless this session has looked at the same start of the server before. */
 enum error_code pg_look(struct pg_session *session, struct pg_known *known, struct pg_look *out,
                         struct error *err);
 /* The base for the timeline of `epoch`; NULL: there is no record, or only another cluster's. */

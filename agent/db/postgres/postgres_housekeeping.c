@@ -42,6 +42,9 @@ static void keep_connected(struct adapter *adapter, struct report *report)
     for (size_t i = 0; i < sizeof needed / sizeof needed[0] && code == ERR_OK; i++)
         if (pg_session_settle(&adapter->lines[needed[i]]))
             code = pg_connect(&adapter->lines[needed[i]], NULL, &err);
+    /* What a session learns at its first look, a restore may have taken away by the time of an operation. */
+    if (code == ERR_OK && adapter->known[LINE_OPS].connection != adapter->lines[LINE_OPS].connections)
+        pg_look(&adapter->lines[LINE_OPS], &adapter->known[LINE_OPS], &(struct pg_look){0}, &err);
     pthread_mutex_unlock(&adapter->operating);
     if (code != ERR_BUSY)
         return;

@@ -13,6 +13,7 @@
 #define WITHOUT_WAITING "SET LOCAL lock_timeout = '20ms'; "
 #define STATE_LOCKED "55P03"
 #define STATE_NO_TABLE "42P01"
+#define STATE_NO_RIGHT "42501"
 #define READ_AGAIN_US 1000000
 #define NOTE(u32, u64, d64) "v1 %" u64 " %" d64 " %" u64 " %" u32 " %" u64 " %" u32
 
@@ -209,7 +210,8 @@ enum error_code pg_record_write(struct pg_session *session, const struct pg_know
     char text[24];
 
     if (code == ERR_REFUSED &&
-        (strcmp(session->state, STATE_LOCKED) == 0 || strcmp(session->state, STATE_NO_TABLE) == 0)) {
+        (strcmp(session->state, STATE_LOCKED) == 0 || strcmp(session->state, STATE_NO_TABLE) == 0 ||
+         (look->epoch && strcmp(session->state, STATE_NO_RIGHT) == 0))) {
         log_warning("the row of epoch %" PRIu64 " is added to mha4rdb.epoch later: %s", epoch, why.text);
         code = pg_run(session, PG_EMPTY_WRITE, NULL, &why);
     }

@@ -49,8 +49,8 @@ void pg_records_follow(struct pg_records *records, uint64_t epoch);
 enum error_code pg_record_find(struct pg_session *session, const struct pg_known *known,
                                const struct pg_record_state *before, struct pg_look *look, bool *unread,
                                struct error *err);
-/* On a primary. Where the table is locked or missing, an empty transaction marks the place in the WAL, and
- * pg_record_insert adds the row later. *lsn: the end of either. */
+/* On a primary. Where the table is locked or being restored, an empty transaction marks the place in the WAL,
+ * and pg_record_insert adds the row later. *lsn: the end of either. */
 enum error_code pg_record_write(struct pg_session *session, const struct pg_known *known,
                                 const struct pg_look *look, uint64_t epoch, const char *node, uint64_t *lsn,
                                 struct error *err);

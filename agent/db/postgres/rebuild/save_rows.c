@@ -26,6 +26,11 @@ static enum error_code replay_all(struct job *job, struct query *own, struct err
 
     if (code != ERR_OK || own->look.drained)
         return code;
+    if (own->known.recovery_target[0]) /* to resume replay at it would end recovery */
+        return error_set(err, ERR_REFUSED,
+                         "%s is set, so the server cannot replay what only it has; remove that setting, and "
+                         "restart the server",
+                         own->known.recovery_target);
     if (own->look.delay_ms > 0) {
         log_notice("recovery_min_apply_delay is set to 0, to see what this server has alone");
         code = pg_run(query_session(own), "ALTER SYSTEM SET recovery_min_apply_delay = 0", NULL, err);
