@@ -119,6 +119,7 @@ BEGIN
     -- Invalid values. Those that only wait for a restart have the same error, and some are checked against this database or transaction.
     RETURN QUERY SELECT f.sourcefile, f.sourceline, 'invalid value for ' || s.name, false
         FROM unnest(entries) f JOIN pg_settings s ON lower(s.name) = lower(f.name) WHERE f.error IS NOT NULL AND NOT s.pending_restart
+        AND NOT EXISTS (SELECT FROM unnest(entries) later WHERE lower(later.name) = lower(f.name) AND later.seqno > f.seqno)
         AND s.name !~ '\.|^transaction_(isolation|read_only|deferrable)|tablespace|^default_(text_search_config|table_access_method)';
 
     SELECT jsonb_object_agg(s.name, jsonb_build_array(coalesce(f.setting, CASE s.source WHEN 'configuration file' THEN s.boot_val ELSE s.setting END),

@@ -29,6 +29,7 @@ MISTAKES = [
 HARMLESS = [
     (CONF, "shared_buffers = 9MB"),  # waits for a restart
     (CONF, "work_mem = 'nonsense'\nwork_mem = 5MB"),
+    (CONF, "Cluster_Name = 'one'\ncluster_name = ''"),
     (CONF, "default_text_search_config = 'public.of_another_database'"),
     (CONF, "some_extension.setting = 'anything'"),
     (CONF, "include_if_exists 'gone.conf'"),

@@ -167,6 +167,8 @@ static enum error_code check_contents(struct pg_check *check)
     if (code == ERR_OK && !check->guarded)
         code = pg_find(check, true, FINDING_COMMITS_LOWERED, lowered_commits, NULL);
     if (code == ERR_OK)
+        code = pg_check_subscriptions(check);
+    if (code == ERR_OK)
         code = pg_find(check, false, FINDING_PUBLICATION_OF_ALL, publications_of_all, NULL);
     if (code == ERR_OK)
         code = pg_find(check, false, FINDING_LOGICAL_SLOT, logical_slots, NULL);
@@ -246,6 +248,8 @@ static enum error_code check_target(struct pg_check *check)
     if (code == ERR_OK)
         code = check_replay(check);
     if (code == ERR_OK)
+        code = pg_check_slots(check);
+    if (code == ERR_OK)
         code = pg_find(check, true, FINDING_RECEIVER_STOPPED, not_receiving, NULL);
     if (code == ERR_OK)
         code = pg_find(check, false, FINDING_LAG, lagging, NULL);
@@ -288,6 +292,8 @@ static enum error_code check_all(struct pg_check *check)
     if (code == ERR_OK)
         code = check_start(check);
     if (code == ERR_OK)
+        code = pg_check_slots(check);
+    if (code == ERR_OK)
         code = check->standby ? check_replay(check) : check_contents(check);
     return code == ERR_OK ? check_as_standby(check) : code;
 }
@@ -299,6 +305,8 @@ static enum error_code check_server(struct pg_check *check)
     if (code != ERR_OK || !check_version(check))
         return code;
     code = pg_check_own_rights(check);
+    if (code == ERR_OK)
+        code = pg_check_files(check);
     if (code != ERR_OK)
         return code;
     return check->request->switchover ? check_switchover(check) : check_all(check);

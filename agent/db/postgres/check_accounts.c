@@ -206,12 +206,6 @@ enum error_code pg_check_own_rights(struct pg_check *check)
         code = pg_find(check, true, FINDING_RIGHT_MISSING, functions_powerless, NULL);
     if (code == ERR_OK && !check->request->switchover)
         code = pg_find(check, false, FINDING_FUNCTIONS_PUBLIC, functions_public, NULL);
-    if (code == ERR_OK)
-        code = pg_check_files(check);
-    if (code == ERR_OK && (check->standby || !check->request->switchover))
-        code = pg_check_slots(check);
-    if (code == ERR_OK && !check->standby && !check->request->switchover)
-        code = pg_check_subscriptions(check);
     return code;
 }
 
