@@ -62,9 +62,17 @@ class Readme(Three):
                 accounts = self.db1.do("mariadb", "-N", "-e", "SELECT User FROM mysql.user").split()
                 expect("join has ended, and the primary has no account for " + machine.name, "mha4rdb_" + machine.name in accounts)
 
+    def all_well(self):
+        """Also the host that stands by is back: --redundant does not wait for it."""
+        if any(m.try_("mhactl", "status", "--redundant").returncode for m in self.data):
+            return False
+        status = self.status()
+        replicas = [n for n in status["nodes"] if n["name"] not in (status["primary"]["node"], "arb")] if status and status["primary"] else []
+        return replicas and all(n["database"] and n["database"]["receiving"] for n in replicas) and not self.db1.try_("mhactl", "check").returncode
+
     def roles(self):
-        """The replica in the sync set, the primary and the third host, once the status says that any of them may fail."""
-        wait_for("any one member may fail", lambda: all(m.try_("mhactl", "status", "--redundant").returncode == 0 for m in self.data), 180, 0.5)
+        """The replica in the sync set, the primary and the third host, once all is well."""
+        wait_for("all replicate, any one member may fail, and check has no fatal finding", self.all_well, 180, 0.5)
         primary = self.in_sync()
         replica = next(self.machine(name) for name in self.status(primary)["sync"]["members"] if name != primary.name)
         return {"the replica in the sync set": replica, "the primary": primary,
@@ -112,13 +120,12 @@ def passes(shape):
         day.cut_power_of_each()
         day.roles()
         day.switch_over()
-        day.command(day.db1, "mhactl check")
         print("readme: Debian %s, %s: passed, acknowledged=%d missing=0" % (systems.RELEASE, shape, day.judge_all()), flush=True)
         return True
     except BedError as error:
         print("readme: Debian %s, %s: FAILED: %s" % (systems.RELEASE, shape, error), file=sys.stderr)
         for machine in day.machines:
-            said = machine.try_("sh", "-c", "mhactl status; journalctl -b --no-pager -n 40 -u 'mha4rdb-*' -u mariadb").stdout
+            said = machine.try_("sh", "-c", "mhactl status; mhactl check; journalctl -b --no-pager -n 40 -u 'mha4rdb-*' -u mariadb").stdout
             print("== %s\n%s" % (machine.name, said), file=sys.stderr)
         return False
     finally:
