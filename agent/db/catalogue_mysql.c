@@ -35,7 +35,8 @@ const struct catalogue_group catalogue_mysql[] = {
     /* By STATEMENT_SESSION_SETUP. sql_big_selects lifts max_join_size. */
     {BOTH, OVERRIDDEN,
      .names = "group_concat_max_len innodb_lock_wait_timeout lock_wait_timeout net_read_timeout "
-              "net_write_timeout sql_big_selects sql_select_limit wait_timeout"},
+              "lc_messages long_query_time net_write_timeout sql_big_selects "
+              "sql_select_limit wait_timeout"},
     {BOTH, OVERRIDDEN | EQUAL,
      .names = "autocommit sql_mode",
      .why = "clients would see the database behave differently after a change of the primary"},
@@ -273,9 +274,9 @@ const struct catalogue_group catalogue_mysql[] = {
               "myisam_* preload_buffer_size secondary_engine_* skip_external_locking"},
     /* Logs, statistics and messages. */
     {BOTH, IRRELEVANT,
-     .names = "core_file debug_no_thread_alarm general_log* lc_* log_disabled_statements log_error* "
+     .names = "core_file debug_no_thread_alarm general_log* lc_messages_dir lc_time_names log_disabled_statements log_error* "
               "log_output log_queries_not_using_indexes log_raw log_slow_* log_statements_unsafe_for_binlog "
-              "log_throttle_* log_timestamps log_warnings long_query_time min_examined_row_limit "
+              "log_throttle_* log_timestamps log_warnings min_examined_row_limit "
               "note_verbosity performance_schema* profiling* progress_report_time session_track_* slow_* "
               "terminology_use_previous userstat"},
     /* Our sessions get theirs at the login, and leave no transaction open. */

@@ -74,6 +74,17 @@ def test_each_server_makes_the_accounts_of_new_members(make_server, make_worker)
 
 
 @pytest.mark.full
+def test_an_account_that_cannot_be_made_is_a_trouble(server, worker):
+    worker.open(3)
+    worker.tell("members", names=["n1", "n4"])
+    trouble = worker.wait(lambda o: o["trouble"])["trouble"]
+    assert "mha4rdb_n4" in trouble
+    run_remedy(server, {"remedy": trouble.split("run on this server: ")[1]})
+    worker.wait(lambda o: not o["trouble"], 30)
+    assert server.query("SELECT 1 FROM mysql.user WHERE User = 'mha4rdb_n4' AND Repl_slave_priv = 'Y'")
+
+
+@pytest.mark.full
 def test_the_rule_is_lowered_though_a_session_of_ours_cannot_end(server, worker):
     worker.open(3)
     create_orders(server)
@@ -219,13 +230,37 @@ def test_a_lock_on_our_tables_is_no_hang(make_worker, server, lock):
     worker.wait(lambda o: not o["trouble"])
 
 
+ACCOUNTS = {"mariadb": "mysql.global_priv", "mysql": "mysql.user"}
+
+
+@pytest.mark.full
+def test_a_lock_on_the_accounts_is_no_hang(make_worker, server):
+    """A dump that is loaded takes it."""
+    worker = make_worker(server, probe_timeout_ms=2000)
+    worker.open(3)
+    with contextlib.closing(hold(server, [f"LOCK TABLES {ACCOUNTS[server.kind]} WRITE"])):
+        stays(worker, 3, lambda o: o["state"] == "DB_UP" and o["open"])
+
+
+@pytest.mark.full
+def test_a_worker_that_finds_our_tables_locked_says_so(server, worker):
+    worker.up()
+    worker.ask("promote", epoch=3, acks=0, node="n1")
+    worker.end()
+    with server.unlocked() as c:
+        c.execute(LOCKS["write"][0])
+        seen = worker.start().wait(lambda o: o["trouble"])
+        c.execute("UNLOCK TABLES")
+    assert seen["state"] == "DB_UP" and seen["trouble_kind"] == "DB_TROUBLE_OTHER" and "mha4rdb.epoch" in seen["trouble"]
+    worker.wait(lambda o: o["written_epoch"] == 3)
+
+
 @pytest.mark.full
 @pytest.mark.parametrize("statements", [LOCKS["read"], LOCKS["transaction"], ["LOCK TABLES {accounts} READ"]],
                          ids=["read", "transaction", "accounts"])
 def test_a_lock_does_not_hold_a_takeover_up(pair, statements):
     first, second = pair
-    accounts = {"mariadb": "mysql.global_priv", "mysql": "mysql.user"}[second.server.kind]
-    holder = hold(second.server, [statement.format(accounts=accounts) for statement in statements])
+    holder = hold(second.server, [statement.format(accounts=ACCOUNTS[second.server.kind]) for statement in statements])
     first.server.kill()
     second.ask("freeze", term=5)
     second.lease(5, 60)

@@ -85,6 +85,17 @@ def error_of(server, statement):
     return str(raised.value)
 
 
+def test_no_missing_privilege_is_overlooked(server, worker):
+    worker.up()
+    overlooked = []
+    for right in server.template.AGENT_GRANTS.split(", "):
+        unlogged(server, f"REVOKE {right} ON *.* FROM mha4rdb@localhost")
+        if not any(f["name"] == "right-missing" and f"GRANT {right} ON" in f["remedy"] for f in worker.ask("check")["findings"]):
+            overlooked.append(right)
+        unlogged(server, f"GRANT {right} ON *.* TO mha4rdb@localhost")
+    assert overlooked == []
+
+
 def test_no_password_is_in_a_log_of_the_server(make_server, make_worker):
     servers = [with_grant_option(make_server(n)) for n in (1, 2)]
     for server in servers:

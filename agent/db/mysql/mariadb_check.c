@@ -204,6 +204,7 @@ static enum error_code check_start(struct session *session, bool booted_writable
 static const struct sql_right rights[] = {
     {{"PROCESS"}, "to see sessions", FOR_ALL},
     {{"SHOW DATABASES"}, "to tell an empty server", FOR_ALL},
+    {{"RELOAD"}, "to forget an old source", FOR_ALL},
     {{"BINLOG MONITOR", "REPLICATION CLIENT"}, "to read positions", FOR_ALL},
     {{"BINLOG ADMIN"}, "to write its probe without logging it", FOR_ALL},
     {{"CONNECTION ADMIN"}, "to end sessions, and to connect when all connections are taken", FOR_ALL},

@@ -228,6 +228,7 @@ static const struct sql_right rights[] = {
      FOR_ALL},
     {{"CONNECTION_ADMIN"}, "to end sessions, and to connect when all connections are taken", FOR_ALL},
     {{"SYSTEM_USER"}, "to end sessions of administrators", FOR_ALL},
+    {{"REPLICATION SLAVE"}, "to read its relay log", FOR_REBUILDS},
     {{"CLONE_ADMIN"}, "to be rebuilt: CLONE would be refused", FOR_REBUILDS},
     {{"SHOW VIEW"}, "to see which tables are not InnoDB", FOR_REBUILDS},
     {{NULL}, NULL, FOR_ALL},

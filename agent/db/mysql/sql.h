@@ -310,6 +310,11 @@ enum error_code sql_semi_sync_status(const struct sql_status_names *names, struc
 enum error_code sql_look_for_schemas(struct session *session, struct db_view *view, struct error *err);
 /* Connects the probe line, and the reserve beside it. */
 enum error_code sql_connect_probe(struct adapter *adapter, struct error *err);
+/* session_ask_rows, of a question that does not wait for a lock on our tables. ERR_TIMEOUT: one is held.
+ * MySQL says the same when it was only slow, so it is asked again; more often where there is no `known`
+ * answer. */
+enum error_code sql_ask_table(struct session *session, enum statement statement, bool known,
+                              session_visit visit, void *context, struct error *err);
 /* A look has found one of our tables locked (`err`), and has never seen it otherwise: ERR_BUSY. */
 enum error_code sql_table_unseen(const char *table, struct db_view *view, struct error *err);
 /* The newest epoch record, and whether there is one; as it was before, while somebody has locked the table.

@@ -114,9 +114,9 @@ enum error_code sql_acknowledgers(struct adapter *adapter, struct session *sessi
         return ERR_OK;
     view->acknowledgers_known = true;
     code = visit_accounts(adapter, session, add_acknowledger, &listing, err);
-    /* Somebody just changes accounts, and may be waiting for an acknowledgement himself: no reason to take
-     * the server for one that hangs. */
-    if (code == ERR_TIMEOUT) {
+    /* Somebody just changes accounts or loads their table, and may be waiting for an acknowledgement himself:
+     * no reason to take the server for one that hangs. */
+    if (code == ERR_TIMEOUT || (code == ERR_REFUSED && sql_table_missing(session))) {
         view->acknowledgers_known = false;
         code = ERR_OK;
     }
@@ -238,11 +238,18 @@ static enum error_code make_account(struct adapter *adapter, struct session *ses
     code = visit_accounts(adapter, session, note_model, &model, err);
     if (code == ERR_OK)
         code = session_ask_rows(session, STATEMENT_ACCOUNT_MAY_MAKE, NO_ARGUMENTS, note_row, &may, err);
-    if (code == ERR_OK && (!model.seen || !may))
+    if (code == ERR_OK && !model.seen)
         return error_set(
             err, ERR_REFUSED,
-            "there is no account %.100s here, and the agent %s; see `mhactl check` for the statement", user,
-            may ? "finds no standby account to copy" : "lacks the GRANT OPTION to create it");
+            "there is no account %.100s here, nor %.100s to copy; `mhactl check` has the statement", user,
+            model.user);
+    if (code == ERR_OK && !may)
+        return error_set(
+            err, ERR_REFUSED,
+            "there is no account %.60s here, and the agent may not create it; run on this server: %s GRANT "
+            "%s ON *.* TO `%.60s`@localhost WITH GRANT OPTION;" SQL_LOGGED_AGAIN,
+            user, adapter->sql->check->for_accounts, adapter->sql->check->replica_grants,
+            adapter->settings->user);
     while (code == ERR_OK && model.which < model.seen) {
         code = copy_account(adapter, session, &model, user, err);
         model.which++;

@@ -103,6 +103,19 @@ enum error_code sql_connect_probe(struct adapter *adapter, struct error *err)
                                       : error_set(err, ERR_IO, "the connection to the server was lost");
 }
 
+enum error_code sql_ask_table(struct session *session, enum statement statement, bool known,
+                              session_visit visit, void *context, struct error *err)
+{
+    enum error_code code = session_ask_rows(session, statement, NO_ARGUMENTS, visit, context, err);
+    uint64_t pause_us = 1000;
+
+    for (int again = known ? 1 : 8; again > 0 && code == ERR_TIMEOUT; again--) {
+        sql_pause_longer(&pause_us);
+        code = session_ask_rows(session, statement, NO_ARGUMENTS, visit, context, err);
+    }
+    return code;
+}
+
 enum error_code sql_table_unseen(const char *table, struct db_view *view, struct error *err)
 {
     view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
@@ -124,7 +137,7 @@ enum error_code sql_look_at_epoch(struct adapter *adapter, struct session *sessi
     struct sql_tables *tables = &adapter->tables;
     uint64_t schemas = 0;
     enum error_code code =
-        session_ask_rows(session, STATEMENT_RECORDS, NO_ARGUMENTS, read_records, tables, err);
+        sql_ask_table(session, STATEMENT_RECORDS, tables->epoch_known, read_records, tables, err);
 
     if (code == ERR_TIMEOUT && !tables->epoch_known)
         return sql_table_unseen("epoch", view, err);

@@ -24,13 +24,13 @@ static void read_notes(void *context, MYSQL_ROW row)
 }
 
 /* All 0 without the table. ERR_TIMEOUT: it is locked. */
-static enum error_code ask_notes(struct adapter *adapter, struct session *session, struct notes *out,
-                                 struct error *err)
+static enum error_code ask_notes(struct adapter *adapter, struct session *session, bool known,
+                                 struct notes *out, struct error *err)
 {
     enum error_code code;
 
     *out = (struct notes){0};
-    code = session_ask_rows(session, STATEMENT_NUMBERS, NO_ARGUMENTS, read_notes, out, err);
+    code = sql_ask_table(session, STATEMENT_NUMBERS, known, read_notes, out, err);
     if (out->rows)
         atomic_store(&adapter->probe_rows_us, clock_now_us());
     return code == ERR_REFUSED && sql_table_missing(session) ? ERR_OK : code;
@@ -48,7 +48,7 @@ bool sql_probe_may_be_written(struct adapter *adapter, struct session *session)
     struct notes notes;
     struct error ignored;
 
-    ask_notes(adapter, session, &notes, &ignored);
+    ask_notes(adapter, session, true, &notes, &ignored);
     return !is_reloaded(adapter, &notes);
 }
 
@@ -77,7 +77,7 @@ enum error_code sql_look_at_numbers(struct adapter *adapter, struct session *ses
 {
     struct sql_tables *tables = &adapter->tables;
     struct notes notes;
-    enum error_code code = ask_notes(adapter, session, &notes, err);
+    enum error_code code = ask_notes(adapter, session, tables->notes_known, &notes, err);
 
     if (code == ERR_TIMEOUT && !tables->notes_known)
         return sql_table_unseen("probe", view, err);

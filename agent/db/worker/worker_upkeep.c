@@ -119,8 +119,7 @@ void worker_keep_up(struct worker *worker)
             outcome->failure[0] = '\0';
             continue;
         }
-        /* a missing account is a finding of the check */
-        if (outcome->failure[0] && job != UPKEEP_ACCOUNT && !view->trouble[0]) {
+        if (outcome->failure[0] && !view->trouble[0]) {
             view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
             snprintf(view->trouble, sizeof view->trouble, "%s", outcome->failure);
         }
