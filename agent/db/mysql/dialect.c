@@ -55,14 +55,13 @@ struct row {
 
 /* A look waits for nobody's lock on our own tables. MySQL's lock_wait_timeout has no less than a second. */
 #define MARIADB_SELECT_NOWAIT "SET STATEMENT lock_wait_timeout = 0 FOR SELECT "
-#define MYSQL_SELECT_NOWAIT "SELECT /*+ MAX_EXECUTION_TIME(100) */ "
+#define MYSQL_SELECT_NOWAIT "SELECT /*+ MAX_EXECUTION_TIME(50) */ "
 
 /* Statements about accounts do not heed lock_wait_timeout (tried on 10.11). */
 #define MARIADB_ON_ACCOUNTS "SET STATEMENT sql_log_bin = 0, max_statement_time = 1 FOR "
 
-/* Messages in English, for some are searched for words; and nothing of ours in the slow query log. */
-#define SESSION_LOGGING \
-    "lc_messages = 'en_US', long_query_time = 31536000, min_examined_row_limit = 4294967295, "
+/* Messages in English, for some are searched for words; and no password of ours in the slow query log. */
+#define SESSION_LOGGING "lc_messages = 'en_US', long_query_time = 31536000, "
 
 #define MYSQL_FOLLOW                                                                      \
     "CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?1, SOURCE_PORT = $2, SOURCE_USER = ?3, " \
@@ -506,7 +505,8 @@ static const struct row rows[] = {
     {STATEMENT_RULE_WAIT_POINT, MYSQL, "SET GLOBAL rpl_semi_sync_source_wait_point = 'AFTER_SYNC'"},
 
     {STATEMENT_REPLICATION_ACCOUNTS, MYSQL,
-     "SELECT User, Host, account_locked = 'Y', Repl_slave_priv = 'Y' FROM mysql.user "
+     "SELECT /*+ MAX_EXECUTION_TIME(500) */ User, Host, account_locked = 'Y', Repl_slave_priv = 'Y' FROM "
+     "mysql.user "
      "WHERE LEFT(User, CHAR_LENGTH(?1)) = ?1"},
     {STATEMENT_LOG_OFF, MYSQL, "SET SESSION sql_log_bin = 0"},
     {STATEMENT_LOG_ON, MYSQL, "SET SESSION sql_log_bin = 1"},

@@ -252,8 +252,8 @@ static enum error_code check_target(struct session *session, struct db_findings 
                 ? "START REPLICA SQL_THREAD;   (while its receiver runs)"
                 : "mhactl status   (leave it to the agent: its receiver is stopped, and who starts it by "
                   "hand may throw away what is not applied)",
-            "its applier is stopped: %.150s (%u)", status.applier_errno ? status.applier_error : "by hand",
-            status.applier_errno);
+            "its applier is stopped: %.150s (%u)",
+            status.applier_errno ? status.applier_error : "without an error", status.applier_errno);
     if (!status.receiving)
         sql_finding(out, true, FINDING_RECEIVER_STOPPED, "look into its error log",
                     "it does not receive: %.150s (%u)",
