@@ -322,16 +322,7 @@ static const struct row rows[] = {
     {STATEMENT_EPOCH_CLEAR, MARIADB, "TRUNCATE TABLE mha4rdb.epoch"},
     {STATEMENT_LAST_GTID, MARIADB, "SELECT @@last_gtid"},
 
-    {STATEMENT_CHECK_VARIABLES, MARIADB,
-     "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('sync_binlog', 'innodb_flush_log_at_trx_commit', "
-     "'log_bin', "
-     "'log_slave_updates', 'gtid_strict_mode', 'server_id', 'rpl_semi_sync_master_wait_point', "
-     "'innodb_doublewrite', 'skip_slave_start', 'slave_net_timeout', 'binlog_format', 'init_connect', "
-     "'wsrep_on', 'replicate_do_db', 'replicate_do_table', 'replicate_wild_do_table', 'replicate_ignore_db', "
-     "'replicate_ignore_table', 'replicate_wild_ignore_table', 'replicate_events_marked_for_skip', "
-     "'slave_parallel_mode', 'slave_skip_errors', "
-     "'slave_exec_mode', 'binlog_expire_logs_seconds', 'slave_connections_needed_for_purge', 'read_only', "
-     "'binlog_checksum', 'max_binlog_size', 'thread_handling', 'binlog_storage_engine')"},
+    {STATEMENT_CHECK_VARIABLES, MARIADB, "SHOW GLOBAL VARIABLES WHERE FIND_IN_SET(Variable_name, ?1)"},
     /* Those that read_only does not hold; and on the primary those that its replication has switched off. */
     {STATEMENT_CHECK_EVENTS, MARIADB,
      "SELECT name, definer, enabled FROM (SELECT CONCAT('`', db, '`.`', name, '`') AS name, CONCAT('''', "
@@ -587,15 +578,7 @@ static const struct row rows[] = {
 
     /* 8.0 has expire_logs_days, too, which counts where the seconds are 0 (read, not tried). */
     {STATEMENT_CHECK_VARIABLES, MYSQL,
-     "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('sync_binlog', 'innodb_flush_log_at_trx_commit', "
-     "'log_bin', "
-     "'log_replica_updates', 'gtid_mode', 'enforce_gtid_consistency', 'server_id', "
-     "'rpl_semi_sync_source_enabled', 'rpl_semi_sync_source_wait_point', 'rpl_semi_sync_replica_enabled', "
-     "'innodb_doublewrite', 'skip_replica_start', 'replica_net_timeout', 'binlog_format', 'init_connect', "
-     "'relay_log_recovery', 'sync_relay_log', 'relay_log_info_repository', 'replica_preserve_commit_order', "
-     "'replica_parallel_workers', 'binlog_expire_logs_seconds', 'offline_mode', 'super_read_only', "
-     "'binlog_error_action', 'replica_skip_errors', 'replica_exec_mode', 'thread_handling', "
-     "'max_binlog_size', 'binlog_transaction_compression', 'binlog_expire_logs_auto_purge') AND NOT "
+     "SHOW GLOBAL VARIABLES WHERE FIND_IN_SET(Variable_name, ?1) AND NOT "
      "(Variable_name = 'binlog_expire_logs_seconds' AND Value = '0' AND EXISTS (SELECT 1 FROM "
      "performance_schema.global_variables v WHERE v.VARIABLE_NAME = 'expire_logs_days' AND v.VARIABLE_VALUE "
      "<> '0'))"},
