@@ -48,7 +48,7 @@ static const struct wanted {
      "a standby may wait that long before it connects to a new primary, and commits wait with it", 1, 1000},
     {"idle_replication_slot_timeout", "0", WARNS,
      "a standby that was away for that long loses its slot, and may then need a whole copy", 0, 0},
-    {"reserved_connections", "8", WARNS,
+    {"reserved_connections", "10", WARNS,
      "while clients hold all connections, the agent cannot open one, for instance to run this check", 1,
      LONG_MAX},
     {"recovery_end_command", "", WARNS,

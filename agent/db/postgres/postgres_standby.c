@@ -16,6 +16,13 @@
 /* A walsender that is ended while its standby's host is gone blocks in sending its last message, beyond
  * wal_sender_timeout. The checkpointer, which ends it when its slot is lost, waits for it meanwhile. */
 #define WALSENDER_OPTIONS "-c tcp_user_timeout=10s"
+/* Both ends give up a connection that has broken silently after so long. The server's own WAL timeouts are
+ * for subscribers and backups too, so they stay as they are; a somewhat longer one is taken as meant for us.
+ */
+#define SILENCE_MIN_MS 4000
+#define SILENCE_MAX_MS 30000
+#define ASK_SENDER_TIMEOUT \
+    "SELECT (extract(epoch FROM current_setting('wal_sender_timeout')::interval) * 1000)::bigint"
 #define STUCK_TENDS 2
 #define STATE_FILE_REMOVED "58P01"
 #define PASSWORD_FILE "mha4rdb.pgpass" /* mha4rdb.store_password writes it */
@@ -119,18 +126,22 @@ static void add_option(char *conninfo, size_t size, const char *key, const char 
 
 /* dbname is for the synchronisation of logical slots, from version 17 on. */
 static void make_conninfo(const struct db_settings *settings, const struct db_order *order,
-                          char conninfo[PG_SETTING_BYTES])
+                          int64_t sender_timeout_ms, char conninfo[PG_SETTING_BYTES])
 {
-    char user[DB_TEXT_BYTES + DB_NODE_BYTES];
+    bool tuned = sender_timeout_ms > SILENCE_MIN_MS && sender_timeout_ms <= SILENCE_MAX_MS;
+    int silence_ms = tuned ? (int)sender_timeout_ms : SILENCE_MIN_MS;
+    char user[DB_TEXT_BYTES + DB_NODE_BYTES], options[96];
 
     db_replication_user(settings, settings->node, user, sizeof user);
     snprintf(conninfo, PG_SETTING_BYTES,
-             "port=%u dbname=" PG_DATABASE " passfile=" PASSWORD_FILE " sslmode=%s gssencmode=disable",
-             order->port, settings->replication_tls ? "require" : "prefer");
+             "port=%u dbname=" PG_DATABASE " passfile=" PASSWORD_FILE " sslmode=%s gssencmode=disable"
+             " keepalives_idle=1 keepalives_interval=1 tcp_user_timeout=%d",
+             order->port, settings->replication_tls ? "require" : "prefer", silence_ms);
+    snprintf(options, sizeof options, WALSENDER_OPTIONS " -c wal_sender_timeout=%d", silence_ms);
     add_option(conninfo, PG_SETTING_BYTES, "host", order->host);
     add_option(conninfo, PG_SETTING_BYTES, "user", user);
     add_option(conninfo, PG_SETTING_BYTES, "application_name", settings->node);
-    add_option(conninfo, PG_SETTING_BYTES, "options", WALSENDER_OPTIONS);
+    add_option(conninfo, PG_SETTING_BYTES, "options", options);
 }
 
 bool pg_source_of(const char *conninfo, char host[DB_TEXT_BYTES], unsigned *port)
@@ -243,6 +254,7 @@ enum error_code pg_follow(struct adapter *adapter, struct adapter_call *call, st
 {
     struct pg_session *session = &adapter->lines[LINE_OPS];
     char conninfo[PG_SETTING_BYTES], slot[DB_NODE_BYTES];
+    int64_t sender_timeout_ms = 0;
     struct pg_look look;
     enum error_code code = pg_begin(adapter, call, &look, err);
 
@@ -254,7 +266,10 @@ enum error_code pg_follow(struct adapter *adapter, struct adapter_call *call, st
                    ? code
                    : error_set(err, ERR_BUSY, "the server was stopped: only a start makes it a standby");
     }
-    make_conninfo(adapter->settings, call->order, conninfo);
+    code = pg_number(session, ASK_SENDER_TIMEOUT, NULL, &sender_timeout_ms, err);
+    if (code != ERR_OK)
+        return code;
+    make_conninfo(adapter->settings, call->order, sender_timeout_ms, conninfo);
     pg_slot_name(adapter->settings->node, slot);
     pg_records_follow(&adapter->records, call->order->epoch);
     code = resume_replay(adapter, &look, err);
