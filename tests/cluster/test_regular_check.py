@@ -154,7 +154,7 @@ def test_passing_states_raise_no_alarm(make_cluster, kind):
     assert result.returncode == 0, result
     cluster.wait_in_sync()
     wait_for("a check is clean", lambda: cluster.mhactl("check", node=new).returncode == 0, 10, 0.5)
-    wait_everywhere(cluster, "the feature level allows maintenance", lambda s: not s["upgrade"], 30)
+    wait_everywhere(cluster, "the feature level allows maintenance", lambda s: s["feature_level"] >= 4, 30)
     assert cluster.mhactl("maintenance", old.name, "on", node=new).returncode == 0
     with halted(old.host, "mha4rdb-vipd"):
         wait_everywhere(cluster, "its health says so", lambda s: "vipd" in member(s, old)["health"], MINUTE_S)
