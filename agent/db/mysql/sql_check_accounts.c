@@ -318,8 +318,8 @@ static enum error_code check_expiry(struct adapter *adapter, struct session *ses
              "%s ALTER USER %s PASSWORD EXPIRE NEVER;" SQL_LOGGED_AGAIN "   (on every server)",
              adapter->sql->check->for_accounts, expiring.accounts);
     sql_finding(out, false, FINDING_PASSWORDS_EXPIRE, remedy,
-                "passwords of the cluster's accounts have a lifetime (their own, or "
-                "default_password_lifetime), and logins fail when it ends");
+                "passwords of the cluster's accounts expire (by their own lifetime, or "
+                "default_password_lifetime), and logins fail on that day");
     return ERR_OK;
 }
 
