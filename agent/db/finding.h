@@ -74,6 +74,7 @@
     FINDING(GUARD_MISSING, "guard-missing", "shared_preload_libraries") \
     FINDING(CONFIGURATION_ERROR, "configuration-error", "configuration") \
     /* what is in a server */ \
+    FINDING(RECORD_MISSING, "record-missing", "mha4rdb.epoch") \
     FINDING(SUBSCRIPTION_COMMITS, "subscription-commits", "subscriptions") \
     FINDING(SLOTS_FULL, "slots-full", "max_replication_slots") \
     FINDING(EVENT_WRITES, "event-writes", "event_scheduler") \

@@ -144,6 +144,11 @@ def table_of_myisam(_cluster, primary, _replica):
     return primary
 
 
+@harm("record-missing")
+def records_deleted(_cluster, _primary, replica):
+    replica.server.unlogged("DELETE FROM mha4rdb.epoch")
+
+
 @harm("server-place", kinds=("mariadb",))
 def another_nodes_server(_cluster, primary, replica):
     """A file that was copied from the other host."""

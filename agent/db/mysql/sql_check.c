@@ -347,6 +347,22 @@ static void check_password(const struct db_settings *settings, struct db_finding
             "the password has %zu characters, and a replica takes %u: no node can replicate", length, most);
 }
 
+/* The worker remembers the record only for as long as the server runs. */
+static void check_record(const struct sql_check *kind, unsigned long long epoch, struct db_findings *out)
+{
+    char remedy[256];
+
+    if (!epoch)
+        return;
+    snprintf(remedy, sizeof remedy,
+             "%s INSERT IGNORE INTO mha4rdb.epoch (epoch, node) VALUES (%llu, 'restored');" SQL_LOGGED_AGAIN,
+             kind->for_accounts, epoch);
+    sql_finding(out, true, FINDING_RECORD_MISSING, remedy,
+                "the record of epoch %llu is no longer in this table: after its next restart this server "
+                "would need a rebuild",
+                epoch);
+}
+
 /* The grants first: who lacks one sees less of the rest. */
 static enum error_code check_all(struct adapter *adapter, struct session *session,
                                  const struct check_request *request, struct db_findings *out,
@@ -356,6 +372,7 @@ static enum error_code check_all(struct adapter *adapter, struct session *sessio
     enum error_code code = sql_check_grants(adapter, session, true, out, err);
 
     check_password(adapter->settings, out);
+    check_record(kind, request->lost_record, out);
     if (code == ERR_OK)
         code = check_variables(adapter, session, out, err);
     if (code == ERR_OK)

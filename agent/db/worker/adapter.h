@@ -197,7 +197,9 @@ struct db_findings {
 
 /* What a preflight is to look at. */
 struct check_request {
-    pid_t server;         /* its process; 0: not known */
+    uint64_t
+        lost_record; /* the epoch whose record a closed server had, and has lacked for a while; 0: none */
+    pid_t server;    /* its process; 0: not known */
     bool booted_writable; /* how this start of the server was first seen */
     bool switchover; /* only what would stand in the way of a switchover now, as its source if the server is
                       * open, else as its target */

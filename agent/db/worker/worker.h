@@ -58,7 +58,9 @@ struct operation {
 struct check_order {
     uint64_t id;
     bool switchover, copies, regular;
-    pid_t server;             /* when it was begun */
+    /* Of the server, when the check was begun: check_request. */
+    uint64_t lost_record;
+    pid_t server;
     char host[DB_TEXT_BYTES]; /* "": no login there */
     unsigned port;
 };

@@ -7,6 +7,7 @@
 #include "common/base/log.h"
 
 #define CHECK_LIMIT_US 20000000
+#define RECORD_RESTORED_US 5000000 /* after a dump was loaded on the primary */
 
 static void fill_findings(struct worker *worker, Mha__DbReply *reply, Mha__Finding *findings,
                           Mha__Finding **pointers)
@@ -32,6 +33,7 @@ static void check_job(void *context)
     struct worker *worker = context;
     const struct check_order *order = &worker->checking;
     struct check_request request = {
+        .lost_record = order->lost_record,
         .server = order->server,
         .booted_writable = worker->booted_writable,
         .switchover = order->switchover,
@@ -45,6 +47,17 @@ static void check_job(void *context)
                                              &worker->findings, &worker->check_error);
 }
 
+/* A primary writes its record again (worker_upkeep.c), which puts its replicas right too. */
+static uint64_t lost_record(const struct worker *worker, uint64_t now_us)
+{
+    const struct worker_records *records = &worker->records;
+
+    return worker->view.read_only && records->wrong_since_us && records->found < records->newest &&
+                   now_us > records->wrong_since_us + RECORD_RESTORED_US
+               ? records->newest
+               : 0;
+}
+
 static void begin(struct worker *worker, const struct check_order *order)
 {
     uint64_t now_us = clock_now_us();
@@ -54,6 +67,7 @@ static void begin(struct worker *worker, const struct check_order *order)
         return;
     }
     worker->checking = *order;
+    worker->checking.lost_record = lost_record(worker, now_us);
     worker->checking.server = worker->server.pid;
     worker->check_error = (struct error){0};
     worker->check_call.deadline_us = now_us + CHECK_LIMIT_US;
