@@ -81,13 +81,19 @@ static const char *vip_trouble(const struct policy_input *input, const struct po
     return vip && vip->trouble[0] ? vip->trouble : NULL;
 }
 
-static void describe_health(const struct policy_input *input, const struct policy_node *node,
+/* Returns whether it is well, or only needs housekeeping. */
+static bool describe_health(const struct policy_input *input, const struct policy_node *node,
                             const char *fault, char *text, size_t size)
 {
     const char *seen = policy_node_health(input, node);
     const char *more = fault[0] ? fault : failing_of(input, node);
+    const Mha__DbObservation *db = policy_fresh_db(input, node);
+    bool housekeeping =
+        db && seen == db->trouble && db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
     char suspicion[POLICY_WHY_BYTES];
 
+    if (housekeeping)
+        seen = "ok";
     if (strcmp(seen, "ok") == 0 && policy_is_suspect(input, node, suspicion, sizeof suspicion))
         seen = suspicion;
     if (strcmp(seen, "ok") != 0)
@@ -96,14 +102,16 @@ static void describe_health(const struct policy_input *input, const struct polic
         append(text, size, "%s", more);
     else if (vip_trouble(input, node))
         append(text, size, "VIP: %s", vip_trouble(input, node));
-    else
-        append(text, size, "ok");
+    if (text[0])
+        return false;
+    append(text, size, "%.500s", housekeeping ? db->trouble : "ok");
+    return true;
 }
 
-static const char *obstacle_of(const struct policy_input *input, const struct policy_node *node,
+static const char *obstacle_of(const struct policy_input *input, const struct policy_node *node, bool well,
                                const char *health)
 {
-    if (strcmp(health, "ok") != 0)
+    if (!well)
         return health;
     if (!cluster_sync_find(&input->state->sync, node->id) && !policy_may_lose(input))
         return "it is not in the sync set";
@@ -265,10 +273,10 @@ void verdict_make(const struct policy_input *input, const struct verdict_finding
         all.voters += !node->learner;
         all.heard += !node->learner && policy_node_reachable(input, node);
         describe_fault(input, findings, node, all.fault[i], sizeof all.fault[i]);
-        describe_health(input, node, all.fault[i], out->health[i], sizeof out->health[i]);
+        bool well = describe_health(input, node, all.fault[i], out->health[i], sizeof out->health[i]);
         if (node == all.primary || node->arbiter)
             continue;
-        all.obstacle[i] = obstacle_of(input, node, out->health[i]);
+        all.obstacle[i] = obstacle_of(input, node, well, out->health[i]);
         all.successors += !all.obstacle[i];
     }
     if (input->cannot_apply) {

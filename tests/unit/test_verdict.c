@@ -148,6 +148,20 @@ static void test_a_server_that_lacks_what_was_counted_on(void)
     CU_ASSERT_EQUAL(verdict.successors, 0);
 }
 
+static void test_housekeeping_is_no_obstacle(void)
+{
+    all_well();
+    w.db[B].trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
+    w.db[B].trouble = (char *)"the WAL archive lacks a segment";
+    judge();
+    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1], "the WAL archive lacks a segment");
+    CU_ASSERT_EQUAL(verdict.successors, 1);
+    w.vip_b.trouble = (char *)"eth0 is down";
+    judge();
+    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1], "VIP: eth0 is down");
+    CU_ASSERT_EQUAL(verdict.successors, 0);
+}
+
 static void test_a_message_of_several_lines(void)
 {
     all_well();
@@ -207,6 +221,7 @@ int main(void)
         {"no contradiction", test_no_contradiction},
         {"the address cannot be taken", test_the_address_cannot_be_taken},
         {"a server that lacks what was counted on", test_a_server_that_lacks_what_was_counted_on},
+        {"housekeeping is no obstacle", test_housekeeping_is_no_obstacle},
         {"a message of several lines", test_a_message_of_several_lines},
         {"findings must last", test_findings_must_last},
         {"operations that keep failing", test_operations_that_keep_failing},

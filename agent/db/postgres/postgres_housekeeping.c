@@ -99,7 +99,7 @@ static void report_slots(struct pg_session *session, struct report *report)
     if (!report->kind &&
         pg_value(session, slot_left_behind, NULL, report->text, sizeof report->text, &ignored) == ERR_OK &&
         report->text[0])
-        report->kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        report->kind = MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
 }
 
 /* ---- the WAL archive ---- */
@@ -140,7 +140,7 @@ static void archive_owed(struct adapter *adapter, struct report *report)
                      "the agent cannot archive them (%.120s): archive each one that has a .ready file in "
                      "pg_wal/archive_status, then rename that file to .done",
                      err.text);
-        report->kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        report->kind = MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
         snprintf(
             report->text, sizeof report->text,
             "the WAL archive lacks %.10s of the segments that it wrote as the primary, from %.24s on; %.300s",

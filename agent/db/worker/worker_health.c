@@ -189,6 +189,8 @@ static void judge_trouble(struct worker *worker, uint64_t now_us, const struct h
     const char *text = worker->view.trouble;
     enum trouble_change change;
 
+    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING) /* all else comes first */
+        kind = MHA__DB_TROUBLE__DB_TROUBLE_NONE;
     /* The receiver hears "access denied" for a missing TLS as for a wrong password: a login tells which. */
     if (kind == MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED && worker->login.replicas_text[0])
         text = worker->login.replicas_text;
@@ -212,6 +214,10 @@ static void judge_trouble(struct worker *worker, uint64_t now_us, const struct h
         now_us < worker->let_go_us + INTRUDED_US) {
         kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
         text = LET_GO;
+    }
+    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE) {
+        kind = worker->view.trouble_kind;
+        text = worker->view.trouble;
     }
     change = trouble_look(&worker->trouble, now_us, kind, text);
     log_trouble(worker, change, &before, now_us);
