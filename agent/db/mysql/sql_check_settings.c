@@ -50,8 +50,6 @@ static const struct harm {
      "a table that was just created or altered can be unreadable after a power cut"},
     {BOTH, "skip_networking", DIFFERS, NULL, "OFF", BY_RESTART, true,
      "as the primary this server could be reached by no replica and no other host"},
-    {MARIADB, "skip_grant_tables", DIFFERS, NULL, "OFF", BY_RESTART, true,
-     "every client has all privileges, so read_only stops nobody"},
     {MYSQL_, "max_user_connections", LIMITS, "20", "0", AT_ONCE, false,
      "it limits the accounts of the agent and of the replicas too, which need several connections each"},
     {MARIADB, "tx_read_only", DIFFERS, NULL, "OFF", NO_OPTION, false, READ_ONLY},
