@@ -4,12 +4,13 @@ import contextlib
 import os
 import pathlib
 import re
+import subprocess
 
 import psycopg2
 import pytest
 from clients import wait_for
 from dbworker import Refused
-from postgresql_server import HBA
+from postgresql_server import HBA, program, sample
 from sql_server import REPLICATION_PASSWORD, SERVER_UID, give
 from test_check_postgresql import Node, hba_line
 from test_postgresql import node, pair, primary, promote, rule, take_over  # noqa: F401
@@ -66,6 +67,7 @@ def test_replay_is_not_resumed_at_a_recovery_target(pair):  # noqa: F811
         promote(second, 4)
     seen = second.wait(lambda o: "recovery_target_name" in o["trouble"])
     assert not seen["applying"] and "resume" not in seen["trouble"] and second.server.value("pg_is_in_recovery()")
+    assert not any("pg_wal_replay_resume" in finding["remedy"] for finding in Node(second).look())
     second.server.kill()
     second.server.options.clear()
     second.server.start()
@@ -262,6 +264,15 @@ def test_the_password_is_in_no_statement_log(primary, node):  # noqa: F811
     second.follow(primary.server, 3)
     log = pathlib.Path(second.server.log).read_text()
     assert "store_password" in log and REPLICATION_PASSWORD not in log
+
+
+def test_the_sample_of_the_accounts_logs_no_password(make_server):
+    """The roles exist already, so the statements that have the passwords fail."""
+    server = make_server(1, "--log_statement=all", "--log_min_duration_statement=0", start=False).start(closed=False)
+    subprocess.run([program("psql"), "-X", "-h", server.dir, "-p", str(server.port), "-U", "postgres"], input=sample("accounts-postgresql.sql"),
+                   text=True, capture_output=True, check=True)
+    log = pathlib.Path(server.log).read_text()
+    assert 'role "mha4rdb" already exists' in log and "password one" not in log and "password two" not in log
 
 
 # ---- the server's language ----

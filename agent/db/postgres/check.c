@@ -62,9 +62,10 @@ static enum error_code check_start(struct pg_check *check)
     if (!check->request->booted_writable)
         return ERR_OK;
     code = pg_number(check->session,
-                     "SELECT EXISTS (SELECT FROM mha4rdb.epoch WHERE at < pg_postmaster_start_time())", NULL,
-                     &in_cluster, check->err);
-    if (code != ERR_OK && code != ERR_REFUSED) /* a table or a right that is missing has been named */
+                     "SET LOCAL lock_timeout = '100ms'; "
+                     "SELECT EXISTS (SELECT FROM mha4rdb.epoch WHERE at < pg_postmaster_start_time())",
+                     NULL, &in_cluster, check->err);
+    if (code != ERR_OK && code != ERR_REFUSED) /* locked; or missing, which has been named */
         return code;
     pg_finding(check, in_cluster, FINDING_BOOTS_WRITABLE, "start",
                "start it only by its unit, or after /usr/libexec/mha4rdb/postgresql-before-start DATADIR   "
@@ -177,10 +178,13 @@ static enum error_code check_contents(struct pg_check *check)
 
 /* ---- replay ---- */
 
+/* A recovery target has a finding of its own: to resume replay there would end recovery. */
 static const char replay_paused[] =
     "SELECT 'its replay is paused: it cannot take over before it has replayed all that it received',"
     " 'SELECT pg_wal_replay_resume();   (unless its log says that a setting is smaller than on the primary)'"
-    " WHERE pg_is_wal_replay_paused()";
+    " WHERE CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END AND NOT EXISTS (SELECT FROM "
+    "pg_settings"
+    "  WHERE name ~ '^recovery_target(_lsn|_name|_time|_xid)?$' AND setting <> '')";
 
 static const char replay_delayed[] =
     "SELECT format('its replay stays %s behind on purpose: a failover to it takes as long as replaying all "
