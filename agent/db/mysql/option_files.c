@@ -19,7 +19,8 @@
     "datadir=" NOWHERE "\nplugin-dir=" NOWHERE "\ntmpdir=/\nsecure-file-priv=\nplugin-load=\n" \
     "loose-early-plugin-load=\nloose-log-error-verbosity=2\n"
 
-/* They name what the program needs even for the trial, or where its answer goes; or they load code. */
+/* They name what the program needs even for the trial, or where its answer goes; or they load code. And MySQL
+ * prints password_history and all others that begin so as "password". */
 static const char *const left_out[] = {"basedir",
                                        "character_sets_dir",
                                        "chroot",
@@ -29,6 +30,7 @@ static const char *const left_out[] = {"basedir",
                                        "log_error",
                                        "log_error_services",
                                        "memlock",
+                                       "password",
                                        "plugin_load",
                                        "user",
                                        "plugin_load_add",
