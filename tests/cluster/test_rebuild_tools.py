@@ -11,13 +11,15 @@ from bed.host import wait_for
 from test_operator import check, without_program
 
 pytestmark = pytest.mark.full
+# PostgreSQL's tools are looked for where distributions put them.
+KINDS = ("mariadb", "mysql") + (() if os.environ.get("MHA_POSTGRESQL") else ("postgresql",))
 
 
 def found(cluster):
     return [f for f in check(cluster, cluster.primary()) if f["subject"] == "rebuild"]
 
 
-@pytest.mark.parametrize("kind", ("mariadb", "mysql", "postgresql"))
+@pytest.mark.parametrize("kind", KINDS)
 def test_a_program_that_is_missing(make_cluster, kind):
     cluster = make_cluster(kind=kind, profile="wan")
     replica = cluster.other(cluster.begin(writer=False))
