@@ -1,5 +1,6 @@
 /* breach.c - the primary was seen open under a weaker commit rule than the committed one: somebody ran ALTER
- * SYSTEM RESET ALL, say, or switched semi-synchronous replication off.
+ * SYSTEM RESET ALL, say, or switched semi-synchronous replication off. Or it was seen to
+ * answer a commit without an acknowledgement, as MariaDB does after a KILL.
  *
  * Putting the rule back is not enough. What was acknowledged meanwhile may be on the primary alone, so no
  * member may be promoted on the strength of its membership. k goes down to 0, which leaves the primary alone
@@ -30,10 +31,16 @@ static bool is_weaker(const struct policy_input *input)
 
 void policy_track_breach(struct policy_tracker *tracker, const struct policy_input *input)
 {
-    if (input->state->sync.acks == 0)
+    const Mha__DbObservation *db = input->db;
+
+    if (input->state->sync.acks == 0) {
         tracker->breached = false;
-    else if (input->state->primary.opened && input->db && input->db->open && is_weaker(input))
+    } else if (input->state->primary.opened && db && db->open &&
+               (is_weaker(input) || (db->unacknowledged_us > tracker->unacknowledged_us &&
+                                     db->unacknowledged_us > input->raft->leader_since_us))) {
         tracker->breached = true;
+        tracker->unacknowledged_us = db->unacknowledged_us;
+    }
 }
 
 /* The next leader would know nothing of it, so the leadership stays until it is committed. */
@@ -45,6 +52,6 @@ void policy_end_standing(const struct policy_tracker *tracker, const struct poli
     output->transfer_to = 0;
     output->renew_term = false;
     policy_propose_lower(input, output,
-                         "the primary's server had a weaker commit rule than the cluster's: replicas count "
-                         "again once they hold the end of its log");
+                         "commits did not wait as the commit rule demands: replicas count again once they "
+                         "hold the end of the primary's log");
 }

@@ -231,10 +231,11 @@ struct policy_tracker {
     uint64_t locked_out_us;   /* when the server let no replica connect, last; 0: never */
     uint64_t strangers_since_us; /* more replicas acknowledge to it than may; 0: they do not */
 
-    bool breached;        /* the open server was seen under a weaker rule, and k is not 0 yet */
-    bool commits_stuck;   /* for so long that the server is given up */
-    uint64_t progress;    /* how far the members have received, as one number ... */
-    uint64_t progress_us; /* ... and when that last changed */
+    bool breached;              /* the open server was seen under a weaker rule, and k is not 0 yet */
+    uint64_t unacknowledged_us; /* DbObservation's, as far as it has been dealt with */
+    bool commits_stuck;         /* for so long that the server is given up */
+    uint64_t progress;          /* how far the members have received, as one number ... */
+    uint64_t progress_us;       /* ... and when that last changed */
 
     struct policy_ailing ailing[POLICY_NODES_MAX]; /* as the nodes of the input */
     uint64_t drained_since_us;                     /* somebody is drained */

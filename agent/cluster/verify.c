@@ -29,11 +29,11 @@ bool verify_update(struct verify_note *note, const struct policy_input *input,
         proposed->change == MHA__CHANGE_KIND__CHANGE_RESTART)
         return false;
     if (input->state->primary.node == 0 || input->state->primary.node == input->self->id ||
-        strlen(input->db->received) >= sizeof note->position)
+        strlen(input->db->executed) >= sizeof note->position)
         return forget(note);
     note->epoch = proposed->epoch;
     note->numbers_since_us = input->db->numbers_since_us;
-    snprintf(note->position, sizeof note->position, "%s", input->db->received);
+    snprintf(note->position, sizeof note->position, "%s", input->db->executed);
     return true;
 }
 

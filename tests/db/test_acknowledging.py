@@ -338,4 +338,5 @@ def test_a_kill_that_lets_a_commit_go_is_told(server, worker):
     server.query(f"KILL QUERY {waiting['ID']}")
     writer.join(10)
     assert writer.told == "ok"  # so it is
-    assert "no replica had acknowledged" in worker.wait(lambda o: o["trouble_kind"] != "DB_TROUBLE_NONE")["trouble"]
+    seen = worker.wait(lambda o: o["trouble_kind"] != "DB_TROUBLE_NONE")
+    assert "no replica had acknowledged" in seen["trouble"] and seen["unacknowledged_us"] > 0

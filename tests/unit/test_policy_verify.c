@@ -32,6 +32,18 @@ static void test_shortfall(void)
     CU_ASSERT_STRING_EQUAL(shortfall(), "");
 }
 
+/* MySQL still names what it had retrieved, though its GTIDs are gone. */
+static void test_reset_before_the_promotion(void)
+{
+    b_leads_after_a_died();
+    w.db[B].frozen_term = TERM + 1;
+    w.db[B].executed = (char *)"";
+    decide();
+    verify_update(&note, &w.input, &w.out.command);
+    applied();
+    CU_ASSERT_STRING_EQUAL(shortfall(), "");
+}
+
 static void promote_again(Mha__ChangeKind kind)
 {
     struct cluster_command command = {.kind = COMMAND_PROMOTE,
@@ -117,6 +129,36 @@ static void test_breach_of_a_named_rule(void)
     CU_ASSERT_TRUE(lowers());
 }
 
+static void test_breach_by_a_kill(void)
+{
+    all_well();
+    w.db[A].unacknowledged_us = w.raft.leader_since_us - 1;
+    decide();
+    CU_ASSERT_FALSE(lowers());
+    w.db[A].unacknowledged_us = NOW_US;
+    decide();
+    CU_ASSERT_TRUE(lowers());
+    applied();
+    decide();
+    sync_is(2, 1); /* B has joined again */
+    decide();
+    CU_ASSERT_FALSE(lowers());
+}
+
+/* Its clients can still read, and would not after a restart. */
+static void test_stuck_commits_and_no_way_back(void)
+{
+    all_well();
+    sync_is(1, 0);
+    w.db[A].acknowledgement_wait_ms = POLICY_COMMITS_STUCK_US / 1000;
+    w.db[A].would_not_start = true;
+    decide();
+    CU_ASSERT_EQUAL(w.out.lease_epoch, TERM);
+    w.db[A].would_not_start = false;
+    decide();
+    CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FENCE);
+}
+
 static void test_stuck_commits(void)
 {
     all_well();
@@ -141,6 +183,9 @@ int main(void)
         {"the note on disk", test_note_on_disk},
         {"a breach goes before a handover", test_breach_goes_before_a_handover},
         {"a breach of a named rule", test_breach_of_a_named_rule},
+        {"a breach by a KILL", test_breach_by_a_kill},
+        {"a replica whose GTIDs were reset", test_reset_before_the_promotion},
+        {"stuck commits, and a server that would not start", test_stuck_commits_and_no_way_back},
         {"stuck commits", test_stuck_commits},
     };
 

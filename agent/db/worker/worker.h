@@ -292,6 +292,7 @@ struct worker {
     enum error_code check_code; /* the job's results */
     struct error check_error;
     struct db_findings findings;
+    bool would_not_start; /* by the last check that was completed */
 
     /* who may write, and the fence */
     struct right right;

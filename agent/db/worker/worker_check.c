@@ -1,6 +1,7 @@
 /* The agent's checks, on a line of their own: they log in at other hosts and try locks, and a failover must
  * not wait for that. Nothing that they do changes anything. */
 #include <stdio.h>
+#include <string.h>
 
 #include "agent/db/worker/worker.h"
 #include "common/base/clock.h"
@@ -84,6 +85,14 @@ static void on_check_timer(void *arg)
     worker->kind->interrupt(worker->adapter, LINE_CHECK);
 }
 
+static bool has_found(const struct db_findings *findings, enum finding what)
+{
+    for (unsigned i = 0; i < findings->count; i++)
+        if (strcmp(findings->items[i].name, finding_name(what)) == 0)
+            return true;
+    return false;
+}
+
 static void answer(struct worker *worker)
 {
     Mha__Finding findings[FINDINGS_MAX], *pointers[FINDINGS_MAX];
@@ -97,6 +106,7 @@ static void answer(struct worker *worker)
                             worker->check_error.text[0] ? worker->check_error.text : "check failed");
         return;
     }
+    worker->would_not_start = has_found(&worker->findings, FINDING_CONFIGURATION_ERROR);
     worker_fill_observation(worker, worker->view_us, &observation);
     reply.id = worker->checking.id;
     reply.observation = &observation;

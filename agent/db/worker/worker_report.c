@@ -27,6 +27,7 @@ static void fill_from_view(struct worker *worker, Mha__DbObservation *out)
     out->older_data = view->older_data;
     out->numbers_since_us = view->numbers_since_us;
     out->tells_numbers = true;
+    out->would_not_start = worker->would_not_start;
     out->view_is_old = worker->view_is_old;
     out->version = view->version;
     out->read_only = view->read_only;

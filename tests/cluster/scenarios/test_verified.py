@@ -69,7 +69,7 @@ def test_commit_rule_removed(cluster):
         primary.server.query("ALTER SYSTEM RESET ALL")
     primary.server.no_commit_rule()
     cluster.wait_acknowledged(removed)
-    wait_for("the replicas have left the sync set for that", lambda: "a weaker commit rule" in primary.host.log("agent"))
+    wait_for("the replicas have left the sync set for that", lambda: "as the commit rule demands" in primary.host.log("agent"))
     assert not any(in_sync(cluster, n) for n in replicas)
     primary.power_off()
     cluster.switch.unblock()
