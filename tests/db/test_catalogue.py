@@ -315,13 +315,17 @@ def test_a_standby_that_was_started_with_a_target(primary, standby):  # noqa: F8
 
 @pytest.mark.full
 @pytest.mark.kinds("postgresql")
-def test_a_target_on_the_command_line(make_server, make_worker):
-    """No file can override it."""
-    server = make_server(1, "--recovery_target_name=before", start=False).start(closed=False)
+def test_a_primary_that_was_started_with_targets(make_server, make_worker):
+    """Its next start overrides one in a file, but none on the command line."""
+    server = make_server(1, "--recovery_target_name=before", start=False)
+    with open(os.path.join(server.data, "postgresql.conf"), "a") as f:
+        f.write("recovery_target_timeline = 'current'\n")
+    server.start(closed=False)
     one = Node(make_worker(server, kill="true", replication_user=REPLICATION_USER))
     one.worker.up()
     [finding] = about(one, "recovery_target_name")
     assert finding["fatal"] and "command line" in finding["remedy"]
+    assert [f["fatal"] for f in about(one, "recovery_target_timeline")] == [False]
 
 
 # ---- compared ----

@@ -10,7 +10,12 @@
 #define RELOAD " SELECT pg_reload_conf();"
 #define RESTART "   (and a restart of the server: standbys first, the primary after mhactl switchover)"
 
-enum weight { WARNS, FATAL, BARS_TARGET /* fatal, and no switchover leads to such a server */ };
+enum weight {
+    WARNS,
+    FATAL,
+    BARS_TARGET,      /* fatal, and no switchover leads to such a server */
+    UNTIL_NEXT_START, /* fatal on a standby; a primary's next start overrides what a file says */
+};
 
 /* A setting that a version lacks is not looked at. tests/db/test_check_postgresql.py has a case for each row.
  */
@@ -30,7 +35,8 @@ static const struct wanted {
      "a standby that is told to stop receiving would go on fetching WAL from the archive, and might follow "
      "another timeline from there",
      0, 0},
-    {"recovery_target_timeline", "latest", FATAL, "as a standby it would not follow a new primary", 0, 0},
+    {"recovery_target_timeline", "latest", UNTIL_NEXT_START, "as a standby it would not follow a new primary",
+     0, 0},
     {"promote_trigger_file", "", FATAL,
      "whoever creates that file promotes the server behind the agent's back", 0, 0},
     {"allow_alter_system", "on", BARS_TARGET, "the agent can neither open it nor make it follow", 0, 0},
@@ -112,12 +118,15 @@ static void check_wanted(struct pg_check *check, const PGresult *rows, const str
 {
     int row = row_of(rows, want->name);
     char remedy[PG_REMEDY_BYTES];
+    bool fatal;
 
     if (row < 0 || is_as_wanted(rows, row, want))
         return;
     word_remedy(rows, row, want->value, remedy);
+    fatal = want->weight == UNTIL_NEXT_START ? check->standby || is(rows, row, SOURCE, "command line")
+                                             : want->weight != WARNS;
     /* A command may hold a password. */
-    pg_finding(check, want->weight != WARNS, FINDING_SETTING, want->name, remedy, "it is %.60s: %s",
+    pg_finding(check, fatal, FINDING_SETTING, want->name, remedy, "it is %.60s: %s",
                want->value[0] ? PQgetvalue(rows, row, SHOWN) : "set", want->problem);
 }
 
