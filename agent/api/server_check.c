@@ -117,7 +117,9 @@ static void ask(struct server_check *check, uint64_t now_us)
         server_check_keep(check, err.code, err.text, NULL);
 }
 
-/* What is found depends on the role, so a new one is checked soon. */
+/* What is found depends on the role, so a new one is checked soon. What was found during the change, such as
+ * a login at a primary that had just died, is dropped: operations may put the next check off for so long that
+ * it would be shown. */
 static void follow_role(struct server_check *check, const Mha__DbObservation *db, uint64_t now_us)
 {
     const struct agent *agent = check->agent;
@@ -127,6 +129,11 @@ static void follow_role(struct server_check *check, const Mha__DbObservation *db
     if (memcmp(&role, &check->role, sizeof role) == 0)
         return;
     check->role = role;
+    check->asked = false;
+    if (check->fatal_since_us && now_us < check->fatal_since_us + LASTING_US) {
+        forget(check);
+        check->fatal_since_us = 0;
+    }
     if (check->due_us <= now_us || check->due_us > now_us + SETTLE_US)
         check->due_us = now_us + SETTLE_US;
 }

@@ -145,8 +145,9 @@ def test_the_regular_check_looks_at_no_table(make_cluster):
 def test_passing_states_raise_no_alarm(make_cluster, kind):
     cluster = make_cluster(kind=kind, profile="wan", data=("db1", "db2", "db3"), arbiter=None)
     first = cluster.begin()
-    hand_over(cluster, cluster.other(first), first)
-    cluster.wait_in_sync()
+    target = cluster.other(first)
+    wait_for("it has applied a row", lambda: target.server.has_table("writes") and target.server.query("SELECT k FROM shop.writes LIMIT 1"))
+    hand_over(cluster, target, first)
     old, new, _ = fail_over(cluster, lambda node: node.power_off(), 60)
     old.power_on()
     cluster.wait_in_sync()

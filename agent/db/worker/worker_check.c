@@ -147,7 +147,7 @@ void worker_check(struct worker *worker, uint64_t id, const Mha__DbCheck *check)
         worker_answer_error(worker, id, "another check is waiting");
         return;
     }
-    if (worker->checking.regular && !order.regular) {
+    if (worker->checking.regular) {
         atomic_store(&worker->check_call.stop, STOP_NEWER);
         worker->kind->interrupt(worker->adapter, LINE_CHECK);
     }
