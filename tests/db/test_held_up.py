@@ -147,6 +147,7 @@ def test_a_worker_that_finds_the_server_full(make_server, make_worker):
     try:
         hogs.have_all()
         worker = make_worker(server)
+        worker.wait(lambda o: o["version"])  # a client that is being turned away has the last connection for a moment
         assert worker.open(3)["open"]
         assert worker.ask("set_commit_rule", epoch=3, acks=1)["observation"]["acks"] == 1
         assert len(hogs.held) <= 15, "a client has got a connection beyond the limit"

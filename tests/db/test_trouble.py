@@ -390,7 +390,7 @@ def test_commits_that_wait_for_an_acknowledgement_are_no_hang(server, worker):
 # ---- connections ----
 
 
-CONNECTIONS = {"mariadb": 6, "mysql": 8}  # that an open server's worker keeps
+CONNECTIONS = {"mariadb": 6, "mysql": 8}  # that an open server's worker keeps; one more if it wrote to the disk before the opening
 
 
 def test_no_connection_free(make_server, make_worker, kind):
@@ -399,7 +399,7 @@ def test_no_connection_free(make_server, make_worker, kind):
     worker.open(3)
     create_orders(server)
     mine = "SELECT 1 FROM information_schema.PROCESSLIST WHERE USER = 'mha4rdb'"
-    worker.wait(lambda o: len(server.query(mine)) == CONNECTIONS[kind], what=f"its connections: {len(server.query(mine))}")
+    worker.wait(lambda o: len(server.query(mine)) >= CONNECTIONS[kind], what=f"its connections: {len(server.query(mine))}")
     held, refusals = [], 0
     while refusals < 5:  # the connection of a question above may end only now
         try:

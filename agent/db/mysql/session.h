@@ -92,8 +92,6 @@ enum error_code session_answer_to_login(unsigned number);
 enum error_code session_connect(struct session *session, struct error *err);
 /* The same, but it gives up where the server has no connection free (session_reserve.c). */
 enum error_code session_try_connect(struct session *session, struct error *err);
-/* From the probe's thread, whose session is connected: the reserve is connected too, if it can be. */
-void session_keep_reserve(struct session *probe);
 void session_close(struct session *session);
 bool session_connected(const struct session *session);
 /* Its login is from before the last sessions_renew. */

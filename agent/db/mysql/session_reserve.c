@@ -80,24 +80,10 @@ static enum error_code connect_over_limit(struct session *helper, struct session
     return code;
 }
 
-enum error_code session_connect(struct session *session, struct error *err)
+/* By `helper`, which is connected, and may have got the last connection. */
+static void keep_reserve(struct session *helper)
 {
-    struct sessions *list = session->list;
-    enum error_code code = session_try_connect(session, err);
-
-    /* what is only done now and then can wait */
-    if (!is_full(session, code) || !list->reserve || session->line == LINE_LOGIN ||
-        session->line == LINE_TEND)
-        return code;
-    pthread_mutex_lock(&list->reserve_lock);
-    code = connect_over_limit(list->reserve, session, err);
-    pthread_mutex_unlock(&list->reserve_lock);
-    return code;
-}
-
-void session_keep_reserve(struct session *probe)
-{
-    struct sessions *list = probe->list;
+    struct sessions *list = helper->list;
     struct session *reserve = list->reserve;
     struct error ignored;
 
@@ -109,9 +95,33 @@ void session_keep_reserve(struct session *probe)
         enum error_code code = session_try_connect(reserve, &ignored);
 
         if (is_full(reserve, code))
-            code = connect_over_limit(probe, reserve, &ignored);
+            code = connect_over_limit(helper, reserve, &ignored);
         if (code != ERR_OK && code != ERR_IO)
             list->reserve_again_us = clock_now_us() + AGAIN_US;
     }
     pthread_mutex_unlock(&list->reserve_lock);
+}
+
+enum error_code session_connect(struct session *session, struct error *err)
+{
+    struct sessions *list = session->list;
+    bool was_connected = session_connected(session);
+    enum error_code code = session_try_connect(session, err);
+
+    if (!list->reserve)
+        return code;
+    /* each look sees to it, and each new connection but a fence's, which is in a hurry */
+    if (code == ERR_OK && (session->line == LINE_PROBE ||
+                           (!was_connected && session->line != LINE_FENCE && session->line != LINE_SWEEP))) {
+        keep_reserve(session);
+        return session_connected(session) ? ERR_OK
+                                          : error_set(err, ERR_IO, "the connection to the server was lost");
+    }
+    /* what is only done now and then can wait */
+    if (!is_full(session, code) || session->line == LINE_LOGIN || session->line == LINE_TEND)
+        return code;
+    pthread_mutex_lock(&list->reserve_lock);
+    code = connect_over_limit(list->reserve, session, err);
+    pthread_mutex_unlock(&list->reserve_lock);
+    return code;
 }

@@ -91,16 +91,10 @@ enum error_code sql_look_for_schemas(struct session *session, struct db_view *vi
 enum error_code sql_connect_probe(struct adapter *adapter, struct error *err)
 {
     struct session *session = &adapter->sessions[LINE_PROBE];
-    enum error_code code;
 
     if (!session_connected(session)) /* it may be another start of the server */
         adapter->tables = (struct sql_tables){.epoch_known = false};
-    code = session_connect(session, err);
-    if (code != ERR_OK)
-        return code;
-    session_keep_reserve(session);
-    return session_connected(session) ? ERR_OK
-                                      : error_set(err, ERR_IO, "the connection to the server was lost");
+    return session_connect(session, err);
 }
 
 enum error_code sql_ask_table(struct session *session, enum statement statement, bool known,
