@@ -87,6 +87,7 @@ def test_stored_data(cluster_of, release):
     for node in cluster.data:
         node.host.start("second")
 
+    wait_for("a primary of a new term serves", lambda: (cluster.known_status()["primary"] or {}).get("epoch", 0) > before["term"], 60)
     cluster.wait_in_sync(60)
     after = cluster.known_status()
     assert members(after) == members(before)
