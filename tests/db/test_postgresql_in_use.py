@@ -10,7 +10,7 @@ import psycopg2
 import pytest
 from clients import wait_for
 from dbworker import Refused
-from postgresql_server import HBA, program, sample
+from postgresql_server import HBA, Writer, program, sample
 from sql_server import REPLICATION_PASSWORD, SERVER_UID, give
 from test_check_postgresql import Node, hba_line
 from test_postgresql import node, pair, primary, promote, rule, take_over  # noqa: F401
@@ -162,6 +162,16 @@ def test_a_session_that_cannot_be_opened_again_is_reported(primary):  # noqa: F8
     assert "too many connections" in seen["trouble"]
     primary.server.query("ALTER ROLE mha4rdb CONNECTION LIMIT -1")
     primary.wait(lambda o: not o["trouble"], 20)
+
+
+# ---- commits that wait ----
+
+@pytest.mark.full
+def test_one_standby_that_answers_does_not_hide_commits_that_wait_for_two(pair):  # noqa: F811
+    first, _ = pair
+    rule(first, 3, 2, "n2", "n3")
+    assert Writer(first.server, [1]).waits()
+    first.wait(lambda o: o["acknowledgement_wait_ms"] > 3000)
 
 
 # ---- switchovers ----
