@@ -10,6 +10,7 @@ import re
 import shutil
 import subprocess
 
+import systems
 from bed.host import BedError, wait_for
 
 HOSTS = "192.0.2.11 db1\n192.0.2.12 db2\n"
@@ -99,6 +100,7 @@ def hooks_with_mistakes(machine):
     does_not_start(machine, "mha4rdb-hooks", "hooks.conf: cannot be read.*samples")
     # The sample with some of its lines let in, a comma behind the last of them, as an editor on Windows saves it.
     text = read(machine, "/usr/share/mha4rdb/samples/hooks.conf").replace("# { on", "{ on").replace("master_ip_failover", "tell")
+    text = re.sub(r'"promoted"(.*)"mha-stop"', r'"demoted"\1"mha"', text)  # the old primary is to hear of it too
     text = re.sub(r".*tell-everybody.*\n", "", text).replace("5000; }", "5000; },").replace('"mha";', '"mha"; timeout_ms = 120000;')
     write(machine, "/etc/mha4rdb/hooks.conf", "\ufeff" + text.replace("\n", "\r\n"), 0o600)
     says(machine, CHECK, 2, "chmod 0644 /etc/mha4rdb/hooks.conf")
@@ -225,6 +227,8 @@ def build_examples(day):
     for name in ("follow", "spread"):
         with open("%s/%s.c" % (work, name)) as f:
             command = re.search(r"^ \* +(cc %s\.c .*)$" % name, f.read(), re.M).group(1)
+        if systems.RELEASE != systems.OWN_RELEASE:
+            command += " -Wl,--allow-shlib-undefined"  # the library asks for the machines' C library, which may be newer
         subprocess.run(command, shell=True, cwd=work, check=True, env={**os.environ, "PKG_CONFIG_SYSROOT_DIR": arb.root, "PKG_CONFIG_PATH": found})
         for machine in day.machines:
             shutil.copy("%s/%s" % (work, name), machine.root + "/usr/bin")
