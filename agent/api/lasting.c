@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "agent/cluster/verdict.h"
+
 /* list->count: it is not there. */
 static size_t find(const struct findings *list, const Mha__Finding *wanted)
 {
@@ -22,7 +24,7 @@ static void update(struct lasting *lasting, const struct findings *found, bool b
         const Mha__Finding *finding = found->items[i];
         size_t before = find(&lasting->seen, finding), at = next.seen.count;
         bool known = before < lasting->seen.count;
-        if (!finding->fatal || !(known || begins) || find(&next.seen, finding) < at)
+        if (!verdict_is_fault(finding) || !(known || begins) || find(&next.seen, finding) < at)
             continue;
         findings_take(&next.seen, "", finding);
         if (next.seen.count == at)

@@ -1,4 +1,4 @@
-/* lasting.h - which fatal findings have lasted. Pure: no clock, no I/O.
+/* lasting.h - which faults (verdict_is_fault) have lasted. Pure: no clock, no I/O.
  *
  * Members answer at different moments, and a server is checked while it starts, follows or is promoted: much
  * is found once that is gone seconds later. So a finding is shown only after every round of checks has had it

@@ -295,6 +295,13 @@ static const char *kind_of(const struct agent *agent, const char *version)
     return strstr(version, "MariaDB") ? "mariadb" : "mysql";
 }
 
+static void judge_rebuild(struct local_check *check)
+{
+    const Mha__DbObservation *db = check->agent->step.input.db;
+
+    rebuild_check(check->agent->settings, db ? db->version : "", &check->findings);
+}
+
 static void answer(struct local_check *check)
 {
     struct agent *agent = check->agent;
@@ -338,6 +345,7 @@ void local_check_kept(struct server_check *kept, local_check_done done, void *co
         take_result(&check, kept->reply, kept->error);
     judge_program(&check);
     judge_numbers(&check);
+    judge_rebuild(&check);
     answer(&check);
     findings_free(&check.findings);
 }
@@ -380,8 +388,7 @@ bool local_check_step(struct local_check *check)
     judge_numbers(check);
     hooks_check(agent->config_path, &check->findings);
     if (!check->switchover)
-        rebuild_check(agent->settings, agent->step.input.db ? agent->step.input.db->version : "",
-                      &check->findings);
+        judge_rebuild(check);
     if (check->switchover && check->target)
         server_places_check(agent, check->target, &check->findings);
     answer(check);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"
+#include "agent/db/finding.h"
 
 /* What the sentences are made of. Arrays are as the input's nodes. */
 struct assessment {
@@ -12,6 +13,7 @@ struct assessment {
     const struct policy_node *primary; /* NULL: none */
     unsigned voters, heard, successors;
     char fault[POLICY_NODES_MAX][VERDICT_HEALTH_BYTES / 2]; /* "": none that counts */
+    bool endangers[POLICY_NODES_MAX];       /* the fault may cost a takeover, and not only a rebuild */
     const char *obstacle[POLICY_NODES_MAX]; /* why it could not take over; NULL: it could, or need not */
 };
 
@@ -41,10 +43,17 @@ bool verdict_takes_part(const struct policy_input *input, const struct policy_no
     return node->arbiter || (db && db->state != MHA__DB_STATE__DB_UNKNOWN && !policy_dead(db));
 }
 
+bool verdict_is_fault(const Mha__Finding *finding)
+{
+    return finding->fatal || strcmp(finding->name, finding_name(FINDING_REBUILD_PROGRAM)) == 0 ||
+           strcmp(finding->name, finding_name(FINDING_REBUILD_SOCKET)) == 0;
+}
+
 bool verdict_counts(const struct policy_input *input, const struct policy_node *node,
                     const Mha__Finding *finding)
 {
-    return finding->fatal && strcmp(finding->node, node->name) == 0 && verdict_takes_part(input, node);
+    return verdict_is_fault(finding) && strcmp(finding->node, node->name) == 0 &&
+           verdict_takes_part(input, node);
 }
 
 static const char *failing_of(const struct policy_input *input, const struct policy_node *node)
@@ -52,23 +61,29 @@ static const char *failing_of(const struct policy_input *input, const struct pol
     return node->report && policy_node_reachable(input, node) ? node->report->failing : "";
 }
 
-/* The first one, and how many follow. */
-static void describe_fault(const struct policy_input *input, const struct verdict_findings *findings,
+/* The first one, and how many follow. Returns whether one of them endangers a takeover: those come first. */
+static bool describe_fault(const struct policy_input *input, const struct verdict_findings *findings,
                            const struct policy_node *node, char *text, size_t size)
 {
-    unsigned count = 0;
+    bool failing = failing_of(input, node)[0] && verdict_takes_part(input, node);
+    const Mha__Finding *first = NULL;
+    unsigned count = failing;
 
-    if (failing_of(input, node)[0] && verdict_takes_part(input, node)) {
-        append(text, size, "%.400s", failing_of(input, node));
-        count++;
-    }
     for (size_t i = 0; findings && i < findings->count; i++) {
         const Mha__Finding *finding = findings->items[i];
-        if (verdict_counts(input, node, finding) && count++ == 0)
-            append(text, size, "%.64s: %.400s", finding->subject, finding->problem);
+        if (!verdict_counts(input, node, finding))
+            continue;
+        count++;
+        if (!first || (finding->fatal && !first->fatal))
+            first = finding;
     }
+    if (failing)
+        append(text, size, "%.400s", failing_of(input, node));
+    else if (first)
+        append(text, size, "%.64s: %.400s", first->subject, first->problem);
     if (count > 1)
         append(text, size, " (and %u more)", count - 1);
+    return failing || (first && first->fatal);
 }
 
 /* NULL: it has the address, could take it, or there is none. */
@@ -81,12 +96,12 @@ static const char *vip_trouble(const struct policy_input *input, const struct po
     return vip && vip->trouble[0] ? vip->trouble : NULL;
 }
 
-/* Returns whether it is well, or only needs housekeeping. */
+/* Returns whether it is well, or has only troubles that no takeover depends on. */
 static bool describe_health(const struct policy_input *input, const struct policy_node *node,
-                            const char *fault, char *text, size_t size)
+                            const char *fault, bool endangers, char *text, size_t size)
 {
     const char *seen = policy_node_health(input, node);
-    const char *more = fault[0] ? fault : failing_of(input, node);
+    const char *more = endangers ? fault : failing_of(input, node);
     const Mha__DbObservation *db = policy_fresh_db(input, node);
     bool housekeeping =
         db && seen == db->trouble && db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
@@ -102,10 +117,22 @@ static bool describe_health(const struct policy_input *input, const struct polic
         append(text, size, "%s", more);
     else if (vip_trouble(input, node))
         append(text, size, "VIP: %s", vip_trouble(input, node));
-    if (text[0])
+    if (text[0]) {
+        if (fault[0] && !endangers)
+            append(text, size, "; %s", fault);
         return false;
-    append(text, size, "%.500s", housekeeping ? db->trouble : "ok");
+    }
+    append(text, size, "%.500s", fault[0] ? fault : housekeeping ? db->trouble : "ok");
     return true;
+}
+
+/* Of a primary: its trouble may be one that replicas depend on, such as a log that they cannot read. Locks, a
+ * full server and a full disk are not: they hold writes up, and leave a takeover as safe as it was. */
+static bool is_unsound(const Mha__DbObservation *db)
+{
+    return db && db->state == MHA__DB_STATE__DB_UP &&
+           (db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_OTHER ||
+            db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_ACCOUNT_REFUSED);
 }
 
 static const char *obstacle_of(const struct policy_input *input, const struct policy_node *node, bool well,
@@ -136,10 +163,18 @@ static bool has_spare_vote(const struct assessment *all)
 }
 
 /* `except` may be NULL. */
-static bool has_fault(const struct assessment *all, const struct policy_node *except)
+static bool is_endangered(const struct assessment *all, const struct policy_node *except)
 {
     for (unsigned i = 0; i < all->input->node_count; i++)
-        if (&all->input->nodes[i] != except && all->fault[i][0])
+        if (&all->input->nodes[i] != except && all->endangers[i])
+            return true;
+    return false;
+}
+
+static bool has_fault(const struct assessment *all)
+{
+    for (unsigned i = 0; i < all->input->node_count; i++)
+        if (all->fault[i][0])
             return true;
     return false;
 }
@@ -169,8 +204,10 @@ static struct outcome without_primary(const struct assessment *all)
             false};
     if (all->successors == 0)
         return (struct outcome){"no other node is fit to take over", false};
-    if (has_fault(all, NULL))
+    if (is_endangered(all, NULL))
         return (struct outcome){"a safe takeover is not assured", false};
+    if (has_fault(all))
+        return (struct outcome){"another node takes over, but a rebuild afterwards may fail", false};
     if (policy_may_lose(input))
         return (struct outcome){"the node that lags least takes over, and acknowledged writes may be lost",
                                 true};
@@ -181,7 +218,7 @@ static struct outcome without_sync_member(const struct assessment *all, const st
 {
     const struct sync_set *sync = &all->input->state->sync;
 
-    if (has_fault(all, node))
+    if (is_endangered(all, node))
         return (struct outcome){"writes may hang", false};
     if (sync->count - 2 >= sync->acks)
         return (struct outcome){
@@ -236,8 +273,7 @@ static void describe_failures(const struct assessment *all, char *text, size_t s
         if (text[0] && strlen(text) + 1 < size)
             strcat(text, "\n");
         append(text, size, "If %s fails: %s%s.", node->name, outcome.then,
-               explained && (has_fault(all, NULL) || (node == all->primary && !outcome.harmless)) ? causes
-                                                                                                  : "");
+               explained && (has_fault(all) || (node == all->primary && !outcome.harmless)) ? causes : "");
     }
 }
 
@@ -255,6 +291,8 @@ static void describe_redundancy(const struct assessment *all, char *text, size_t
                all->heard, all->voters);
     else if (all->successors == 0)
         append(text, size, "nobody could take over from %s", all->primary->name);
+    else if (has_fault(all) && !is_endangered(all, NULL))
+        append(text, size, "a rebuild after a failover may fail");
     else if (!without_primary(all).harmless)
         append(text, size, "a safe takeover from %s is not assured", all->primary->name);
     else
@@ -272,8 +310,13 @@ void verdict_make(const struct policy_input *input, const struct verdict_finding
         const struct policy_node *node = &input->nodes[i];
         all.voters += !node->learner;
         all.heard += !node->learner && policy_node_reachable(input, node);
-        describe_fault(input, findings, node, all.fault[i], sizeof all.fault[i]);
-        bool well = describe_health(input, node, all.fault[i], out->health[i], sizeof out->health[i]);
+        all.endangers[i] = describe_fault(input, findings, node, all.fault[i], sizeof all.fault[i]);
+        bool well = describe_health(input, node, all.fault[i], all.endangers[i], out->health[i],
+                                    sizeof out->health[i]);
+        if (node == all.primary && !all.endangers[i] && is_unsound(policy_fresh_db(input, node))) {
+            snprintf(all.fault[i], sizeof all.fault[i], "%s", out->health[i]);
+            all.endangers[i] = true;
+        }
         if (node == all.primary || node->arbiter)
             continue;
         all.obstacle[i] = obstacle_of(input, node, well, out->health[i]);

@@ -2,10 +2,11 @@
  * it. All three come from one pure function, so that they cannot contradict each other:
  *
  *   - the cluster is redundant only if every sentence of `if_one_fails` is a harmless one;
- *   - a member whose health is not "ok" is not counted as a successor;
+ *   - a member whose health is not "ok" is no successor, unless no takeover depends on its trouble;
  *   - a fault of a member that takes part is in its health, in `if_one_fails` and in `redundancy_lost`.
  *
- * A fault is a fatal finding of the regular check, or an operation that keeps failing (NodeReport.failing).
+ * A fault is a fatal finding of the regular check, a missing tool of a rebuild, or an operation that keeps
+ * failing (NodeReport.failing).
  * The verdict is for people and their monitoring: the policy decides nothing by it. */
 #ifndef MHA_CLUSTER_VERDICT_H
 #define MHA_CLUSTER_VERDICT_H
@@ -14,7 +15,7 @@
 
 #define VERDICT_HEALTH_BYTES 1024
 
-/* Fatal findings that have lasted; each names its member in `node`. */
+/* Faults that have lasted; each names its member in `node`. */
 struct verdict_findings {
     size_t count;
     Mha__Finding *const *items;
@@ -34,6 +35,7 @@ void verdict_make(const struct policy_input *input, const struct verdict_finding
 /* Whether the next failure can involve this member. One that is not heard, has no running server, is joining,
  * being rebuilt or in maintenance is counted out already, and what is found there says nothing new. */
 bool verdict_takes_part(const struct policy_input *input, const struct policy_node *node);
+bool verdict_is_fault(const Mha__Finding *finding);
 /* Whether `finding` counts as a fault of that member. */
 bool verdict_counts(const struct policy_input *input, const struct policy_node *node,
                     const Mha__Finding *finding);

@@ -19,6 +19,10 @@ def found(cluster):
     return [f for f in check(cluster, cluster.primary()) if f["subject"] == "rebuild"]
 
 
+def redundant(cluster):
+    return cluster.mhactl("status", "--redundant", node=cluster.primary())
+
+
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_program_that_is_missing(make_cluster, kind):
     cluster = make_cluster(kind=kind, profile="wan")
@@ -30,7 +34,9 @@ def test_a_program_that_is_missing(make_cluster, kind):
         finding, = found(cluster)
         assert (finding["name"], finding["node"], finding["fatal"]) == ("rebuild-program", replica.name, False)
         assert os.path.basename(path) + " is not installed" in finding["problem"]
-    assert found(cluster) == []
+        wait_for("the status shows it", lambda: os.path.basename(path) in redundant(cluster).stdout, 60, 1)
+        assert redundant(cluster).returncode == 1
+    assert found(cluster) == [] and redundant(cluster).returncode == 0
 
 
 def test_a_socket_that_nobody_listens_on(make_cluster):

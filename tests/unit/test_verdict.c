@@ -215,6 +215,33 @@ static void test_operations_that_keep_failing(void)
     CU_ASSERT_PTR_NULL(failing_text(&failing, now_us, false));
 }
 
+static void test_a_tool_of_a_rebuild_is_missing(void)
+{
+    all_well();
+    findings_add(&found, "b", false, FINDING_REBUILD_PROGRAM, "", "cause-b");
+    findings_add(&found, "b", false, FINDING_TABLES_WITHOUT_KEY, "", "another warning");
+    judge();
+    findings_free(&found);
+    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1], "rebuild: cause-b");
+    CU_ASSERT_EQUAL(verdict.successors, 1);
+    CU_ASSERT_PTR_NOT_NULL(strstr(verdict.redundancy_lost, "cause-b"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(verdict.if_one_fails, "cause-b"));
+    CU_ASSERT_PTR_NULL(strstr(verdict.if_one_fails, "may hang"));
+}
+
+static void test_trouble_of_the_primary(void)
+{
+    all_well();
+    w.db[A].trouble = (char *)"cause-a";
+    w.db[A].trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD;
+    judge();
+    CU_ASSERT_STRING_EQUAL(verdict.redundancy_lost, "");
+    w.db[A].trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+    judge();
+    CU_ASSERT_PTR_NOT_NULL(strstr(verdict.redundancy_lost, "cause-a"));
+    CU_ASSERT_PTR_NULL(strstr(verdict.if_one_fails, "nothing is lost"));
+}
+
 int main(void)
 {
     static const struct policy_test tests[] = {
@@ -222,6 +249,8 @@ int main(void)
         {"the address cannot be taken", test_the_address_cannot_be_taken},
         {"a server that lacks what was counted on", test_a_server_that_lacks_what_was_counted_on},
         {"housekeeping is no obstacle", test_housekeeping_is_no_obstacle},
+        {"a tool of a rebuild is missing", test_a_tool_of_a_rebuild_is_missing},
+        {"trouble of the primary", test_trouble_of_the_primary},
         {"a message of several lines", test_a_message_of_several_lines},
         {"findings must last", test_findings_must_last},
         {"operations that keep failing", test_operations_that_keep_failing},
