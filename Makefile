@@ -16,7 +16,7 @@ ifeq ($(VARIANT),san)
 CFLAGS_VARIANT := -fsanitize=address,undefined -fno-sanitize-recover=all
 LDFLAGS_VARIANT := -fsanitize=address,undefined -pie
 else
-CFLAGS_VARIANT := -D_FORTIFY_SOURCE=2 -fstack-protector-strong
+CFLAGS_VARIANT := -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong
 LDFLAGS_VARIANT := -pie -Wl,-z,relro,-z,now
 endif
 INCLUDES := -I. -I$(BUILD) -I$(BUILD)/proto
