@@ -20,7 +20,8 @@ const struct catalogue_group catalogue_postgresql[] = {
      .names = "synchronous_standby_names primary_conninfo primary_slot_name"},
     /* In session.c. */
     {PG, OVERRIDDEN,
-     .names = "application_name array_nulls bytea_output client_encoding client_min_messages datestyle "
+     .names = "application_name array_nulls bytea_output client_connection_check_interval "
+              "client_encoding client_min_messages datestyle "
               "default_transaction_isolation exit_on_error extra_float_digits "
               "idle_in_transaction_session_timeout idle_session_timeout intervalstyle jit lock_timeout "
               "max_parallel_workers_per_gather plan_cache_mode quote_all_identifiers search_path "
@@ -114,7 +115,7 @@ const struct catalogue_group catalogue_postgresql[] = {
               "wal_summary_keep_time wal_sync_method wal_writer_delay wal_writer_flush_after"},
     /* Each host's own. A value that keeps us out shows in the logins that every check makes. */
     {PG, IRRELEVANT,
-     .names = "authentication_timeout bonjour* client_connection_check_interval config_file data_directory "
+     .names = "authentication_timeout bonjour* config_file data_directory "
               "dynamic_library_path extension_control_path extension_destdir external_pid_file "
               "gss_accept_delegation hba_file ident_file krb_server_keyfile md5_password_warnings "
               "scram_iterations ssl_* superuser_reserved_connections tcp_* unix_socket_*"},

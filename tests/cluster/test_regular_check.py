@@ -119,6 +119,8 @@ def test_a_check_that_cannot_be_completed(make_cluster):
         wait_shown(cluster, primary, primary, "server-not-checked")
         wait_for("the next check waits for the lock", lambda: primary.server.value(
             "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query_start > now() - interval '1 s'"), MINUTE_S)
+        wait_for("the check that was given up has left no backend", lambda: primary.server.value(
+            "SELECT count(*) <= 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'"), 5)
         result = cluster.mhactl("--timeout", "8000", "switchover", "--check", node=primary)
         assert result.returncode == 0, "an operator has waited for the regular check: %s" % (result,)
     wait_green(cluster, 30)

@@ -15,14 +15,16 @@
 
 /* Whatever the server, its database or the role have set for people is not meant for us. SQL_ASCII is
  * no conversion. With less work_mem a piece of WAL spills into a file, and only a superuser can lift
- * temp_file_limit. postgresql-receive has the same list. */
+ * temp_file_limit. postgresql-receive has the same list, but for the last one: we give a statement up by
+ * closing the socket, and a backend that waits for a lock would otherwise keep its connection slot. */
 #define SESSION_OPTIONS                                                                                    \
     "-c statement_timeout=0 -c lock_timeout=0 -c idle_session_timeout=0 "                                  \
     "-c idle_in_transaction_session_timeout=0 -c exit_on_error=off "                                       \
     "-c default_transaction_isolation=read\\ committed -c search_path=pg_catalog -c jit=off "              \
     "-c max_parallel_workers_per_gather=0 -c standard_conforming_strings=on -c quote_all_identifiers=off " \
     "-c array_nulls=on -c client_encoding=SQL_ASCII -c client_min_messages=warning -c datestyle=ISO "      \
-    "-c intervalstyle=postgres -c extra_float_digits=3 -c bytea_output=hex -c work_mem=4MB"
+    "-c intervalstyle=postgres -c extra_float_digits=3 -c bytea_output=hex -c work_mem=4MB "               \
+    "-c client_connection_check_interval=1000"
 /* The replication account commits nothing, and the check reads the server's synchronous_commit
  * through it. By default the server replans a prepared statement on its first
  * five runs, which would slow down a failover.

@@ -1,5 +1,5 @@
 /* session.h - one connection to a PostgreSQL server, on libpq. Calls block, on one thread at a time; another
- * thread can make them return.
+ * thread can make them return. The server ends the statement of a closed session within a second.
  *
  * Errors, in the server's words where it has any:
  *   ERR_IO       the connection is lost, nothing listens, or the call was interrupted; the session is closed
