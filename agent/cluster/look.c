@@ -226,6 +226,12 @@ bool policy_is_held_up(const Mha__DbObservation *db)
             db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_NO_CONNECTION_FREE);
 }
 
+bool policy_has_trouble(const Mha__DbObservation *db)
+{
+    return db->trouble_kind != MHA__DB_TROUBLE__DB_TROUBLE_NONE &&
+           db->trouble_kind != MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
+}
+
 const char *policy_disk_trouble(const Mha__DbObservation *db)
 {
     if (!db || (db->state != MHA__DB_STATE__DB_UP && db->state != MHA__DB_STATE__DB_HUNG))

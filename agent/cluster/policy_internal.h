@@ -121,6 +121,8 @@ bool policy_majority_votes(const struct policy_input *input);
 /* The database answers, or what it does not answer is held up by somebody who will let go: a backup's lock,
  * too many connections. */
 bool policy_is_held_up(const Mha__DbObservation *db);
+/* Any trouble but housekeeping, which is shown and bars a server from nothing. */
+bool policy_has_trouble(const Mha__DbObservation *db);
 /* Its disk is full, or takes no writes: static text; NULL: neither. */
 const char *policy_disk_trouble(const Mha__DbObservation *db);
 

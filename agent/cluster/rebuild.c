@@ -111,9 +111,8 @@ static bool follows_primary(const struct policy_input *input, const struct polic
 
     return db && !node->self && policy_node_reachable(input, node) && db->state == MHA__DB_STATE__DB_UP &&
            db->receiving && db->applying && db->source_epoch == input->state->primary.epoch &&
-           db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE && db->lag_ms <= DONOR_LAG_MS &&
-           !policy_other_history(input, db) && !policy_numbers_differ(input, db) &&
-           !cluster_aside_find(input->state, node->id);
+           !policy_has_trouble(db) && db->lag_ms <= DONOR_LAG_MS && !policy_other_history(input, db) &&
+           !policy_numbers_differ(input, db) && !cluster_aside_find(input->state, node->id);
 }
 
 /* "a replica when there is one": the primary has enough to do. NULL: there is none now. */
@@ -252,8 +251,7 @@ void policy_track_rebuilds(struct policy_tracker *tracker, const struct policy_i
     const struct cluster_state *state = input->state;
     const Mha__DbObservation *db = input->db;
     bool follows = db && db->state == MHA__DB_STATE__DB_UP && db->receiving && db->applying &&
-                   db->source_epoch == state->primary.epoch &&
-                   db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE;
+                   db->source_epoch == state->primary.epoch && !policy_has_trouble(db);
 
     if (input->rebuild_done_us != tracker->rebuild_seen_us) {
         tracker->rebuild_seen_us = input->rebuild_done_us;

@@ -61,11 +61,15 @@ static void why_writes_wait(const struct policy_input *input, const struct polic
     for (unsigned i = 0; i < input->state->sync.count; i++) {
         const struct policy_node *node = policy_find_node(input, input->state->sync.members[i].node);
         const Mha__DbObservation *db;
+        const char *health;
         if (!node || node == primary)
             continue;
         db = policy_fresh_db(input, node);
-        if (strcmp(policy_node_health(input, node), "ok") != 0)
-            snprintf(text, size, "%s: %.200s", node->name, policy_node_health(input, node));
+        health = policy_node_health(input, node);
+        if (db && health == db->trouble && db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING)
+            health = "ok"; /* that holds no acknowledgement up */
+        if (strcmp(health, "ok") != 0)
+            snprintf(text, size, "%s: %.200s", node->name, health);
         else if (!db || !db->receiving)
             snprintf(text, size, "%s does not receive from it", node->name);
         else if (!db->acknowledging)

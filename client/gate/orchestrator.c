@@ -46,6 +46,12 @@ static int thread_state(const Mha__DbObservation *database, bool runs)
     return !database || !database->source[0] ? -1 : runs;
 }
 
+/* Scripts pass over a replica with an error, and this is none. */
+static bool is_housekeeping(const Mha__DbObservation *database)
+{
+    return database->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
+}
+
 static bool is_up(const Mha__NodeStatus *node)
 {
     return (node->self || node->reachable) && node->database && node->database->state == MHA__DB_STATE__DB_UP;
@@ -97,8 +103,9 @@ static json_t *instance(const Mha__StatusReply *status, const Mha__NodeStatus *n
         receiver, "ReplicationSQLThreadState", applier, "ReplicationIOThreadRuning", receiver == 1,
         "ReplicationSQLThreadRuning", applier == 1, "ReplicationLagSeconds", "Int64",
         (json_int_t)(database->lag_ms / 1000), "Valid", receiver == 1 && applier == 1, "LastIOError", "",
-        "LastSQLError", ctl_text_json(database->trouble), "IsLastCheckValid", is_up(node), "IsDowntimed",
-        is_in_maintenance(status, node), "GtidErrant", errant_transactions(node), "DataCenter", "");
+        "LastSQLError", ctl_text_json(is_housekeeping(database) ? "" : database->trouble), "IsLastCheckValid",
+        is_up(node), "IsDowntimed", is_in_maintenance(status, node), "GtidErrant", errant_transactions(node),
+        "DataCenter", "");
 }
 
 static json_t *success(const char *message, const char *details)
@@ -241,7 +248,8 @@ static void draw_node(FILE *out, const Mha__StatusReply *status, const Mha__Node
 {
     const Mha__DbObservation *database = node->database;
     bool stopped = is_up(node) && database->source[0] && !replicates(node);
-    bool well = is_up(node) && strcmp(node->health, "ok") == 0;
+    bool well = is_up(node) && (strcmp(node->health, "ok") == 0 ||
+                                (is_housekeeping(database) && strcmp(node->health, database->trouble) == 0));
     char place[PLACE_BYTES], lag[32], between = width ? '|' : ',';
 
     name_place(node, branch(status, node), place);

@@ -116,6 +116,18 @@ static void test_orchestrator_replicas(void)
     expect_text("/api/cluster-osc-replicas/shop", 200, "[]");
 }
 
+static void test_orchestrator_housekeeping(void)
+{
+    stand_beside(0);
+    it.database[1].trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
+    it.status.nodes[1]->health = it.database[1].trouble = s("a slot is unused");
+    expect_text("/api/instance/db2/3306", 200, "\"LastSQLError\": \"\"");
+    expect_text("/api/topology/shop", 200, "192.0.2.12:3306 [0s,ok,");
+    it.database[1].trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+    expect_text("/api/instance/db2/3306", 200, "\"LastSQLError\": \"a slot is unused\"");
+    expect_text("/api/topology/shop", 200, "192.0.2.12:3306 [0s,invalid,");
+}
+
 /* A node in maintenance is downtimed; in a pause recoveries are disabled. */
 static void test_orchestrator_kept_out(void)
 {
@@ -193,6 +205,7 @@ static void add(CU_pSuite suite)
     CU_ADD_TEST(suite, test_orchestrator);
     CU_ADD_TEST(suite, test_orchestrator_arguments);
     CU_ADD_TEST(suite, test_orchestrator_replicas);
+    CU_ADD_TEST(suite, test_orchestrator_housekeeping);
     CU_ADD_TEST(suite, test_orchestrator_kept_out);
     CU_ADD_TEST(suite, test_metrics);
     CU_ADD_TEST(suite, test_stale);

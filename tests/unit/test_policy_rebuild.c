@@ -169,6 +169,12 @@ static void test_never_a_member(void)
     decide();
     CU_ASSERT_EQUAL(w.out.rebuild_from, B); /* a replica is there */
     CU_ASSERT_EQUAL(w.out.rebuild_id, w.state.asides[0].id);
+    w.db[B].trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+    decide();
+    CU_ASSERT_EQUAL(w.out.rebuild_from, A);
+    w.db[B].trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING; /* its data are as good as any */
+    decide();
+    CU_ASSERT_EQUAL(w.out.rebuild_from, B);
     w.db[B].lag_ms = 60000;
     decide();
     CU_ASSERT_EQUAL(w.out.rebuild_from, A);

@@ -70,6 +70,10 @@ static void test_writes_wait(void)
     w.db[B].acknowledging = false;
     describe();
     CU_ASSERT_PTR_NOT_NULL(strstr(summary, "for 12 s: b gives no acknowledgements."));
+    w.db[B].trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
+    w.db[B].trouble = (char *)"a slot is unused";
+    describe();
+    CU_ASSERT_PTR_NOT_NULL(strstr(summary, "for 12 s: b gives no acknowledgements."));
 }
 
 int main(void)

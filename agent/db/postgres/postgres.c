@@ -175,7 +175,7 @@ static void make_view(struct adapter *adapter, const struct pg_look *look, struc
     pg_memory_leave(adapter);
     /* Only said: it may be the one node that can serve, and where room is made by SQL. */
     if (look->standby && !look->streams && pg_mention_full_disk(known, view->trouble, sizeof view->trouble) &&
-        view->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE)
+        (!view->trouble_kind || view->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING))
         view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
 }
 
