@@ -229,6 +229,18 @@ def test_a_start_past_the_hook(primary, make_worker):
     again.expect_nothing()
 
 
+@pytest.mark.full
+def test_a_dump_says_nothing_about_the_start(make_server, make_worker):
+    """The server is taken over while it serves. Then another cluster's rows arrive, which are older than its start."""
+    server = make_server(1, start=False)
+    server.start(closed=False)
+    taken = Node(make_worker(server, kill="true", replication_user=REPLICATION_USER))
+    taken.worker.up()
+    taken.worker.open(3)
+    server.query("INSERT INTO mha4rdb.epoch VALUES (1, 'other', 0, now() - interval '1 year')")
+    assert [f["fatal"] for f in taken.look() if f["name"] == "boots-writable"] == [False]
+
+
 # ---- contents ----
 
 def test_what_is_in_a_primary(primary):

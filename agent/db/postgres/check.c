@@ -53,18 +53,20 @@ static bool check_version(struct pg_check *check)
     return true;
 }
 
-/* A server that was taken over while it served was started before there was a cluster. */
+/* A server that was taken over while it served was started before there was a cluster. Old rows
+ * that it lacked when we first saw it have come from a dump. */
 static enum error_code check_start(struct pg_check *check)
 {
     int64_t in_cluster = 0;
-    enum error_code code;
+    enum error_code code = ERR_OK;
 
     if (!check->request->booted_writable)
         return ERR_OK;
-    code = pg_number(check->session,
-                     "SET LOCAL lock_timeout = '100ms'; "
-                     "SELECT EXISTS (SELECT FROM mha4rdb.epoch WHERE at < pg_postmaster_start_time())",
-                     NULL, &in_cluster, check->err);
+    if (!check->request->booted_foreign)
+        code = pg_number(check->session,
+                         "SET LOCAL lock_timeout = '100ms'; "
+                         "SELECT EXISTS (SELECT FROM mha4rdb.epoch WHERE at < pg_postmaster_start_time())",
+                         NULL, &in_cluster, check->err);
     if (code != ERR_OK && code != ERR_REFUSED) /* locked; or missing, which has been named */
         return code;
     pg_finding(check, in_cluster, FINDING_BOOTS_WRITABLE, "start",

@@ -201,6 +201,7 @@ struct check_request {
         lost_record; /* the epoch whose record a closed server had, and has lacked for a while; 0: none */
     pid_t server;    /* its process; 0: not known */
     bool booted_writable; /* how this start of the server was first seen */
+    bool booted_foreign;  /* it had no epoch record then */
     bool switchover; /* only what would stand in the way of a switchover now, as its source if the server is
                       * open, else as its target */
     const char *source_host; /* log in there as this node would to replicate: at its source, or, before a

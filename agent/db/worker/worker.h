@@ -197,6 +197,7 @@ struct worker {
     struct start_note starts, starts_saved;
     struct start_note opening; /* for the ops thread */
     bool booted_writable;      /* how this incarnation was first seen */
+    bool booted_foreign;       /* it had no epoch record then */
 
     /* probing */
     struct task probe_task;

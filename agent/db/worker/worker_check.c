@@ -37,6 +37,7 @@ static void check_job(void *context)
         .lost_record = order->lost_record,
         .server = order->server,
         .booted_writable = worker->booted_writable,
+        .booted_foreign = worker->booted_foreign,
         .switchover = order->switchover,
         .source_host = order->host,
         .source_port = order->port,

@@ -201,6 +201,7 @@ void worker_note_boot(struct worker *worker)
     enum start_verdict verdict = start_note_judge(&worker->starts, worker->server.incarnation);
 
     worker->booted_writable = !worker->view.read_only && verdict != START_OPENED;
+    worker->booted_foreign = worker->view.foreign;
     /* an earlier worker may have changed it; or it is not ours yet */
     if (verdict == START_UNKNOWN || worker->starts.incarnation == worker->server.incarnation ||
         worker->view.foreign)
