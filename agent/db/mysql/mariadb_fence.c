@@ -13,7 +13,6 @@ enum error_code mariadb_read_only(struct adapter *adapter, struct session *sessi
     bool read_only;
     enum error_code code;
 
-    (void)adapter;
     /* 0 would mean: no limit */
     snprintf(limit, sizeof limit, "%llu.%06llu", (unsigned long long)(left_us / 1000000),
              (unsigned long long)(left_us % 1000000));
@@ -22,7 +21,10 @@ enum error_code mariadb_read_only(struct adapter *adapter, struct session *sessi
         code = sql_is_read_only(session, &read_only, err);
     if (code == ERR_OK && !read_only)
         code = error_set(err, ERR_REFUSED, "read_only is off directly after it was switched on");
-    return code;
+    /* read_only does not bind our account, and a statement that waits for a client's lock would run as soon
+     * as that client is ended. Not earlier: a KILL lets go the commits that wait for an acknowledgement with
+     * it. */
+    return code == ERR_OK ? sql_end_record_line(adapter, session, deadline_us, err) : code;
 }
 
 enum error_code mariadb_writable(struct session *session, struct error *err)

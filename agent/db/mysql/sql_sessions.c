@@ -24,8 +24,10 @@ struct sweep {
 
 static bool is_ours(const unsigned long ids[LINE_COUNT], unsigned long id, enum sql_victims victims)
 {
+    /* After a restart of the server, a line that has not reconnected may have another one's id. */
     for (int i = 0; i < LINE_COUNT; i++)
-        if (ids[i] == id && (i != LINE_OPS || victims != VICTIMS_CLIENTS_AND_OPS))
+        if (ids[i] == id && (i != LINE_OPS || victims != VICTIMS_CLIENTS_AND_OPS) &&
+            (i != LINE_RECORD || victims != VICTIMS_RECORD))
             return true;
     return false;
 }
@@ -120,7 +122,7 @@ static enum error_code sweep_once(struct adapter *adapter, struct session *sessi
 
         if (id == 0 || is_ours(ids, id, victims))
             continue;
-        if (victims <= VICTIMS_STRANGERS && !own_account)
+        if (victims <= VICTIMS_RECORD && !own_account)
             continue;
         if (victims == VICTIMS_BUSY_STRANGERS && only_commits(row[2], row[3]))
             continue;
@@ -175,6 +177,16 @@ enum error_code sql_end_sessions(struct adapter *adapter, struct session *sessio
     }
     return error_set(err, ERR_TIMEOUT, "%u sessions are not gone in time, one of them %s", sweep.left,
                      sweep.someone[0] ? sweep.someone : "of our own account");
+}
+
+enum error_code sql_end_record_line(struct adapter *adapter, struct session *session, uint64_t deadline_us,
+                                    struct error *err)
+{
+    unsigned long ids[LINE_COUNT];
+
+    sessions_ids(&adapter->list, ids);
+    return ids[LINE_RECORD] ? sql_end_sessions(adapter, session, VICTIMS_RECORD, deadline_us, NULL, err)
+                            : ERR_OK;
 }
 
 enum error_code sql_is_read_only(struct session *session, bool *out, struct error *err)
