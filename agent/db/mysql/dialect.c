@@ -319,7 +319,11 @@ static const struct row rows[] = {
      "NULL) "
      "ENGINE = InnoDB COMMENT = 'written by each server for itself, never logged'"},
     {STATEMENT_EPOCH_WRITE, MARIADB, "INSERT INTO mha4rdb.epoch (epoch, node) VALUES ($1, ?2)"},
-    {STATEMENT_EPOCH_CLEAR, MARIADB, "TRUNCATE TABLE mha4rdb.epoch"},
+    {STATEMENT_EPOCH_NEW_CREATE, MARIADB, "CREATE TABLE mha4rdb.epoch_new LIKE mha4rdb.epoch"},
+    {STATEMENT_EPOCH_NEW_WRITE, MARIADB, "INSERT INTO mha4rdb.epoch_new (epoch, node) VALUES ($1, ?2)"},
+    {STATEMENT_EPOCH_SWAP, MARIADB,
+     "RENAME TABLE mha4rdb.epoch TO mha4rdb.epoch_old, mha4rdb.epoch_new TO mha4rdb.epoch"},
+    {STATEMENT_EPOCH_SPARES_DROP, MARIADB, "DROP TABLE IF EXISTS mha4rdb.epoch_new, mha4rdb.epoch_old"},
     {STATEMENT_LAST_GTID, MARIADB, "SELECT @@last_gtid"},
 
     {STATEMENT_CHECK_VARIABLES, MARIADB, "SHOW GLOBAL VARIABLES WHERE FIND_IN_SET(Variable_name, ?1)"},
@@ -557,7 +561,11 @@ static const struct row rows[] = {
      "REPLACE INTO mha4rdb.probe (id, written_us) VALUES (1000 + $1, UNIX_TIMESTAMP(NOW(6)) * 1000000)"},
     /* Logged though there is no such table, and so held up by no lock on one. */
     {STATEMENT_NUDGE_WITHOUT_TABLE, MYSQL, "DROP TABLE IF EXISTS mha4rdb.no_such_table_$1"},
-    {STATEMENT_EPOCH_CLEAR, MYSQL, "TRUNCATE TABLE mha4rdb.epoch"},
+    {STATEMENT_EPOCH_NEW_CREATE, MYSQL, "CREATE TABLE mha4rdb.epoch_new LIKE mha4rdb.epoch"},
+    {STATEMENT_EPOCH_NEW_WRITE, MYSQL, "INSERT INTO mha4rdb.epoch_new (epoch, node) VALUES ($1, ?2)"},
+    {STATEMENT_EPOCH_SWAP, MYSQL,
+     "RENAME TABLE mha4rdb.epoch TO mha4rdb.epoch_old, mha4rdb.epoch_new TO mha4rdb.epoch"},
+    {STATEMENT_EPOCH_SPARES_DROP, MYSQL, "DROP TABLE IF EXISTS mha4rdb.epoch_new, mha4rdb.epoch_old"},
     {STATEMENT_SERVER_UUID, MYSQL, "SELECT @@global.server_uuid"},
     {STATEMENT_EXECUTED, MYSQL, "SELECT @@global.gtid_executed"},
     {STATEMENT_LOG_STATUS, MYSQL, "SHOW MASTER STATUS"},

@@ -49,26 +49,61 @@ static enum error_code create_schema(struct session *session, struct error *err)
     return code;
 }
 
-static enum error_code write_epoch(struct adapter *adapter, struct session *session, uint64_t epoch,
-                                   const char *node, char *position, size_t position_size, struct error *err)
+/* A logged statement. With `only_open` not on a closed server: each may wait long for its acknowledgement,
+ * and MariaDB's read_only does not bind our account (see sql_end_record_line). */
+static enum error_code run_step(struct session *session, bool only_open, enum statement statement,
+                                const char *const *arguments, struct error *err)
 {
-    char epoch_text[32];
-    enum error_code code;
+    uint64_t closed = 0;
+    enum error_code code =
+        only_open ? session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err) : ERR_OK;
 
-    snprintf(epoch_text, sizeof epoch_text, "%llu", (unsigned long long)epoch);
-    code = session_run(session, STATEMENT_EPOCH_WRITE, ARGUMENTS(epoch_text, node), err);
-    return code == ERR_OK ? adapter->sql->written(session, position, position_size, err) : code;
+    if (code == ERR_OK && closed)
+        return error_set(err, ERR_BUSY, "the server has been closed");
+    return code == ERR_OK ? session_run(session, statement, arguments, err) : code;
 }
 
-/* Whether it had data before it was ours is remembered in the database, as epoch 0: they may be older than
- * its log, and nobody could get them from that. */
-static enum error_code note_older_data(struct session *session, struct error *err)
+/* The table of epochs gets this record and loses all others in one step: wherever this is cut off, no server
+ * has an empty one, with which it would be foreign. Not by changing rows: after a dump that was not logged
+ * the replicas have other ones, and their appliers would stop. */
+static enum error_code replace_records(struct session *session, bool only_open, const char *epoch,
+                                       const char *node, bool older_data, struct error *err)
 {
-    uint64_t schemas = 0;
-    enum error_code code = session_ask_number(session, STATEMENT_USER_SCHEMAS, NO_ARGUMENTS, &schemas, err);
+    enum error_code code = run_step(session, only_open, STATEMENT_EPOCH_SPARES_DROP, NO_ARGUMENTS, err);
 
-    return code == ERR_OK && schemas > 0 ? session_run(session, STATEMENT_OLDER_DATA_NOTE, NO_ARGUMENTS, err)
-                                         : code;
+    if (code == ERR_OK)
+        code = run_step(session, only_open, STATEMENT_EPOCH_NEW_CREATE, NO_ARGUMENTS, err);
+    if (code == ERR_OK && older_data)
+        code = run_step(session, only_open, STATEMENT_EPOCH_NEW_WRITE, ARGUMENTS("0", "had data"), err);
+    if (code == ERR_OK)
+        code = run_step(session, only_open, STATEMENT_EPOCH_NEW_WRITE, ARGUMENTS(epoch, node), err);
+    if (code == ERR_OK)
+        code = run_step(session, only_open, STATEMENT_EPOCH_SWAP, NO_ARGUMENTS, err);
+    return code == ERR_OK ? run_step(session, only_open, STATEMENT_EPOCH_SPARES_DROP, NO_ARGUMENTS, err)
+                          : code;
+}
+
+/* `written`: the newest record in the table. Whether the server had data before it was ours is remembered
+ * there, as epoch 0: they may be older than its log, and nobody could get them from that. */
+static enum error_code write_epoch(struct session *session, uint64_t written, uint64_t epoch,
+                                   const char *node, struct error *err)
+{
+    char number[32];
+    uint64_t schemas = 0;
+    enum error_code code = ERR_OK;
+
+    snprintf(number, sizeof number, "%llu", (unsigned long long)epoch);
+    if (written == 0 || written > epoch)
+        code = session_ask_number(session, STATEMENT_USER_SCHEMAS, NO_ARGUMENTS, &schemas, err);
+    if (code == ERR_OK && written > epoch) {
+        log_warning(
+            "mha4rdb.epoch holds epoch %llu, which this cluster has not reached: the table is replaced",
+            (unsigned long long)written);
+        return replace_records(session, false, number, node, schemas > 0, err);
+    }
+    if (code == ERR_OK && schemas > 0)
+        code = session_run(session, STATEMENT_OLDER_DATA_NOTE, NO_ARGUMENTS, err);
+    return code == ERR_OK ? session_run(session, STATEMENT_EPOCH_WRITE, ARGUMENTS(number, node), err) : code;
 }
 
 static void read_log_size(void *context, MYSQL_ROW row)
@@ -102,16 +137,10 @@ static enum error_code write_record(struct adapter *adapter, struct session *ses
 
     if (code == ERR_OK)
         code = create_schema(session, err);
-    if (code == ERR_OK && written > epoch) {
-        log_warning(
-            "mha4rdb.epoch holds epoch %llu, which this cluster has not reached: the table is emptied",
-            (unsigned long long)written);
-        code = session_run(session, STATEMENT_EPOCH_CLEAR, NO_ARGUMENTS, err);
-    }
-    if (code == ERR_OK && (written == 0 || written > epoch))
-        code = note_older_data(session, err);
     if (code == ERR_OK)
-        code = write_epoch(adapter, session, epoch, node, position, position_size, err);
+        code = write_epoch(session, written, epoch, node, err);
+    if (code == ERR_OK)
+        code = adapter->sql->written(session, position, position_size, err);
     ended = sql_end_own_write(adapter, session, code == ERR_OK ? err : &ignored);
     return code == ERR_OK ? ended : code;
 }
@@ -381,9 +410,8 @@ enum error_code sql_set_commit_rule(struct adapter *adapter, struct adapter_call
 enum error_code sql_restore_record(struct adapter *adapter, uint64_t epoch, const char *node,
                                    struct error *err)
 {
-    static const enum statement steps[] = {STATEMENT_CREATE_SCHEMA,   STATEMENT_CREATE_EPOCH,
-                                           STATEMENT_CREATE_PROBE,    STATEMENT_EPOCH_CLEAR,
-                                           STATEMENT_OLDER_DATA_NOTE, STATEMENT_EPOCH_WRITE};
+    static const enum statement steps[] = {STATEMENT_CREATE_SCHEMA, STATEMENT_CREATE_EPOCH,
+                                           STATEMENT_CREATE_PROBE};
     struct session *session = &adapter->sessions[LINE_RECORD];
     char number[32];
     enum error_code code = session_connect(session, err);
@@ -391,16 +419,10 @@ enum error_code sql_restore_record(struct adapter *adapter, uint64_t epoch, cons
     snprintf(number, sizeof number, "%llu", (unsigned long long)epoch);
     if (code == ERR_OK)
         code = sql_wait_briefly(session, true, err);
-    for (size_t i = 0; code == ERR_OK && i < sizeof steps / sizeof steps[0]; i++) {
-        uint64_t closed;
-
-        /* each may wait long for its acknowledgement, and read_only does not bind our account */
-        code = session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err);
-        if (code == ERR_OK && closed)
-            code = error_set(err, ERR_BUSY, "the server has been closed");
-        if (code == ERR_OK)
-            code = session_run(session, steps[i], ARGUMENTS(number, node), err);
-    }
+    for (size_t i = 0; code == ERR_OK && i < sizeof steps / sizeof steps[0]; i++)
+        code = run_step(session, true, steps[i], NO_ARGUMENTS, err);
+    if (code == ERR_OK)
+        code = replace_records(session, true, number, node, true, err);
     session_close(session);
     return code == ERR_OK ? ERR_OK : error_prefix(err, "the epoch record is not restored");
 }
