@@ -74,6 +74,29 @@ def test_each_server_makes_the_accounts_of_new_members(make_server, make_worker)
 
 
 @pytest.mark.full
+@pytest.mark.parametrize("asked", (False, True))
+def test_an_account_that_was_half_made_is_finished(make_server, make_worker, asked):
+    """n4 is what a worker leaves that ends between two host parts."""
+    server = with_grant_option(make_server(1))
+    rights = RIGHTS[server.kind]
+    unlogged(server, "CREATE USER mha4rdb_standby@'127.0.0.1' IDENTIFIED BY 'secret'", f"GRANT {rights} ON *.* TO mha4rdb_standby@'127.0.0.1'",
+             "CREATE USER mha4rdb_n4@'%' ACCOUNT LOCK", "CREATE USER mha4rdb_n4@'127.0.0.1' ACCOUNT LOCK", f"GRANT {rights} ON *.* TO mha4rdb_n4@'%'",
+             "CREATE USER mha4rdb_n5@'192.0.2.5' ACCOUNT LOCK", f"GRANT {rights} ON *.* TO mha4rdb_n5@'192.0.2.5'")
+    worker = make_worker(server)
+    worker.open(3)
+
+    def hosts(node):
+        return {row["h"] for row in server.query(f"SELECT Host AS h FROM mysql.user WHERE User = 'mha4rdb_{node}' AND Repl_slave_priv = 'Y'")}
+
+    if asked:
+        worker.ask("set_acknowledging", epoch=3, node="n4", allowed=True)
+    else:
+        worker.tell("members", names=["n1", "n5", "n4"])
+    wait_for(lambda: hosts("n4") == {"%", "127.0.0.1"})
+    assert hosts("n5") == {"192.0.2.5"}, "one that a person has made is left as it is"
+
+
+@pytest.mark.full
 def test_an_account_that_cannot_be_made_is_a_trouble(server, worker):
     worker.open(3)
     worker.tell("members", names=["n1", "n4"])

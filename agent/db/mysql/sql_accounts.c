@@ -35,7 +35,24 @@ struct account {
     char host[HOST_BYTES];
     bool locked;
     bool replicates; /* has REPLICATION SLAVE, or a role by which it may have it */
+    bool half_made;  /* as make_account leaves it where it is cut off: locked, and without its right */
 };
+
+/* Whether those who stand by have an account at `host`. The place in `accounts` is kept. */
+static bool is_standby_host(const struct db_settings *settings, MYSQL_RES *accounts, const char *host)
+{
+    MYSQL_ROW_OFFSET place = mysql_row_tell(accounts);
+    MYSQL_ROW row;
+    char standby[DB_TEXT_BYTES];
+    bool found = false;
+
+    db_replication_user(settings, DB_STANDBY_NAME, standby, sizeof standby);
+    mysql_data_seek(accounts, 0);
+    while (!found && (row = mysql_fetch_row(accounts)))
+        found = row[0] && row[1] && strcmp(row[0], standby) == 0 && strcmp(row[1], host) == 0;
+    mysql_row_seek(accounts, place);
+    return found;
+}
 
 /* Calls `visit` for each account whose name begins as the pattern does. */
 static enum error_code visit_accounts(struct adapter *adapter, struct session *session,
@@ -55,6 +72,8 @@ static enum error_code visit_accounts(struct adapter *adapter, struct session *s
         struct account account = {.locked = sql_truth(row[2]), .replicates = sql_truth(row[3])};
         snprintf(account.user, sizeof account.user, "%s", row[0] ? row[0] : "");
         snprintf(account.host, sizeof account.host, "%s", row[1] ? row[1] : "");
+        account.half_made =
+            account.locked && !account.replicates && is_standby_host(adapter->settings, result, account.host);
         visit(context, &account);
     }
     mysql_free_result(result);
@@ -64,6 +83,8 @@ static enum error_code visit_accounts(struct adapter *adapter, struct session *s
 struct listing {
     const struct db_settings *settings;
     struct db_view *view;
+    unsigned half_made_count;
+    char half_made[ACKNOWLEDGERS_MAX][DB_NODE_BYTES]; /* nodes with such a host part */
 };
 
 static void add_account(struct db_view *view, const char *node)
@@ -75,6 +96,13 @@ static void add_account(struct db_view *view, const char *node)
         strcpy(view->accounts[view->account_count++], node);
 }
 
+static void remove_account(struct db_view *view, const char *node)
+{
+    for (unsigned i = 0; i < view->account_count; i++)
+        if (strcmp(view->accounts[i], node) == 0)
+            memmove(view->accounts[i], view->accounts[--view->account_count], sizeof view->accounts[i]);
+}
+
 static void add_acknowledger(void *context, const struct account *account)
 {
     struct listing *listing = context;
@@ -84,7 +112,8 @@ static void add_acknowledger(void *context, const struct account *account)
     if (!db_replication_node(listing->settings, account->user, node, sizeof node) ||
         strcmp(node, DB_STANDBY_NAME) == 0)
         return;
-    /* one that is locked and lacks its right is half made */
+    if (account->half_made && listing->half_made_count < ACKNOWLEDGERS_MAX)
+        strcpy(listing->half_made[listing->half_made_count++], node);
     if (account->replicates || !account->locked)
         add_account(view, node);
     if (account->locked || !account->replicates)
@@ -107,13 +136,16 @@ static void add_acknowledger(void *context, const struct account *account)
 enum error_code sql_acknowledgers(struct adapter *adapter, struct session *session, struct db_view *view,
                                   struct error *err)
 {
-    struct listing listing = {adapter->settings, view};
+    struct listing listing = {.settings = adapter->settings, .view = view};
     enum error_code code;
 
     if (!db_accounts_per_node(adapter->settings))
         return ERR_OK;
     view->acknowledgers_known = true;
     code = visit_accounts(adapter, session, add_acknowledger, &listing, err);
+    /* a list that is full may lack others, and says so by being full */
+    for (unsigned i = 0; i < listing.half_made_count && view->account_count < ACKNOWLEDGERS_MAX; i++)
+        remove_account(view, listing.half_made[i]);
     /* Somebody just changes accounts or loads their table, and may be waiting for an acknowledgement himself:
      * no reason to take the server for one that hangs. */
     if (code == ERR_TIMEOUT || (code == ERR_REFUSED && sql_table_missing(session))) {
@@ -128,6 +160,7 @@ enum error_code sql_acknowledgers(struct adapter *adapter, struct session *sessi
 struct wanted {
     const char *user;
     bool locked;
+    bool half_made;        /* one of its host parts is */
     unsigned seen;         /* accounts of that name; to be allowed: which may replicate */
     unsigned other_way;    /* of them, not locked as wanted */
     char host[HOST_BYTES]; /* of one of those */
@@ -137,7 +170,10 @@ static void compare(void *context, const struct account *account)
 {
     struct wanted *wanted = context;
 
-    if (strcmp(account->user, wanted->user) != 0 || (!wanted->locked && !account->replicates))
+    if (strcmp(account->user, wanted->user) != 0)
+        return;
+    wanted->half_made |= account->half_made;
+    if (!wanted->locked && !account->replicates)
         return;
     wanted->seen++;
     if (account->locked == wanted->locked)
@@ -205,8 +241,8 @@ static void note_credential(void *context, MYSQL_ROW row)
     snprintf(credential->plugin, sizeof credential->plugin, "%s", row[1] ? row[1] : "");
 }
 
-static enum error_code copy_account(struct adapter *adapter, struct session *session,
-                                    const struct model *model, const char *user, struct error *err)
+static enum error_code create_part(struct adapter *adapter, struct session *session,
+                                   const struct model *model, const char *user, struct error *err)
 {
     struct credential credential = {.secret = ""};
     enum error_code code = ERR_OK;
@@ -220,9 +256,26 @@ static enum error_code copy_account(struct adapter *adapter, struct session *ses
         code = change_account(adapter, session, STATEMENT_ACCOUNT_MAKE,
                               ARGUMENTS(user, model->host, credential.secret, credential.plugin), err);
     explicit_bzero(&credential, sizeof credential);
-    return code == ERR_OK
-               ? change_account(adapter, session, STATEMENT_ACCOUNT_GRANT, ARGUMENTS(user, model->host), err)
-               : code;
+    return code;
+}
+
+/* Creates `user` at each host part of the model's; with `grant` gives each its right instead. */
+static enum error_code copy_parts(struct adapter *adapter, struct session *session, struct model *model,
+                                  const char *user, bool grant, struct error *err)
+{
+    for (model->which = 0;; model->which++) {
+        enum error_code code;
+
+        model->seen = 0;
+        code = visit_accounts(adapter, session, note_model, model, err);
+        if (code != ERR_OK || model->which >= model->seen)
+            return code;
+        code = grant ? change_account(adapter, session, STATEMENT_ACCOUNT_GRANT, ARGUMENTS(user, model->host),
+                                      err)
+                     : create_part(adapter, session, model, user, err);
+        if (code != ERR_OK)
+            return code;
+    }
 }
 
 /* As that of who stands by, which is everywhere: with its host parts and password; and locked. Each server's
@@ -250,13 +303,11 @@ static enum error_code make_account(struct adapter *adapter, struct session *ses
             "%s ON *.* TO `%.60s`@localhost WITH GRANT OPTION;" SQL_LOGGED_AGAIN,
             user, adapter->sql->check->for_accounts, adapter->sql->check->replica_grants,
             adapter->settings->user);
-    while (code == ERR_OK && model.which < model.seen) {
-        code = copy_account(adapter, session, &model, user, err);
-        model.which++;
-        model.seen = 0;
-        if (code == ERR_OK)
-            code = visit_accounts(adapter, session, note_model, &model, err);
-    }
+    /* All host parts before any right: wherever this is cut off, one of them shows that it is half made. */
+    if (code == ERR_OK)
+        code = copy_parts(adapter, session, &model, user, false, err);
+    if (code == ERR_OK)
+        code = copy_parts(adapter, session, &model, user, true, err);
     if (code == ERR_REFUSED)
         session_close(session); /* one that is older than our own right has not got it */
     if (code == ERR_OK)
@@ -283,7 +334,7 @@ static enum error_code set_locked(struct adapter *adapter, struct session *sessi
         enum error_code code = visit_accounts(adapter, session, compare, &wanted, err);
         if (code != ERR_OK)
             return code;
-        if (wanted.seen == 0 && !locked) {
+        if ((wanted.seen == 0 || wanted.half_made) && !locked) {
             code = make_account(adapter, session, user, err);
             if (code != ERR_OK)
                 return code;
