@@ -22,6 +22,8 @@ def test_a_misspelt_setting(make_cluster, kind):
         with open(node.server.config_file) as f:
             correct = f.read()
         node.server.configure(TYPO)
+        if node is primary and kind != "postgresql":
+            break  # only PostgreSQL is restarted when it hands over
         refused = cluster.mhactl("switchover", node=primary)
         assert refused.returncode == 1 and "max_conections" in refused.stdout + refused.stderr, refused
         assert cluster.primary() is primary
@@ -29,6 +31,6 @@ def test_a_misspelt_setting(make_cluster, kind):
             wait_for("the status names it", lambda: (said := status()).returncode != 0 and "max_conections" in said.stdout, 60, 1)
         with open(node.server.config_file, "w") as f:
             f.write(correct)
-    wait_for("the status is green again", lambda: status().returncode == 0, 60, 1)
+        wait_for("the status is green again", lambda: status().returncode == 0, 60, 1)
     hand_over(cluster, replica, primary)
     assert cluster.judge() == []

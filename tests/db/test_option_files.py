@@ -83,6 +83,13 @@ def test_each_mistake_is_named(options):
 
 
 @pytest.mark.full
+def test_a_mistake_does_not_bar_leaving_the_server(options):
+    options.worker.open(3)
+    options.write(MISTAKES[0][0])
+    assert [finding["fatal"] for finding in options.found(switchover=True) + options.found()] == [False, True]
+
+
+@pytest.mark.full
 def test_what_is_no_mistake(options):
     options.write(HARMLESS)
     assert options.found() == [] and options.starts()

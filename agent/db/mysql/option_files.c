@@ -267,7 +267,7 @@ static enum error_code judge(struct trial *trial, bool parsed, struct session *s
     return code;
 }
 
-static void report(struct db_findings *out)
+static void report(bool fatal, struct db_findings *out)
 {
     char remedy[256] = "correct that option file";
 
@@ -275,12 +275,12 @@ static void report(struct db_findings *out)
         snprintf(remedy, sizeof remedy,
                  "correct %s in the server's option files, or take it out   (they may spell it with dashes)",
                  last.name);
-    sql_finding(out, true, FINDING_CONFIGURATION_ERROR, remedy, "the server would not start again: %s",
+    sql_finding(out, fatal, FINDING_CONFIGURATION_ERROR, remedy, "the server would not start again: %s",
                 last.problem);
 }
 
 enum error_code option_files_check(struct session *session, struct adapter_call *call, pid_t server,
-                                   struct db_findings *out, struct error *err)
+                                   bool fatal, struct db_findings *out, struct error *err)
 {
     static const char *const names[] = {"mariadbd", "mysqld", NULL};
     const char *argv[SERVER_ARGUMENTS_MAX + 3];
@@ -291,7 +291,7 @@ enum error_code option_files_check(struct session *session, struct adapter_call 
     if (server_program_find(server, names, &trial.program) && name_files(&trial.program, argv) &&
         server_program_run(argv, -1, true, call, &trial.printed, &parsed) &&
         (code = judge(&trial, parsed, session, call, err)) == ERR_OK && last.problem[0])
-        report(out);
+        report(fatal, out);
     text_free(&trial.printed);
     text_free(&trial.optional);
     text_free(&trial.plugins);

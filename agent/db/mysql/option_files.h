@@ -12,8 +12,9 @@
 #include "agent/db/mysql/session.h"
 #include "agent/db/worker/adapter.h"
 
-/* On the check line, which is connected; adds at most one finding. Errors are the session's. */
+/* On the check line, which is connected; adds at most one finding. `fatal`: a mistake is. Errors are the
+ * session's. */
 enum error_code option_files_check(struct session *session, struct adapter_call *call, pid_t server,
-                                   struct db_findings *out, struct error *err);
+                                   bool fatal, struct db_findings *out, struct error *err);
 
 #endif

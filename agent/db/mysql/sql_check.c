@@ -309,13 +309,14 @@ static enum error_code check_source(struct adapter *adapter, struct session *ses
     return code;
 }
 
-static enum error_code check_switchover(struct adapter *adapter, struct session *session,
+static enum error_code check_switchover(struct adapter *adapter, struct session *session, bool *is_source,
                                         struct db_findings *out, struct error *err)
 {
     uint64_t closed;
     enum error_code code = session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err);
 
-    if (code == ERR_OK && !closed)
+    *is_source = code == ERR_OK && !closed;
+    if (*is_source)
         return check_source(adapter, session, out, err);
     if (code == ERR_OK)
         code = sql_check_grants(adapter, session, false, out, err);
@@ -409,10 +410,13 @@ enum error_code sql_check(struct adapter *adapter, struct adapter_call *call,
     }
     code = sql_fresh_login(adapter, session, code == ERR_OK ? password : NULL, out, err);
     if (code == ERR_OK && session_connected(session)) {
-        code = request->switchover ? check_switchover(adapter, session, out, err)
+        bool is_source = false;
+
+        code = request->switchover ? check_switchover(adapter, session, &is_source, out, err)
                                    : check_all(adapter, session, request, out, err);
+        /* A switchover does not restart its source, and leaving such a server is the safe move. */
         if (code == ERR_OK)
-            code = option_files_check(session, call, request->server, out, err);
+            code = option_files_check(session, call, request->server, !is_source, out, err);
     }
     session_close(session); /* it is seldom needed: a slot less that is taken */
     if (sql_stopped(call, err) != ERR_OK)
