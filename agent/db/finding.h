@@ -73,6 +73,7 @@
     FINDING(REBUILD_SOCKET, "rebuild-socket", "rebuild") \
     FINDING(GUARD_MISSING, "guard-missing", "shared_preload_libraries") \
     FINDING(CONFIGURATION_ERROR, "configuration-error", "configuration") \
+    FINDING(OPTION_FILES_NOT_CHECKED, "option-files-not-checked", "option files") \
     /* what is in a server */ \
     FINDING(RECORD_MISSING, "record-missing", "mha4rdb.epoch") \
     FINDING(SUBSCRIPTION_COMMITS, "subscription-commits", "subscriptions") \

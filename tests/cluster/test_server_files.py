@@ -14,6 +14,7 @@ def test_a_misspelt_setting(make_cluster, kind):
     cluster = make_cluster(kind=kind, profile="wan")
     primary = cluster.begin(pace_ms=20)
     replica = cluster.other(primary)
+    assert "option-files-not-checked" not in cluster.mhactl("-o", "json", "check", node=primary).stdout
 
     def status():
         return cluster.mhactl("status", "--redundant", node=primary)

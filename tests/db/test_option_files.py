@@ -11,7 +11,7 @@ from test_cures import named
 
 pytestmark = pytest.mark.kinds("mariadb", "mysql")
 
-FINDING = "configuration-error"
+FINDING, UNTRIED = "configuration-error", "option-files-not-checked"
 # A line, and what the finding is to say.
 MISTAKES = [
     ("max_conections = 100", "max_conections"),
@@ -70,7 +70,7 @@ def options(make_server, make_worker):
 
 @cures("configuration-error")
 def test_each_mistake_is_named(options):
-    assert options.found() == []
+    assert options.found() == named(options.worker, UNTRIED) == []
     for line, said in MISTAKES:
         options.write(HARMLESS + line)
         [finding] = options.found()
@@ -92,7 +92,18 @@ def test_a_mistake_does_not_bar_leaving_the_server(options):
 @pytest.mark.full
 def test_what_is_no_mistake(options):
     options.write(HARMLESS)
-    assert options.found() == [] and options.starts()
+    assert options.found() == named(options.worker, UNTRIED) == [] and options.starts()
+
+
+@pytest.mark.full
+@cures("option-files-not-checked")
+def test_files_that_cannot_be_tried(options):
+    os.rename(options.path, options.path + ".away")
+    [finding] = named(options.worker, UNTRIED)
+    assert not finding["fatal"] and options.path in finding["problem"], finding
+    assert not options.worker.fresh()["would_not_start"]
+    os.rename(options.path + ".away", options.path)
+    assert named(options.worker, UNTRIED) == []
 
 
 @pytest.mark.full

@@ -51,7 +51,9 @@ struct trial {
     struct text optional; /* " name " of each option that says "loose" */
     struct text plugins;  /* " name " of those that the server has loaded from a library */
     struct text libraries;
-    bool loads_more; /* at its next start: a plugin whose options nobody knows yet */
+    bool loads_more;      /* at its next start: a plugin whose options nobody knows yet */
+    bool passed;          /* it has no mistake, as far as can be told */
+    struct error why_not; /* without a verdict either way */
 };
 
 /* ---- names ---- */
@@ -112,22 +114,28 @@ static void note_libraries(struct trial *trial, char *list)
 
 /* ---- what it reads ---- */
 
-/* Where the server was told to find its files. false: it reads none, or some that cannot be found from here.
- */
-static bool name_files(const struct server_program *program, const char **argv)
+static bool reads_no_files(const struct server_program *program)
+{
+    return program->arguments[0] && strcmp(program->arguments[0], "--no-defaults") == 0;
+}
+
+/* Where the server was told to find its files. false: they cannot be found from here. */
+static bool name_files(const struct server_program *program, const char **argv, struct error *err)
 {
     const char *const *argument = program->arguments;
 
     *argv++ = program->path;
     for (; *argument && after(*argument, "--defaults-") != *argument; argument++) {
         const char *file = strstr(*argument, "file=");
-        if (file && file[strlen("file=")] != '/')
+        if (file && file[strlen("file=")] != '/') {
+            error_set(err, ERR_INVALID, "the server was started with a relative path: %.200s", *argument);
             return false;
+        }
         *argv++ = *argument;
     }
     *argv++ = "--print-defaults";
     *argv = NULL;
-    return !*argument || strcmp(*argument, "--no-defaults") != 0;
+    return true;
 }
 
 /* A file that only this user may not read fails in other words. The language is always English. */
@@ -234,14 +242,17 @@ static bool judge_options(struct trial *trial, bool mariadb, struct adapter_call
     const char *argv[] = {trial->program.path, "--defaults-file=/dev/fd/3",
                           mariadb ? "--help" : "--validate-config", mariadb ? "--verbose" : NULL, NULL};
     int fd = copy_options(trial);
-    bool well, ran = fd >= 0 && server_program_run(argv, fd, false, call, &trial->printed, &well);
+    bool well = false,
+         ran = fd >= 0 && server_program_run(argv, fd, false, call, &trial->printed, &well, &trial->why_not);
     char *rest = ran ? trial->printed.data : NULL;
 
     if (fd >= 0)
         close(fd);
+    else
+        error_set(&trial->why_not, ERR_IO, "no copy of the options can be made");
     while (rest && !last.problem[0])
         judge_line(trial, strsep(&rest, "\n"));
-    return ran;
+    return ran && well;
 }
 
 /* ---- all of it ---- */
@@ -252,11 +263,16 @@ static enum error_code judge(struct trial *trial, bool parsed, struct session *s
     uint64_t of = trial->program.changed_s << 32 | crc32c(0, trial->printed.data, trial->printed.size);
     enum error_code code;
 
-    if (last.known && last.of == of)
+    trial->passed = last.known && last.of == of;
+    if (trial->passed)
         return ERR_OK;
     memset(&last, 0, sizeof last);
     if (!parsed) {
-        judge_files(trial->printed.data);
+        const char *said = trial->printed.data;
+
+        judge_files(said);
+        if (said[0])
+            error_set(&trial->why_not, ERR_REFUSED, "%.*s", (int)strcspn(said, "\n"), said);
         return ERR_OK;
     }
     code = session_ask_rows(session, STATEMENT_LOADED_PLUGINS, NO_ARGUMENTS, note_plugin, trial, err);
@@ -264,6 +280,7 @@ static enum error_code judge(struct trial *trial, bool parsed, struct session *s
                  judge_options(trial, strstr(mysql_get_server_info(session->mysql), "MariaDB"), call) &&
                  !last.problem[0];
     last.of = of;
+    trial->passed = last.known;
     return code;
 }
 
@@ -286,12 +303,20 @@ enum error_code option_files_check(struct session *session, struct adapter_call 
     const char *argv[SERVER_ARGUMENTS_MAX + 3];
     struct trial trial = {0};
     enum error_code code = ERR_OK;
-    bool parsed;
+    bool found = server_program_find(server, names, &trial.program, &trial.why_not), parsed, ran;
 
-    if (server_program_find(server, names, &trial.program) && name_files(&trial.program, argv) &&
-        server_program_run(argv, -1, true, call, &trial.printed, &parsed) &&
-        (code = judge(&trial, parsed, session, call, err)) == ERR_OK && last.problem[0])
+    if (reads_no_files(&trial.program))
+        return ERR_OK;
+    ran = found && name_files(&trial.program, argv, &trial.why_not) &&
+          server_program_run(argv, -1, true, call, &trial.printed, &parsed, &trial.why_not);
+    if (ran)
+        code = judge(&trial, parsed, session, call, err);
+    if (code == ERR_OK && ran && last.problem[0])
         report(fatal, out);
+    else if (code == ERR_OK && !trial.passed)
+        sql_finding(out, false, FINDING_OPTION_FILES_NOT_CHECKED,
+                    "remove that cause, or check the option files yourself before the server's next restart",
+                    "it is not known whether the server would start again with them: %s", trial.why_not.text);
     text_free(&trial.printed);
     text_free(&trial.optional);
     text_free(&trial.plugins);

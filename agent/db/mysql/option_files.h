@@ -5,7 +5,7 @@
  * files, so the second question is about a copy of the options with every path replaced, and without plugins.
  *
  * Only what is certain is reported: a file that cannot be parsed, an unknown option, an invalid value.
- * Whatever the agent's user cannot see, or the program fails for otherwise, is passed over. */
+ * Where the program cannot be run, or fails for another reason, a warning says so. */
 #ifndef MHA_DB_MYSQL_OPTION_FILES_H
 #define MHA_DB_MYSQL_OPTION_FILES_H
 

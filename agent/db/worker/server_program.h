@@ -22,13 +22,15 @@ struct server_program {
 };
 
 /* By /proc/PID/cmdline, which the server's user can forge: so it must be called one of `names` (NULL at their
- * end), and be a file that only root or this user can change. false: there is no such program to be seen. */
-bool server_program_find(pid_t pid, const char *const *names, struct server_program *out);
+ * end), and be a file that only root or this user can change. false: there is no such program to be seen;
+ * `err` says why. */
+bool server_program_find(pid_t pid, const char *const *names, struct server_program *out, struct error *err);
 
 /* Runs `argv` without an environment. `third` as in child.h. `printed` gets its standard error, and with
  * `with_output` its standard output too; `well`: its exit status was 0. false: it could not be run, or was
- * killed because `call` has been stopped or it took more than a few seconds. */
+ * killed because `call` has been stopped or it took more than a few seconds; `err` says which, or why not
+ * `well`. */
 bool server_program_run(const char *const *argv, int third, bool with_output, struct adapter_call *call,
-                        struct text *printed, bool *well);
+                        struct text *printed, bool *well, struct error *err);
 
 #endif
