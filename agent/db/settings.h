@@ -46,7 +46,7 @@ struct db_settings {
     char stop[DB_COMMAND_BYTES];
     char kill[DB_COMMAND_BYTES]; /* SIGKILL, returns when the process is gone */
     unsigned command_timeout_ms; /* 1000 .. 600000, default 60000 */
-    const char *lock_path; /* in the dbworker: its notes lie beside this file; else NULL */
+    const char *lock_path;       /* in the dbworker: its notes lie beside this file; else NULL */
 };
 
 /* The account by which `node` replicates; DB_STANDBY_NAME: who stands by. */

@@ -361,8 +361,3 @@ enum error_code pg_look(struct pg_session *session, struct pg_known *known, stru
     }
     return code;
 }
-
-const int64_t *pg_look_base(const struct pg_look *look, uint64_t epoch)
-{
-    return look->epoch && look->epoch <= epoch ? &look->timeline_base : NULL;
-}

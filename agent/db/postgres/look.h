@@ -58,6 +58,9 @@ struct pg_look {
 enum error_code pg_look(struct pg_session *session, struct pg_known *known, struct pg_look *out,
                         struct error *err);
 /* The base for the timeline of `epoch`; NULL: there is no record, or only another cluster's. */
-const int64_t *pg_look_base(const struct pg_look *look, uint64_t epoch);
+static inline const int64_t *pg_look_base(const struct pg_look *look, uint64_t epoch)
+{
+    return look->epoch && look->epoch <= epoch ? &look->timeline_base : NULL;
+}
 
 #endif
