@@ -7,10 +7,11 @@ import subprocess
 
 import sql_server
 from sql_server import as_server_user
+from trusted import trusted
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 MYSQL = os.environ.get("MHA_MYSQL", os.path.join(ROOT, "build/servers/mysql"))
-PROGRAM = [os.path.join(MYSQL, "bin/mysqld"), f"--defaults-file={MYSQL}/server.cnf"]
+PROGRAM = [trusted(os.path.join(MYSQL, "bin/mysqld")), f"--defaults-file={MYSQL}/server.cnf"]
 SMALL = ("--innodb-log-buffer-size=1M", "--innodb-redo-log-capacity=8M", "--innodb-buffer-pool-size=32M")
 
 

@@ -2,11 +2,15 @@
 
 import os
 import subprocess
+import sys
 
 from . import host as hosts
 from .binlog_server import BinlogServer, run_as_user
 from .faults import halted
 from .server import REPLICATION_PASSWORD
+
+sys.path.append(os.path.join(hosts.REPOSITORY, "tests"))
+from trusted import trusted  # noqa: E402
 
 
 def prefix():
@@ -53,7 +57,7 @@ max_connections=400
 
     @staticmethod
     def program():
-        return [os.path.join(prefix(), "bin", "mysqld")]
+        return [trusted(os.path.join(prefix(), "bin", "mysqld"))]
 
     @classmethod
     def version(cls):
