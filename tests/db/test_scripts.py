@@ -10,7 +10,8 @@ import subprocess
 import pytest
 from sql_server import BUILD, ROOT
 
-ENVIRONMENT = {**os.environ, "PATH": f"{BUILD}:{os.environ['PATH']}"}
+ENVIRONMENT = {**os.environ, "PATH": f"{BUILD}:{os.environ['PATH']}",
+               "LSAN_OPTIONS": f"suppressions={ROOT}/tests/db/libconfig.supp:print_suppressions=0"}
 START = "systemctl start postgresql@15-main.service"
 DATABASE = f'database = {{\n    kind = "postgresql";\n    start = "{START}";\n}};\n'
 SPELLINGS = {
