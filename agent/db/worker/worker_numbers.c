@@ -110,8 +110,10 @@ static void remember(struct worker *worker)
 {
     struct worker_numbers *numbers = &worker->numbers;
     const struct db_view *view = &worker->view;
+    /* A transaction that waits for room on the disk has its number already, and a crash takes that back. */
+    bool log_waits = worker->log_asked_us && worker->view_us > worker->log_asked_us + DOUBT_US;
 
-    if (!numbers->seen || worker->view_us >= numbers->steady_us + NOTE_US) {
+    if (!numbers->seen || (!log_waits && worker->view_us >= numbers->steady_us + NOTE_US)) {
         numbers->noted = numbers->seen ? numbers->steady : view->noted_logged;
         numbers->steady = view->waiting_commits ? numbers->noted : view->logged;
         numbers->steady_us = worker->view_us;
