@@ -200,22 +200,31 @@ def repaired(cluster, old):
 
 @scenario(11, "all connections used up", quick=("mysql-2",))
 def test_11_connections_used_up(cluster):
+    """As a pool does, the clients also take what comes free: the agents' checks have sessions for a moment."""
     primary = cluster.begin()
+    limit = primary.server.variable("max_connections")
     hogs = []
-    try:
+
+    def fill():
         with pytest.raises(ERRORS):
             for _ in range(500):
                 hogs.append(primary.server.connect_app())
+
+    try:
+        fill()
         event = wire.now_ns()
-        sleep_ms(4000)
-        with pytest.raises(ERRORS):
-            hogs.append(primary.server.connect_app())
+        for _ in range(8):
+            sleep_ms(500)
+            fill()
+        for hog in hogs:
+            hog.cursor().execute("SELECT 1")  # nobody was ended to make room
         assert cluster.has_vip(primary)
         assert cluster.writes().first_ack_after(event), "the session in use goes on"
     finally:
         for hog in hogs:
             hog.close()
     cluster.wait_in_sync(30)
+    wait_for("the limit is as it was", lambda: primary.server.variable("max_connections") == limit)
     assert rows.changes(primary.server, cluster.writes()) == []
     assert cluster.judge() == []
 
