@@ -40,9 +40,11 @@ def sh(*command, **options):
     return result.stdout
 
 
-def mirror(variable, label, usual):
+def mirror(variable, label):
     known = sh("apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: " + label).split()
-    return os.environ.get(variable) or (known[0] if known else usual)
+    if not known and not os.environ.get(variable):
+        raise BedError("this machine's apt has no source with the label %s: name a mirror in %s" % (label, variable))
+    return os.environ.get(variable) or known[0]
 
 
 def inside(system, script, binds=()):
@@ -81,8 +83,8 @@ def bootstrap():
     if not os.path.exists(path):
         print("machines: fetching Debian %s: some minutes" % RELEASE, flush=True)
         os.makedirs(PLACE, exist_ok=True)
-        suite, main = SUITES[RELEASE], mirror("MIRROR", "Debian", "http://deb.debian.org/debian")
-        security = mirror("SECURITY_MIRROR", "Debian-Security", "http://deb.debian.org/debian-security")
+        suite, main = SUITES[RELEASE], mirror("MIRROR", "Debian")
+        security = mirror("SECURITY_MIRROR", "Debian-Security")
         with whole_or_not(path) as part:
             sh("debootstrap", "--variant=minbase", suite, part, main)
             with open(part + "/etc/apt/sources.list", "w") as f:
