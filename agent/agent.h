@@ -123,7 +123,7 @@ void agent_carry_out(struct agent *agent);
 void agent_spawn_worker(struct agent *agent);
 /* After agent_gather: the worker gets the timeouts in force, if they are not those that it has. */
 void agent_pass_timeouts(struct agent *agent);
-/* The same of the data nodes' names, directly after a step. */
+/* Directly after a step: the worker gets the data nodes' names, if they have changed. */
 void agent_pass_members(struct agent *agent);
 
 /* ---- apply.c ---- */
