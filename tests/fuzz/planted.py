@@ -2,7 +2,7 @@
 """planted.py [TARGET...] - shows that each fuzz target can fail.
 
 For each target a bug is planted in a copy of the tree (a check dropped, a bound off by one); the bounded run of `make
-check` must find it. Prints a line each and a last one; run from the top folder, after `make fuzz-check`."""
+fuzz-check` must find it. Prints a line each and a last one; run from the top folder, after `make fuzz-check`."""
 import os
 import re
 import shutil
@@ -11,8 +11,7 @@ import sys
 
 # target: (file, what stands there, what is planted)
 PLANTED = {
-    "agent": ("agent/cluster/follow.c", "        policy_db_op(input, output, DB_OP_FENCE);\n        output->order.reason = \"this node does not lead\";",
-              "        policy_db_op(input, output, DB_OP_OPEN);"),
+    "agent": ("agent/cluster/follow.c", 'policy_shut(input, output, "this node does not lead");', "policy_db_op(input, output, DB_OP_OPEN);"),
     "cluster": ("agent/cluster/codec_parts.c", "|| message->n_members > CLUSTER_SYNC_MAX", ""),
     "config": ("common/base/config.c", "if (strlen(text) >= size) {", "if (strlen(text) > size) {"),
     "dbworker": ("agent/db/dbworker.c", "    waiting->id = 0;\n", ""),
@@ -26,7 +25,7 @@ PLANTED = {
     "rebuild": ("agent/rebuild/program/chunks.c", "    if (length == FAILED)\n        return read_failure(stream, err);\n    if (length > size || length > CHUNK_BYTES_MAX)", "    if (length > size || length > CHUNK_BYTES_MAX)\n        return ERR_OK;\n    if (0)"),
     "reply": ("client/status_facts.c", "DOMAINS_SHOWN_MAX * DOMAIN_END_BYTES", "DOMAINS_SHOWN_MAX * 48"),
     "sealed": ("common/store/fileio.c", "if (le32toh(crc) != sealed_crc(bytes, whole - SEALED_HEADER_BYTES))", "if (0)"),
-    "tls": ("common/net/net.c", "if (strlen(group->cluster) == size &&", "if (strlen(group->cluster) <= size &&"),
+    "tls": ("common/net/net.c", "strlen(group->cluster) == size &&", "strlen(group->cluster) <= size &&"),
     "vip": ("agent/vip/vip.c", "if (strcmp(message->address, vip->address) != 0)", "if (0)"),
     "vipd": ("vipd/lease.c", "if (epoch == 0 || epoch < lease->epoch)", "if (epoch == 0)"),
     "wal": ("common/store/recover.c", "if (i > 0 && entry.index != message->entries[i - 1]->index + 1)", "if (0)"),
