@@ -1,14 +1,18 @@
 # Formatting and static checks of everything that git tracks. Quick: it belongs before every commit.
 
-C_TRACKED = $(shell git ls-files '*.c' '*.h')
-C_SOURCES = $(shell git ls-files '*.c')
-SHELL_TRACKED = $(shell git ls-files '*.sh' packaging/systemd/mariadb-follow packaging/systemd/postgresql-generator packaging/libexec/\* packaging/deb/\*inst packaging/deb/\*rm)
-PYTHON_TRACKED = $(shell git ls-files '*.py')
+# The checkout may belong to another user than root; a tree without git has all its files checked.
+tracked = $(shell git -c safe.directory='*' ls-files $(foreach p,$(1),'$(p)') 2>/dev/null | grep . || \
+	find * -path build -prune -o -type f \( -false $(foreach p,$(1),-o -path '$(p)') \) -print)
+C_TRACKED = $(call tracked,*.c *.h)
+C_SOURCES = $(call tracked,*.c)
+SHELL_TRACKED = $(call tracked,*.sh packaging/systemd/mariadb-follow packaging/systemd/postgresql-generator packaging/libexec/* packaging/deb/*inst packaging/deb/*rm)
+PYTHON_TRACKED = $(call tracked,*.py)
 MAN_PAGES = $(wildcard man/*.[1-8])
 
 .PHONY: lint-format lint-c lint-shell lint-python lint-man lint-manual
 
-lint: lint-format lint-c lint-shell lint-python lint-man lint-manual ## formatting, cppcheck, shellcheck, flake8, man pages
+lint: ## formatting, cppcheck, shellcheck, flake8, man pages
+	@$(MAKE) --no-print-directory -k $(PARALLEL) --output-sync=target lint-c lint-format lint-shell lint-python lint-man lint-manual
 
 format: ## bring all C files into the repository's format
 	clang-format -i $(C_TRACKED)

@@ -10,7 +10,7 @@ CFLAGS_VARIANT := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-reco
 LDFLAGS_VARIANT := -fsanitize=fuzzer,address,undefined -pie
 endif
 
-.PHONY: fuzz fuzz-check fuzz-merge fuzz-programs
+.PHONY: fuzz fuzz-check fuzz-merge fuzz-planted fuzz-programs
 
 # TARGET=t builds and runs that one alone.
 fuzz-programs: $(if $(TARGET),$(BUILD)/tests/fuzz/fuzz_$(TARGET),$(FUZZ_PROGRAMS))
@@ -25,8 +25,12 @@ $(BUILD)/tests/fuzz/fuzz_%: $(BUILD)/tests/fuzz/fuzz_%.o $(BUILD)/tests/fuzz/fuz
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(NL_LIBS) $(MYSQL_LIBS) -ljansson -lz -pthread
 
 fuzz-check: ## replay the fuzzers' corpus, then a fixed number of runs of each target
-	@$(MAKE) --no-print-directory VARIANT=fuzz fuzz-programs
+	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=fuzz fuzz-programs
 	@sh tests/fuzz/run.sh check $(FUZZ_TARGETS)
+
+fuzz-planted: ## each fuzz target is shown to find the bug that is planted for it (TARGET= picks one)
+	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=fuzz fuzz-programs
+	@$(PYTHON) tests/fuzz/planted.py $(TARGET)
 
 fuzz: test-deps ## fuzz for longer (SECONDS=60 each, TARGET=one of tests/fuzz/fuzz_*.c)
 	@$(MAKE) --no-print-directory VARIANT=fuzz fuzz-programs

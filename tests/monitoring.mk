@@ -13,7 +13,7 @@ build/tools/promtool build/tools/prometheus &:
 
 # The gate's memory is measured as it is packaged, whichever variant the other tests run.
 .PHONY: gate-tests-need
-cluster tests-on-hosts: gate-tests-need
+cluster: gate-tests-need
 gate-tests-need: test-deps
 	@$(MAKE) --no-print-directory VARIANT=release $(PROMETHEUS) programs bed
 

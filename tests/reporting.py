@@ -2,7 +2,12 @@
 continuous integration, a skipped test has failed.
 
 Skipping is for those without root, whose user namespace has a single user.
+
+Where MHA_RESULTS names a file, each test adds a line of JSON to it as it ends: id, outcome, seconds, scenario.
 """
+
+import json
+import os
 
 import pytest
 
@@ -17,7 +22,25 @@ class AtOnce:
             self.reporter.write_line("\n%s: %s" % (report.nodeid, crash or report.longreprtext), red=True)
 
 
+class Results:
+    def __init__(self, path):
+        self.path, self.running = path, {}
+
+    def pytest_runtest_logreport(self, report):
+        test = self.running.setdefault(report.nodeid, {"id": report.nodeid, "outcome": "passed", "seconds": 0})
+        test["seconds"] = round(test["seconds"] + report.duration, 2)
+        test["scenario"] = dict(report.user_properties).get("scenario")
+        if not report.passed and test["outcome"] != "failed":
+            test["outcome"] = report.outcome
+        if report.when not in ("setup", "call"):  # the teardown, or the crash of a worker
+            with open(self.path, "a") as f:
+                print(json.dumps(self.running.pop(report.nodeid)), file=f)
+
+
 def pytest_sessionstart(session):
+    path = os.environ.pop("MHA_RESULTS", None)  # not for a pytest that a test starts
+    if path and not hasattr(session.config, "workerinput"):
+        session.config.pluginmanager.register(Results(path))
     reporter = session.config.pluginmanager.get_plugin("terminalreporter")
     if reporter:
         session.config.pluginmanager.register(AtOnce(reporter))

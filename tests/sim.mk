@@ -11,7 +11,7 @@ SIM_STORIES := $(filter-out $(SIM_RANDOM),$(SIM_TESTS))
 SIM_PYTHON := env PYTHONDONTWRITEBYTECODE=1 /usr/bin/python3
 SIM_RELEASE = $(MAKE) --no-print-directory VARIANT=release
 
-.PHONY: sim soak stories again shrink mutants sim-few sim-random sim-again sim-shrink sim-mutants
+.PHONY: sim soak stories again shrink mutants unit-quick unit-slow sim-random sim-again sim-shrink sim-mutants
 
 sim: ## simulated clusters under random faults, and the stories (SIM_SEEDS=4000)
 	@$(SIM_RELEASE) stories
@@ -23,9 +23,15 @@ soak: ## the same faults for any number of seeds (SEEDS=20000 FIRST=1 JOBS=2)
 stories: $(SIM_STORIES) ## the simulated stories of this VARIANT
 	@$(call side_by_side,$(SIM_STORIES))
 
-# The stories, and a few seeds in one process each: for the sanitised build. The longest is begun first.
-sim-few: $(SIM_TESTS)
-	@export SEEDS=$(SIM_FEW); $(call side_by_side,$(filter %/test_trace,$^) $(filter-out %/test_trace,$^))
+# For the sanitised build: the programs of unit tests and stories that take seconds, and those that do not, with a few seeds in one process each.
+# The longest is begun first.
+SLOW_TESTS := $(addprefix $(BUILD)/tests/,sim/test_trace unit/test_policy_model unit/test_store_crash unit/test_store_faults) $(SIM_RANDOM)
+
+unit-quick: $(filter-out $(SLOW_TESTS),$(SIM_TESTS) $(UNIT_TESTS))
+	@$(call side_by_side,$^)
+
+unit-slow: $(SLOW_TESTS)
+	@export SEEDS=$(SIM_FEW); $(call side_by_side,$^)
 
 sim-random: $(SIM_RANDOM)
 	@$(SIM_PYTHON) tests/sim/run.py --build $(BUILD) --seeds $(SEEDS) --first $(or $(FIRST),1) --jobs $(or $(JOBS),2)

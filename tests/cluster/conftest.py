@@ -9,10 +9,10 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 import scenario  # noqa: E402
 import standstill  # noqa: E402
+import tiers  # noqa: E402
 from bed import cluster as clusters  # noqa: E402
 from bed import host as hosts  # noqa: E402
 
-SCENARIOS = range(1, 36)
 VARIANT = os.environ.get("MHA_VARIANT", "san")
 
 
@@ -67,38 +67,10 @@ def pytest_runtest_makereport(item, call):
                 report.sections.append(("cluster", "cannot be described: %r" % e))
 
 
-def pytest_addoption(parser):
-    parser.addoption("--scenario-table", action="store_true", help="end with the results by scenario; fail if one was not run")
-
-
-def scenario_table(terminalreporter):
-    table = scenario.Table()
-    for outcome in ("passed", "failed", "error", "skipped"):
-        for report in terminalreporter.stats.get(outcome, []):
-            told = dict(report.user_properties).get("scenario")
-            if told and (report.when == "call" or outcome != "passed"):
-                table.add(told, outcome == "passed")
-    return table
-
-
-def pytest_terminal_summary(terminalreporter, config):
-    if config.getoption("--scenario-table"):
-        terminalreporter.section("scenarios")
-        for line in scenario_table(terminalreporter).lines():
-            terminalreporter.write_line(line)
-
-
 @pytest.hookimpl(trylast=True)
-def pytest_sessionfinish(session):
-    """A scenario that was not run counts as one that has failed."""
-    reporter = session.config.pluginmanager.get_plugin("terminalreporter")
-    if reporter and session.config.getoption("--scenario-table") and not scenario_table(reporter).complete(SCENARIOS):
-        session.exitstatus = session.exitstatus or 1
-
-
-@pytest.hookimpl(trylast=True)
-def pytest_collection_modifyitems(items):
+def pytest_collection_modifyitems(config, items):
     """Skipping is for those without root. As root, and so in CI, what cannot run has failed."""
+    tiers.keep(config, items, scenario.picked)
     for item in items:
         told = scenario.properties(item)
         if told:
@@ -114,5 +86,5 @@ def pytest_configure(config):
     config.pluginmanager.register(standstill)
     config.addinivalue_line("markers", "separate_users: needs more than one user, which only root can have")
     config.addinivalue_line("markers", "scenario(number, title, without, options): one fault, on several kinds of clusters; see scenario.py")
-    config.addinivalue_line("markers", "quick: a scenario's case that `make check` runs")
+    config.addinivalue_line("markers", "quick: a scenario's case that `make check` may run; see scenario.py")
     config.addinivalue_line("markers", "full: no scenario, and too long for `make check`")

@@ -3,8 +3,9 @@
     @scenario(1, "primary's database killed (-9)", quick=("mariadb-2", "mysql-3"))
     def test_01_database_killed(cluster): ...
 
-gives six tests, one for each case, each with a fresh cluster. `quick`: the cases that `make check` runs. `without`: case (or kind, or form)
--> why it makes no sense there, for the table of results. Further options go to bed.cluster.Cluster; one that can be called is given the kind.
+gives six tests, one for each case, each with a fresh cluster. `quick`: the cases that `make check` runs when this file changes or a suite of
+tests/tiers.py names it. `without`: case (or kind, or form) -> why it makes no sense there, for the table of results (`make check-report`).
+Further options go to bed.cluster.Cluster; one that can be called is given the kind.
 Several functions may share a number: in the table their row has failed if one of them has.
 """
 
@@ -13,8 +14,10 @@ import re
 
 import pytest
 
+from tiers import CASES, server_of
+
 FORMS = {"2": {"data": ("db1", "db2"), "arbiter": "arb"}, "3": {"data": ("db1", "db2", "db3"), "arbiter": None}}
-CASES = tuple("%s-%s" % (kind, form) for kind in ("mariadb", "mysql", "postgresql") for form in FORMS)
+NUMBERS = range(1, 36)  # the table of results is not complete without each of these
 PICKED = tuple(os.environ.get("MHA_CASES", "").split()) or CASES
 assert set(PICKED) <= set(CASES), "MHA_CASES=%s: not a case; there are %s" % (" ".join(sorted(set(PICKED) - set(CASES))), " ".join(CASES))
 TWO_NODES = {"3": "needs two data nodes"}
@@ -25,13 +28,20 @@ POSTGRESQL_ONLY = dict.fromkeys(("mariadb", "mysql"), "is about PostgreSQL")
 def scenario(number, title, quick=(), without=None, **options):
     without = {case: why for name, why in (without or {}).items() for case in CASES if name in (case, *case.split("-"))}
     assert not set(quick) & set(without), "a quick case that does not run"
-    cases = [c for c in CASES if c not in without and c in PICKED]
+    cases = [c for c in CASES if c not in without]
 
     def decorate(function):
         params = [pytest.param(case, marks=[pytest.mark.quick] if case in quick else []) for case in cases]
         function = pytest.mark.parametrize("cluster", params, indirect=True)(function)
         return pytest.mark.scenario(number=number, title=title, without=without, options=options)(function)
     return decorate
+
+
+def picked(item):
+    """Whether MHA_CASES leaves it in: a scenario by its case, another test by its kind of server, if it names one."""
+    if item.get_closest_marker("scenario"):
+        return item.callspec.params["cluster"] in PICKED
+    return server_of(item.nodeid) in {None, *(case.split("-")[0] for case in PICKED)}
 
 
 def cluster_options(marker, case):

@@ -13,13 +13,10 @@ from bed import wire
 from bed.host import REPOSITORY, wait_for
 from bed.server import REPLICATION_PASSWORD
 from bed.settings import VIP
-from scenario import PICKED
 from steps import rewrite
 
 THREE = {"data": ("db1", "db2", "db3"), "arbiter": None}
-KINDS = [pytest.param({}, id="mariadb")]
-if "mysql-3" in PICKED:
-    KINDS.append(pytest.param({"kind": "mysql", **THREE}, id="mysql-three-nodes", marks=pytest.mark.full))
+KINDS = [pytest.param({}, id="mariadb"), pytest.param({"kind": "mysql", **THREE}, id="mysql-three-nodes", marks=pytest.mark.full)]
 TWO_KINDS = [KINDS[0], pytest.param({"kind": "mysql"}, id="mysql", marks=pytest.mark.full)]
 several = pytest.mark.parametrize("cluster", KINDS, indirect=True)
 

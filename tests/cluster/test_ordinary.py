@@ -4,14 +4,13 @@ import pytest
 
 from bed import ordinary, wire
 from bed.host import wait_for
-from scenario import PICKED
 from steps import kill_database, switch_over
 
 # With the drivers that the tests need anyway; the full run takes what the machine has.
 QUICK, ALL = ("c", "pymysql"), ordinary.speaking_to("mariadb")
 CASES = [pytest.param(kind, drivers, marks=marks, id="%s-%d" % (kind, len(drivers))) for kind, drivers, marks in (
     ("mariadb", QUICK, ()), ("mariadb", ALL, pytest.mark.full), ("mysql", ALL, pytest.mark.full),
-    ("postgresql", ordinary.FOR_POSTGRESQL, pytest.mark.full)) if "%s-2" % kind in PICKED]
+    ("postgresql", ordinary.FOR_POSTGRESQL, pytest.mark.full))]
 
 
 def change_primary(cluster, clients, act, refused=True):

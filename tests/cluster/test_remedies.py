@@ -9,10 +9,9 @@ import remedies
 from bed.host import REPOSITORY, wait_for
 from bed.paste import Operator
 from cures import cure, cure_all, expect_better, look
-from scenario import PICKED
 from steps import hand_over
 
-KINDS = [k for k in ("mariadb", "mysql") if "%s-2" % k in PICKED]
+KINDS = ["mariadb", "mysql"]
 
 
 def names(kind, quick=None):
@@ -49,7 +48,6 @@ def down(cluster, node):
 
 
 @pytest.mark.full
-@pytest.mark.skipif("mysql" not in KINDS, reason="a server of MariaDB is rebuilt")
 def test_a_lost_log_while_the_server_is_needed(make_cluster):
     """Without its log and the index it starts, but can lack what it had acknowledged: not before another one has all of that."""
     cluster = make_cluster(kind="mysql", rejoin="manual")

@@ -10,12 +10,10 @@ from bed.host import REPOSITORY
 from bed.paste import Operator
 from cures import cure, cure_all, expect_better, look
 from remedies_hosts import hanging_vipd, old_key_left_on_the_arbiter, on_an_interface_of_its_own
-from scenario import PICKED
 from test_hooks import add_hooks, mark, refused
 from test_keys import key_file, read
 
 pytestmark = pytest.mark.full
-KINDS = {case.split("-")[0] for case in PICKED}
 
 
 @pytest.mark.separate_users
@@ -98,6 +96,5 @@ def test_hooks_that_nobody_runs(make_cluster):
     assert cluster.judge() == []
 
 
-@pytest.mark.skipif("mysql" not in KINDS, reason="needs both kinds")
 def test_another_kind_of_server(make_cluster):
     cure_all(make_cluster(), ("server-kinds",))

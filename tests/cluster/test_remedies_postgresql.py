@@ -5,7 +5,6 @@ import pytest
 
 from bed.host import wait_for
 from cures import expect_better, look
-from scenario import PICKED
 
 
 def restart(cluster, node):
@@ -16,7 +15,6 @@ def restart(cluster, node):
 
 
 @pytest.mark.full
-@pytest.mark.skipif("postgresql-2" not in PICKED, reason="for PostgreSQL")
 def test_a_limit_that_differs(make_cluster):
     """Raised on the standby alone, which is the right order: the primary would not follow it after a switchover."""
     cluster = make_cluster(kind="postgresql")

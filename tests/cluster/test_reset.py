@@ -5,11 +5,10 @@ import pytest
 
 from bed import rows, wire
 from bed.host import BedError, wait_for
-from scenario import PICKED
 from steps import force, in_sync, last_change
 
 RESET = {"mariadb": "RESET MASTER", "mysql": "RESET BINARY LOGS AND GTIDS"}
-ON_BOTH = pytest.mark.parametrize("kind", [k for k in ("mariadb", "mysql") if "%s-2" % k in PICKED])
+ON_BOTH = pytest.mark.parametrize("kind", ["mariadb", "mysql"])
 
 
 def reset(cluster, node):

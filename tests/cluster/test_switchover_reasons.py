@@ -11,10 +11,8 @@ from bed import host as hosts
 from bed import wire
 from bed.host import wait_for
 from bed.server import REPLICATION_PASSWORD, insist
-from scenario import PICKED
 
-KINDS = [pytest.param({"kind": kind}, id=kind, marks=marks) for kind, marks in (("mariadb", ()), ("mysql", pytest.mark.full))
-         if "%s-2" % kind in PICKED]
+KINDS = [pytest.param({"kind": kind}, id=kind, marks=marks) for kind, marks in (("mariadb", ()), ("mysql", pytest.mark.full))]
 RIGHT = {"mariadb": "REPLICATION MASTER ADMIN", "mysql": "SYSTEM_USER"}
 
 

@@ -7,6 +7,7 @@ import mariadb_server
 import mysql_server
 import postgresql_server
 import pytest
+import tiers
 
 SERVERS = {"mariadb": mariadb_server, "mysql": mysql_server, "postgresql": postgresql_server}
 BOTH = ("mariadb", "mysql")
@@ -21,8 +22,9 @@ def parametrize(metafunc, otherwise):
     if "kind" in metafunc.fixturenames and not any("kind" in m.args[0] for m in metafunc.definition.iter_markers("parametrize")):
         marker = metafunc.definition.get_closest_marker("kinds")
         kinds = marker.args if marker else otherwise
-        if os.environ.get("MHA_ONE_KIND"):  # which one stays the same from run to run
-            kinds = [kinds[zlib.crc32(metafunc.definition.name.encode()) % len(kinds)]]
+        turn = os.environ.get("MHA_TURN")  # `make check` tries one kind, and another one in the next turn
+        if turn and tiers.id_of(metafunc.definition) not in tiers.CORE:
+            kinds = [kinds[(zlib.crc32(metafunc.definition.name.encode()) + int(turn)) % len(kinds)]]
         metafunc.parametrize("kind", kinds)
 
 

@@ -8,8 +8,11 @@
 #   usr/          the packages' files; usr/include and usr/lib/ARCH have the client library
 set -eu
 
+# The suite keeps only its newest build, so this names a series: an exact version would be gone with the next security update.
+mysql=${MHA_MYSQL_VERSION:-9.7.*}
+
 case "$1" in
-mysql) packages="mysql-server-core mysql-client-core libmysqlclient-dev" ;;
+mysql) packages="mysql-server-core=$mysql mysql-client-core=$mysql libmysqlclient-dev=$mysql" ;;
 mariadb) packages="mariadb-server-core mariadb-client-core mariadb-client mariadb-backup" ;;
 *) echo "fetch.sh: mysql or mariadb, not \"$1\"" >&2; exit 2 ;;
 esac
@@ -36,8 +39,11 @@ own_apt() {
 own_apt update >"$prefix/apt/log" 2>&1 || { cat "$prefix/apt/log" >&2; exit 1; }
 # With an empty list of what is installed all dependencies come along, the C library too.
 # shellcheck disable=SC2086  # names
-own_apt --no-install-recommends --download-only install $packages >>"$prefix/apt/log" 2>&1 ||
-    { cat "$prefix/apt/log" >&2; exit 1; }
+own_apt --no-install-recommends --download-only install $packages >>"$prefix/apt/log" 2>&1 || {
+    cat "$prefix/apt/log" >&2
+    [ "$kind" != mysql ] || echo "fetch.sh: cannot fetch MySQL $mysql; if Debian no longer has it, name another one in MHA_MYSQL_VERSION" >&2
+    exit 1
+}
 for package in "$prefix"/apt/cache/archives/*.deb; do
     case ${package##*/} in
     perl* | libperl* | linux-libc-dev* | libc6-dev* | libc-dev-bin* | libc-gconv* | galera*) ;;

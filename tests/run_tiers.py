@@ -1,0 +1,264 @@
+"""`make check`, `make check-full` and `make check-report`: runs what tiers.py selects, one part after the other, and records the results.
+
+A part is one call of make. A part that fails does not keep the others from running, unless it is the build.
+"""
+
+import argparse
+import hashlib
+import json
+import os
+import re
+import shlex
+import subprocess
+import sys
+import time
+
+import tiers
+
+RESULTS = tiers.ROOT / "build/check"
+MAIN = ("origin/main", "main")
+SLICE_S = 30 * 60
+TURNS = 6  # a multiple of every number of kinds that a test can have
+# The checkout may belong to another user than root, who runs this.
+ANY_OWNER = {"GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": "safe.directory", "GIT_CONFIG_VALUE_0": "*"}
+
+BUILD = {"build": "check-build"}
+RELEASES = (tiers.ROOT / "tests/cluster/upgrade/RELEASES").read_text().split()
+
+
+def on_hosts(pick, *folders):
+    return {"tests/" + folder: "on-hosts-%s PICK=%s" % (folder, pick) for folder in folders}
+
+
+# Slice -> part -> the arguments of make.
+SLICES = {
+    **{case: {**BUILD, **on_hosts("--slice=" + case, "cluster")} for case in tiers.CASES},
+    "db": {**BUILD, **on_hosts("--slice=db", "db")},
+    "rebuild": {**BUILD, **on_hosts("--slice=rebuild", "rebuild"), "client-libraries": "client-libraries"},
+    "tools": {**BUILD, "self": "check-self", "lint": "check-lint", **on_hosts("--slice=tools", "vip", "vip-release", "cluster"),
+              "packages": "packages-check"},
+    "upgrades": {"build": "check-build check-build-releases", **on_hosts("--slice=upgrades", "cluster")},
+    "sim": {**BUILD, "unit": "VARIANT=san unit-quick unit-slow", "sim": "sim", "mutants": "mutants"},
+    "fuzz": {"fuzz": "fuzz-check", "planted": "fuzz-planted"},
+    "models": {"spin": "spin", "chaos": "chaos-check"},
+    "versions": {**BUILD, "mariadb": "other-mariadb", "postgresql": "other-postgresql", "old": "old-versions"},
+    "machines": {"by-hand": "machines", "postgresql": "machines SERVER=postgresql", "units": "machines-units"},
+    "machines-setup": {setup: "machines SETUP=" + setup for setup in ("1", "pair", "host", "readme")},
+    "machines-upgrades": {**{release: "machines FROM=" + release for release in RELEASES}, "units": "machines-units FROM=" + RELEASES[-1]},
+}
+
+
+def check_parts(suites, mutants):
+    pick = "--suites=" + ",".join(["core", *suites])
+    parts = {**BUILD, "self": "check-self", "lint": "check-lint", "unit": "VARIANT=san unit-quick",
+             "seeds": "soak SEEDS=%d" % (1500 if "sim" in suites else 300)}
+    if "sim" in suites:
+        parts["unit-slow"] = "VARIANT=san unit-slow"
+    if mutants:
+        parts["mutants"] = "mutants " + shlex.quote("MUTANTS=" + " ".join(mutants))
+    parts["last-release"] = "check-build-last-release"
+    parts.update(on_hosts(pick, "vip", *["vip-release"] * ("vipd" in suites), "db", "rebuild", "cluster"))
+    if "packaging" in suites:
+        parts["packages"] = "packages-check"  # last: it builds mhactl with another version, which leaves the other programs out of date
+    return parts
+
+
+# ---- what has changed ----
+
+
+def git(root, *arguments):
+    """Its output; None if it fails, or if there is no git or no repository of this tree's own."""
+    if not (root / ".git").exists():
+        return None
+    try:
+        done = subprocess.run(["git", "--no-optional-locks", *arguments], cwd=root, env={**os.environ, **ANY_OWNER}, capture_output=True)
+    except FileNotFoundError:
+        return None
+    return os.fsdecode(done.stdout).rstrip("\n") if done.returncode == 0 else None
+
+
+def uncommitted(root):
+    listed = git(root, "status", "--porcelain", "-z", "--no-renames", "--untracked-files=all")
+    return None if listed is None else [entry[3:] for entry in listed.split("\0") if entry]
+
+
+def changes(root, base):
+    """(the paths that differ from the merge base, or None if that is not known; a sentence about it)"""
+    names = [base] if base else MAIN
+    for name in names:
+        commit = git(root, "merge-base", "--", name, "HEAD")
+        committed = git(root, "diff", "--name-only", "-z", "--no-renames", commit, "HEAD", "--") if commit else None
+        others = uncommitted(root)
+        if committed is not None and others is not None:
+            paths = sorted({*filter(None, committed.split("\0")), *others})
+            return paths, "files changed since %s, the merge base with %s: %d" % (commit[:8], name, len(paths))
+    return None, "git finds no merge base with " + " or ".join(names)
+
+
+def mutants_of(root, paths):
+    """Those that have changed, or whose file has."""
+    return [mutant.stem for mutant in sorted(root.glob("tests/mutants/*.mutant"))
+            if {str(mutant.relative_to(root)), *re.findall(r"(?m)^file: *(\S+)", mutant.read_text())}.intersection(paths)]
+
+
+def choose(root, base, named):
+    """(suite -> why, mutants, a sentence about the choice)"""
+    if named:
+        unknown = set(named) - {"all", "core", *tiers.SUITES}
+        if unknown:
+            sys.exit("check: there is no suite %s; SUITES takes all, core, or some of: %s" % (" ".join(sorted(unknown)), tiers.ALL))
+        return {suite: "named" for suite in tiers.SUITES if suite in named or "all" in named}, [], "SUITES=" + " ".join(named)
+    paths, sentence = changes(root, base)
+    if paths is None:
+        return dict.fromkeys(tiers.SUITES, "no base"), [], sentence
+    why = {suite: some[0] + (" and %d more" % (len(some) - 1) if some[1:] else "") for suite, some in tiers.select(paths).items()}
+    return why, mutants_of(root, paths), sentence
+
+
+def turn_of(root):
+    return int(git(root, "rev-parse", "HEAD") or "0", 16) % TURNS
+
+
+def state_of(root):
+    """Names what is tested: the commit, uncommitted changes, and whether tests are skipped for lack of root. None without git."""
+    commit, paths = git(root, "rev-parse", "HEAD"), uncommitted(root)
+    if commit is None or paths is None:
+        return None
+    digest = hashlib.sha256()
+    for path in paths:
+        digest.update(os.fsencode(path) + b"\0" + ((root / path).read_bytes() if (root / path).is_file() else b"\0"))
+    return commit[:12] + ("+" + digest.hexdigest()[:8] if paths else "") + (" without root" if os.geteuid() else "")
+
+
+# ---- running ----
+
+
+def make(arguments, environment):
+    """Whether it succeeds. Of the calling make it gets the variables, but no options: with -j or -i, results would mean something else."""
+    variables = re.search(r"(?:^| )(-- .*)", os.environ.get("MAKEFLAGS", ""))
+    inherited = {name: value for name, value in os.environ.items() if name not in ("MHA_CASES", "MHA_TURN", "MFLAGS")}
+    environment = {**inherited, **ANY_OWNER, "MAKEFLAGS": variables[1] if variables else "", **environment}
+    return subprocess.run(["make", "--no-print-directory", *shlex.split(arguments)], cwd=tiers.ROOT, env=environment).returncode == 0
+
+
+def recorded(name):
+    """Part -> {state, passed, seconds} of its last run."""
+    path = RESULTS / name / "parts.json"
+    return json.loads(path.read_text()) if path.exists() else {}
+
+
+def tests_file(name, part):
+    return RESULTS / name / (part.replace("/", "-") + ".jsonl")
+
+
+def run(name, parts, state, results, environment):
+    """Runs the parts that `results` does not show as passed in this state. Returns the results, which are also on disk after each part."""
+    def store():
+        (RESULTS / name / "parts.new").write_text(json.dumps(results, indent=1))
+        (RESULTS / name / "parts.new").replace(RESULTS / name / "parts.json")
+
+    (RESULTS / name).mkdir(parents=True, exist_ok=True)
+    results = {part: result for part, result in results.items() if part in parts and state and result["state"] == state and result["passed"]}
+    if len(results) == len(parts):
+        print("== %s: has passed on %s; skipped" % (name, state), flush=True)
+        return results
+    results.pop("build", None)  # another commit may have been built since
+    store()
+    for part, arguments in parts.items():
+        if part in results:
+            continue
+        print("== %s: %s (make %s)" % (name, part, arguments), flush=True)
+        tests_file(name, part).unlink(missing_ok=True)
+        began = time.monotonic()
+        passed = make(arguments, {**environment, "MHA_RESULTS": str(tests_file(name, part))})
+        results[part] = {"state": state, "passed": passed, "seconds": round(time.monotonic() - began)}
+        store()
+        print("== %s: %s %s in %s" % (name, part, "passed" if passed else "FAILED", clock(results[part]["seconds"])), flush=True)
+        if part == "build" and not passed:
+            break
+    return results
+
+
+def clock(seconds):
+    return "%d:%02d" % divmod(seconds, 60)
+
+
+def tests_of(name, parts):
+    """What reporting.py has recorded in the last run of these parts."""
+    files = [tests_file(name, part) for part in parts]
+    return [json.loads(line) for file in files if file.exists() for line in file.read_text().splitlines()]
+
+
+def summary(name, parts, state, results):
+    """Prints a line for each part; whether all have passed in this state."""
+    seconds, good = sum(result["seconds"] for result in results.values()), True
+    print("%-22s %6s%s" % (name, clock(seconds), "  longer than a slice should be" if name in SLICES and seconds > SLICE_S else ""))
+    for part in parts:
+        result = results.get(part)
+        if result is None:
+            word = "NOT RUN"
+        else:
+            word = ("passed" if result["passed"] else "FAILED") + ("" if result["state"] == state else ", but on %s" % result["state"])
+        print("  %-20s %6s  %s" % (part, clock(result["seconds"]) if result else "", word))
+        for test in tests_of(name, [part] if result and not result["passed"] else []):
+            if test["outcome"] != "passed":
+                print("      %s: %s" % (test["outcome"], test["id"]))
+        good &= word == "passed"
+    return good
+
+
+def check(options):
+    suites, mutants, sentence = choose(tiers.ROOT, options.base, options.suites.split())
+    turn = options.turn or str(turn_of(tiers.ROOT))
+    if not turn.isdigit():
+        sys.exit("check: TURN=%s is not a number" % turn)
+    parts, state = check_parts(suites, mutants), state_of(tiers.ROOT)
+    header = ["check: " + sentence, "  %-12s always" % "core", *("  %-12s %s" % pair for pair in suites.items()),
+              "check: not selected: %s" % (" ".join(s for s in tiers.SUITES if s not in suites) or "nothing"),
+              "check: TURN=%s chooses the server for tests that take turns; TURN=%d runs the other half" % (turn, int(turn) ^ 1)]
+    print("\n".join(header), flush=True)
+    if options.command == "plan":
+        print("\n".join("  make " + arguments for arguments in parts.values()))
+        return True
+    results = run("check", parts, state, {}, {"MHA_TURN": turn})
+    print("\n".join(["", *header]))
+    return summary("check", parts, state, results)
+
+
+def full(options):
+    names, state = options.slices.split() or list(SLICES), state_of(tiers.ROOT)
+    if not set(names) <= set(SLICES):
+        sys.exit("check-full: there is no slice %s; SLICE takes some of: %s" % (" ".join(sorted(set(names) - set(SLICES))), " ".join(SLICES)))
+    results = {name: run(name, SLICES[name], state, recorded(name), {}) for name in names}
+    return all([summary(name, SLICES[name], state, results[name]) for name in names]) if options.slices else report(options)
+
+
+def report(_options):
+    sys.path.append(str(tiers.ROOT / "tests/cluster"))
+    import scenario  # needs pytest, which `make check-plan` does not
+
+    state, table = state_of(tiers.ROOT), scenario.Table()
+    for name in tiers.CASES:
+        for test in tests_of(name, recorded(name)):
+            if test["scenario"]:
+                table.add(test["scenario"], test["outcome"] == "passed")
+    print("\n".join(table.lines()) + "\n")
+    passed = [name for name in SLICES if summary(name, SLICES[name], state, recorded(name))]
+    complete = table.complete(scenario.NUMBERS)
+    print("check-full: %d of %d slices have passed on %s; %s" % (
+        len(passed), len(SLICES), state or "this tree", "every scenario has passed" if complete else "some scenarios have failed or have not run"))
+    return len(passed) == len(SLICES) and complete
+
+
+def main():
+    commands = {"check": check, "plan": check, "full": full, "report": report}
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("command", choices=commands)
+    for option in ("base", "suites", "turn", "slices"):
+        parser.add_argument("--" + option, default="")
+    options = parser.parse_args()
+    return 0 if commands[options.command](options) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
