@@ -213,7 +213,7 @@ def check(options):
     if not turn.isdigit():
         sys.exit("check: TURN=%s is not a number" % turn)
     parts, state = check_parts(suites, mutants), state_of(tiers.ROOT)
-    header = ["check: " + sentence, "  %-12s always" % "core", *("  %-12s %s" % pair for pair in suites.items()),
+    header = ["check: " + sentence, "  %-12s always" % "core", *("  %-12s %s" % (s, "changed" if s == why else why) for s, why in suites.items()),
               "check: not selected: %s" % (" ".join(s for s in tiers.SUITES if s not in suites) or "nothing"),
               "check: TURN=%s chooses the server for tests that take turns; TURN=%d runs the other half" % (turn, int(turn) ^ 1)]
     print("\n".join(header), flush=True)

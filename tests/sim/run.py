@@ -2,7 +2,7 @@
 """Runs simulated groups and clusters under random faults: each seed once as a Raft group (test_raft_random) and once as a whole
 cluster (test_policy_random), in as many processes as there are cores.
 
-    make sim                          what `make check` runs
+    make sim                          what `make check-full` runs
     make soak SEEDS=20000 [FIRST=1] [JOBS=2]
 
 Prints what took effect (the programs' counts, tests/sim/counts.h), every violation with the command that replays it, and ends
