@@ -23,6 +23,18 @@ bool db_accounts_per_node(const struct db_settings *settings)
     return strstr(settings->replication_user, "%n") != NULL;
 }
 
+void db_record_author(const struct db_settings *settings, const char *node, char *out, size_t size)
+{
+    snprintf(out, size, "%s%s%s", node, settings->cluster[0] ? "@" : "", settings->cluster);
+}
+
+bool db_author_is_foreign(const struct db_settings *settings, const char *author)
+{
+    const char *at = strchr(author, '@');
+
+    return at && settings->cluster[0] && strcmp(at + 1, settings->cluster) != 0;
+}
+
 void db_replication_user(const struct db_settings *settings, const char *node, char *out, size_t size)
 {
     const char *place = strstr(settings->replication_user, "%n");

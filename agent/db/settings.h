@@ -12,6 +12,7 @@
 #define DB_PATH_BYTES 512
 #define DB_COMMAND_BYTES 1024
 #define DB_NODE_BYTES 64 /* a node's name */
+#define DB_AUTHOR_BYTES (2 * DB_NODE_BYTES)
 /* The name that stands for the account whose acknowledgements never count; no node may have it. */
 #define DB_STANDBY_NAME "standby"
 
@@ -20,10 +21,11 @@
 #define DB_TIMEOUT_MOST_MS 600000
 
 struct db_settings {
-    const struct db_kind *kind; /* never NULL once read */
-    char node[DB_NODE_BYTES];   /* this node's name */
-    char socket[DB_PATH_BYTES]; /* the server's unix socket on this host */
-    char host[DB_TEXT_BYTES];   /* where the other nodes reach this server */
+    const struct db_kind *kind;  /* never NULL once read */
+    char node[DB_NODE_BYTES];    /* this node's name */
+    char cluster[DB_NODE_BYTES]; /* in the dbworker: the cluster's name; else "" */
+    char socket[DB_PATH_BYTES];  /* the server's unix socket on this host */
+    char host[DB_TEXT_BYTES];    /* where the other nodes reach this server */
     unsigned port;
     char user[DB_TEXT_BYTES];          /* the agent's account, on localhost */
     char password_file[DB_PATH_BYTES]; /* "" with unix_socket authentication */
@@ -49,6 +51,10 @@ struct db_settings {
     const char *lock_path;       /* in the dbworker: its notes lie beside this file; else NULL */
 };
 
+/* What the column `node` of an epoch record holds: "db1@shop". Release 0.2.0 wrote the node's name alone. */
+void db_record_author(const struct db_settings *settings, const char *node, char *out, size_t size);
+/* Whether `author` names a cluster, and not this one. */
+bool db_author_is_foreign(const struct db_settings *settings, const char *author);
 /* The account by which `node` replicates; DB_STANDBY_NAME: who stands by. */
 void db_replication_user(const struct db_settings *settings, const char *node, char *out, size_t size);
 /* What all those names begin with: the whole name, where all nodes share one account. */

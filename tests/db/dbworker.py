@@ -26,7 +26,7 @@ class Refused(Exception):
 class Worker:
     checks = []  # of all workers, for `cures`: (worker, what it was asked, its findings)
 
-    def __init__(self, server, lock=None, kill=None, uid=None, replication_user=REPLICATION_USER, **settings):
+    def __init__(self, server, lock=None, kill=None, uid=None, replication_user=REPLICATION_USER, cluster=None, **settings):
         self.server, self.uid = server, uid
         self.dir = os.path.join(server.dir, "worker")
         os.makedirs(self.dir, exist_ok=True)
@@ -40,6 +40,7 @@ class Worker:
             give(path, uid or 0)
         values = {"probe_interval_ms": 100, "probe_timeout_ms": server.PROBE_TIMEOUT_MS, **settings}
         with open(self.config, "w") as f:
+            f.write(f'cluster = "{cluster}";\n' if cluster else "")
             f.write(f'''node = "n{server.server_id}";
 log_level = "debug";
 database = {{

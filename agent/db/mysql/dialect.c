@@ -51,7 +51,8 @@ struct row {
     "COALESCE(MAX(IF(id = 2, written_us, 0)), 0), COALESCE(MAX(IF(id = 3, written_us, 0)), 0), " \
     "COUNT(*) FROM mha4rdb.probe WHERE id IN (1, 2, 3)"
 
-#define RECORDS "COALESCE(MAX(epoch), 0), COALESCE(MIN(epoch) = 0, 0) FROM mha4rdb.epoch"
+#define RECORDS "COALESCE(MAX(epoch), 0), COALESCE(MIN(epoch) = 0, 0), " \
+ "(SELECT node FROM mha4rdb.epoch ORDER BY epoch DESC LIMIT 1) FROM mha4rdb.epoch"
 
 /* A look waits for nobody's lock on our own tables. MySQL's lock_wait_timeout has no less than a second. */
 #define MARIADB_SELECT_NOWAIT "SET STATEMENT lock_wait_timeout = 0 FOR SELECT "

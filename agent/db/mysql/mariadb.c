@@ -324,6 +324,7 @@ const struct adapter_kind adapter_mariadb = {
     .make_account = sql_make_account,
     .write_notes = sql_write_notes,
     .restore_record = sql_restore_record,
+    .disown_records = SQL_DISOWN_RECORDS,
     .doubt = mariadb_doubt,
     .fence = mariadb_fence,
     .intruder = "SHOW BINLOG EVENTS shows the statement, and `mhactl check` names the accounts that may "

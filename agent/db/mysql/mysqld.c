@@ -354,6 +354,7 @@ const struct adapter_kind adapter_mysql = {
     .make_account = sql_make_account,
     .write_notes = sql_write_notes,
     .restore_record = sql_restore_record,
+    .disown_records = SQL_DISOWN_RECORDS,
     .tend = mysqld_tend,
     .doubt = mysqld_doubt,
     .prepare_fence = mysqld_prepare_fence,

@@ -166,7 +166,11 @@ struct sql_tables {
     bool epoch_known, notes_known;
     uint64_t written_epoch, numbers_since_us, noted_logged;
     bool older_data;
+    char record_author[DB_AUTHOR_BYTES];
 };
+
+/* adapter_kind.disown_records. Clearing read_only clears MySQL's super_read_only too. */
+#define SQL_DISOWN_RECORDS "SET GLOBAL read_only = 0; DROP DATABASE mha4rdb;"
 
 struct adapter {
     const struct sql_kind *sql;

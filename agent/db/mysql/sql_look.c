@@ -123,6 +123,7 @@ static void read_records(void *context, MYSQL_ROW row)
 
     tables->written_epoch = row[0] ? strtoull(row[0], NULL, 10) : 0;
     tables->older_data = sql_truth(row[1]);
+    snprintf(tables->record_author, sizeof tables->record_author, "%s", row[2] ? row[2] : "");
 }
 
 enum error_code sql_look_at_epoch(struct adapter *adapter, struct session *session, struct db_view *view,
@@ -142,6 +143,8 @@ enum error_code sql_look_at_epoch(struct adapter *adapter, struct session *sessi
     tables->epoch_known = true;
     view->written_epoch = tables->written_epoch;
     view->foreign = view->written_epoch == 0;
+    if (!view->foreign)
+        strcpy(view->record_author, tables->record_author);
     /* Who follows it is told before the first record is written, which notes it. */
     code = view->foreign ? session_ask_number(session, STATEMENT_USER_SCHEMAS, NO_ARGUMENTS, &schemas, err)
                          : ERR_OK;

@@ -8,6 +8,8 @@
 #include "common/base/log.h"
 
 #define SWEEP_US 3000000
+/* In place of the newest record: beyond any epoch, so that the table is replaced. */
+#define FOREIGN_RECORDS UINT64_MAX
 /* A server reads that much of its log in about the time in which it begins another file. */
 #define LOG_SHORT_BYTES 1000000u
 
@@ -83,8 +85,9 @@ static enum error_code replace_records(struct session *session, bool only_open, 
                           : code;
 }
 
-/* `written`: the newest record in the table. Whether the server had data before it was ours is remembered
- * there, as epoch 0: they may be older than its log, and nobody could get them from that. */
+/* `written`: the newest record in the table, or FOREIGN_RECORDS. Whether the server had data before it was
+ * ours is remembered there, as epoch 0: they may be older than its log, and nobody could get them from that.
+ */
 static enum error_code write_epoch(struct session *session, uint64_t written, uint64_t epoch,
                                    const char *node, struct error *err)
 {
@@ -96,9 +99,7 @@ static enum error_code write_epoch(struct session *session, uint64_t written, ui
     if (written == 0 || written > epoch)
         code = session_ask_number(session, STATEMENT_USER_SCHEMAS, NO_ARGUMENTS, &schemas, err);
     if (code == ERR_OK && written > epoch) {
-        log_warning(
-            "mha4rdb.epoch holds epoch %llu, which this cluster has not reached: the table is replaced",
-            (unsigned long long)written);
+        log_warning("mha4rdb.epoch holds records that this cluster has not written: the table is replaced");
         return replace_records(session, false, number, node, schemas > 0, err);
     }
     if (code == ERR_OK && schemas > 0)
@@ -133,12 +134,14 @@ static enum error_code write_record(struct adapter *adapter, struct session *ses
                                     struct error *err)
 {
     struct error ignored;
+    char author[DB_AUTHOR_BYTES];
     enum error_code code = sql_begin_own_write(adapter, session, err), ended;
 
+    db_record_author(adapter->settings, node, author, sizeof author);
     if (code == ERR_OK)
         code = create_schema(session, err);
     if (code == ERR_OK)
-        code = write_epoch(session, written, epoch, node, err);
+        code = write_epoch(session, written, epoch, author, err);
     if (code == ERR_OK)
         code = adapter->sql->written(session, position, position_size, err);
     ended = sql_end_own_write(adapter, session, code == ERR_OK ? err : &ignored);
@@ -199,6 +202,8 @@ static enum error_code promote(struct adapter *adapter, struct session *session,
             err, ERR_REFUSED,
             "the database holds an epoch record %llu, newer than %llu, of which there is no live lease",
             (unsigned long long)written, (unsigned long long)epoch);
+    if (call->foreign_records)
+        written = FOREIGN_RECORDS;
     if (code == ERR_OK)
         code = sql_stopped(call, err);
     if (code == ERR_OK && adapter->sql->leave_replication) {
@@ -413,16 +418,17 @@ enum error_code sql_restore_record(struct adapter *adapter, uint64_t epoch, cons
     static const enum statement steps[] = {STATEMENT_CREATE_SCHEMA, STATEMENT_CREATE_EPOCH,
                                            STATEMENT_CREATE_PROBE};
     struct session *session = &adapter->sessions[LINE_RECORD];
-    char number[32];
+    char number[32], author[DB_AUTHOR_BYTES];
     enum error_code code = session_connect(session, err);
 
+    db_record_author(adapter->settings, node, author, sizeof author);
     snprintf(number, sizeof number, "%llu", (unsigned long long)epoch);
     if (code == ERR_OK)
         code = sql_wait_briefly(session, true, err);
     for (size_t i = 0; code == ERR_OK && i < sizeof steps / sizeof steps[0]; i++)
         code = run_step(session, true, steps[i], NO_ARGUMENTS, err);
     if (code == ERR_OK)
-        code = replace_records(session, true, number, node, true, err);
+        code = replace_records(session, true, number, author, true, err);
     session_close(session);
     return code == ERR_OK ? ERR_OK : error_prefix(err, "the epoch record is not restored");
 }

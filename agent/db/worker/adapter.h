@@ -114,7 +114,8 @@ struct db_view {
     bool applier_may_go_on; /* it stopped over what may be over by now (sql_replica.c) */
     bool filtered;          /* it drops a part of what it receives, and acknowledges it all the same */
     bool received_is_durable;
-    bool foreign; /* no epoch record */
+    bool foreign; /* no epoch record; or, by worker_records.c, only another cluster's */
+    char record_author[DB_AUTHOR_BYTES]; /* of the newest record (db_record_author); "": not known */
     bool older_data;
     /* Grows with each transaction of this server's own in its log, not with what it applies as a replica; 0:
      * not told. Growing while it is read-only: somebody writes all the same. */
@@ -150,7 +151,8 @@ struct adapter_call {
     atomic_int stop;                        /* enum adapter_stop */
     atomic_uint_fast64_t writable_until_us; /* the lease that an opening may rely on; 0: none */
     uint64_t deadline_us;
-    bool leased;                        /* the lease of the order's epoch lived when the call began */
+    bool leased;          /* the lease of the order's epoch lived when the call began */
+    bool foreign_records; /* promote: the table of epochs is another cluster's, and is to be replaced */
     const struct db_order *order;       /* NULL: a check */
     char position[VIEW_POSITION_BYTES]; /* promote: the epoch record's own, or if it was there before, the end
                                          * of the log */
@@ -283,6 +285,9 @@ struct adapter_kind {
      * replaces it. */
     enum error_code (*restore_record)(struct adapter *adapter, uint64_t epoch, const char *node,
                                       struct error *err);
+
+    /* For an operator: statements that remove a dump's records from a closed server, and open it. */
+    const char *disown_records;
 
     /* ---- doubt line ---- */
 

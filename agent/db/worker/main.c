@@ -61,6 +61,7 @@ static enum error_code read_settings(const char *path, struct db_settings *setti
         if (database)
             db_settings_read(&file, database, settings);
         snprintf(settings->node, sizeof settings->node, "%s", node);
+        config_get_string(&file, root, "cluster", "", settings->cluster, sizeof settings->cluster);
         code = file.failed ? err->code : ERR_OK;
     }
     config_file_close(&file);

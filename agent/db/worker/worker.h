@@ -132,6 +132,7 @@ struct worker_numbers {
     uint64_t since_us;          /* the mark of a reset that its table does not have yet; 0: none */
     uint64_t mark;              /* the one that counts */
     bool overwritten;           /* its table has notes that this server's workers did not write */
+    bool inherited; /* they came with another cluster's epoch records, before the server was ours */
 };
 
 /* Of the table of epochs, in this start of the server: worker_records.c. */
@@ -141,6 +142,7 @@ struct worker_records {
     uint64_t logged;
     uint64_t wrong_since_us; /* the table says otherwise since then; 0: it does not */
     uint64_t found;          /* what it says then */
+    bool foreign;            /* it is another cluster's, and the server was never this one's */
 };
 
 enum upkeep_job { UPKEEP_RECORD, UPKEEP_NOTES, UPKEEP_ACCOUNT, UPKEEP_JOBS };
@@ -187,6 +189,7 @@ struct worker {
     uint64_t view_us; /* when that look began */
     struct worker_numbers numbers;
     struct worker_records records;
+    char why_closed[VIEW_TEXT_BYTES]; /* it was closed for records that may be from a dump; "": it was not */
     struct worker_upkeep upkeep;
     struct server_process server;
     struct event *server_event;

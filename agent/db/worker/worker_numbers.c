@@ -144,15 +144,31 @@ static void keep_notes(struct worker *worker)
     numbers->mark = view->numbers_since_us;
 }
 
+/* As if the last look had shown no notes: keep_notes then has those in the table overwritten. */
+static void disown_notes(struct worker *worker)
+{
+    struct worker_numbers *numbers = &worker->numbers;
+
+    remember(worker);
+    numbers->mark = numbers->noted = numbers->steady = 0;
+    numbers->inherited = false;
+}
+
 void worker_see_numbers(struct worker *worker)
 {
     struct worker_numbers *numbers = &worker->numbers;
     struct db_view *view = &worker->view;
 
+    if (worker->records.foreign) {
+        numbers->inherited = true;
+        view->numbers_since_us = 0;
+    }
     if (view->foreign || !view->log_is_on || !worker->kind->note_numbers) {
         numbers->seen = false; /* not ours yet: whatever its owner does is done before anybody follows it */
         return;
     }
+    if (numbers->inherited)
+        disown_notes(worker);
     /* The record of its epoch was logged: a log without anything was reset. No look is one moment: that
      * record may have been written, or have come by replication, after the position was read. */
     numbers->empty_looks = numbers->seen || view->logged ? 0 : numbers->empty_looks + 1;

@@ -115,7 +115,7 @@ void worker_look(struct worker *worker)
     }
     /* a row at the normal pace is enough, however quick the watch; not while an operation locks out writes on
      * purpose */
-    worker->probe_write = worker->has_view && !worker->view.read_only &&
+    worker->probe_write = worker->has_view && !worker->view.read_only && !worker->records.foreign &&
                           worker->right.writable == WRITABLE_YES &&
                           !right_changes_writability(worker_running(worker)) && !worker->right.fencing &&
                           now_us >= worker->wrote_us + MS_TO_US(worker->settings.probe_interval_ms);

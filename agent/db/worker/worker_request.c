@@ -81,6 +81,7 @@ static void begin(struct worker *worker)
         now_us + patience_operation_us(operation->order.op, operation->order.timeout_us);
     worker->call.order = &operation->order;
     worker->call.leased = lease_lives(&worker->right.lease, now_us, operation->order.epoch);
+    worker->call.foreign_records = worker->records.foreign;
     worker->call.needs_fence = false;
     worker->call.ending = 0;
     worker->call.kill_ending = false;
