@@ -64,9 +64,9 @@ def test_no_recovery_target_is_in_force(make_server):
 def test_a_standby_with_a_recovery_target_takes_over_with_all_rows(primary, node):  # noqa: F811
     first, second = primary, node(2)
     configure(second.server, {"recovery_target_name": "'point'"})
-    with second.asleep():
-        restart(second.server)
-    second.up()
+    second.end()  # not asleep: a connection that it had only begun would hold the shutdown up
+    restart(second.server)
+    second.start().up()
     second.follow(first.server, 3)
     rule(first, 3, 1, "n2")
     first.server.query("SELECT pg_create_restore_point('point')")
