@@ -37,13 +37,35 @@ static void start_to_follow(struct policy_tracker *tracker, const struct policy_
                                                                           : SERVER_OP_START_TO_FOLLOW;
 }
 
+/* Whether a server that may have a tail is needed as it is: no other node can be promoted, or the leader lets
+ * this one go before it (lead.c). Where a later start could have cut the tail off, a mistake costs a rebuild,
+ * so that must have been true for E: a leader that cannot be promoted may be about to hand over, and what
+ * arrives after a partition, or after a standstill here, was sent long ago. */
+static bool is_needed_in_place(struct policy_tracker *tracker, const struct policy_input *input,
+                               struct policy_output *output)
+{
+    const struct policy_node *leader = policy_find_node(input, input->raft->leader);
+    char why[POLICY_WHY_BYTES];
+
+    if (!leader || leader->arbiter || !policy_fresh_db(input, leader) ||
+        leader->report->term != input->raft->term ||
+        (leader->report->promotable && policy_promotable(input, leader, why, sizeof why))) {
+        tracker->needed_from_us = 0;
+        return false;
+    }
+    if (tracker->needed_from_us == 0)
+        tracker->needed_from_us = input->now_us + input->settings.election_us;
+    if (!input->settings.kind->cuts_unacknowledged || input->now_us >= tracker->needed_from_us)
+        return true;
+    policy_again(output, tracker->needed_from_us);
+    return false;
+}
+
 /* "Nothing is cut, rewound, cloned or rebuilt on a member of M: its removal is committed first." */
 static void start_server(struct policy_tracker *tracker, const struct policy_input *input,
                          struct policy_output *output)
 {
     const struct cluster_state *state = input->state;
-    const struct policy_node *leader = policy_find_node(input, input->raft->leader);
-    char why[POLICY_WHY_BYTES];
 
     if (!input->raft->current) {
         /* The log as far as it is known here may be old, even empty: it does not tell whether the tail may be
@@ -54,13 +76,10 @@ static void start_server(struct policy_tracker *tracker, const struct policy_inp
     if (state->primary.node == input->self->id ||
         (state->primary.node != 0 && !cluster_sync_find(&state->sync, input->self->id) &&
          !primary_of_this_term(input))) {
-        /* It may hold writes that nobody acknowledged: they stay (in place) only if no other node can be
-         * promoted, or lets this one go before it (lead.c), or none is in a pause. Who is no member may have
-         * what was acknowledged all the same, and nobody else may have it any more. */
-        if (!policy_paused_here(input) &&
-            (!leader || leader->arbiter || !policy_fresh_db(input, leader) ||
-             leader->report->term != input->raft->term ||
-             (leader->report->promotable && policy_promotable(input, leader, why, sizeof why)))) {
+        /* It may hold writes that nobody acknowledged: they stay (in place) only if it is needed, or in a
+         * pause. Who is no member may have what was acknowledged all the same, and nobody else may have it
+         * any more. */
+        if (!policy_paused_here(input) && !is_needed_in_place(tracker, input, output)) {
             policy_wait(output, "the database is down; waiting whether another node is promoted");
             return;
         }

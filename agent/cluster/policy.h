@@ -188,6 +188,8 @@ struct policy_tracker {
                             terms */
     /* Of the own server, one after the other, without an answer of it. Over terms. */
     unsigned starts_to_follow;
+    /* The own server is down, and the leader cannot be promoted: it starts in place then; 0: not so. */
+    uint64_t needed_from_us;
     /* The own receiver has given up: it is told to follow again then; 0: it has not. Over terms. */
     uint64_t follow_again_us;
     uint64_t follow_pause_us; /* before the next time */

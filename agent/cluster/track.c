@@ -246,6 +246,8 @@ void policy_track(struct policy_tracker *tracker, const struct policy_input *inp
         tracker->started_us = input->now_us;
     else if (db && db->state == MHA__DB_STATE__DB_UP)
         tracker->started_us = tracker->starts_to_follow = 0;
+    if (!policy_dead(db) || !input->raft->current || tracker->term != input->raft->term)
+        tracker->needed_from_us = 0;
     if (input->raft->role == RAFT_LEADER || policy_dead(db))
         tracker->fenced_us = 0;
     else if (db && db->open)

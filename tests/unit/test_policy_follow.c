@@ -166,6 +166,15 @@ static void test_what_it_alone_may_hold_is_not_cut(void)
     CU_ASSERT_EQUAL(w.out.server_op, SERVER_OP_START_IN_PLACE);
 }
 
+static void starts_in_place_after_e(void)
+{
+    decide();
+    CU_ASSERT_EQUAL(w.out.server_op, SERVER_OP_NONE);
+    later(E_US);
+    decide();
+    CU_ASSERT_EQUAL(w.out.server_op, SERVER_OP_START_IN_PLACE);
+}
+
 static void test_crashed_primary_is_not_cut_while_a_member(void)
 {
     all_well(); /* A's database died; B leads term 8 but has not promoted itself yet */
@@ -185,8 +194,7 @@ static void test_crashed_primary_is_not_cut_while_a_member(void)
         .node = A, .epoch = TERM, .opened = true, .epoch_position = "0-1-5", .incarnation = 101};
     w.state.sync = (struct sync_set){.version = 3, .acks = 1, .count = 2, .members = {{A, 101}, {B, 102}}};
     w.db[B].incarnation = 555; /* B cannot: A is needed, with all it has */
-    decide();
-    CU_ASSERT_EQUAL(w.out.server_op, SERVER_OP_START_IN_PLACE);
+    starts_in_place_after_e();
 }
 
 static void test_hung_member_keeps_what_it_received(void)
@@ -231,8 +239,7 @@ static void test_nothing_is_cut_while_there_is_no_primary(void)
     CU_ASSERT_EQUAL(w.out.server_op, SERVER_OP_NONE);
     w.db[B].incarnation = 0;
     w.db[B].state = MHA__DB_STATE__DB_DOWN;
-    decide();
-    CU_ASSERT_EQUAL(w.out.server_op, SERVER_OP_START_IN_PLACE);
+    starts_in_place_after_e();
 }
 
 /* With several members the leader may lack positions: then the old primary's database is needed, as it is. */
@@ -249,6 +256,35 @@ static void test_crashed_primary_whose_position_is_needed(void)
     w.report[B].promotable = false;
     decide();
     CU_ASSERT_EQUAL(w.out.server_op, SERVER_OP_START_IN_PLACE);
+}
+
+/* After a partition A reads what the others sent meanwhile: C was elected, could not be promoted, and handed
+ * over to B, which could not at first either. */
+static void test_tail_is_not_kept_for_a_passing_leader(void)
+{
+    group_is_well(3, DB_WAITS_ONE);
+    w.raft.role = RAFT_FOLLOWER;
+    w.db[A].state = MHA__DB_STATE__DB_DOWN;
+    for (uint64_t leader = C; leader >= B; leader--) {
+        w.raft.term++;
+        w.raft.current = false;
+        decide();
+        w.raft.current = true;
+        w.raft.leader = leader;
+        w.report[leader].term = w.raft.term;
+        w.report[leader].promotable = false;
+        decide();
+        CU_ASSERT_EQUAL(w.out.server_op, SERVER_OP_NONE);
+        later(E_US * 3 / 4);
+        decide();
+        CU_ASSERT_EQUAL(w.out.server_op, SERVER_OP_NONE);
+    }
+    w.report[B].promotable = true;
+    later(E_US);
+    decide();
+    CU_ASSERT_EQUAL(w.out.server_op, SERVER_OP_NONE);
+    w.report[B].promotable = false;
+    starts_in_place_after_e();
 }
 
 /* C was away while A lost 0-1-6, wrote another transaction of that number, the record of an epoch, and went
@@ -534,6 +570,7 @@ int main(void)
         {"a hung member is ended where it loses nothing", test_hung_member_is_ended_where_it_loses_nothing},
         {"nothing is cut while there is no primary", test_nothing_is_cut_while_there_is_no_primary},
         {"a crashed primary whose position is needed", test_crashed_primary_whose_position_is_needed},
+        {"a tail is not kept for a passing leader", test_tail_is_not_kept_for_a_passing_leader},
         {"a newcomer does not acknowledge yet", test_newcomer_does_not_acknowledge_yet},
         {"a replica changes over as the primary says", test_changes_over},
         {"a receiver that gave up follows again", test_receiver_that_gave_up_follows_again},

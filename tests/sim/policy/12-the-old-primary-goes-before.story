@@ -28,16 +28,16 @@ cluster A B X
         | 2.44 A leads no more
         | 2.44 B leads term 2
         expect serves A within 20s
-        | 12.85 A server starts in place
-        | 12.86 B leads no more
-        | 12.87 A leads term 3
-        | 12.87 - primary A, epoch 3 (restart)
-        | 12.87 - sync {A}, acks 0
-        | 12.87 A has the record of epoch 3 written
-        | 12.88 - the record of epoch 3 is committed
-        | 12.88 A opens
-        | 12.88 A has the address
-        | 12.88 - A serves
+        | 13.85 A server starts in place
+        | 13.86 B leads no more
+        | 13.87 A leads term 3
+        | 13.87 - primary A, epoch 3 (restart)
+        | 13.87 - sync {A}, acks 0
+        | 13.87 A has the record of epoch 3 written
+        | 13.88 - the record of epoch 3 is committed
+        | 13.88 A opens
+        | 13.88 A has the address
+        | 13.88 - A serves
         expect serves A for 80s
         | 91.51 B receives from A and acknowledges
         | 91.53 A its commits wait for 1 acknowledgement

@@ -35,15 +35,15 @@ cluster A B X mariadb
         on A
         | 8.44 A is on
         expect serves A within 5s
-        | 8.94 A server starts in place
-        | 8.95 B leads no more
-        | 9.90 A leads term 3
-        | 9.90 - primary A, epoch 3 (restart)
-        | 9.90 - sync {A}, acks 0
-        | 9.90 A has the record of epoch 3 written
-        | 9.90 B receives from A and acknowledges
-        | 9.91 - the record of epoch 3 is committed
-        | 9.91 A opens
-        | 9.91 A its commits wait for 1 acknowledgement
-        | 9.91 A has the address
-        | 9.91 - A serves
+        | 9.94 A server starts in place
+        | 9.95 B leads no more
+        | 9.95 A leads term 3
+        | 9.95 - primary A, epoch 3 (restart)
+        | 9.95 - sync {A}, acks 0
+        | 9.96 A has the record of epoch 3 written
+        | 9.96 B receives from A and acknowledges
+        | 9.96 - the record of epoch 3 is committed
+        | 9.96 A opens
+        | 9.96 A its commits wait for 1 acknowledgement
+        | 9.97 A has the address
+        | 9.97 - A serves

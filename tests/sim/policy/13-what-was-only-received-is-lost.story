@@ -32,15 +32,15 @@ cluster A B X mariadb
         on A
         | 8.34 A is on
         expect serves A within 5s
-        | 8.80 A server starts in place
-        | 8.81 B leads no more
-        | 9.76 A leads term 3
-        | 9.76 - primary A, epoch 3 (restart)
-        | 9.76 - sync {A}, acks 0
-        | 9.76 A has the record of epoch 3 written
-        | 9.77 B receives from A and acknowledges
-        | 9.77 - the record of epoch 3 is committed
-        | 9.77 A opens
-        | 9.77 A its commits wait for 1 acknowledgement
-        | 9.78 A has the address
-        | 9.78 - A serves
+        | 9.80 A server starts in place
+        | 9.81 B leads no more
+        | 9.81 A leads term 3
+        | 9.81 - primary A, epoch 3 (restart)
+        | 9.81 - sync {A}, acks 0
+        | 9.81 A has the record of epoch 3 written
+        | 9.81 B receives from A and acknowledges
+        | 9.82 - the record of epoch 3 is committed
+        | 9.82 A opens
+        | 9.82 A its commits wait for 1 acknowledgement
+        | 9.82 A has the address
+        | 9.82 - A serves

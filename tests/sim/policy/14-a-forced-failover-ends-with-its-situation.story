@@ -40,7 +40,7 @@ cluster A B X
         | 3.01 A is on
         expect serves A within 9s
         | 3.01 - failover to B is asked for
-        | 3.42 A server starts in place
+        | 4.42 A server starts in place
         | 5.05 - request: failed: its target cannot be used
         | 5.05 B leads no more
         | 5.06 A leads term 3

@@ -39,17 +39,17 @@ cluster A B X
         on A
         | 24.61 A is on
         expect serves A within 5s     # no loss was needed
-        | 25.11 A server starts in place
-        | 25.11 B leads no more
-        | 26.07 A leads term 4
-        | 26.07 - primary A, epoch 4 (restart)
-        | 26.07 - sync {A}, acks 0
-        | 26.07 A has the record of epoch 4 written
-        | 26.07 B receives from A and acknowledges
-        | 26.08 - the record of epoch 4 is committed
-        | 26.08 A opens
-        | 26.08 A its commits wait for 1 acknowledgement
-        | 26.08 A has the address
-        | 26.08 - A serves
+        | 26.11 A server starts in place
+        | 26.11 B leads no more
+        | 26.11 A leads term 4
+        | 26.12 - primary A, epoch 4 (restart)
+        | 26.12 - sync {A}, acks 0
+        | 26.12 A has the record of epoch 4 written
+        | 26.12 B receives from A and acknowledges
+        | 26.12 - the record of epoch 4 is committed
+        | 26.12 A opens
+        | 26.13 A its commits wait for 1 acknowledgement
+        | 26.13 A has the address
+        | 26.13 - A serves
         expect sync A B within 10s
-        | 26.09 - sync {A B}, acks 1
+        | 26.13 - sync {A B}, acks 1

@@ -31,15 +31,15 @@ cluster A B X
         | 3.44 A has the address no more
         | 3.44 A leads no more
         | 3.44 B leads term 2
-        | 3.85 A server starts in place
-        | 3.86 B leads no more
-        | 3.87 A leads term 3
-        | 3.87 - primary A, epoch 3 (restart)
-        | 3.87 - sync {A}, acks 0
-        | 3.87 A has the record of epoch 3 written
-        | 3.87 - the record of epoch 3 is committed
-        | 3.87 A opens
-        | 3.88 A has the address
-        | 3.88 - A serves
+        | 4.85 A server starts in place
+        | 4.86 B leads no more
+        | 4.87 A leads term 3
+        | 4.87 - primary A, epoch 3 (restart)
+        | 4.87 - sync {A}, acks 0
+        | 4.87 A has the record of epoch 3 written
+        | 4.87 - the record of epoch 3 is committed
+        | 4.87 A opens
+        | 4.88 A has the address
+        | 4.88 - A serves
         expect change restart
         expect serves A for 5s

@@ -35,17 +35,17 @@ cluster A B X
         on A
         | 17.44 A is on
         expect serves any within 5s
-        | 17.91 A server starts in place
-        | 17.93 B leads no more
-        | 18.90 A leads term 3
-        | 18.90 - primary A, epoch 3 (restart)
-        | 18.90 - sync {A}, acks 0
-        | 18.90 A has the record of epoch 3 written
-        | 18.90 B receives from A and acknowledges
-        | 18.91 - the record of epoch 3 is committed
-        | 18.91 A opens
-        | 18.91 A its commits wait for 1 acknowledgement
-        | 18.91 A has the address
-        | 18.91 - A serves
+        | 18.91 A server starts in place
+        | 18.93 B leads no more
+        | 18.93 A leads term 3
+        | 18.93 - primary A, epoch 3 (restart)
+        | 18.93 - sync {A}, acks 0
+        | 18.93 A has the record of epoch 3 written
+        | 18.94 B receives from A and acknowledges
+        | 18.94 - the record of epoch 3 is committed
+        | 18.94 A opens
+        | 18.94 A its commits wait for 1 acknowledgement
+        | 18.94 A has the address
+        | 18.94 - A serves
         expect sync A B within 10s
-        | 18.92 - sync {A B}, acks 1
+        | 18.95 - sync {A B}, acks 1

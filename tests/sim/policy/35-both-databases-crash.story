@@ -32,7 +32,7 @@ cluster A B X
         | 2.84 B server starts in place
         expect in-place B
         expect serves A within 5s
-        | 2.84 A server starts in place
+        | 2.85 A server starts in place
         | 2.86 B leads no more
         | 2.87 A leads term 3
         | 2.87 - primary A, epoch 3 (restart)

@@ -32,14 +32,14 @@ cluster A B X available=2s
         on A
         | 13.44 A is on
         expect serves A within 5s
-        | 13.91 A server starts in place
-        | 13.93 B leads no more
-        | 14.92 A leads term 4
-        | 14.92 - primary A, epoch 4 (restart)
-        | 14.92 - sync {A}, acks 0
-        | 14.92 A has the record of epoch 4 written
-        | 14.92 B receives from A and acknowledges
-        | 14.92 - the record of epoch 4 is committed
-        | 14.92 A opens
-        | 14.93 A has the address
-        | 14.93 - A serves
+        | 14.91 A server starts in place
+        | 14.93 B leads no more
+        | 14.93 A leads term 4
+        | 14.94 - primary A, epoch 4 (restart)
+        | 14.94 - sync {A}, acks 0
+        | 14.94 A has the record of epoch 4 written
+        | 14.94 B receives from A and acknowledges
+        | 14.94 - the record of epoch 4 is committed
+        | 14.94 A opens
+        | 14.95 A has the address
+        | 14.95 - A serves

@@ -27,14 +27,14 @@ cluster A B X available=500ms
         on A
         | 9.44 A is on
         expect serves A within 5s
-        | 9.91 A server starts in place
-        | 9.92 B leads no more
-        | 10.91 A leads term 3
-        | 10.91 - primary A, epoch 3 (restart)
-        | 10.91 - sync {A}, acks 0
-        | 10.91 A has the record of epoch 3 written
-        | 10.92 B receives from A and acknowledges
-        | 10.92 - the record of epoch 3 is committed
-        | 10.92 A opens
-        | 10.93 A has the address
-        | 10.93 - A serves
+        | 10.91 A server starts in place
+        | 10.92 B leads no more
+        | 10.93 A leads term 3
+        | 10.93 - primary A, epoch 3 (restart)
+        | 10.93 - sync {A}, acks 0
+        | 10.93 A has the record of epoch 3 written
+        | 10.93 B receives from A and acknowledges
+        | 10.93 - the record of epoch 3 is committed
+        | 10.94 A opens
+        | 10.94 A has the address
+        | 10.94 - A serves

@@ -33,18 +33,18 @@ cluster A B X
         | 18.01 B leads term 2
         | 29.51 A is on
         expect serves A within 9s
-        | 29.91 A server starts in place
-        | 29.93 B leads no more
-        | 30.91 A leads term 3
-        | 30.92 - primary A, epoch 3 (restart)
-        | 30.92 - sync {A}, acks 0
-        | 30.92 A has the record of epoch 3 written
-        | 30.92 B receives from A and acknowledges
-        | 30.92 - the record of epoch 3 is committed
-        | 30.92 A opens
-        | 30.92 A its commits wait for 1 acknowledgement
-        | 30.93 A has the address
-        | 30.93 - A serves
+        | 30.91 A server starts in place
+        | 30.93 B leads no more
+        | 30.93 A leads term 3
+        | 30.94 - primary A, epoch 3 (restart)
+        | 30.94 - sync {A}, acks 0
+        | 30.94 A has the record of epoch 3 written
+        | 30.94 B receives from A and acknowledges
+        | 30.94 - the record of epoch 3 is committed
+        | 30.94 A opens
+        | 30.94 A its commits wait for 1 acknowledgement
+        | 30.95 A has the address
+        | 30.95 - A serves
         expect sync A B within 30s
-        | 30.93 - sync {A B}, acks 1
+        | 30.95 - sync {A B}, acks 1
         expect outage-within 120ms within 1s

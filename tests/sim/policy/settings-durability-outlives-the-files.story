@@ -45,17 +45,15 @@ cluster A B X available=60s
         on A
         | 70.91 A is on
         expect serves A within 9s
-        | 71.34 A server starts in place
-        | 71.35 B receives from A and acknowledges
-        | 71.35 B leads no more
-        | 71.35 B receives no more
-        | 72.31 A leads term 3
-        | 72.31 - primary A, epoch 3 (restart)
-        | 72.31 - sync {A}, acks 0
-        | 72.31 A has the record of epoch 3 written
-        | 72.32 B receives from A and acknowledges
-        | 72.32 - the record of epoch 3 is committed
-        | 72.32 A opens
-        | 72.32 A its commits wait for 1 acknowledgement
-        | 72.33 A has the address
-        | 72.33 - A serves
+        | 72.34 A server starts in place
+        | 72.35 B receives from A and acknowledges
+        | 72.35 B leads no more
+        | 72.35 B receives no more
+        | 72.35 A leads term 3
+        | 72.36 - primary A, epoch 3 (restart)
+        | 72.36 - sync {A}, acks 0
+        | 72.36 A has the record of epoch 3 written
+        | 72.36 - the record of epoch 3 is committed
+        | 72.36 A opens
+        | 72.37 A has the address
+        | 72.37 - A serves
