@@ -7,7 +7,7 @@
 #include "agent/api/api.h"
 #include "common/base/config.h"
 #include "common/base/notify.h"
-#include "common/replica/program.h"
+#include "common/base/program.h"
 #include "common/replica/verify.h"
 
 enum own_option { OWN_DBWORKER, OWN_REBUILD, OWN_GET };
@@ -124,6 +124,7 @@ int main(int argc, char **argv)
     struct program program = {.name = "mha4rdb-agent",
                               .usage = usage,
                               .config_path = "/etc/mha4rdb/agent.conf",
+                              .verify_store = replica_verify_store,
                               .own = own,
                               .own_count = sizeof own / sizeof own[0]};
     const char *dbworker, *rebuild;

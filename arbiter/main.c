@@ -5,7 +5,7 @@
 #include "arbiter/arbiter.h"
 #include "arbiter/memory.h"
 #include "common/base/notify.h"
-#include "common/replica/program.h"
+#include "common/base/program.h"
 #include "common/replica/verify.h"
 
 #define SETTLED_S 10 /* by then the members are connected, or a few page faults more do not matter */
@@ -117,8 +117,10 @@ static enum error_code check_owners(const struct arbiter_settings *settings, str
 
 int main(int argc, char **argv)
 {
-    struct program program = {
-        .name = "mha4rdb-arbiter", .usage = usage, .config_path = "/etc/mha4rdb/arbiter.conf"};
+    struct program program = {.name = "mha4rdb-arbiter",
+                              .usage = usage,
+                              .config_path = "/etc/mha4rdb/arbiter.conf",
+                              .verify_store = replica_verify_store};
     struct arbiter_settings settings;
     struct error err;
     int status = 0;

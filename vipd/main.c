@@ -4,7 +4,6 @@
  * round looks at the clock first: whatever the agent has sent, and however long this process was stopped, a
  * lease that has run out is ended before a request is read. After the start nothing allocates. */
 #include <errno.h>
-#include <getopt.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
@@ -20,6 +19,7 @@
 #include "common/base/config.h"
 #include "common/base/log.h"
 #include "common/base/notify.h"
+#include "common/base/program.h"
 #include "vipd/address.h"
 #include "vipd/clients.h"
 #include "vipd/connections.h"
@@ -30,7 +30,6 @@
 #include "vipd/settings.h"
 
 #define DEFAULT_CONFIG "/etc/mha4rdb/vipd.conf"
-#define EXIT_CONFIG 2
 #define STOP_ATTEMPTS 10
 
 struct vipd {
@@ -282,48 +281,22 @@ static int stop(void)
 
 int main(int argc, char **argv)
 {
-    const char *config = DEFAULT_CONFIG;
-    bool check_only = false;
+    struct program program = {.name = "mha4rdb-vipd", .usage = usage, .config_path = DEFAULT_CONFIG};
     struct error err;
-    int option;
+    int status;
 
-    while ((option = getopt(argc, argv, "c:tTVh")) != -1) {
-        switch (option) {
-        case 'c':
-            config = optarg;
-            break;
-        case 'T':
-            config_show(stdout);
-            check_only = true;
-            break;
-        case 't':
-            check_only = true;
-            break;
-        case 'V':
-            puts("mha4rdb-vipd " MHA_VERSION);
-            return EXIT_SUCCESS;
-        case 'h':
-            fputs(usage, stdout);
-            return EXIT_SUCCESS;
-        default:
-            fputs(usage, stderr);
-            return EXIT_CONFIG;
-        }
-    }
-    if (optind < argc) {
-        fprintf(stderr, "mha4rdb-vipd: \"%s\" is one argument too many\n%s", argv[optind], usage);
-        return EXIT_CONFIG;
-    }
+    if (!program_read_options(&program, argc, argv, &status))
+        return status;
     log_open("mha4rdb-vipd", LOG_LEVEL_INFO);
-    if (vipd_settings_read(config, &vipd.settings, &err) != ERR_OK) {
+    if (vipd_settings_read(program.config_path, &vipd.settings, &err) != ERR_OK) {
         log_error("%s", err.text);
-        return EXIT_CONFIG;
+        return PROGRAM_EXIT_USAGE;
     }
-    if (own_check(&vipd.settings, config, &err) != ERR_OK) {
+    if (own_check(&vipd.settings, program.config_path, &err) != ERR_OK) {
         log_error("%s", err.text);
-        return EXIT_CONFIG;
+        return PROGRAM_EXIT_USAGE;
     }
-    if (check_only)
+    if (program.check_only)
         return EXIT_SUCCESS;
     log_set_level(vipd.settings.log_level);
     log_never_wait();

@@ -3,7 +3,6 @@
  *
  * A process and a user of its own: whatever comes from the network, the agent is not where it arrives. */
 #include <event2/event.h>
-#include <getopt.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,10 +13,9 @@
 #include "client/gate/server.h"
 #include "common/base/config.h"
 #include "common/base/notify.h"
+#include "common/base/program.h"
 
 #define DEFAULT_CONFIG "/etc/mha4rdb/gate.conf"
-#define EXIT_FATAL 1
-#define EXIT_CONFIG 2
 
 static const char usage[] = "usage: mha4rdb-gate [-c FILE] [-r] [-t | -T] [-V] [-h]\n"
                             "  -c FILE  configuration (default " DEFAULT_CONFIG ")\n"
@@ -44,7 +42,7 @@ static int check(const struct gate_settings *settings)
         if (settings->listeners[i].certificate[0] &&
             certificate_open(&settings->listeners[i], &certificate, &err) != ERR_OK) {
             log_error("%s", err.text);
-            return EXIT_CONFIG;
+            return PROGRAM_EXIT_USAGE;
         }
         certificate_free(certificate);
     }
@@ -60,7 +58,7 @@ static int check_remote(const struct gate_settings *settings)
     explicit_bzero(key, sizeof key);
     if (code != ERR_OK)
         log_error("%s", err.text);
-    return code == ERR_OK ? 0 : EXIT_CONFIG;
+    return code == ERR_OK ? 0 : PROGRAM_EXIT_USAGE;
 }
 
 /* What the two kinds of the program need of the file. */
@@ -81,19 +79,17 @@ static enum error_code check_use(const struct gate_settings *settings, bool for_
 static int run(const struct gate_settings *settings, bool for_remote)
 {
     struct event_base *base = event_base_new();
-    struct event *term = base ? evsignal_new(base, SIGTERM, on_signal, base) : NULL;
-    struct event *interrupt = base ? evsignal_new(base, SIGINT, on_signal, base) : NULL;
+    struct program_signals signals = {0};
     struct gate_watch *watch = base && !for_remote ? gate_watch_new(base, settings->observe_socket) : NULL;
     struct server *server = NULL;
     struct remote *remote = NULL;
     struct error err;
-    int status = EXIT_FATAL;
+    int status = PROGRAM_EXIT_FATAL;
 
     signal(SIGPIPE, SIG_IGN);
     if (watch)
         gate_watch_count_hooks(watch, settings->hooks_state);
-    if (!term || !interrupt || (!watch && !for_remote) || event_add(term, NULL) != 0 ||
-        event_add(interrupt, NULL) != 0) {
+    if (!base || (!watch && !for_remote) || !program_watch_signals(&signals, base, on_signal, base)) {
         log_error("no memory for the event loop");
     } else if ((for_remote ? remote_open(base, settings, &remote, &err)
                            : gate_server_open(base, settings, watch, &server, &err)) != ERR_OK) {
@@ -111,10 +107,7 @@ static int run(const struct gate_settings *settings, bool for_remote)
     remote_free(remote);
     gate_server_free(server);
     gate_watch_free(watch);
-    if (term)
-        event_free(term);
-    if (interrupt)
-        event_free(interrupt);
+    program_forget_signals(&signals);
     if (base)
         event_base_free(base);
     return status;
@@ -123,54 +116,32 @@ static int run(const struct gate_settings *settings, bool for_remote)
 int main(int argc, char **argv)
 {
     static struct gate_settings settings;
-    const char *path = DEFAULT_CONFIG;
-    bool check_only = false, for_remote = false;
+    struct program_option remote = {.letter = 'r', .is_flag = true};
+    struct program program = {.name = "mha4rdb-gate",
+                              .usage = usage,
+                              .config_path = DEFAULT_CONFIG,
+                              .own = &remote,
+                              .own_count = 1};
+    bool for_remote;
     struct error err;
-    int option;
+    int status;
 
     memory_prepare();
-    while ((option = getopt(argc, argv, "c:rtTVh")) != -1) {
-        switch (option) {
-        case 'c':
-            path = optarg;
-            break;
-        case 'r':
-            for_remote = true;
-            break;
-        case 'T':
-            config_show(stdout);
-            check_only = true;
-            break;
-        case 't':
-            check_only = true;
-            break;
-        case 'V':
-            printf("mha4rdb-gate %s\n", MHA_VERSION);
-            return 0;
-        case 'h':
-            fputs(usage, stdout);
-            return 0;
-        default:
-            fputs(usage, stderr);
-            return EXIT_CONFIG;
-        }
-    }
-    if (optind != argc) {
-        fputs(usage, stderr);
-        return EXIT_CONFIG;
-    }
+    if (!program_read_options(&program, argc, argv, &status))
+        return status;
+    for_remote = remote.value != NULL;
     log_open(for_remote ? "mha4rdb-remote" : "mha4rdb-gate", LOG_LEVEL_INFO);
-    if (gate_settings_read(path, &settings, &err) != ERR_OK) {
+    if (gate_settings_read(program.config_path, &settings, &err) != ERR_OK) {
         log_error("%s", err.text);
-        return EXIT_CONFIG;
+        return PROGRAM_EXIT_USAGE;
     }
-    if (check_only && !for_remote)
+    if (program.check_only && !for_remote)
         return check(&settings);
     if (check_use(&settings, for_remote, &err) != ERR_OK) {
         log_error("%s", err.text);
-        return EXIT_CONFIG;
+        return PROGRAM_EXIT_USAGE;
     }
-    if (check_only)
+    if (program.check_only)
         return check_remote(&settings);
     log_set_level(settings.log_level);
     return run(&settings, for_remote);

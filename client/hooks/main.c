@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <event2/event.h>
 #include <fcntl.h>
-#include <getopt.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,10 +14,9 @@
 #include "client/hooks/trust.h"
 #include "common/base/config.h"
 #include "common/base/notify.h"
+#include "common/base/program.h"
 
 #define DEFAULT_CONFIG "/etc/mha4rdb/hooks.conf"
-#define EXIT_FATAL 1
-#define EXIT_CONFIG 2
 
 static const char usage[] = "usage: mha4rdb-hooks [-c FILE] [-t | -T] [-V] [-h]\n"
                             "  -c FILE  configuration (default " DEFAULT_CONFIG ")\n"
@@ -55,7 +53,7 @@ static int check(const struct hooks_settings *settings, const char *config)
     for (unsigned i = 0; i < settings->count; i++)
         if (trust_program(settings->list[i].run, &for_all, &err) != ERR_OK) {
             log_error("%s will not run: %s", hook_names[settings->list[i].on], err.text);
-            status = EXIT_CONFIG;
+            status = PROGRAM_EXIT_USAGE;
         } else if (config && !for_all) {
             doubt(settings->list[i].run, config);
         }
@@ -76,14 +74,13 @@ static void lock_config(const char *path)
 static int run(const struct hooks_settings *settings)
 {
     struct event_base *base = event_base_new();
-    struct event *term = base ? evsignal_new(base, SIGTERM, on_signal, base) : NULL;
-    struct event *interrupt = base ? evsignal_new(base, SIGINT, on_signal, base) : NULL;
+    struct program_signals signals = {0};
     struct runner *runner = NULL;
     struct error err;
-    int status = EXIT_FATAL;
+    int status = PROGRAM_EXIT_FATAL;
 
     signal(SIGPIPE, SIG_IGN);
-    if (!term || !interrupt || event_add(term, NULL) != 0 || event_add(interrupt, NULL) != 0) {
+    if (!base || !program_watch_signals(&signals, base, on_signal, base)) {
         log_error("no memory for the event loop");
     } else if (settings->count && runner_open(base, settings, &runner, &err) != ERR_OK) {
         log_error("%s", err.text);
@@ -94,10 +91,7 @@ static int run(const struct hooks_settings *settings)
         status = 0;
     }
     runner_close(runner);
-    if (term)
-        event_free(term);
-    if (interrupt)
-        event_free(interrupt);
+    program_forget_signals(&signals);
     if (base)
         event_base_free(base);
     return status;
@@ -106,47 +100,21 @@ static int run(const struct hooks_settings *settings)
 int main(int argc, char **argv)
 {
     static struct hooks_settings settings;
-    const char *path = DEFAULT_CONFIG;
-    bool check_only = false;
+    struct program program = {.name = "mha4rdb-hooks", .usage = usage, .config_path = DEFAULT_CONFIG};
     struct error err;
-    int option;
+    int status;
 
-    while ((option = getopt(argc, argv, "c:tTVh")) != -1) {
-        switch (option) {
-        case 'c':
-            path = optarg;
-            break;
-        case 'T':
-            config_show(stdout);
-            check_only = true;
-            break;
-        case 't':
-            check_only = true;
-            break;
-        case 'V':
-            printf("mha4rdb-hooks %s\n", MHA_VERSION);
-            return 0;
-        case 'h':
-            fputs(usage, stdout);
-            return 0;
-        default:
-            fputs(usage, stderr);
-            return EXIT_CONFIG;
-        }
-    }
-    if (optind != argc) {
-        fputs(usage, stderr);
-        return EXIT_CONFIG;
-    }
+    if (!program_read_options(&program, argc, argv, &status))
+        return status;
     log_open("mha4rdb-hooks", LOG_LEVEL_INFO);
-    if (hooks_settings_read(path, &settings, &err) != ERR_OK) {
+    if (hooks_settings_read(program.config_path, &settings, &err) != ERR_OK) {
         log_error("%s", err.text);
-        return EXIT_CONFIG;
+        return PROGRAM_EXIT_USAGE;
     }
-    if (check_only)
-        return check(&settings, geteuid() == 0 ? path : NULL);
+    if (program.check_only)
+        return check(&settings, geteuid() == 0 ? program.config_path : NULL);
     log_set_level(settings.log_level);
     check(&settings, NULL); /* the others are run */
-    lock_config(path);
+    lock_config(program.config_path);
     return run(&settings);
 }

@@ -8,7 +8,7 @@
 
 #include "client/gate/health.h"
 #include "client/gate/watch.h"
-#include "client/hooks/program.h"
+#include "client/hooks/process.h"
 #include "client/hooks/question.h"
 #include "client/hooks/trust.h"
 #include "common/base/clock.h"
@@ -22,11 +22,11 @@ struct runner {
     struct event *look;
     struct hook_state state;
     struct next_wait wait;
-    struct next next;        /* what is being told */
-    struct hook_event event; /* kind HOOK_NONE: nothing */
-    unsigned position;       /* in the settings' list */
-    unsigned question;       /* with HOOK_BEFORE_SWITCHOVER: which one it is about */
-    struct program *program; /* NULL: none runs */
+    struct next next;             /* what is being told */
+    struct hook_event event;      /* kind HOOK_NONE: nothing */
+    unsigned position;            /* in the settings' list */
+    unsigned question;            /* with HOOK_BEFORE_SWITCHOVER: which one it is about */
+    struct hook_process *program; /* NULL: none runs */
     struct repeat complaint;
 };
 
@@ -130,18 +130,18 @@ static void ended(struct runner *runner, const struct hook_settings *hook, bool 
 static void on_ended(void *context, bool well, const char *why)
 {
     struct runner *runner = context;
-    struct program *program = runner->program;
+    struct hook_process *program = runner->program;
 
     runner->program = NULL;
     ended(runner, &runner->settings->list[runner->position - 1], well, why);
-    program_free(program);
+    hook_process_free(program);
 }
 
 static enum error_code start(struct runner *runner, const struct hook_settings *hook, struct error *err)
 {
     bool for_all;
     char **arguments, **environment;
-    struct program_order order = {
+    struct hook_process_spec order = {
         .name = hook_names[hook->on], .input = runner->event.json, .timeout_ms = hook->timeout_ms};
     enum error_code code = trust_program(hook->run, &for_all, err);
 
@@ -152,7 +152,7 @@ static enum error_code start(struct runner *runner, const struct hook_settings *
     order.argv = (const char *const *)arguments;
     order.env = (const char *const *)environment;
     if (arguments && environment)
-        code = program_start(runner->base, &order, on_ended, runner, &runner->program, err);
+        code = hook_process_start(runner->base, &order, on_ended, runner, &runner->program, err);
     else
         code = error_set(err, ERR_NO_MEMORY, "no memory for its arguments");
     hook_event_free_texts(arguments);
@@ -277,7 +277,7 @@ void runner_close(struct runner *runner)
     if (!runner)
         return;
     question_close(runner->asked);
-    program_free(runner->program);
+    hook_process_free(runner->program);
     hook_event_free(&runner->event);
     gate_watch_free(runner->watch);
     if (runner->look)

@@ -151,7 +151,7 @@ static enum error_code unfit(const char *dir, struct error *err)
                      what.text);
 }
 
-enum replica_verify_result replica_verify_store(const char *dir, FILE *out, FILE *errors)
+int replica_verify_store(const char *dir, FILE *out, FILE *errors)
 {
     struct found_membership found;
     struct contents contents;

@@ -12,9 +12,9 @@ enum replica_verify_result {
     REPLICA_VERIFY_NOT_CHECKED = 2, /* in use, not there, not a member's, not readable */
 };
 
-/* Prints the contents, or on `errors` why not: file, byte, what and remedy. Changes nothing. The value is the
- * program's exit status. */
-enum replica_verify_result replica_verify_store(const char *dir, FILE *out, FILE *errors);
+/* Prints the contents, or on `errors` why not: file, byte, what and remedy. Changes nothing. Returns an enum
+ * replica_verify_result, which is the program's exit status. */
+int replica_verify_store(const char *dir, FILE *out, FILE *errors);
 
 /* ERR_REFUSED: `dir` belongs to another cluster or node; the text names both. What else may be wrong there,
  * or that it is not there yet or cannot be read, is ERR_OK: the start tells. */

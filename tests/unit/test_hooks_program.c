@@ -6,11 +6,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/hooks/program.h"
+#include "client/hooks/process.h"
 #include "tests/unit/capture.h"
 
 static struct event_base *base;
-static struct program *program;
+static struct hook_process *program;
 static const char *script;
 static unsigned timeout_ms;
 static bool well;
@@ -21,7 +21,7 @@ static void on_ended(void *context, bool ended_well, const char *ended_why)
     CU_ASSERT_PTR_EQUAL(context, &program);
     well = ended_well;
     snprintf(why, sizeof why, "%s", ended_why);
-    program_free(program);
+    hook_process_free(program);
     program = NULL;
     event_base_loopbreak(base);
 }
@@ -30,11 +30,11 @@ static void run(void)
 {
     const char *const argv[] = {"/bin/sh", "-c", script, NULL};
     const char *const env[] = {"PATH=/usr/bin:/bin", "WORD=two words", NULL};
-    struct program_order order = {
+    struct hook_process_spec order = {
         .name = "promoted", .argv = argv, .env = env, .input = "first\nsecond\n", .timeout_ms = timeout_ms};
     struct error err;
 
-    CU_ASSERT_EQUAL_FATAL(program_start(base, &order, on_ended, &program, &program, &err), ERR_OK);
+    CU_ASSERT_EQUAL_FATAL(hook_process_start(base, &order, on_ended, &program, &program, &err), ERR_OK);
     event_base_dispatch(base);
 }
 
@@ -105,11 +105,11 @@ static void one_that_cannot_start(void)
 {
     const char *const argv[] = {"/nowhere", NULL};
     const char *const env[] = {NULL};
-    struct program_order order = {
+    struct hook_process_spec order = {
         .name = "fenced", .argv = argv, .env = env, .input = "", .timeout_ms = 20000};
     struct error err;
 
-    CU_ASSERT_EQUAL_FATAL(program_start(base, &order, on_ended, &program, &program, &err), ERR_OK);
+    CU_ASSERT_EQUAL_FATAL(hook_process_start(base, &order, on_ended, &program, &program, &err), ERR_OK);
     event_base_dispatch(base);
     CU_ASSERT_FALSE(well);
     CU_ASSERT_STRING_EQUAL(

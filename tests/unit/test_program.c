@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "common/replica/program.h"
+#include "common/base/program.h"
 
 static struct program_option own[2];
 static struct program program;

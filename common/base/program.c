@@ -1,13 +1,11 @@
-#include "common/replica/program.h"
+#include "common/base/program.h"
 
 #include <assert.h>
 #include <getopt.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/config.h"
-#include "common/replica/verify.h"
 
 #define OPTION_VERIFY_STORE 256
 #define OWN_OPTIONS_MAX 8
@@ -16,7 +14,7 @@ static bool take_own(struct program *program, int option)
 {
     for (unsigned i = 0; i < program->own_count; i++)
         if (program->own[i].letter == option) {
-            program->own[i].value = optarg;
+            program->own[i].value = program->own[i].is_flag ? "" : optarg;
             return true;
         }
     return false;
@@ -31,9 +29,11 @@ bool program_read_options(struct program *program, int argc, char **argv, int *e
 
     assert(program->own_count <= OWN_OPTIONS_MAX);
     for (unsigned i = 0; i < program->own_count; i++)
-        snprintf(strchr(letters, '\0'), 3, "%c:", program->own[i].letter);
+        snprintf(strchr(letters, '\0'), 3, "%c%s", program->own[i].letter,
+                 program->own[i].is_flag ? "" : ":");
     *exit_status = 0;
-    while ((option = getopt_long(argc, argv, letters, options, NULL)) != -1) {
+    while ((option = getopt_long(argc, argv, letters, program->verify_store ? options : options + 1, NULL)) !=
+           -1) {
         switch (option) {
         case 'c':
             program->config_path = optarg;
@@ -46,7 +46,7 @@ bool program_read_options(struct program *program, int argc, char **argv, int *e
             program->check_only = true;
             break;
         case OPTION_VERIFY_STORE:
-            *exit_status = (int)replica_verify_store(optarg, stdout, stderr);
+            *exit_status = program->verify_store(optarg, stdout, stderr);
             return false;
         case 'V':
             printf("%s %s\n", program->name, MHA_VERSION);
@@ -64,28 +64,7 @@ bool program_read_options(struct program *program, int argc, char **argv, int *e
     }
     if (optind == argc)
         return true;
-    fputs(program->usage, stderr);
+    fprintf(stderr, "%s: unexpected argument \"%s\"\n%s", program->name, argv[optind], program->usage);
     *exit_status = PROGRAM_EXIT_USAGE;
     return false;
-}
-
-bool program_watch_signals(struct program_signals *signals, struct event_base *base, event_callback_fn stop,
-                           void *context)
-{
-    static const int numbers[] = {SIGTERM, SIGINT};
-
-    for (unsigned i = 0; i < 2; i++) {
-        signals->events[i] = evsignal_new(base, numbers[i], stop, context);
-        if (!signals->events[i] || event_add(signals->events[i], NULL) != 0)
-            return false;
-    }
-    return true;
-}
-
-void program_forget_signals(struct program_signals *signals)
-{
-    for (unsigned i = 0; i < 2; i++)
-        if (signals->events[i])
-            event_free(signals->events[i]);
-    *signals = (struct program_signals){0};
 }

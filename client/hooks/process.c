@@ -1,4 +1,4 @@
-#include "client/hooks/program.h"
+#include "client/hooks/process.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,7 +14,7 @@
 /* What is read of one that has ended and has said more than anybody reads. */
 #define REST_BYTES_MAX (1024 * 1024)
 
-struct program {
+struct hook_process {
     struct child child;
     char name[64];
     char path[256];
@@ -27,13 +27,13 @@ struct program {
     char line[PROGRAM_LINE_BYTES];
     size_t size;
     char last[PROGRAM_LINE_BYTES]; /* the last line that is not empty */
-    program_ended ended;
+    hook_process_ended ended;
     void *context;
 };
 
 /* ---- what it says ---- */
 
-static void end_line(struct program *program)
+static void end_line(struct hook_process *program)
 {
     program->line[program->size] = '\0';
     program->size = 0;
@@ -43,7 +43,7 @@ static void end_line(struct program *program)
     log_notice("%s: %s: %s", program->name, program->path, program->line);
 }
 
-static void take(struct program *program, const char *data, size_t size)
+static void take(struct hook_process *program, const char *data, size_t size)
 {
     for (size_t i = 0; i < size; i++) {
         unsigned char c = (unsigned char)data[i];
@@ -55,7 +55,7 @@ static void take(struct program *program, const char *data, size_t size)
     }
 }
 
-static void close_output(struct program *program)
+static void close_output(struct hook_process *program)
 {
     if (program->output < 0)
         return;
@@ -67,7 +67,7 @@ static void close_output(struct program *program)
 }
 
 /* Returns what was read; 0: nothing is there now, or it is at its end and closed. */
-static size_t read_some(struct program *program)
+static size_t read_some(struct hook_process *program)
 {
     char data[4096];
     ssize_t size = read(program->output, data, sizeof data);
@@ -93,7 +93,7 @@ static void on_readable(evutil_socket_t fd, short what, void *context)
 
 static void on_gone(evutil_socket_t fd, short what, void *context)
 {
-    struct program *program = context;
+    struct hook_process *program = context;
     char how[64], why[PROGRAM_LINE_BYTES + 128];
     size_t rest = 0, more;
     bool well = false;
@@ -120,7 +120,7 @@ static void on_deadline(evutil_socket_t fd, short what, void *context)
 {
     static const struct timeval rest = {.tv_sec = PROGRAM_KILL_MS / 1000,
                                         .tv_usec = PROGRAM_KILL_MS % 1000 * 1000};
-    struct program *program = context;
+    struct hook_process *program = context;
 
     (void)fd;
     (void)what;
@@ -147,8 +147,8 @@ static int make_input(const char *text)
     return fd;
 }
 
-static enum error_code start(struct event_base *base, struct program *program,
-                             const struct program_order *order, struct error *err)
+static enum error_code start(struct event_base *base, struct hook_process *program,
+                             const struct hook_process_spec *order, struct error *err)
 {
     struct timeval time = {.tv_sec = order->timeout_ms / 1000, .tv_usec = order->timeout_ms % 1000 * 1000};
     int output[2] = {-1, -1}, input = make_input(order->input);
@@ -178,10 +178,11 @@ static enum error_code start(struct event_base *base, struct program *program,
     return ERR_OK;
 }
 
-enum error_code program_start(struct event_base *base, const struct program_order *order, program_ended ended,
-                              void *context, struct program **out, struct error *err)
+enum error_code hook_process_start(struct event_base *base, const struct hook_process_spec *order,
+                                   hook_process_ended ended, void *context, struct hook_process **out,
+                                   struct error *err)
 {
-    struct program *program = calloc(1, sizeof *program);
+    struct hook_process *program = calloc(1, sizeof *program);
     enum error_code code;
 
     if (!program)
@@ -195,13 +196,13 @@ enum error_code program_start(struct event_base *base, const struct program_orde
     snprintf(program->path, sizeof program->path, "%s", order->argv[0]);
     code = start(base, program, order, err);
     if (code != ERR_OK)
-        program_free(program);
+        hook_process_free(program);
     else
         *out = program;
     return code;
 }
 
-void program_free(struct program *program)
+void hook_process_free(struct hook_process *program)
 {
     char how[64];
 

@@ -1,20 +1,20 @@
-/* program.h - what the mains of the agent and of the arbiter share: the command line, and how it ends.
+/* program.h - what the mains of all daemons share: the command line, and how they end.
  *
- * Both take -c FILE, -t, -T, -V, -h and --verify-store DIR (verify.h), and stop in order at SIGTERM and
- * SIGINT.
- */
-#ifndef MHA_REPLICA_PROGRAM_H
-#define MHA_REPLICA_PROGRAM_H
+ * Each takes -c FILE, -t, -T, -V and -h, and stops in order at SIGTERM and SIGINT. */
+#ifndef MHA_BASE_PROGRAM_H
+#define MHA_BASE_PROGRAM_H
 
 #include <event2/event.h>
 #include <stdbool.h>
+#include <stdio.h>
 
 #define PROGRAM_EXIT_FATAL 1
 #define PROGRAM_EXIT_USAGE 2 /* a command line or a configuration that cannot be used */
 
-/* An option of this program alone, which takes a value. */
+/* An option of one program. */
 struct program_option {
     char letter;
+    bool is_flag;      /* takes no value; `value` is "" if it was given */
     const char *value; /* NULL: not given */
 };
 
@@ -25,6 +25,8 @@ struct program {
     bool check_only;         /* -t, -T */
     struct program_option *own;
     unsigned own_count;
+    /* --verify-store DIR; returns the exit status. NULL: the program has no such option. */
+    int (*verify_store)(const char *dir, FILE *out, FILE *errors);
 };
 
 /* false: all is done, or wrong and said so; the program ends with `exit_status`. */

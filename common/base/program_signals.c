@@ -1,0 +1,26 @@
+/* Apart from program.c: vipd has no libevent. */
+#include <event2/event.h>
+#include <signal.h>
+
+#include "common/base/program.h"
+
+bool program_watch_signals(struct program_signals *signals, struct event_base *base, event_callback_fn stop,
+                           void *context)
+{
+    static const int numbers[] = {SIGTERM, SIGINT};
+
+    for (unsigned i = 0; i < 2; i++) {
+        signals->events[i] = evsignal_new(base, numbers[i], stop, context);
+        if (!signals->events[i] || event_add(signals->events[i], NULL) != 0)
+            return false;
+    }
+    return true;
+}
+
+void program_forget_signals(struct program_signals *signals)
+{
+    for (unsigned i = 0; i < 2; i++)
+        if (signals->events[i])
+            event_free(signals->events[i]);
+    *signals = (struct program_signals){0};
+}
