@@ -13,7 +13,7 @@ PKG_CONFIG ?= pkg-config
 CFLAGS_COMMON := -std=gnu11 -O2 -g -fno-omit-frame-pointer -fPIE -D_GNU_SOURCE -DMHA_VERSION='"$(VERSION)"' \
 	-Wall -Wextra -Werror -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wvla -Wpointer-arith -Wwrite-strings -Wno-format-truncation
 ifeq ($(VARIANT),san)
-CFLAGS_VARIANT := -fsanitize=address,undefined -fno-sanitize-recover=all
+CFLAGS_VARIANT := -O1 -fsanitize=address,undefined -fno-sanitize-recover=all
 LDFLAGS_VARIANT := -fsanitize=address,undefined -pie
 else
 CFLAGS_VARIANT := -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong
@@ -45,7 +45,7 @@ PROTO_O := $(PROTO_C:.c=.o)
 
 objects = $(patsubst %.c,$(BUILD)/%.o,$(wildcard $(addsuffix /*.c,$(1))))
 
-COMMON_DIRS := common/base common/raft common/store common/net common/replica
+COMMON_DIRS := common/base common/raft common/store common/net common/group
 COMMON_LIB := $(BUILD)/libcommon.a
 # what the agent's parts share with the tests: all of the agent but its main.c, and the dbworker but its main
 AGENT_LIB := $(BUILD)/libagent.a
@@ -212,7 +212,7 @@ $(LIBRARY_A): $(LIBRARY_O) $(BUILD)/libproto-pic.a
 $(BUILD)/tests/unit/test_%: $(BUILD)/tests/unit/test_%.o $(REBUILD_LIB) $(DBWORKER_LIB) $(ARBITER_LIB) $(LIBRARY_LIB) $(HOOKS_LIB) $(GATE_LIB) $(CLIENT_LIB) $(VIPD_LIB) $(AGENT_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(NL_LIBS) $(MYSQL_LIBS) -lcap-ng -ljansson -lz -pthread
 # These need common/ alone.
-COMMON_TESTS := $(patsubst tests/unit/%.c,%,$(wildcard tests/unit/test_net*.c tests/unit/test_replica*.c))
+COMMON_TESTS := $(patsubst tests/unit/%.c,%,$(wildcard tests/unit/test_net*.c tests/unit/test_group*.c))
 $(COMMON_TESTS:%=$(BUILD)/tests/unit/%): %: %.o $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 $(BUILD)/tests/unit/test_net $(BUILD)/tests/unit/test_net_keys $(BUILD)/tests/unit/test_net_names $(BUILD)/tests/unit/test_net_room $(BUILD)/tests/unit/test_net_strangers: $(BUILD)/tests/unit/net_fixture.o

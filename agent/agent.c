@@ -39,13 +39,13 @@ static void on_read_done(void *context, uint64_t read, bool done)
 /* Who may be told of the address's clients. */
 static void reach_others(struct agent *agent)
 {
-    uint64_t nodes[REPLICA_TOLD_MAX];
+    uint64_t nodes[GROUP_TOLD_MAX];
     unsigned count = 0;
 
-    for (unsigned i = 0; i < replica_member_count(agent->replica); i++) {
-        struct replica_member member;
+    for (unsigned i = 0; i < group_member_count(agent->group); i++) {
+        struct group_member member;
 
-        replica_member(agent->replica, i, &member);
+        group_member(agent->group, i, &member);
         if (member.connected && !member.self && !member.arbiter && member.id != 0)
             nodes[count++] = member.id;
     }
@@ -58,7 +58,7 @@ static void on_changed(void *context)
 
     if (agent->vip_clients)
         reach_others(agent);
-    replica_note_members(agent->replica, agent->settings->control_socket);
+    group_note_members(agent->group, agent->settings->control_socket);
     agent_wake(agent);
 }
 
@@ -71,7 +71,7 @@ static bool pass_clients(void *context, uint64_t node, Mha__VipClients *part)
     message.body_case = MHA__AGENT_MESSAGE__BODY_CLIENTS;
     message.clients = part;
     return mha__agent_message__get_packed_size(&message) <= sizeof bytes &&
-           replica_send_spare(agent->replica, node, bytes, mha__agent_message__pack(&message, bytes));
+           group_send_spare(agent->group, node, bytes, mha__agent_message__pack(&message, bytes));
 }
 
 static void on_message(void *context, uint64_t from, const void *data, size_t size)
@@ -142,7 +142,7 @@ static void run_step(evutil_socket_t fd, short what, void *context)
     if (agent->stepped)
         agent->stepped(agent->stepped_context);
     timer_set(agent->timer, step_again_us(&agent->step, clock_now_us()));
-    if (step_has_stopped(&agent->step, clock_now_us(), replica_sent(agent->replica)))
+    if (step_has_stopped(&agent->step, clock_now_us(), group_sent(agent->group)))
         event_base_loopexit(agent->base, NULL);
 }
 
@@ -178,7 +178,7 @@ static enum error_code make_events(struct agent *agent, struct error *err)
 static void on_trace_line(void *context, uint64_t now_us, const char *text)
 {
     const struct agent *agent = context;
-    char name[2 * REPLICA_NAME_BYTES];
+    char name[2 * GROUP_NAME_BYTES];
 
     snprintf(name, sizeof name, "%s/%s", agent->settings->group.cluster, agent->settings->group.node);
     trace_line(agent->trace, now_us, name, text);
@@ -223,23 +223,23 @@ enum error_code agent_start(struct agent *agent, struct event_base *base,
                             const struct agent_settings *settings, const char *config_path,
                             const char *dbworker_program, const char *rebuild_program, struct error *err)
 {
-    static const struct replica_callbacks callbacks = {.apply = on_apply,
-                                                       .changed = on_changed,
-                                                       .message = on_message,
-                                                       .fatal = on_fatal,
-                                                       .pack_state = on_pack_state,
-                                                       .restore_state = on_restore_state,
-                                                       .read_done = on_read_done};
+    static const struct group_callbacks callbacks = {.apply = on_apply,
+                                                     .changed = on_changed,
+                                                     .message = on_message,
+                                                     .fatal = on_fatal,
+                                                     .pack_state = on_pack_state,
+                                                     .restore_state = on_restore_state,
+                                                     .read_done = on_read_done};
     static const struct vip_callbacks vip_callbacks = {.changed = on_vip};
-    struct replica_config config = {.cluster = settings->group.cluster,
-                                    .name = settings->group.node,
-                                    .key = settings->group.keyring.keys[0],
-                                    .next_key = keyring_next(&settings->group.keyring),
-                                    .data_dir = settings->data_dir,
-                                    .heartbeat_us = settings->group.heartbeat_us,
-                                    .election_us = settings->group.election_us,
-                                    .node_count = settings->group.node_count,
-                                    .nodes = settings->group.nodes};
+    struct group_config config = {.cluster = settings->group.cluster,
+                                  .name = settings->group.node,
+                                  .key = settings->group.keyring.keys[0],
+                                  .next_key = keyring_next(&settings->group.keyring),
+                                  .data_dir = settings->data_dir,
+                                  .heartbeat_us = settings->group.heartbeat_us,
+                                  .election_us = settings->group.election_us,
+                                  .node_count = settings->group.node_count,
+                                  .nodes = settings->group.nodes};
     char text[RECEIVED_TEXT_BYTES];
     enum error_code code;
 
@@ -264,10 +264,10 @@ enum error_code agent_start(struct agent *agent, struct event_base *base,
     if ((code = make_events(agent, err)) != ERR_OK ||
         (code = agent_open_rebuild(agent, rebuild_program, err)) != ERR_OK ||
         (code = net_new(base, &agent->net, err)) != ERR_OK ||
-        (code = replica_open(base, agent->net, &config, &callbacks, agent, &agent->replica, err)) != ERR_OK ||
+        (code = group_open(base, agent->net, &config, &callbacks, agent, &agent->group, err)) != ERR_OK ||
         (code = net_listen(agent->net, settings->listen, err)) != ERR_OK)
         return code;
-    replica_status(agent->replica, &agent->raft);
+    group_status(agent->group, &agent->raft);
     agent->known_index = agent->raft.last_index;
     if (settings->vip_address[0] && (code = vip_new(base, settings->vip_socket, settings->vip_address,
                                                     &vip_callbacks, agent, &agent->vip, err)) != ERR_OK)
@@ -304,8 +304,8 @@ void agent_free(struct agent *agent)
     if (agent->vip)
         vip_free(agent->vip);
     vip_clients_free(agent->vip_clients);
-    if (agent->replica)
-        replica_close(agent->replica);
+    if (agent->group)
+        group_close(agent->group);
     if (agent->net)
         net_free(agent->net);
     timer_free(agent->timer);

@@ -26,7 +26,7 @@
 #include "agent/vip/vip.h"
 #include "common/base/repeat.h"
 #include "common/base/timer.h"
-#include "common/replica/replica.h"
+#include "common/group/group.h"
 
 struct agent_node {
     uint64_t id;
@@ -39,12 +39,12 @@ struct agent {
     const struct agent_settings *settings;
     const char *config_path;
     const char *dbworker_program;
-    char dbworker_lock[REPLICA_PATH_BYTES + 32];
-    char received_path[REPLICA_PATH_BYTES + 32];
-    char promotion_path[REPLICA_PATH_BYTES + 32];
+    char dbworker_lock[GROUP_PATH_BYTES + 32];
+    char received_path[GROUP_PATH_BYTES + 32];
+    char promotion_path[GROUP_PATH_BYTES + 32];
 
     struct net *net;
-    struct replica *replica;
+    struct raft_group *group;
     struct dbworker *worker; /* NULL between two */
     struct vip *vip;         /* NULL: no virtual IP configured */
     struct vip_clients *vip_clients;
@@ -56,7 +56,7 @@ struct agent {
     unsigned worker_probe_ms, worker_standstill_ms; /* the timeouts that it goes by; 0: its file's */
 
     struct rebuild_child *rebuild;
-    char set_aside[REPLICA_PATH_BYTES + 128]; /* where what this node had alone was saved last; "" */
+    char set_aside[GROUP_PATH_BYTES + 128]; /* where what this node had alone was saved last; "" */
 
     struct step step;
     struct cluster_state state;
@@ -85,7 +85,7 @@ struct agent {
     /* called after each step: requests of operators wait for what it changed */
     void (*stepped)(void *context);
     void *stepped_context;
-    void (*read_done)(void *context, uint64_t read, bool done); /* of replica_read */
+    void (*read_done)(void *context, uint64_t read, bool done); /* of group_read */
     /* an AgentMessage that is no report */
     void (*request)(void *context, uint64_t from, const Mha__AgentMessage *message);
     /* A rebuild waits for its donor: the answer to DonateRequest goes to rebuild_child_offer. */
@@ -112,7 +112,7 @@ void agent_take_report(struct agent *agent, uint64_t from,
                        Mha__AgentMessage *message); /* takes the message */
 void agent_send_report(struct agent *agent);
 /* The member of that name; false: there is none. */
-bool agent_member_named(const struct agent *agent, const char *name, struct replica_member *out);
+bool agent_member_named(const struct agent *agent, const char *name, struct group_member *out);
 
 /* ---- carry_out.c ---- */
 enum error_code agent_open_rebuild(struct agent *agent, const char *program, struct error *err);
@@ -129,7 +129,7 @@ void agent_pass_members(struct agent *agent);
 /* ---- apply.c ---- */
 /* ERR_NOT_LEADER, ERR_BUSY. */
 enum error_code agent_propose(struct agent *agent, const struct cluster_command *command, struct error *err);
-/* replica_callbacks.apply, pack_state and restore_state. */
+/* group_callbacks.apply, pack_state and restore_state. */
 enum error_code agent_apply(struct agent *agent, uint64_t index, const void *data, size_t size,
                             struct error *err);
 bool agent_pack_state(struct agent *agent, uint8_t **out, size_t *size);

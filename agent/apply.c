@@ -9,11 +9,11 @@
 
 static const char *name_of(const struct agent *agent, uint64_t id)
 {
-    unsigned count = replica_member_count(agent->replica);
+    unsigned count = group_member_count(agent->group);
 
     for (unsigned i = 0; i < count; i++) {
-        struct replica_member member;
-        replica_member(agent->replica, i, &member);
+        struct group_member member;
+        group_member(agent->group, i, &member);
         if (member.id == id && id)
             return member.name;
     }
@@ -156,7 +156,7 @@ enum error_code agent_propose(struct agent *agent, const struct cluster_command 
     if (size == 0)
         return error_set(err, ERR_INTERNAL, "a command does not fit into %d bytes",
                          CLUSTER_COMMAND_BYTES_MAX);
-    code = replica_propose(agent->replica, bytes, size, &index, err);
+    code = group_propose(agent->group, bytes, size, &index, err);
     if (code != ERR_OK)
         return code;
     step_proposed(&agent->step, index);

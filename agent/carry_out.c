@@ -218,7 +218,7 @@ static bool start_rebuild(struct agent *agent, const struct step_action *action)
 static void see_recipient(struct agent *agent)
 {
     const char *name = rebuild_child_donating_to(agent->rebuild);
-    struct replica_member member;
+    struct group_member member;
 
     rebuild_child_see_recipient(agent->rebuild,
                                 name && agent_member_named(agent, name, &member) && member.connected);
@@ -253,7 +253,7 @@ static bool transfer(struct agent *agent)
 {
     const struct policy_output *output = &agent->step.output;
     struct error err;
-    enum error_code code = replica_transfer(agent->replica, output->transfer_to, &err);
+    enum error_code code = group_transfer(agent->group, output->transfer_to, &err);
 
     if (code == ERR_OK)
         log_notice("%s", output->waiting_for);
@@ -266,7 +266,7 @@ static bool renew_term(struct agent *agent)
 {
     struct error err;
 
-    if (replica_renew_term(agent->replica, &err) != ERR_OK)
+    if (group_renew_term(agent->group, &err) != ERR_OK)
         return false;
     log_notice("leading again under a new term: %s", agent->step.output.waiting_for);
     return true;
@@ -302,17 +302,17 @@ static bool carry_out(struct agent *agent, const struct step_action *action)
     case STEP_PROPOSE:
         return propose(agent, action->command);
     case STEP_END_LEASE:
-        replica_end_lease(agent->replica);
+        group_end_lease(agent->group);
         return true;
     case STEP_RELEASED:
-        replica_released(agent->replica);
+        group_released(agent->group);
         return true;
     case STEP_TRANSFER:
         return transfer(agent);
     case STEP_RENEW_TERM:
         return renew_term(agent);
     case STEP_CAMPAIGN_DELAY:
-        replica_set_campaign_delay(agent->replica, action->length_us);
+        group_set_campaign_delay(agent->group, action->length_us);
         return true;
     }
     return false;

@@ -58,13 +58,13 @@ static void look_here(struct agent *agent)
 {
     struct step_facts *facts = &agent->step.facts;
 
-    replica_status(agent->replica, &agent->raft);
+    group_status(agent->group, &agent->raft);
     facts->now_us = clock_now_us();
-    facts->id = replica_id(agent->replica);
+    facts->id = group_id(agent->group);
     facts->raft = &agent->raft;
     facts->state = &agent->state;
     facts->applied_index = agent->applied_index;
-    facts->cannot_apply = replica_cannot_apply(agent->replica);
+    facts->cannot_apply = group_cannot_apply(agent->group);
     facts->has_worker = agent->worker != NULL;
     facts->fencing = agent->worker && dbworker_fencing(agent->worker);
     facts->db = agent->worker ? dbworker_observation(agent->worker) : NULL;
@@ -79,13 +79,13 @@ static void look_here(struct agent *agent)
 /* Reports of those who are no members any more make room for those of new ones. */
 static void forget_former(struct agent *agent)
 {
-    unsigned members = replica_member_count(agent->replica);
+    unsigned members = group_member_count(agent->group);
 
     for (unsigned i = agent->node_count; i-- > 0;) {
-        struct replica_member member;
+        struct group_member member;
         bool is_member = false;
         for (unsigned k = 0; k < members && !is_member; k++) {
-            replica_member(agent->replica, k, &member);
+            group_member(agent->group, k, &member);
             is_member = member.id == agent->nodes[i].id;
         }
         if (is_member)
@@ -99,15 +99,15 @@ static void forget_former(struct agent *agent)
 static void look_at_members(struct agent *agent)
 {
     struct step_facts *facts = &agent->step.facts;
-    unsigned members = replica_member_count(agent->replica);
+    unsigned members = group_member_count(agent->group);
 
     forget_former(agent);
     facts->member_count = 0;
     for (unsigned i = 0; i < members && facts->member_count < POLICY_NODES_MAX; i++) {
         struct step_member *told = &facts->members[facts->member_count++];
-        struct replica_member member;
+        struct group_member member;
         const struct agent_node *heard;
-        replica_member(agent->replica, i, &member);
+        group_member(agent->group, i, &member);
         *told = (struct step_member){.node = {.id = member.id,
                                               .name = member.name,
                                               .arbiter = member.arbiter,
@@ -162,7 +162,7 @@ void agent_send_report(struct agent *agent)
     uint8_t *bytes = stack;
     size_t size;
 
-    if (!replica_formed(agent->replica))
+    if (!group_formed(agent->group))
         return;
     look_here(agent);
     step_report(&agent->step);
@@ -173,18 +173,18 @@ void agent_send_report(struct agent *agent)
     if (size > sizeof stack && !(bytes = malloc(size)))
         return;
     mha__agent_message__pack(&message, bytes);
-    replica_send(agent->replica, 0, bytes, size);
+    group_send(agent->group, 0, bytes, size);
     agent->report_term = agent->raft.term;
     if (bytes != stack)
         free(bytes);
 }
 
-bool agent_member_named(const struct agent *agent, const char *name, struct replica_member *out)
+bool agent_member_named(const struct agent *agent, const char *name, struct group_member *out)
 {
-    unsigned members = replica_member_count(agent->replica);
+    unsigned members = group_member_count(agent->group);
 
     for (unsigned i = 0; i < members; i++) {
-        replica_member(agent->replica, i, out);
+        group_member(agent->group, i, out);
         if (strcmp(out->name, name) == 0)
             return true;
     }

@@ -8,7 +8,7 @@
 #include "common/base/config.h"
 #include "common/base/notify.h"
 #include "common/base/program.h"
-#include "common/replica/verify.h"
+#include "common/group/verify.h"
 
 enum own_option { OWN_DBWORKER, OWN_REBUILD, OWN_GET };
 
@@ -124,7 +124,7 @@ int main(int argc, char **argv)
     struct program program = {.name = "mha4rdb-agent",
                               .usage = usage,
                               .config_path = "/etc/mha4rdb/agent.conf",
-                              .verify_store = replica_verify_store,
+                              .verify_store = group_verify_store,
                               .own = own,
                               .own_count = sizeof own / sizeof own[0]};
     const char *dbworker, *rebuild;
@@ -145,7 +145,7 @@ int main(int argc, char **argv)
     warn_of_blanks(settings.database.replication_password_file, settings.database.replication_password);
     fits = password_fits(&settings.database, program.config_path);
     /* as systemd's unit has it, nothing starts the program again for that */
-    if (replica_check_owner(settings.data_dir, settings.group.cluster, settings.group.node, &err) != ERR_OK) {
+    if (group_check_owner(settings.data_dir, settings.group.cluster, settings.group.node, &err) != ERR_OK) {
         log_error("%s: %s", program.config_path, err.text);
         return PROGRAM_EXIT_USAGE;
     }

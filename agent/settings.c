@@ -136,7 +136,7 @@ static void check_rebuild(struct config_file *file, const config_setting_t *root
     const config_setting_t *group = config_setting_get_member(root, "rebuild");
     const config_setting_t *at = group ? group : config_setting_get_member(root, "rejoin");
     const struct rebuild_settings *rebuild = &out->rebuild;
-    char host[REPLICA_ADDRESS_BYTES];
+    char host[GROUP_ADDRESS_BYTES];
     unsigned port = 0;
 
     if (out->database.kind->words.rebuild_by_hand) {
@@ -193,7 +193,7 @@ static void check_rebuild(struct config_file *file, const config_setting_t *root
 static void check_server_place(struct config_file *file, const config_setting_t *root,
                                struct agent_settings *out)
 {
-    struct server_place places[REPLICA_NODES_MAX];
+    struct server_place places[GROUP_NODES_MAX];
     struct server_mistake mistake;
     struct error *first = file->err, found = {.text = ""};
     unsigned self = 0;
@@ -223,11 +223,11 @@ static void check_vip(struct config_file *file, const config_setting_t *root,
                       const struct agent_settings *out)
 {
     const config_setting_t *vip = config_setting_get_member(root, "vip");
-    char host[REPLICA_ADDRESS_BYTES];
+    char host[GROUP_ADDRESS_BYTES];
     unsigned port;
 
     for (unsigned i = 0; vip && i < out->group.node_count; i++) {
-        const struct replica_node *node = &out->group.nodes[i];
+        const struct group_node *node = &out->group.nodes[i];
         if (config_parse_address(node->address, host, sizeof host, &port) &&
             strcmp(host, out->vip_address) == 0)
             config_fail(file, config_setting_get_member(vip, "address"),
@@ -238,7 +238,7 @@ static void check_vip(struct config_file *file, const config_setting_t *root,
 
 static void read_all(struct config_file *file, struct agent_settings *out)
 {
-    static const char *const keys[] = {REPLICA_SETTINGS_KEYS,
+    static const char *const keys[] = {GROUP_SETTINGS_KEYS,
                                        "data_dir",
                                        "control_socket",
                                        "operate_socket",
@@ -263,7 +263,7 @@ static void read_all(struct config_file *file, struct agent_settings *out)
     long long number = 0;
 
     config_finish_group(file, root, keys);
-    replica_settings_read(file, root, &out->group);
+    group_settings_read(file, root, &out->group);
     config_get_string(file, root, "data_dir", "/var/lib/mha4rdb/agent", out->data_dir, sizeof out->data_dir);
     config_get_string(file, root, "control_socket", "/run/mha4rdb/agent.sock", out->control_socket,
                       sizeof out->control_socket);
@@ -298,7 +298,7 @@ static void read_all(struct config_file *file, struct agent_settings *out)
     check_nodes(file, root, out);
     check_accounts(file, root, out);
     for (unsigned i = 0; i < out->group.node_count; i++) {
-        const struct replica_node *node = &out->group.nodes[i];
+        const struct group_node *node = &out->group.nodes[i];
         if (strcmp(node->name, out->group.node) != 0)
             continue;
         if (node->arbiter)
@@ -330,7 +330,7 @@ bool agent_settings_copies(const struct agent_settings *settings)
 void agent_settings_tell(const struct agent_settings *settings, const struct policy_settings *in_force,
                          struct text *out)
 {
-    replica_settings_tell(&settings->group, out);
+    group_settings_tell(&settings->group, out);
     if (settings->vip_address[0])
         text_add(out, "vip={ address = \"%s\"; }\n", settings->vip_address);
     else

@@ -6,7 +6,7 @@
 #include "agent/db/settings.h"
 #include "agent/vip/vip.h"
 #include "common/base/log.h"
-#include "common/replica/settings.h"
+#include "common/group/settings.h"
 
 /* Of data nodes, in agent.conf and in the group. */
 #define AGENT_DATA_NODES_MAX 7
@@ -25,19 +25,19 @@ struct rebuild_settings {
 };
 
 struct agent_settings {
-    struct replica_settings group;
+    struct group_settings group;
     struct trace_settings trace;
-    char data_dir[REPLICA_PATH_BYTES];
-    char control_socket[REPLICA_PATH_BYTES];
-    char operate_socket[REPLICA_PATH_BYTES]; /* "": none, as with the next two */
-    char observe_socket[REPLICA_PATH_BYTES];
-    char remote_socket[REPLICA_PATH_BYTES];
-    char hooks_socket[REPLICA_PATH_BYTES]; /* of mha4rdb-hooks; "": nobody is asked */
-    bool remote_admin;                     /* default false */
-    char listen[REPLICA_ADDRESS_BYTES];    /* default: the own address in nodes */
+    char data_dir[GROUP_PATH_BYTES];
+    char control_socket[GROUP_PATH_BYTES];
+    char operate_socket[GROUP_PATH_BYTES]; /* "": none, as with the next two */
+    char observe_socket[GROUP_PATH_BYTES];
+    char remote_socket[GROUP_PATH_BYTES];
+    char hooks_socket[GROUP_PATH_BYTES]; /* of mha4rdb-hooks; "": nobody is asked */
+    bool remote_admin;                   /* default false */
+    char listen[GROUP_ADDRESS_BYTES];    /* default: the own address in nodes */
     enum log_level log_level;
     char vip_address[VIP_ADDRESS_BYTES]; /* "": no virtual IP */
-    char vip_socket[REPLICA_PATH_BYTES];
+    char vip_socket[GROUP_PATH_BYTES];
     struct db_settings database;
     unsigned switchover_timeout_ms; /* 100 .. 600000, default 10000 */
     bool durability_available;      /* "quorum", the default, or "available" */
@@ -54,7 +54,7 @@ struct agent_settings {
  * searches that sets a PATH. */
 bool agent_settings_copies(const struct agent_settings *settings);
 
-/* All of it that must be the same on all data nodes, as replica_settings_tell does; of the settings that can
+/* All of it that must be the same on all data nodes, as group_settings_tell does; of the settings that can
  * be replicated, those `in_force`. */
 void agent_settings_tell(const struct agent_settings *settings, const struct policy_settings *in_force,
                          struct text *out);

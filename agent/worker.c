@@ -13,7 +13,7 @@
 static void look_at_received(struct agent *agent, Mha__DbObservation *observation)
 {
     const struct received_memory *received = &agent->step.received;
-    const struct sync_member *self = cluster_sync_find(&agent->state.sync, replica_id(agent->replica));
+    const struct sync_member *self = cluster_sync_find(&agent->state.sync, group_id(agent->group));
     uint64_t dropped = received->note.dropped;
     bool failed_before = agent->received_unwritten;
     char text[RECEIVED_TEXT_BYTES];

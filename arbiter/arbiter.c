@@ -8,12 +8,12 @@
 
 #include "common/base/log.h"
 
-static const char *member_name(const struct replica *replica, uint64_t id)
+static const char *member_name(const struct raft_group *group, uint64_t id)
 {
-    struct replica_member member;
+    struct group_member member;
 
-    for (unsigned i = 0; i < replica_member_count(replica); i++) {
-        replica_member(replica, i, &member);
+    for (unsigned i = 0; i < group_member_count(group); i++) {
+        group_member(group, i, &member);
         if (member.id == id)
             return member.name;
     }
@@ -26,8 +26,8 @@ static void on_changed(void *context)
     struct arbiter_cluster *cluster = context;
     struct raft_status status;
 
-    replica_note_members(cluster->replica, cluster->arbiter->settings->control_socket);
-    replica_status(cluster->replica, &status);
+    group_note_members(cluster->group, cluster->arbiter->settings->control_socket);
+    group_status(cluster->group, &status);
     if (status.leader == cluster->leader && (status.term == cluster->term || status.leader == 0))
         return;
     cluster->leader = status.leader;
@@ -37,7 +37,7 @@ static void on_changed(void *context)
                    (unsigned long long)status.term);
     else
         log_notice("cluster \"%s\": %s leads in term %llu", cluster->settings->cluster,
-                   member_name(cluster->replica, status.leader), (unsigned long long)status.term);
+                   member_name(cluster->group, status.leader), (unsigned long long)status.term);
 }
 
 static void on_fatal(void *context, const char *why)
@@ -50,29 +50,29 @@ static void on_fatal(void *context, const char *why)
     event_base_loopbreak(cluster->arbiter->base);
 }
 
-static enum error_code open_cluster(struct arbiter *arbiter, const struct replica_settings *settings,
+static enum error_code open_cluster(struct arbiter *arbiter, const struct group_settings *settings,
                                     struct error *err)
 {
-    static const struct replica_callbacks callbacks = {
+    static const struct group_callbacks callbacks = {
         .changed = on_changed, .fatal = on_fatal, .message = arbiter_on_message};
     struct arbiter_cluster *cluster = &arbiter->clusters[arbiter->cluster_count];
-    char dir[REPLICA_PATH_BYTES + REPLICA_NAME_BYTES];
-    struct replica_config config = {.cluster = settings->cluster,
-                                    .name = settings->node,
-                                    .key = settings->keyring.keys[0],
-                                    .next_key = keyring_next(&settings->keyring),
-                                    .data_dir = dir,
-                                    .heartbeat_us = settings->heartbeat_us,
-                                    .election_us = settings->election_us,
-                                    .node_count = settings->node_count,
-                                    .nodes = settings->nodes,
-                                    .trace = arbiter->trace};
+    char dir[GROUP_PATH_BYTES + GROUP_NAME_BYTES];
+    struct group_config config = {.cluster = settings->cluster,
+                                  .name = settings->node,
+                                  .key = settings->keyring.keys[0],
+                                  .next_key = keyring_next(&settings->keyring),
+                                  .data_dir = dir,
+                                  .heartbeat_us = settings->heartbeat_us,
+                                  .election_us = settings->election_us,
+                                  .node_count = settings->node_count,
+                                  .nodes = settings->nodes,
+                                  .trace = arbiter->trace};
     enum error_code failed;
 
     snprintf(dir, sizeof dir, "%s/%s", arbiter->settings->data_dir, settings->cluster);
     cluster->arbiter = arbiter;
     cluster->settings = settings;
-    failed = replica_open(arbiter->base, arbiter->net, &config, &callbacks, cluster, &cluster->replica, err);
+    failed = group_open(arbiter->base, arbiter->net, &config, &callbacks, cluster, &cluster->group, err);
     if (failed)
         return error_prefix(err, "cluster \"%s\"", settings->cluster);
     arbiter->cluster_count++;
@@ -114,7 +114,7 @@ enum error_code arbiter_open(struct arbiter *arbiter, struct event_base *base,
 void arbiter_close(struct arbiter *arbiter)
 {
     for (unsigned i = 0; i < arbiter->cluster_count; i++)
-        replica_close(arbiter->clusters[i].replica);
+        group_close(arbiter->clusters[i].group);
     trace_close(arbiter->trace);
     net_free(arbiter->net);
     control_free(arbiter->control);

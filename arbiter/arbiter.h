@@ -16,8 +16,8 @@ struct arbiter;
 /* One cluster that it serves. */
 struct arbiter_cluster {
     struct arbiter *arbiter;
-    const struct replica_settings *settings;
-    struct replica *replica;
+    const struct group_settings *settings;
+    struct raft_group *group;
     uint64_t leader; /* as logged last */
     uint64_t term;
 };
@@ -40,7 +40,7 @@ void arbiter_close(struct arbiter *arbiter);
 
 /* status.c: answers a ControlRequest. */
 void arbiter_on_request(void *context, struct control_request *request, const uint8_t *data, size_t size);
-/* check.c: answers an agent's question (replica_callbacks.message of one cluster). */
+/* check.c: answers an agent's question (group_callbacks.message of one cluster). */
 void arbiter_on_message(void *context, uint64_t from, const void *data, size_t size);
 
 #endif

@@ -7,7 +7,7 @@
 #include "arbiter/arbiter.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
-#include "common/replica/facts.h"
+#include "common/group/facts.h"
 
 static void send_answer(const struct arbiter_cluster *cluster, uint64_t to, uint64_t id,
                         Mha__ControlReply *reply)
@@ -26,7 +26,7 @@ static void send_answer(const struct arbiter_cluster *cluster, uint64_t to, uint
     if (!bytes)
         return; /* it asks again, or takes this arbiter for silent */
     mha__agent_message__pack(&message, bytes);
-    replica_send(cluster->replica, to, bytes, size);
+    group_send(cluster->group, to, bytes, size);
     free(bytes);
 }
 
@@ -34,7 +34,7 @@ static void send_answer(const struct arbiter_cluster *cluster, uint64_t to, uint
  * runs. */
 static void tell_settings(const struct arbiter_cluster *cluster, struct text *out)
 {
-    struct replica_settings told = *cluster->settings;
+    struct group_settings told = *cluster->settings;
     struct arbiter_settings now;
     struct error err;
 
@@ -44,7 +44,7 @@ static void tell_settings(const struct arbiter_cluster *cluster, struct text *ou
                 told.node_count = now.clusters[i].node_count;
                 memcpy(told.nodes, now.clusters[i].nodes, sizeof told.nodes);
             }
-    replica_settings_tell(&told, out);
+    group_settings_tell(&told, out);
     arbiter_settings_free(&now);
     explicit_bzero(&told, sizeof told);
 }
@@ -53,11 +53,10 @@ static void answer_check(const struct arbiter_cluster *cluster, uint64_t to, uin
 {
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
     Mha__CheckFacts facts = MHA__CHECK_FACTS__INIT;
-    struct replica_facts told = {0};
+    struct group_facts told = {0};
     struct text settings = {0};
 
-    replica_tell_facts(cluster->replica, regular ? NULL : cluster->arbiter->settings->data_dir, &told,
-                       &facts);
+    group_tell_facts(cluster->group, regular ? NULL : cluster->arbiter->settings->data_dir, &told, &facts);
     tell_settings(cluster, &settings);
     facts.node = (char *)cluster->settings->node;
     if (settings.data)

@@ -6,7 +6,7 @@
 #include "arbiter/memory.h"
 #include "common/base/notify.h"
 #include "common/base/program.h"
-#include "common/replica/verify.h"
+#include "common/group/verify.h"
 
 #define SETTLED_S 10 /* by then the members are connected, or a few page faults more do not matter */
 
@@ -104,13 +104,13 @@ static int run(const struct arbiter_settings *settings)
 
 static enum error_code check_owners(const struct arbiter_settings *settings, struct error *err)
 {
-    char dir[REPLICA_PATH_BYTES + REPLICA_NAME_BYTES];
+    char dir[GROUP_PATH_BYTES + GROUP_NAME_BYTES];
     enum error_code code = ERR_OK;
 
     for (unsigned i = 0; code == ERR_OK && i < settings->cluster_count; i++) {
-        const struct replica_settings *cluster = &settings->clusters[i];
+        const struct group_settings *cluster = &settings->clusters[i];
         snprintf(dir, sizeof dir, "%s/%s", settings->data_dir, cluster->cluster);
-        code = replica_check_owner(dir, cluster->cluster, cluster->node, err);
+        code = group_check_owner(dir, cluster->cluster, cluster->node, err);
     }
     return code;
 }
@@ -120,7 +120,7 @@ int main(int argc, char **argv)
     struct program program = {.name = "mha4rdb-arbiter",
                               .usage = usage,
                               .config_path = "/etc/mha4rdb/arbiter.conf",
-                              .verify_store = replica_verify_store};
+                              .verify_store = group_verify_store};
     struct arbiter_settings settings;
     struct error err;
     int status = 0;

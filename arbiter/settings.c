@@ -8,15 +8,15 @@
 static void read_cluster(struct config_file *file, const config_setting_t *setting,
                          struct arbiter_settings *out)
 {
-    static const char *const known[] = {REPLICA_SETTINGS_KEYS, NULL};
-    struct replica_settings *cluster = &out->clusters[out->cluster_count];
+    static const char *const known[] = {GROUP_SETTINGS_KEYS, NULL};
+    struct group_settings *cluster = &out->clusters[out->cluster_count];
 
     if (!config_setting_is_group(setting)) {
         config_fail(file, setting,
                     "an element of \"clusters\" must be a group; write { cluster = \"...\"; ... }");
         return;
     }
-    replica_settings_read(file, setting, cluster);
+    group_settings_read(file, setting, cluster);
     config_finish_group(file, setting, known);
     if (file->failed)
         return;
@@ -60,7 +60,7 @@ static void read_root(struct config_file *file, struct arbiter_settings *out)
     static const char *const known[] = {
         "listen", "data_dir", "control_socket", "log_level", "clusters", TRACE_SETTINGS_KEYS, NULL};
     const config_setting_t *root = config_root_setting(&file->config);
-    char host[REPLICA_ADDRESS_BYTES];
+    char host[GROUP_ADDRESS_BYTES];
     unsigned port;
 
     config_get_string(file, root, "listen", NULL, out->listen, sizeof out->listen);

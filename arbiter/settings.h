@@ -3,17 +3,17 @@
 #define MHA_ARBITER_SETTINGS_H
 
 #include "common/base/log.h"
-#include "common/replica/settings.h"
+#include "common/group/settings.h"
 
 struct arbiter_settings {
-    char path[REPLICA_PATH_BYTES]; /* of the file */
-    char listen[REPLICA_ADDRESS_BYTES];
-    char data_dir[REPLICA_PATH_BYTES];
-    char control_socket[REPLICA_PATH_BYTES];
+    char path[GROUP_PATH_BYTES]; /* of the file */
+    char listen[GROUP_ADDRESS_BYTES];
+    char data_dir[GROUP_PATH_BYTES];
+    char control_socket[GROUP_PATH_BYTES];
     enum log_level log_level;
     struct trace_settings trace; /* of all clusters */
     unsigned cluster_count;
-    struct replica_settings *clusters; /* owned: arbiter_settings_free */
+    struct group_settings *clusters; /* owned: arbiter_settings_free */
 };
 
 /* ERR_INVALID, ERR_IO: "file:line: problem; remedy". Freed with arbiter_settings_free in every case. */

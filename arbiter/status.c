@@ -7,17 +7,17 @@
 
 #include "arbiter/arbiter.h"
 #include "common/base/clock.h"
-#include "common/replica/keys.h"
+#include "common/group/keys.h"
 #include "control.pb-c.h"
 
 #define SENTENCE_BYTES 1024
 
 struct status_memory {
-    Mha__NodeStatus nodes[REPLICA_TOLD_MAX];
-    Mha__NodeStatus *node_pointers[REPLICA_TOLD_MAX];
-    struct replica_stranger strangers[REPLICA_STRANGERS_MAX];
-    Mha__Stranger stranger_messages[REPLICA_STRANGERS_MAX];
-    Mha__Stranger *stranger_pointers[REPLICA_STRANGERS_MAX];
+    Mha__NodeStatus nodes[GROUP_TOLD_MAX];
+    Mha__NodeStatus *node_pointers[GROUP_TOLD_MAX];
+    struct group_stranger strangers[GROUP_STRANGERS_MAX];
+    Mha__Stranger stranger_messages[GROUP_STRANGERS_MAX];
+    Mha__Stranger *stranger_pointers[GROUP_STRANGERS_MAX];
     char changing[SENTENCE_BYTES];
     char summary[SENTENCE_BYTES];
     char if_one_fails[SENTENCE_BYTES];
@@ -47,10 +47,10 @@ static void describe_member(const struct arbiter_cluster *cluster, const struct 
                             Mha__NodeStatus *node)
 {
     uint64_t now_us = clock_now_us();
-    struct replica_member member;
+    struct group_member member;
 
     mha__node_status__init(node);
-    replica_member(cluster->replica, i, &member);
+    group_member(cluster->group, i, &member);
     node->id = member.id;
     node->name = (char *)member.name;
     node->kind = member.arbiter ? MHA__MEMBER_KIND__MEMBER_ARBITER : MHA__MEMBER_KIND__MEMBER_DATA;
@@ -71,10 +71,10 @@ static void describe_strangers(const struct arbiter_cluster *cluster, Mha__Statu
 {
     uint64_t now_us = clock_now_us();
 
-    status->n_strangers = replica_strangers(cluster->replica, memory->strangers, REPLICA_STRANGERS_MAX);
+    status->n_strangers = group_strangers(cluster->group, memory->strangers, GROUP_STRANGERS_MAX);
     status->strangers = memory->stranger_pointers;
     for (size_t i = 0; i < status->n_strangers; i++) {
-        const struct replica_stranger *stranger = &memory->strangers[i];
+        const struct group_stranger *stranger = &memory->strangers[i];
         Mha__Stranger *out = &memory->stranger_messages[i];
         mha__stranger__init(out);
         out->id = stranger->id;
@@ -99,7 +99,7 @@ static void summarize(const struct arbiter_cluster *cluster, Mha__StatusReply *s
     majority = voters / 2 + 1;
     status->has_quorum = status->formed && reachable >= majority;
     if (!status->formed)
-        snprintf(memory->summary, sizeof memory->summary, "%s", replica_forming(cluster->replica));
+        snprintf(memory->summary, sizeof memory->summary, "%s", group_forming(cluster->group));
     else if (status->removed[0])
         snprintf(memory->summary, sizeof memory->summary, "%s", status->removed);
     else if (!status->has_quorum)
@@ -131,13 +131,13 @@ static void reply_status(struct control_request *request, const struct arbiter_c
         reply_error(request, "no memory for the status; ask again");
         return;
     }
-    replica_status(cluster->replica, &raft);
+    group_status(cluster->group, &raft);
     status.cluster = (char *)cluster->settings->cluster;
     status.self = (char *)cluster->settings->node;
     status.term = raft.term;
-    status.formed = replica_formed(cluster->replica);
+    status.formed = group_formed(cluster->group);
     status.applied_index = raft.commit_index;
-    status.n_nodes = replica_member_count(cluster->replica);
+    status.n_nodes = group_member_count(cluster->group);
     status.nodes = memory->node_pointers;
     for (unsigned i = 0; i < status.n_nodes; i++) {
         describe_member(cluster, &raft, i, &memory->nodes[i]);
@@ -145,8 +145,8 @@ static void reply_status(struct control_request *request, const struct arbiter_c
         if (memory->nodes[i].leader)
             status.leader = memory->nodes[i].name;
     }
-    status.removed = (char *)replica_removed(cluster->replica);
-    status.changing = (char *)replica_changing(cluster->replica, memory->changing, sizeof memory->changing);
+    status.removed = (char *)group_removed(cluster->group);
+    status.changing = (char *)group_changing(cluster->group, memory->changing, sizeof memory->changing);
     describe_strangers(cluster, &status, memory);
     summarize(cluster, &status, memory);
     answer.status = &status;
@@ -198,7 +198,7 @@ static void on_key(struct arbiter *arbiter, struct control_request *request, con
 {
     Mha__ControlReply answer = MHA__CONTROL_REPLY__INIT;
     const struct arbiter_cluster *cluster;
-    struct replica_keys keys;
+    struct group_keys keys;
 
     if (asked->cluster[0] == '\0' && arbiter->cluster_count > 1) {
         reply_error(request, "this arbiter serves several clusters; name one with --cluster");
@@ -206,9 +206,9 @@ static void on_key(struct arbiter *arbiter, struct control_request *request, con
     }
     if (!(cluster = find_cluster(arbiter, request, asked->cluster)))
         return;
-    replica_answer_keys(cluster->replica, cluster->settings, asked->reload, &keys, &answer);
+    group_answer_keys(cluster->group, cluster->settings, asked->reload, &keys, &answer);
     for (unsigned i = 0; answer.keys && i < arbiter->cluster_count; i++) {
-        const struct replica_settings *other = arbiter->clusters[i].settings;
+        const struct group_settings *other = arbiter->clusters[i].settings;
         if (other != cluster->settings && is_same_file(other->key_file, cluster->settings->key_file))
             answer.keys->shared_with = (char *)other->cluster;
     }

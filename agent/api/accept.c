@@ -40,8 +40,8 @@ static bool may_leave(const struct agent *agent, const char *name, Mha__MemberCh
 
 static bool may_join(const struct agent *agent, const char *name, char *error, size_t size)
 {
-    struct replica_stranger strangers[REPLICA_STRANGERS_MAX];
-    unsigned count = replica_strangers(agent->replica, strangers, REPLICA_STRANGERS_MAX);
+    struct group_stranger strangers[GROUP_STRANGERS_MAX];
+    unsigned count = group_strangers(agent->group, strangers, GROUP_STRANGERS_MAX);
     unsigned data = 0, arbiters = 0;
 
     for (unsigned i = 0; i < agent->step.input.node_count; i++) {
@@ -70,12 +70,11 @@ static bool may_join(const struct agent *agent, const char *name, char *error, s
     return true;
 }
 
-static bool find_change(Mha__MemberChange asked, enum replica_change *change)
+static bool find_change(Mha__MemberChange asked, enum group_change *change)
 {
-    static const enum replica_change changes[] = {[MHA__MEMBER_CHANGE__MEMBER_CHANGE_ADD] = REPLICA_ADD,
-                                                  [MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE] = REPLICA_REMOVE,
-                                                  [MHA__MEMBER_CHANGE__MEMBER_CHANGE_REPLACE] =
-                                                      REPLICA_REPLACE};
+    static const enum group_change changes[] = {[MHA__MEMBER_CHANGE__MEMBER_CHANGE_ADD] = GROUP_ADD,
+                                                [MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE] = GROUP_REMOVE,
+                                                [MHA__MEMBER_CHANGE__MEMBER_CHANGE_REPLACE] = GROUP_REPLACE};
 
     if (asked <= MHA__MEMBER_CHANGE__MEMBER_CHANGE_NONE ||
         (size_t)asked >= sizeof changes / sizeof changes[0])
@@ -91,16 +90,16 @@ static bool accept_member(struct agent *agent, const Mha__MemberRequest *asked,
 {
     const struct policy_node *node = node_named(&agent->step.input, asked->name);
     char stays[ERROR_TEXT_BYTES];
-    enum replica_change change;
+    enum group_change change;
     struct error err;
 
     if (!find_change(asked->change, &change)) {
         snprintf(error, size, "this version does not know the change; install the same version everywhere");
         return false;
     }
-    if (change == REPLICA_ADD && !may_join(agent, asked->name, error, size))
+    if (change == GROUP_ADD && !may_join(agent, asked->name, error, size))
         return false;
-    if (change != REPLICA_ADD && !may_leave(agent, asked->name, asked->change, stays, sizeof stays)) {
+    if (change != GROUP_ADD && !may_leave(agent, asked->name, asked->change, stays, sizeof stays)) {
         if (!asked->drain || !node) {
             snprintf(error, size, "%s", stays);
             return false;
@@ -108,7 +107,7 @@ static bool accept_member(struct agent *agent, const Mha__MemberRequest *asked,
         *request = (struct policy_request){.kind = POLICY_REQUEST_DRAIN, .node = node->id};
         return policy_request_drain(&agent->step.input, node->id, command, error, size);
     }
-    if (replica_change_member(agent->replica, change, asked->name, &err) != ERR_OK)
+    if (group_change_member(agent->group, change, asked->name, &err) != ERR_OK)
         snprintf(error, size, "%s", err.text);
     return false;
 }
@@ -116,13 +115,13 @@ static bool accept_member(struct agent *agent, const Mha__MemberRequest *asked,
 bool api_accept_drained(struct agent *agent, const char *name, Mha__MemberChange asked)
 {
     char why[ERROR_TEXT_BYTES];
-    enum replica_change change;
+    enum group_change change;
     struct error err;
 
     agent_gather(agent);
     if (!find_change(asked, &change) || !may_leave(agent, name, asked, why, sizeof why))
         return false;
-    if (replica_change_member(agent->replica, change, name, &err) == ERR_OK)
+    if (group_change_member(agent->group, change, name, &err) == ERR_OK)
         return true;
     return false;
 }
@@ -275,7 +274,7 @@ void api_accept(struct agent *agent, const Mha__ControlRequest *asked, char *err
 
 void member_watch_begin(const struct agent *agent, const Mha__MemberRequest *asked, struct member_watch *out)
 {
-    struct replica_member member;
+    struct group_member member;
 
     memset(out, 0, sizeof *out);
     snprintf(out->name, sizeof out->name, "%s", asked->name);
@@ -286,11 +285,11 @@ void member_watch_begin(const struct agent *agent, const Mha__MemberRequest *ask
 
 bool member_watch_done(const struct agent *agent, const struct member_watch *watch, char *text, size_t size)
 {
-    struct replica_member member;
+    struct group_member member;
     /* This node is always found, though it may be the one that was removed. */
     bool there = agent_member_named(agent, watch->name, &member) && !member.outside;
 
-    if (!replica_settled(agent->replica))
+    if (!group_settled(agent->group))
         return false;
     if (watch->change == MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE) {
         snprintf(text, size, "%s is no member any more; take it out of `nodes` in all files", watch->name);

@@ -25,7 +25,7 @@ bool api_waits_for_drain(struct agent *agent, const Mha__ControlRequest *asked);
 /* What a request to change the members waits for, on any node. */
 struct member_watch {
     Mha__MemberChange change;
-    char name[REPLICA_NAME_BYTES];
+    char name[GROUP_NAME_BYTES];
     uint64_t id_before; /* 0: the name was no member's */
 };
 void member_watch_begin(const struct agent *agent, const Mha__MemberRequest *asked, struct member_watch *out);

@@ -15,7 +15,7 @@
 #include "agent/api/watch.h"
 #include "agent/join/join.h"
 #include "common/base/clock.h"
-#include "common/replica/keys.h"
+#include "common/group/keys.h"
 
 #define FORWARD_TIMEOUT_US 3000000u
 /* The leader looks at itself and the target first, and asks the hooks of its host. */
@@ -42,7 +42,7 @@ struct pending {
     bool answer_is_all;  /* of the leader: nothing was begun, so there is no outcome */
     uint64_t leader;     /* whose word is waited for */
     struct outcome outcome;
-    uint64_t read; /* of replica_read; 0: an observer's, which begins with the next step */
+    uint64_t read; /* of group_read; 0: an observer's, which begins with the next step */
     bool observer;
     struct reach *reach;
     char message[CLUSTER_TEXT_BYTES * 2]; /* once the virtual IP answers */
@@ -50,7 +50,7 @@ struct pending {
 
 /* A node that is drained by this leader so that it may leave the group; name "": none. */
 struct leaving {
-    char name[REPLICA_NAME_BYTES];
+    char name[GROUP_NAME_BYTES];
     Mha__MemberChange change;
     uint64_t until_us;
 };
@@ -162,7 +162,7 @@ static void read_for_observers(struct api *api)
         if (pending->kind != PENDING_READ || pending->read != 0)
             continue;
         if (!read && !err.text[0])
-            replica_read(api->agent->replica, &read, &err);
+            group_read(api->agent->group, &read, &err);
         if (read)
             pending->read = read;
         else
@@ -298,7 +298,7 @@ static void on_switchover_checked(void *context, const struct asker *asker, cons
 static bool refuse_too_old(struct api *api, const struct asker *asker)
 {
     char error[API_ANSWER_BYTES];
-    const char *why = replica_cannot_apply(api->agent->replica);
+    const char *why = group_cannot_apply(api->agent->group);
 
     if (!why[0])
         return false;
@@ -430,16 +430,16 @@ static void answer_status(struct api *api, struct control_request *request, bool
 
 static void answer_keys(struct api *api, struct control_request *request, const Mha__KeyRequest *asked)
 {
-    const struct replica_settings *group = &api->agent->settings->group;
+    const struct group_settings *group = &api->agent->settings->group;
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
-    struct replica_keys keys;
+    struct group_keys keys;
 
     if (asked->cluster[0] && strcmp(asked->cluster, group->cluster) != 0) {
         error_set(&keys.err, ERR_INVALID, "there is no cluster \"%.64s\" here; there is \"%s\"",
                   asked->cluster, group->cluster);
         reply.error = keys.err.text;
     } else {
-        replica_answer_keys(api->agent->replica, group, asked->reload, &keys, &reply);
+        group_answer_keys(api->agent->group, group, asked->reload, &keys, &reply);
     }
     answer(api, request, &reply);
 }
@@ -482,7 +482,7 @@ static void confirm_status(struct api *api, struct control_request *request, enu
     pending->kind = PENDING_READ;
     pending->observer = role == ROLE_OBSERVER;
     pending->deadline_us = clock_now_us() + 2 * agent->settings->group.election_us;
-    if (!pending->observer && replica_read(agent->replica, &pending->read, &err) != ERR_OK)
+    if (!pending->observer && group_read(agent->group, &pending->read, &err) != ERR_OK)
         finish(pending, err.text, "");
 }
 

@@ -26,7 +26,7 @@ struct before {
     bool running;            /* the hooks are; else it was asked how long they may take */
     struct asker asker;
     Mha__ControlRequest *asked;
-    char to[REPLICA_NAME_BYTES];
+    char to[GROUP_NAME_BYTES];
 };
 
 static void finish(struct before *before, const char *refusal)
@@ -69,7 +69,7 @@ static void on_deadline(evutil_socket_t fd, short what, void *context)
 static void ask(struct before *before, bool run)
 {
     Mha__BeforeSwitchoverRequest request = MHA__BEFORE_SWITCHOVER_REQUEST__INIT;
-    uint8_t bytes[REPLICA_NAME_BYTES + CLUSTER_BY_BYTES + 64];
+    uint8_t bytes[GROUP_NAME_BYTES + CLUSTER_BY_BYTES + 64];
     char by[CLUSTER_BY_BYTES];
 
     snprintf(by, sizeof by, "%s", before->asked->by);

@@ -31,7 +31,7 @@ struct gathering;
 /* One node that is asked. */
 struct part {
     struct gathering *gathering;
-    char name[REPLICA_NAME_BYTES];
+    char name[GROUP_NAME_BYTES];
     bool arbiter, self;
     bool over;
     Mha__ControlReply *reply; /* its own copy; NULL: none */
@@ -46,7 +46,7 @@ struct gathering {
     Mha__ControlRequest *asked; /* a copy; PURPOSE_SWITCHOVER */
     struct local_check *local;
     unsigned count;
-    struct part parts[REPLICA_TOLD_MAX];
+    struct part parts[GROUP_TOLD_MAX];
 };
 
 /* One more who waits for the look that is under way for observers. */
@@ -116,7 +116,7 @@ static void on_answered(void *context, const Mha__ControlReply *reply)
     part->over = true;
 }
 
-static struct part *add_part(struct gathering *gathering, const struct replica_member *member)
+static struct part *add_part(struct gathering *gathering, const struct group_member *member)
 {
     struct part *part = &gathering->parts[gathering->count++];
 
@@ -141,7 +141,7 @@ static void ask_self(struct gathering *gathering, struct part *part, bool switch
     snprintf(part->trouble, sizeof part->trouble, "the agent is out of memory");
 }
 
-static void ask_other(struct gathering *gathering, struct part *part, const struct replica_member *member,
+static void ask_other(struct gathering *gathering, struct part *part, const struct group_member *member,
                       bool switchover)
 {
     struct agent *agent = gathering->checks->agent;
@@ -155,8 +155,8 @@ static void ask_other(struct gathering *gathering, struct part *part, const stru
     request.check = &check;
     if (!member->connected)
         snprintf(part->trouble, sizeof part->trouble, "%s", member->trouble);
-    else if (!replica_formed(agent->replica))
-        snprintf(part->trouble, sizeof part->trouble, "%s", replica_forming(agent->replica));
+    else if (!group_formed(agent->group))
+        snprintf(part->trouble, sizeof part->trouble, "%s", group_forming(agent->group));
     else if (forward_send(gathering->checks->forwards, member->id, &request, answer_us(gathering),
                           on_answered, part))
         return;
@@ -197,14 +197,14 @@ static bool has_two_keys(const struct agent *agent, const char *name)
     uint64_t fingerprints[KEYRING_KEYS_MAX];
     size_t count;
 
-    return replica_member_keys(agent->replica, name, fingerprints, &count) && count > 1;
+    return group_member_keys(agent->group, name, fingerprints, &count) && count > 1;
 }
 
 static void compare(const struct gathering *gathering, struct findings *out)
 {
     struct agent *agent = gathering->checks->agent;
     const struct agent_settings *settings = agent->settings;
-    struct compare_node nodes[REPLICA_TOLD_MAX];
+    struct compare_node nodes[GROUP_TOLD_MAX];
     struct compare_input input = {.count = gathering->count,
                                   .nodes = nodes,
                                   .primary = "",
@@ -314,7 +314,7 @@ static void finish_round(struct gathering *gathering)
 static void finish_switchover(struct gathering *gathering)
 {
     struct findings findings = {0};
-    char error[TROUBLE_BYTES + REPLICA_NAME_BYTES] = "";
+    char error[TROUBLE_BYTES + GROUP_NAME_BYTES] = "";
 
     take_findings(gathering, &findings);
     for (unsigned i = 0; i < gathering->count; i++) {
@@ -363,7 +363,7 @@ static struct gathering *begin(struct checks *checks, const struct asker *asker,
     return NULL;
 }
 
-static void ask(struct gathering *gathering, const struct replica_member *member, bool switchover,
+static void ask(struct gathering *gathering, const struct group_member *member, bool switchover,
                 uint64_t target)
 {
     struct part *part = add_part(gathering, member);
@@ -378,7 +378,7 @@ static void ask(struct gathering *gathering, const struct replica_member *member
 
 static int by_name(const void *a, const void *b)
 {
-    const struct replica_member *left = a, *right = b;
+    const struct group_member *left = a, *right = b;
 
     return strcmp(left->name, right->name);
 }
@@ -387,12 +387,12 @@ static int by_name(const void *a, const void *b)
  * depend on who is asked. */
 static void ask_members(struct gathering *gathering, bool all, uint64_t other, bool switchover)
 {
-    struct replica *replica = gathering->checks->agent->replica;
-    struct replica_member members[REPLICA_TOLD_MAX];
-    unsigned told = replica_member_count(replica), count = 0;
+    struct raft_group *group = gathering->checks->agent->group;
+    struct group_member members[GROUP_TOLD_MAX];
+    unsigned told = group_member_count(group), count = 0;
 
-    for (unsigned i = 0; i < told && i < REPLICA_TOLD_MAX; i++) {
-        replica_member(replica, i, &members[count]);
+    for (unsigned i = 0; i < told && i < GROUP_TOLD_MAX; i++) {
+        group_member(group, i, &members[count]);
         if (all || members[count].self || (other && members[count].id == other))
             count++;
     }

@@ -30,11 +30,11 @@ void donor_ask(struct donor *donor, const char *name, unsigned rate_mb)
     struct agent *agent = donor->agent;
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     Mha__DonateRequest donate = MHA__DONATE_REQUEST__INIT;
-    struct replica_member member;
+    struct group_member member;
     char why[256];
 
     if (!agent_member_named(agent, name, &member))
-        member = (struct replica_member){0};
+        member = (struct group_member){0};
     donate.to = (char *)agent->settings->group.node;
     donate.rate_mb = rate_mb;
     request.body_case = MHA__CONTROL_REQUEST__BODY_DONATE;

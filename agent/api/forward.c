@@ -8,12 +8,12 @@
 static bool send_message(struct agent *agent, uint64_t to, const Mha__AgentMessage *message)
 {
     size_t size = mha__agent_message__get_packed_size(message);
-    uint8_t *bytes = size <= REPLICA_APPLICATION_BYTES_MAX ? malloc(size ? size : 1) : NULL;
+    uint8_t *bytes = size <= GROUP_APPLICATION_BYTES_MAX ? malloc(size ? size : 1) : NULL;
 
     if (!bytes)
         return false;
     mha__agent_message__pack(message, bytes);
-    replica_send(agent->replica, to, bytes, size);
+    group_send(agent->group, to, bytes, size);
     free(bytes);
     return true;
 }

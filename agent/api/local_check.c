@@ -13,7 +13,7 @@
 #include "agent/db/catalogue.h"
 #include "agent/vip/place.h"
 #include "common/base/clock.h"
-#include "common/replica/facts.h"
+#include "common/group/facts.h"
 
 #define REACH_US 2000000u
 
@@ -229,7 +229,7 @@ static void judge_vip(struct local_check *check)
 
 static void judge_program(struct local_check *check)
 {
-    const char *why = replica_cannot_apply(check->agent->replica);
+    const char *why = group_cannot_apply(check->agent->group);
 
     if (why[0])
         findings_add(&check->findings, "", true, FINDING_PROGRAM_CANNOT_APPLY,
@@ -309,11 +309,11 @@ static void answer(struct local_check *check)
     Mha__CheckFacts facts = MHA__CHECK_FACTS__INIT;
     Mha__VipState vip = MHA__VIP_STATE__INIT;
     struct vip_place place;
-    struct replica_facts told = {0};
+    struct group_facts told = {0};
     struct text settings = {0};
     char vip_text[VIP_ADDRESS_BYTES + VIP_INTERFACE_BYTES + 16];
 
-    replica_tell_facts(agent->replica, check->regular ? NULL : agent->settings->data_dir, &told, &facts);
+    group_tell_facts(agent->group, check->regular ? NULL : agent->settings->data_dir, &told, &facts);
     agent_settings_tell_now(agent->settings, &agent->step.input.settings, agent->config_path, &settings);
     facts.node = (char *)agent->settings->group.node;
     facts.server_id = check->server_id;

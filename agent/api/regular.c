@@ -24,7 +24,7 @@ bool regular_begin_round(struct regular *regular)
     uint64_t now_us = clock_now_us(), news = news_of(&agent->step.input);
     uint64_t pause_us = regular->lasting.seen.count ? ROUND_WITH_FINDINGS_US : ROUND_US;
 
-    if (!replica_formed(agent->replica) || agent->step.stopping ||
+    if (!group_formed(agent->group) || agent->step.stopping ||
         (news == regular->news && now_us < regular->began_us + pause_us))
         return false;
     regular->began_us = now_us;

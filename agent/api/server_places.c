@@ -25,14 +25,14 @@ static bool leads_here(const struct agent *agent, const struct server_place *pla
 
 void server_places_check(const struct agent *agent, uint64_t only, struct findings *out)
 {
-    struct server_place places[REPLICA_TOLD_MAX];
-    uint64_t ids[REPLICA_TOLD_MAX];
-    unsigned count = 0, told = replica_member_count(agent->replica);
+    struct server_place places[GROUP_TOLD_MAX];
+    uint64_t ids[GROUP_TOLD_MAX];
+    unsigned count = 0, told = group_member_count(agent->group);
 
-    for (unsigned i = 0; i < told && count < REPLICA_TOLD_MAX; i++) {
-        struct replica_member member;
+    for (unsigned i = 0; i < told && count < GROUP_TOLD_MAX; i++) {
+        struct group_member member;
         const Mha__NodeReport *report;
-        replica_member(agent->replica, i, &member);
+        group_member(agent->group, i, &member);
         report = member.arbiter ? NULL : report_of(agent, member.id);
         ids[count] = member.id;
         places[count++] = (struct server_place){.node = member.name,

@@ -4,7 +4,7 @@
 #include "agent/api/api.h"
 #include "agent/api/config.h"
 #include "agent/api/lasting.h"
-#include "common/replica/facts.h"
+#include "common/group/facts.h"
 
 /* Asked seldom: some file systems take their time over that, and heartbeats wait. */
 #define DISK_LOOK_US 60000000u
@@ -13,9 +13,9 @@ struct status_storage {
     Mha__StatusReply reply; /* first: api_status_free casts back */
     Mha__NodeStatus nodes[POLICY_NODES_MAX];
     Mha__NodeStatus *pointers[POLICY_NODES_MAX];
-    struct replica_stranger strangers[REPLICA_STRANGERS_MAX];
-    Mha__Stranger stranger_messages[REPLICA_STRANGERS_MAX];
-    Mha__Stranger *stranger_pointers[REPLICA_STRANGERS_MAX];
+    struct group_stranger strangers[GROUP_STRANGERS_MAX];
+    Mha__Stranger stranger_messages[GROUP_STRANGERS_MAX];
+    Mha__Stranger *stranger_pointers[GROUP_STRANGERS_MAX];
     struct config_status config;
     char changing[256];
     char summary[512];
@@ -83,10 +83,10 @@ static void fill_verdict(const struct agent *agent, struct status_storage *stora
 static void fill_members(struct agent *agent, struct status_storage *storage)
 {
     uint64_t now_us = agent->step.input.now_us;
-    unsigned count = replica_strangers(agent->replica, storage->strangers, REPLICA_STRANGERS_MAX);
+    unsigned count = group_strangers(agent->group, storage->strangers, GROUP_STRANGERS_MAX);
 
     for (unsigned i = 0; i < count; i++) {
-        const struct replica_stranger *stranger = &storage->strangers[i];
+        const struct group_stranger *stranger = &storage->strangers[i];
         Mha__Stranger *out = &storage->stranger_messages[i];
         mha__stranger__init(out);
         out->id = stranger->id;
@@ -100,18 +100,18 @@ static void fill_members(struct agent *agent, struct status_storage *storage)
     storage->reply.n_strangers = count;
     storage->reply.strangers = storage->stranger_pointers;
     storage->reply.changing =
-        (char *)replica_changing(agent->replica, storage->changing, sizeof storage->changing);
-    storage->reply.removed = (char *)replica_removed(agent->replica);
+        (char *)group_changing(agent->group, storage->changing, sizeof storage->changing);
+    storage->reply.removed = (char *)group_removed(agent->group);
 }
 
 static void fill_host(struct agent *agent, Mha__StatusReply *out)
 {
-    struct replica_stalls stalls = replica_stalls(agent->replica);
+    struct group_stalls stalls = group_stalls(agent->group);
     uint64_t now_us = agent->step.input.now_us;
 
     if (!agent->disk_looked_us || now_us >= agent->disk_looked_us + DISK_LOOK_US) {
         agent->disk_looked_us = now_us;
-        agent->disk_known = replica_disk_free(agent->settings->data_dir, &agent->disk_free_mb);
+        agent->disk_known = group_disk_free(agent->settings->data_dir, &agent->disk_free_mb);
     }
     out->machine_stalls = stalls.machine;
     out->disk_stalls = stalls.disk;
@@ -133,7 +133,7 @@ Mha__StatusReply *api_status_make(struct agent *agent)
     storage->reply.self = (char *)agent->settings->group.node;
     storage->reply.term = agent->raft.term;
     storage->reply.leader = (char *)"";
-    storage->reply.formed = replica_formed(agent->replica);
+    storage->reply.formed = group_formed(agent->group);
     storage->reply.vip = (char *)agent->settings->vip_address;
     storage->reply.vip_holder = (char *)"";
     storage->reply.applied_index = agent->applied_index;
@@ -149,10 +149,10 @@ Mha__StatusReply *api_status_make(struct agent *agent)
     storage->reply.nodes = storage->pointers;
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
-        struct replica_member member;
+        struct group_member member;
         fill_node(input, node, &storage->nodes[i]);
         storage->pointers[i] = &storage->nodes[i];
-        replica_member(agent->replica, i, &member);
+        group_member(agent->group, i, &member);
         storage->nodes[i].address = (char *)member.address;
         if (!node->self && !storage->nodes[i].reachable && member.trouble[0])
             storage->nodes[i].health = (char *)member.trouble;
@@ -169,7 +169,7 @@ Mha__StatusReply *api_status_make(struct agent *agent)
     fill_members(agent, storage);
     fill_host(agent, &storage->reply);
     policy_summary(input, storage->summary, sizeof storage->summary);
-    storage->reply.summary = (char *)(!storage->reply.formed      ? replica_forming(agent->replica)
+    storage->reply.summary = (char *)(!storage->reply.formed      ? group_forming(agent->group)
                                       : storage->reply.removed[0] ? storage->reply.removed
                                                                   : storage->summary);
     if (!storage->reply.state) {

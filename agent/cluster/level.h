@@ -11,7 +11,7 @@
  * program may be put back; afterwards an older one is refused.
  *   - It never goes back.
  *   - A program that meets what it does not know goes on voting and storing, holds no power, and says why
- *     (replica_cannot_apply, policy_stand_back).
+ *     (group_cannot_apply, policy_stand_back).
  *
  * To add something to cluster.proto's commands or state: give it the next level if LEVEL_NEWEST is released
  * already, name it below, and write it only from that level on; what a guard in state.c means for all may

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/base/config.h"
-#include "common/replica/membership.h"
+#include "common/group/membership.h"
 
 #define ANOTHER_CODE "make another one on %s: mhactl invite%s"
 
@@ -42,7 +42,7 @@ static bool judge_code(const struct admission *admission, const struct admission
 /* Is it somebody who can be a member? */
 static bool judge_host(const struct admission_cluster *cluster, const Mha__JoinRequest *asked, char *error)
 {
-    char host[REPLICA_ADDRESS_BYTES];
+    char host[GROUP_ADDRESS_BYTES];
     unsigned port;
 
     if (asked->version != ADMISSION_VERSION)
@@ -51,13 +51,13 @@ static bool judge_host(const struct admission_cluster *cluster, const Mha__JoinR
             "mhactl there (%.20s) speaks version %u of joining, and %s version %d; install the same version "
             "on both",
             asked->program_version, asked->version, cluster->self, ADMISSION_VERSION);
-    else if (strlen(asked->name) >= REPLICA_NAME_BYTES || !replica_name_valid(asked->name))
+    else if (strlen(asked->name) >= GROUP_NAME_BYTES || !group_name_valid(asked->name))
         snprintf(error, ADMISSION_TEXT_BYTES,
                  "\"%.80s\" cannot be a node's name: use letters, digits, \"_\", \".\" and \"-\", %d at "
                  "most; give "
                  "one with --node",
-                 asked->name, REPLICA_NAME_BYTES - 1);
-    else if (strlen(asked->address) >= REPLICA_ADDRESS_BYTES ||
+                 asked->name, GROUP_NAME_BYTES - 1);
+    else if (strlen(asked->address) >= GROUP_ADDRESS_BYTES ||
              !config_parse_address(asked->address, host, sizeof host, &port) || port == 0)
         snprintf(error, ADMISSION_TEXT_BYTES, "\"%.80s\" is not an address at which members can reach a host",
                  asked->address);
@@ -76,7 +76,7 @@ static bool judge_place(const struct admission_cluster *cluster, const Mha__Join
     unsigned data = 0, arbiters = 0;
 
     for (unsigned i = 0; i < cluster->count; i++) {
-        const struct replica_member *member = &cluster->members[i];
+        const struct group_member *member = &cluster->members[i];
         bool same_name = strcmp(member->name, asked->name) == 0;
         bool same_address = strcmp(member->address, asked->address) == 0;
         if (same_name && same_address && member->arbiter == asked->arbiter && !member->self)
@@ -109,7 +109,7 @@ bool admission_judge(struct admission *admission, const struct admission_cluster
                      const Mha__JoinRequest *asked, const char *from, uint64_t now_us,
                      char error[ADMISSION_TEXT_BYTES])
 {
-    char host[REPLICA_ADDRESS_BYTES];
+    char host[GROUP_ADDRESS_BYTES];
     unsigned port;
 
     if (!config_parse_address(from, host, sizeof host, &port))

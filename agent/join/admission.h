@@ -10,8 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "common/group/group.h"
 #include "common/net/net.h"
-#include "common/replica/replica.h"
 #include "join.pb-c.h"
 
 #define ADMISSION_VALID_US (15 * 60 * 1000000ull)
@@ -22,8 +22,8 @@
 struct admission {
     bool arbiter; /* else a database host */
     uint64_t begun_us;
-    char host[REPLICA_ADDRESS_BYTES]; /* its address, without the port; "": nobody has come yet */
-    char name[REPLICA_NAME_BYTES];    /* as it calls itself */
+    char host[GROUP_ADDRESS_BYTES]; /* its address, without the port; "": nobody has come yet */
+    char name[GROUP_NAME_BYTES];    /* as it calls itself */
 };
 
 /* What there is already. */
@@ -33,7 +33,7 @@ struct admission_cluster {
     bool accounts_per_node;
     unsigned data_most;
     unsigned count;
-    const struct replica_member *members;
+    const struct group_member *members;
 };
 
 /* false: `error` says why not, and what to do. true: the code is that host's from now on. `from` is its

@@ -119,7 +119,7 @@ static void answer_text(struct net_conn *conn, const char *error, bool again)
 /* Neither key alone is sure to reach every member then. */
 static bool key_is_being_replaced(const struct agent *agent)
 {
-    return replica_keyring(agent->replica)->count > 1;
+    return group_keyring(agent->group)->count > 1;
 }
 
 static void give_settings(const struct invited *invited, struct net_conn *conn)
@@ -196,8 +196,8 @@ static void ask_leader(const struct invited *invited, struct net_conn *conn, Mha
 /* Does another identity present itself in the name of a member? Then that one has lost its disk. */
 static bool replaces(const struct agent *agent, const char *name)
 {
-    struct replica_stranger strangers[REPLICA_STRANGERS_MAX];
-    unsigned count = replica_strangers(agent->replica, strangers, REPLICA_STRANGERS_MAX);
+    struct group_stranger strangers[GROUP_STRANGERS_MAX];
+    unsigned count = group_strangers(agent->group, strangers, GROUP_STRANGERS_MAX);
 
     for (unsigned i = 0; i < count; i++)
         if (strcmp(strangers[i].name, name) == 0 && strangers[i].replaces)
@@ -211,7 +211,7 @@ static void let_in(const struct invited *invited, struct net_conn *conn)
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     Mha__MemberRequest change = MHA__MEMBER_REQUEST__INIT;
     Mha__JoinReply reply = MHA__JOIN_REPLY__INIT;
-    struct replica_member member;
+    struct group_member member;
     bool there;
 
     agent_gather(agent);
@@ -233,17 +233,17 @@ static void let_in(const struct invited *invited, struct net_conn *conn)
 static bool judge(struct invited *invited, struct net_conn *conn, const Mha__JoinRequest *asked)
 {
     const struct agent *agent = invited->join->agent;
-    struct replica_member members[REPLICA_TOLD_MAX];
+    struct group_member members[GROUP_TOLD_MAX];
     struct admission_cluster cluster = {.self = agent->settings->group.node,
                                         .server_kind = agent->settings->database.kind->name,
                                         .accounts_per_node = db_accounts_per_node(&agent->settings->database),
                                         .data_most = AGENT_DATA_NODES_MAX,
-                                        .count = replica_member_count(agent->replica),
+                                        .count = group_member_count(agent->group),
                                         .members = members};
     char error[ADMISSION_TEXT_BYTES];
 
     for (unsigned i = 0; i < cluster.count; i++)
-        replica_member(agent->replica, i, &members[i]);
+        group_member(agent->group, i, &members[i]);
     if (admission_judge(&invited->admission, &cluster, asked, net_conn_peer_address(conn), clock_now_us(),
                         error))
         return true;
@@ -298,7 +298,7 @@ static void on_closed(void *context, struct net_conn *conn, const char *why)
 
 static void tell_address(const struct agent *agent, char *out, size_t size)
 {
-    const struct replica_settings *group = &agent->settings->group;
+    const struct group_settings *group = &agent->settings->group;
     size_t length;
 
     for (unsigned i = 0; i < group->node_count; i++)
@@ -336,12 +336,12 @@ void join_invite(struct join *join, const struct asker *asker, const Mha__Invite
     struct agent *agent = join->agent;
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
     Mha__Invitation invitation = MHA__INVITATION__INIT;
-    char text[INVITATION_TEXT_BYTES], address[REPLICA_ADDRESS_BYTES] = "";
+    char text[INVITATION_TEXT_BYTES], address[GROUP_ADDRESS_BYTES] = "";
     struct invited *invited;
     struct error err;
 
-    if (!replica_formed(agent->replica)) {
-        asker_reply_text(agent, asker, replica_forming(agent->replica), "");
+    if (!group_formed(agent->group)) {
+        asker_reply_text(agent, asker, group_forming(agent->group), "");
         return;
     }
     if (key_is_being_replaced(agent)) {

@@ -15,9 +15,9 @@ struct join_settings {
     char vip[VIP_ADDRESS_BYTES + 8];
     char agent_password[DB_TEXT_BYTES];
     char replication_password[DB_TEXT_BYTES];
-    struct replica_member members[REPLICA_TOLD_MAX];
-    Mha__JoinNode nodes[REPLICA_TOLD_MAX];
-    Mha__JoinNode *node_pointers[REPLICA_TOLD_MAX];
+    struct group_member members[GROUP_TOLD_MAX];
+    Mha__JoinNode nodes[GROUP_TOLD_MAX];
+    Mha__JoinNode *node_pointers[GROUP_TOLD_MAX];
     unsigned count;
     char why[ERROR_TEXT_BYTES];
     char values[SETTINGS_MAX][VALUE_BYTES];
@@ -40,9 +40,9 @@ add(struct join_settings *all, const char *name, const char *format, ...)
     all->setting_pointers[all->count++] = setting;
 }
 
-static void add_times(struct join_settings *all, const struct replica_settings *group)
+static void add_times(struct join_settings *all, const struct group_settings *group)
 {
-    const char *profile = replica_profile_name(group->heartbeat_us, group->election_us);
+    const char *profile = group_profile_name(group->heartbeat_us, group->election_us);
 
     if (profile) {
         add(all, "profile", "\"%s\"", profile);
@@ -89,11 +89,11 @@ static void add_passwords(struct join_settings *all, const struct db_settings *d
 
 static void add_members(struct join_settings *all, const struct agent *agent, Mha__JoinReply *reply)
 {
-    reply->n_nodes = replica_member_count(agent->replica);
+    reply->n_nodes = group_member_count(agent->group);
     reply->nodes = all->node_pointers;
     for (unsigned i = 0; i < reply->n_nodes; i++) {
-        struct replica_member *member = &all->members[i];
-        replica_member(agent->replica, i, member);
+        struct group_member *member = &all->members[i];
+        group_member(agent->group, i, member);
         mha__join_node__init(&all->nodes[i]);
         all->nodes[i].name = (char *)member->name;
         all->nodes[i].address = (char *)member->address;
@@ -121,7 +121,7 @@ struct join_settings *join_settings_new(struct agent *agent, bool arbiter, Mha__
     if (!all)
         return NULL;
     for (unsigned i = 0; i < NET_KEY_BYTES; i++)
-        snprintf(all->key + 2 * i, 3, "%02x", replica_keyring(agent->replica)->keys[0][i]);
+        snprintf(all->key + 2 * i, 3, "%02x", group_keyring(agent->group)->keys[0][i]);
     reply->cluster = (char *)settings->group.cluster;
     reply->key = all->key;
     add_members(all, agent, reply);

@@ -1,6 +1,6 @@
 /* codec.h - Raft's values as the protobuf messages of log.proto, and back.
  *
- * Shared by the log on disk (common/store) and the wire (common/replica). What comes from outside is never
+ * Shared by the log on disk (common/store) and the wire (common/group). What comes from outside is never
  * trusted: kinds are known ones, sizes within the limits of raft.h, and unpacking has a memory budget in
  * proportion to the input, so that a small hostile input cannot ask for much. */
 #ifndef MHA_STORE_CODEC_H

@@ -21,7 +21,7 @@
 #include "agent/cluster/state.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
-#include "common/replica/replica.h"
+#include "common/group/group.h"
 
 #define MEMBERS 3
 #define PORT 7421
@@ -33,7 +33,7 @@
 struct member {
     char name[8];
     struct event_base *base;
-    struct replica *replica;
+    struct raft_group *group;
     struct cluster_state state;
 
     /* of the leader */
@@ -125,7 +125,7 @@ static void propose(struct member *member)
     uint64_t now_us = clock_now_us(), index;
     struct error err;
 
-    if (replica_propose(member->replica, &now_us, sizeof now_us, &index, &err) != ERR_OK)
+    if (group_propose(member->group, &now_us, sizeof now_us, &index, &err) != ERR_OK)
         fail("a command is refused", err.text);
 }
 
@@ -185,10 +185,10 @@ static enum error_code on_apply(void *context, uint64_t index, uint64_t term, co
 
 static bool all_connected(const struct member *member)
 {
-    struct replica_member other;
+    struct group_member other;
 
-    for (unsigned i = 0; i < replica_member_count(member->replica); i++) {
-        replica_member(member->replica, i, &other);
+    for (unsigned i = 0; i < group_member_count(member->group); i++) {
+        group_member(member->group, i, &other);
         if (!other.connected)
             return false;
     }
@@ -200,7 +200,7 @@ static void on_changed(void *context)
     struct member *member = context;
     struct raft_status status;
 
-    replica_status(member->replica, &status);
+    group_status(member->group, &status);
     if (member->term != 0 && !member->finished && (status.role != RAFT_LEADER || status.term != member->term))
         fail("the leadership moved while it was measured", "the machine is too busy");
     if (member->term != 0 || !status.ready || !all_connected(member))
@@ -232,15 +232,15 @@ static void on_fatal(void *context, const char *why)
 /* On an address of 127.0.0.0/8 that nobody else has. */
 static void run_member(const char *dir, pid_t parent, unsigned own)
 {
-    static const struct replica_callbacks callbacks = {.apply = on_apply,
-                                                       .changed = on_changed,
-                                                       .message = on_message,
-                                                       .fatal = on_fatal,
-                                                       .pack_state = on_pack_state,
-                                                       .restore_state = on_restore_state};
+    static const struct group_callbacks callbacks = {.apply = on_apply,
+                                                     .changed = on_changed,
+                                                     .message = on_message,
+                                                     .fatal = on_fatal,
+                                                     .pack_state = on_pack_state,
+                                                     .restore_state = on_restore_state};
     static const uint8_t key[NET_KEY_BYTES] = {7};
     static struct member member;
-    struct replica_node nodes[MEMBERS];
+    struct group_node nodes[MEMBERS];
     char path[4096];
     struct net *net;
     struct error err;
@@ -260,15 +260,15 @@ static void run_member(const char *dir, pid_t parent, unsigned own)
         fail("no memory", "");
     if (net_listen(net, nodes[own].address, &err) != ERR_OK)
         fail("cannot listen", err.text);
-    const struct replica_config config = {.cluster = "bench",
-                                          .name = nodes[own].name,
-                                          .key = key,
-                                          .data_dir = path,
-                                          .heartbeat_us = HEARTBEAT_US,
-                                          .election_us = ELECTION_US,
-                                          .node_count = MEMBERS,
-                                          .nodes = nodes};
-    if (replica_open(member.base, net, &config, &callbacks, &member, &member.replica, &err) != ERR_OK)
+    const struct group_config config = {.cluster = "bench",
+                                        .name = nodes[own].name,
+                                        .key = key,
+                                        .data_dir = path,
+                                        .heartbeat_us = HEARTBEAT_US,
+                                        .election_us = ELECTION_US,
+                                        .node_count = MEMBERS,
+                                        .nodes = nodes};
+    if (group_open(member.base, net, &config, &callbacks, &member, &member.group, &err) != ERR_OK)
         fail("a member does not start", err.text);
     event_base_dispatch(member.base);
     exit(member.finished ? 0 : 1);

@@ -56,7 +56,7 @@ def test_stores_are_looked_at(cluster):
 
 
 LOG_BYTES_MAX = 1024 * 1024
-ENTRIES = 256  # REPLICA_COMPACT_ENTRIES of common/replica/replica.h
+ENTRIES = 256  # GROUP_COMPACT_ENTRIES of common/group/group.h
 
 
 def log_bytes(node):

@@ -12,7 +12,7 @@
 #include "agent/settings.h"
 #include "arbiter/settings.h"
 #include "common/base/config_text.h"
-#include "common/replica/membership.h"
+#include "common/group/membership.h"
 #include "tests/fuzz/fuzz.h"
 #include "vipd/settings.h"
 
@@ -77,22 +77,22 @@ static void check_error(enum error_code code, const struct error *err, const cha
                "and a remedy");
 }
 
-static void check_group(const struct replica_settings *group)
+static void check_group(const struct group_settings *group)
 {
     unsigned voters = 0, arbiters = 0;
     bool found = false;
 
-    FUZZ_CHECK(replica_name_valid(group->cluster) && replica_name_valid(group->node), "names are valid");
+    FUZZ_CHECK(group_name_valid(group->cluster) && group_name_valid(group->node), "names are valid");
     FUZZ_CHECK(group->heartbeat_us >= 1000 && group->heartbeat_us <= group->election_us / 3 &&
                    group->election_us >= 30000 && group->election_us <= 60000000,
                "the times are such as raft takes");
-    FUZZ_CHECK(group->node_count > 0 && group->node_count <= REPLICA_NODES_MAX, "the nodes are bounded");
+    FUZZ_CHECK(group->node_count > 0 && group->node_count <= GROUP_NODES_MAX, "the nodes are bounded");
     for (unsigned i = 0; i < group->node_count; i++) {
-        const struct replica_node *node = &group->nodes[i];
+        const struct group_node *node = &group->nodes[i];
         voters++;
         arbiters += node->arbiter;
         found = found || strcmp(node->name, group->node) == 0;
-        FUZZ_CHECK(replica_name_valid(node->name), "a node's name is valid");
+        FUZZ_CHECK(group_name_valid(node->name), "a node's name is valid");
         for (unsigned j = 0; j < i; j++)
             FUZZ_CHECK(strcmp(node->name, group->nodes[j].name) != 0 &&
                            strcmp(node->address, group->nodes[j].address) != 0,

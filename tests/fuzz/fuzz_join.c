@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "agent/join/admission.h"
+#include "common/group/membership.h"
 #include "common/net/invitation.h"
-#include "common/replica/membership.h"
 #include "tests/fuzz/fuzz.h"
 
 static const char *const words[] = {
@@ -42,7 +42,7 @@ static void check_code(const uint8_t *data, size_t size)
 
 static void check_request(uint8_t control, const Mha__JoinRequest *asked)
 {
-    const struct replica_member members[] = {
+    const struct group_member members[] = {
         {.id = 1, .name = "db1", .address = "192.0.2.11:7420", .self = true},
         {.id = 2, .name = "arb", .address = "192.0.2.13:7420", .arbiter = true},
     };
@@ -60,7 +60,7 @@ static void check_request(uint8_t control, const Mha__JoinRequest *asked)
         FUZZ_CHECK(!admission.host[0], "and has not taken the code");
         return;
     }
-    FUZZ_CHECK(replica_name_valid(admission.name) && strcmp(admission.name, "db1") != 0, "a name of its own");
+    FUZZ_CHECK(group_name_valid(admission.name) && strcmp(admission.name, "db1") != 0, "a name of its own");
     FUZZ_CHECK(asked->arbiter == admission.arbiter, "as what the code says");
     FUZZ_CHECK(!admission_judge(&admission, &cluster, asked, "192.0.2.14:40000", 3000, error),
                "a code is for one host");

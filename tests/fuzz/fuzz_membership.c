@@ -1,9 +1,9 @@
-/* What entries and snapshots hold (common/replica/wire.h). fuzz: runs=60000 max_len=4096
+/* What entries and snapshots hold (common/group/wire.h). fuzz: runs=60000 max_len=4096
  *
  * The first byte says whether a membership or a snapshot follows. What is accepted survives packing. */
 #include <string.h>
 
-#include "common/replica/wire.h"
+#include "common/group/wire.h"
 #include "log.pb-c.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -25,7 +25,7 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t max_size, unsi
 
 static void check_membership(const uint8_t *data, size_t size)
 {
-    struct replica_membership membership, again;
+    struct group_membership membership, again;
     struct raft_membership raft;
     struct wire_bytes bytes;
     struct error err;
@@ -33,11 +33,11 @@ static void check_membership(const uint8_t *data, size_t size)
     if (wire_unpack_membership(data, size, &membership, &err) != ERR_OK)
         return;
     FUZZ_CHECK(membership.count > 0 && membership.count <= RAFT_MEMBERS_MAX, "its size is within the bounds");
-    replica_membership_to_raft(&membership, &raft);
+    group_membership_to_raft(&membership, &raft);
     for (unsigned i = 0; i < raft.count; i++) {
         FUZZ_CHECK(raft.members[i].id != 0 && (i == 0 || raft.members[i].id > raft.members[i - 1].id),
                    "ids ascend");
-        FUZZ_CHECK(replica_membership_by_id(&membership, raft.members[i].id) == &membership.members[i],
+        FUZZ_CHECK(group_membership_by_id(&membership, raft.members[i].id) == &membership.members[i],
                    "a member is found by its id");
     }
     FUZZ_CHECK(wire_pack_membership(&membership, &bytes, &err) == ERR_OK, "it packs");

@@ -1,10 +1,10 @@
-/* Frames of other members (common/replica/wire.h). fuzz: runs=60000 max_len=8192
+/* Frames of other members (common/group/wire.h). fuzz: runs=60000 max_len=8192
  *
  * What is accepted is within every bound that wire.h promises, and packing it and unpacking that gives the
  * same value. */
 #include <string.h>
 
-#include "common/replica/wire.h"
+#include "common/group/wire.h"
 #include "peer.pb-c.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -25,14 +25,14 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t max_size, unsi
     return fuzz_mutate_message(&mha__peer_frame__descriptor, words, data, size, max_size, seed);
 }
 
-static void check_membership(const struct replica_membership *membership)
+static void check_membership(const struct group_membership *membership)
 {
     FUZZ_CHECK(membership->count <= RAFT_MEMBERS_MAX, "a membership has at most RAFT_MEMBERS_MAX members");
     for (unsigned i = 0; i < membership->count; i++) {
-        const struct replica_membership_member *member = &membership->members[i];
+        const struct group_membership_member *member = &membership->members[i];
         FUZZ_CHECK(member->id != 0 && (i == 0 || member->id > membership->members[i - 1].id), "ids ascend");
-        FUZZ_CHECK(replica_name_valid(member->name), "names are valid");
-        FUZZ_CHECK(replica_membership_by_name(membership, member->name) == member, "names are unique");
+        FUZZ_CHECK(group_name_valid(member->name), "names are valid");
+        FUZZ_CHECK(group_membership_by_name(membership, member->name) == member, "names are unique");
         FUZZ_CHECK(memchr(member->address, '\0', sizeof member->address), "addresses end");
     }
 }

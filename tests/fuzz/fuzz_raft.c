@@ -8,8 +8,8 @@
 #include <setjmp.h>
 #include <string.h>
 
+#include "common/group/wire.h"
 #include "common/raft/internal.h"
-#include "common/replica/wire.h"
 #include "peer.pb-c.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -62,12 +62,12 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t max_size, unsi
 
 static bool decode_membership(const void *data, size_t size, struct raft_membership *out)
 {
-    struct replica_membership membership;
+    struct group_membership membership;
     struct error err;
 
     if (wire_unpack_membership(data, size, &membership, &err) != ERR_OK)
         return false;
-    replica_membership_to_raft(&membership, out);
+    group_membership_to_raft(&membership, out);
     return true;
 }
 
@@ -78,7 +78,7 @@ static bool decode_snapshot(const void *data, size_t size, struct raft_membershi
 
     if (wire_unpack_snapshot(data, size, &snapshot, &err) != ERR_OK)
         return false;
-    replica_membership_to_raft(&snapshot.membership, out);
+    group_membership_to_raft(&snapshot.membership, out);
     wire_free_snapshot(&snapshot);
     return true;
 }
@@ -187,7 +187,7 @@ static void step(bool disk_is_quick)
 /* The owner has applied all that is committed, and saved a snapshot of it. */
 static void compact(void)
 {
-    static const struct replica_membership_member member = {
+    static const struct group_membership_member member = {
         .id = SELF, .name = "self", .address = "192.0.2.1:7400", .voter = true};
     struct wire_snapshot snapshot = {
         .last_index = w.commit, .state = (const uint8_t *)"state", .state_size = 5};
@@ -198,7 +198,7 @@ static void compact(void)
     if (!last)
         return;
     snapshot.last_term = last->term;
-    FUZZ_CHECK(replica_membership_add(&snapshot.membership, &member, &err) == ERR_OK &&
+    FUZZ_CHECK(group_membership_add(&snapshot.membership, &member, &err) == ERR_OK &&
                    wire_pack_snapshot(&snapshot, &bytes, &err) == ERR_OK,
                "a snapshot can be made");
     struct raft_snapshot taken = {snapshot.last_index, snapshot.last_term, bytes.data, bytes.size};

@@ -19,7 +19,7 @@ void *agent_save(struct cluster *cluster, unsigned host, size_t *size);
 void agent_restored(struct cluster *cluster, unsigned host, uint64_t index, const void *state, size_t size);
 void agent_wiped(struct cluster *cluster, unsigned host); /* while it is down */
 void agent_wake(struct cluster *cluster, unsigned host);  /* a step in this turn of its loop */
-/* After an input to raft. One of the agent's own wakes it only if that was news, as in common/replica. */
+/* After an input to raft. One of the agent's own wakes it only if that was news, as in common/group. */
 void agent_observed(struct cluster *cluster, unsigned host, const struct raft_status *status);
 
 /* From the worker, vipd and the server's start command. */

@@ -396,7 +396,7 @@ bool disk_write(struct world *world, unsigned i, const struct raft_output *out, 
     if (!disk->behind && !append(world, i, write, outcome))
         return false;
     if (write->appended && disk->syncing && disk->sync_began_us == world->now_us)
-        disk->sync_covers = write->number; /* as common/replica syncs at the end of a loop turn */
+        disk->sync_covers = write->number; /* as common/group syncs at the end of a loop turn */
     return disk_go_on(world, i, outcome);
 }
 

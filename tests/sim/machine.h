@@ -1,5 +1,5 @@
 /* machine.h - the model of what a log is for: a state machine that is the chain of the commands applied, and
- * the bytes of memberships and snapshots (log.proto), as common/replica has them. */
+ * the bytes of memberships and snapshots (log.proto), as common/group has them. */
 #ifndef MHA_SIM_MACHINE_H
 #define MHA_SIM_MACHINE_H
 

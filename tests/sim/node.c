@@ -1,4 +1,4 @@
-/* A node's life: the owner's side of the contract in raft.h, in the order of common/replica/engine.c, step by
+/* A node's life: the owner's side of the contract in raft.h, in the order of common/group/engine.c, step by
  * step, any of which may be the last. */
 #include <assert.h>
 #include <inttypes.h>

@@ -14,7 +14,7 @@ void world_node_tick(struct world *world, unsigned i)
     world_carry_out(world, i);
 }
 
-/* As common/replica does: what there is no room for, beside all that this turn has brought, is not taken.
+/* As common/group does: what there is no room for, beside all that this turn has brought, is not taken.
  * false: nothing comes of the input. */
 static bool reserve(struct world *world, unsigned i, const struct raft_entry *entries, unsigned count)
 {

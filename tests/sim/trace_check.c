@@ -9,8 +9,8 @@
 
 #include "agent/cluster/trace.h"
 #include "common/base/trace.h"
+#include "common/group/group.h"
 #include "common/raft/trace.h"
-#include "common/replica/replica.h"
 #include "tests/sim/machine.h"
 
 /* What the code says should come next. */
@@ -144,7 +144,7 @@ static void feed_raft(struct check *check, struct member *member, uint64_t now_u
     const char *what = words->count > 1 ? words->list[1].key : "";
     check->report->raft_inputs += strcmp(what, "->") != 0;
     struct raft_trace_codec codecs[] = {
-        replica_trace_codec,
+        group_trace_codec,
         {.name = "model",
          .decode_membership = machine_decode_membership,
          .decode_snapshot = machine_decode_snapshot},

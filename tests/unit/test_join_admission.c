@@ -7,7 +7,7 @@
 
 #define NOW_US 5000000000ull
 
-static struct replica_member members[8];
+static struct group_member members[8];
 static struct admission_cluster cluster;
 static Mha__JoinRequest request;
 static char error[ADMISSION_TEXT_BYTES];
@@ -16,7 +16,7 @@ static void add(const char *name, const char *address, bool arbiter)
 {
     unsigned i = cluster.count++;
 
-    members[i] = (struct replica_member){
+    members[i] = (struct group_member){
         .id = i + 1, .name = name, .address = address, .arbiter = arbiter, .self = i == 0};
 }
 

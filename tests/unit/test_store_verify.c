@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/replica/verify.h"
-#include "common/replica/wire.h"
+#include "common/group/verify.h"
+#include "common/group/wire.h"
 #include "common/store/verify.h"
 #include "store_model.h"
 
@@ -151,12 +151,12 @@ static void test_damage(void)
 static char text[4096];
 
 /* `on_errors`: what stood on the stream of complaints, else what was printed. */
-static enum replica_verify_result verify(const char *dir, bool on_errors)
+static enum group_verify_result verify(const char *dir, bool on_errors)
 {
     char *printed[2] = {NULL, NULL};
     size_t sizes[2];
     FILE *out = open_memstream(&printed[0], &sizes[0]), *errors = open_memstream(&printed[1], &sizes[1]);
-    enum replica_verify_result result = replica_verify_store(dir, out, errors);
+    enum group_verify_result result = group_verify_store(dir, out, errors);
 
     fclose(out);
     fclose(errors);
@@ -206,16 +206,16 @@ static void save(struct store *store, struct wire_snapshot *snapshot)
     free(bytes.data);
 }
 
-static void members(struct replica_membership *out, uint64_t id)
+static void members(struct group_membership *out, uint64_t id)
 {
-    struct replica_membership_member self = {
+    struct group_membership_member self = {
         .id = id, .name = "db1", .address = "192.0.2.1:7400", .voter = true};
-    struct replica_membership_member other = {
+    struct group_membership_member other = {
         .id = 77, .name = "arb", .address = "192.0.2.3:7400", .arbiter = true, .voter = true};
 
     memset(out, 0, sizeof *out);
-    CU_ASSERT_EQUAL(replica_membership_add(out, &self, NULL), ERR_OK);
-    CU_ASSERT_EQUAL(replica_membership_add(out, &other, NULL), ERR_OK);
+    CU_ASSERT_EQUAL(group_membership_add(out, &self, NULL), ERR_OK);
+    CU_ASSERT_EQUAL(group_membership_add(out, &other, NULL), ERR_OK);
 }
 
 static void append_entry(struct store *store, uint64_t index, uint64_t term, enum raft_entry_kind kind,
@@ -237,7 +237,7 @@ static void test_print(void)
 {
     char dir[128], line[160];
     struct wire_snapshot snapshot = {.last_index = 40, .last_term = 5};
-    struct replica_membership later;
+    struct group_membership later;
     struct wire_bytes bytes;
     struct store *store;
     uint64_t id;
@@ -246,7 +246,7 @@ static void test_print(void)
     make_path("print", dir);
     store = open_member(dir, &id);
     store_close(store);
-    CU_ASSERT_EQUAL(verify(dir, false), REPLICA_VERIFY_SOUND);
+    CU_ASSERT_EQUAL(verify(dir, false), GROUP_VERIFY_SOUND);
     CU_ASSERT(says("none: it is in no group yet"));
 
     store = open_member(dir, &id);
@@ -255,7 +255,7 @@ static void test_print(void)
     save(store, &snapshot);
     append_entry(store, 41, 6, RAFT_ENTRY_COMMAND, NULL);
     store_close(store);
-    CU_ASSERT_EQUAL(verify(dir, false), REPLICA_VERIFY_SOUND);
+    CU_ASSERT_EQUAL(verify(dir, false), GROUP_VERIFY_SOUND);
     snprintf(line, sizeof line, "db1 of cluster shop, identity %016llx", (unsigned long long)id);
     CU_ASSERT(says(line));
     CU_ASSERT(says("6, voted for arb (000000000000004d)"));
@@ -275,14 +275,14 @@ static void test_print(void)
     append_entry(store, 42, 6, RAFT_ENTRY_MEMBERSHIP, &bytes);
     free(bytes.data);
     store_close(store);
-    CU_ASSERT_EQUAL(verify(dir, false), REPLICA_VERIFY_SOUND);
+    CU_ASSERT_EQUAL(verify(dir, false), GROUP_VERIFY_SOUND);
     CU_ASSERT(says("of entry 42:"));
     CU_ASSERT(says("does not vote yet"));
 
     store = open_member(dir, &id);
     append_entry(store, 43, 6, RAFT_ENTRY_MEMBERSHIP, &(struct wire_bytes){(uint8_t *)"?", 1});
     store_close(store);
-    CU_ASSERT_EQUAL(verify(dir, true), REPLICA_VERIFY_DAMAGED);
+    CU_ASSERT_EQUAL(verify(dir, true), GROUP_VERIFY_DAMAGED);
     CU_ASSERT(says("entry 43"));
 }
 
@@ -300,7 +300,7 @@ static void test_contradiction(void)
     save(store, &snapshot);
     append_entry(store, 1, 9, RAFT_ENTRY_COMMAND, NULL); /* a term that the hard state never reached */
     store_close(store);
-    CU_ASSERT_EQUAL(verify(dir, true), REPLICA_VERIFY_DAMAGED);
+    CU_ASSERT_EQUAL(verify(dir, true), GROUP_VERIFY_DAMAGED);
     CU_ASSERT(says("contradict"));
     CU_ASSERT(says("move the directory away"));
 }
@@ -312,19 +312,19 @@ static void test_not_checked(void)
     uint64_t id;
 
     make_path("nothing", dir);
-    CU_ASSERT_EQUAL(verify(dir, true), REPLICA_VERIFY_NOT_CHECKED);
+    CU_ASSERT_EQUAL(verify(dir, true), GROUP_VERIFY_NOT_CHECKED);
     CU_ASSERT_EQUAL(mkdir(dir, 0700), 0);
-    CU_ASSERT_EQUAL(verify(dir, true), REPLICA_VERIFY_NOT_CHECKED);
+    CU_ASSERT_EQUAL(verify(dir, true), GROUP_VERIFY_NOT_CHECKED);
     CU_ASSERT(says("data_dir/CLUSTER"));
     snprintf(lock, sizeof lock, "%s/lock", dir);
     CU_ASSERT_EQUAL(access(lock, F_OK), -1); /* it made none */
 
     make_path("running", dir);
     store = open_member(dir, &id);
-    CU_ASSERT_EQUAL(verify(dir, true), REPLICA_VERIFY_NOT_CHECKED);
+    CU_ASSERT_EQUAL(verify(dir, true), GROUP_VERIFY_NOT_CHECKED);
     CU_ASSERT(says("a process uses this directory; stop it"));
     store_close(store);
-    CU_ASSERT_EQUAL(verify(dir, false), REPLICA_VERIFY_SOUND);
+    CU_ASSERT_EQUAL(verify(dir, false), GROUP_VERIFY_SOUND);
     store_close(open_member(dir, &id)); /* and it lets go of it */
 }
 

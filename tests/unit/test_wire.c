@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/replica/wire.h"
+#include "common/group/wire.h"
 #include "peer.pb-c.h"
 
 static uint64_t random_state;
@@ -17,7 +17,7 @@ static uint64_t random_next(void) /* xorshift64*: the same numbers on each run *
     return random_state * 2685821657736338717u;
 }
 
-static void make_membership(struct replica_membership *out)
+static void make_membership(struct group_membership *out)
 {
     static const uint64_t ids[] = {0xfedcba9876543210u, 7, 0x8000000000000000u};
     static const char *const names[] = {"db1", "db2", "tie"};
@@ -25,17 +25,17 @@ static void make_membership(struct replica_membership *out)
 
     memset(out, 0, sizeof *out);
     for (unsigned i = 0; i < 3; i++) {
-        struct replica_membership_member member = {.id = ids[i], .arbiter = i == 2, .voter = i != 1};
+        struct group_membership_member member = {.id = ids[i], .arbiter = i == 2, .voter = i != 1};
         strcpy(member.name, names[i]);
         strcpy(member.address, addresses[i]);
-        CU_ASSERT_EQUAL(replica_membership_add(out, &member, NULL), ERR_OK);
+        CU_ASSERT_EQUAL(group_membership_add(out, &member, NULL), ERR_OK);
     }
 }
 
 static void test_membership(void)
 {
-    struct replica_membership membership, back;
-    struct replica_membership_member bad;
+    struct group_membership membership, back;
+    struct group_membership_member bad;
     struct raft_membership raft;
     struct wire_bytes bytes;
     struct error err;
@@ -48,66 +48,66 @@ static void test_membership(void)
     CU_ASSERT_EQUAL(wire_unpack_membership(bytes.data, bytes.size, &back, &err), ERR_OK);
     CU_ASSERT_EQUAL(memcmp(&membership, &back, sizeof back), 0);
     free(bytes.data);
-    replica_membership_to_raft(&membership, &raft);
+    group_membership_to_raft(&membership, &raft);
     CU_ASSERT_EQUAL(raft.count, 3);
     CU_ASSERT_EQUAL(raft.members[0].id, 7);
     CU_ASSERT_FALSE(raft.members[0].voter);
     CU_ASSERT_EQUAL(raft.members[1].kind, RAFT_ARBITER);
     CU_ASSERT_EQUAL(raft.members[2].kind, RAFT_DATA);
-    CU_ASSERT_PTR_NULL(replica_membership_by_id(&membership, 8));
-    CU_ASSERT_PTR_EQUAL(replica_membership_by_name(&membership, "tie"), &membership.members[1]);
+    CU_ASSERT_PTR_NULL(group_membership_by_id(&membership, 8));
+    CU_ASSERT_PTR_EQUAL(group_membership_by_name(&membership, "tie"), &membership.members[1]);
 
     /* each rule of a membership, broken once */
     bad = membership.members[0];
     bad.id = 9;
-    CU_ASSERT_EQUAL(replica_membership_add(&membership, &bad, &err), ERR_INVALID); /* the name again */
+    CU_ASSERT_EQUAL(group_membership_add(&membership, &bad, &err), ERR_INVALID); /* the name again */
     strcpy(bad.name, "db9");
     bad.id = 7;
-    CU_ASSERT_EQUAL(replica_membership_add(&membership, &bad, &err), ERR_INVALID); /* the id again */
+    CU_ASSERT_EQUAL(group_membership_add(&membership, &bad, &err), ERR_INVALID); /* the id again */
     bad.id = 0;
-    CU_ASSERT_EQUAL(replica_membership_add(&membership, &bad, &err), ERR_INVALID);
+    CU_ASSERT_EQUAL(group_membership_add(&membership, &bad, &err), ERR_INVALID);
     bad.id = 9;
     strcpy(bad.name, "db 9");
-    CU_ASSERT_EQUAL(replica_membership_add(&membership, &bad, &err), ERR_INVALID);
+    CU_ASSERT_EQUAL(group_membership_add(&membership, &bad, &err), ERR_INVALID);
     strcpy(bad.name, "db9");
     strcpy(bad.address, "nowhere");
-    CU_ASSERT_EQUAL(replica_membership_add(&membership, &bad, &err), ERR_INVALID);
+    CU_ASSERT_EQUAL(group_membership_add(&membership, &bad, &err), ERR_INVALID);
     strcpy(bad.address, "h\x01st:1");
-    CU_ASSERT_EQUAL(replica_membership_add(&membership, &bad, &err), ERR_INVALID);
+    CU_ASSERT_EQUAL(group_membership_add(&membership, &bad, &err), ERR_INVALID);
     strcpy(bad.address, "host:1");
-    CU_ASSERT_EQUAL(replica_membership_add(&membership, &bad, &err), ERR_OK);
+    CU_ASSERT_EQUAL(group_membership_add(&membership, &bad, &err), ERR_OK);
     for (unsigned i = membership.count; i < RAFT_MEMBERS_MAX; i++) {
         bad.id++;
         snprintf(bad.name, sizeof bad.name, "n%u", i);
-        CU_ASSERT_EQUAL(replica_membership_add(&membership, &bad, &err), ERR_OK);
+        CU_ASSERT_EQUAL(group_membership_add(&membership, &bad, &err), ERR_OK);
     }
     bad.id++;
     strcpy(bad.name, "toomany");
-    CU_ASSERT_EQUAL(replica_membership_add(&membership, &bad, &err), ERR_INVALID);
+    CU_ASSERT_EQUAL(group_membership_add(&membership, &bad, &err), ERR_INVALID);
 
     CU_ASSERT_EQUAL(wire_unpack_membership("", 0, &back, &err), ERR_INVALID); /* nobody */
 
     /* one that is to come in next, under a name that is free */
     make_membership(&membership);
-    membership.joining = (struct replica_membership_member){.id = 99, .name = "db3", .address = "h:1"};
+    membership.joining = (struct group_membership_member){.id = 99, .name = "db3", .address = "h:1"};
     CU_ASSERT_EQUAL(wire_pack_membership(&membership, &bytes, &err), ERR_OK);
     CU_ASSERT_EQUAL(wire_unpack_membership(bytes.data, bytes.size, &back, &err), ERR_OK);
     CU_ASSERT_EQUAL(memcmp(&membership, &back, sizeof back), 0);
-    CU_ASSERT(replica_membership_equal(&membership, &back));
+    CU_ASSERT(group_membership_equal(&membership, &back));
     free(bytes.data);
     back.joining.id = 98;
-    CU_ASSERT_FALSE(replica_membership_equal(&membership, &back));
+    CU_ASSERT_FALSE(group_membership_equal(&membership, &back));
     strcpy(membership.joining.name, "db1");
     CU_ASSERT_EQUAL(wire_pack_membership(&membership, &bytes, &err), ERR_OK);
     CU_ASSERT_EQUAL(wire_unpack_membership(bytes.data, bytes.size, &back, &err), ERR_INVALID);
     free(bytes.data);
-    replica_membership_remove(&membership, membership.members[2].id); /* db1 */
+    group_membership_remove(&membership, membership.members[2].id); /* db1 */
     CU_ASSERT_EQUAL(membership.count, 2);
     CU_ASSERT_EQUAL(membership.members[2].id, 0);
-    CU_ASSERT_EQUAL(replica_membership_voters(&membership), 1);
-    replica_membership_remove(&membership, 12345);
+    CU_ASSERT_EQUAL(group_membership_voters(&membership), 1);
+    group_membership_remove(&membership, 12345);
     CU_ASSERT_EQUAL(membership.count, 2);
-    CU_ASSERT_EQUAL(replica_membership_check(&membership, &membership.joining, &err), ERR_OK);
+    CU_ASSERT_EQUAL(group_membership_check(&membership, &membership.joining, &err), ERR_OK);
 }
 
 static void test_hello(void)
@@ -257,8 +257,8 @@ static void test_raft_in_parts(void)
 
 static void test_form_application_snapshot(void)
 {
-    struct replica_membership membership;
-    static uint8_t data[REPLICA_APPLICATION_BYTES_MAX + 1];
+    struct group_membership membership;
+    static uint8_t data[GROUP_APPLICATION_BYTES_MAX + 1];
     struct wire_snapshot snapshot, back;
     struct wire_frame frame;
     struct wire_bytes bytes;
@@ -272,10 +272,10 @@ static void test_form_application_snapshot(void)
     wire_free_frame(&frame);
     free(bytes.data);
 
-    CU_ASSERT_EQUAL(wire_pack_application(data, REPLICA_APPLICATION_BYTES_MAX, &bytes, &err), ERR_OK);
+    CU_ASSERT_EQUAL(wire_pack_application(data, GROUP_APPLICATION_BYTES_MAX, &bytes, &err), ERR_OK);
     CU_ASSERT_EQUAL_FATAL(wire_unpack_frame(bytes.data, bytes.size, &frame, &err), ERR_OK);
     CU_ASSERT_EQUAL(frame.kind, WIRE_APPLICATION);
-    CU_ASSERT_EQUAL(frame.application.size, REPLICA_APPLICATION_BYTES_MAX);
+    CU_ASSERT_EQUAL(frame.application.size, GROUP_APPLICATION_BYTES_MAX);
     wire_free_frame(&frame);
     free(bytes.data);
     CU_ASSERT_EQUAL(wire_pack_application(data, sizeof data, &bytes, &err), ERR_INVALID);
@@ -317,7 +317,7 @@ static void assert_refused(const Mha__PeerFrame *frame, const char *reason)
 static void test_refused(void)
 {
     static uint8_t data[RAFT_ENTRY_BYTES_MAX + 1];
-    static uint8_t large[REPLICA_APPLICATION_BYTES_MAX + 1];
+    static uint8_t large[GROUP_APPLICATION_BYTES_MAX + 1];
     static Mha__Entry entries[ENTRIES_HUGE], *many[ENTRIES_HUGE];
     Mha__Entry entry = MHA__ENTRY__INIT, *one = &entry;
     Mha__RaftMessage raft = MHA__RAFT_MESSAGE__INIT;
@@ -325,7 +325,7 @@ static void test_refused(void)
     Mha__Form form = MHA__FORM__INIT;
     Mha__Membership membership = MHA__MEMBERSHIP__INIT;
     Mha__Member member = MHA__MEMBER__INIT, *member_pointer = &member;
-    char name[REPLICA_NAME_BYTES + 1] = {0};
+    char name[GROUP_NAME_BYTES + 1] = {0};
 
     assert_refused(&frame, "unknown kind"); /* no body */
     frame.body_case = MHA__PEER_FRAME__BODY_RAFT;
@@ -410,7 +410,7 @@ static void test_refused(void)
     member.id = 1;
     member.address = (char *)"host:1";
     member.name = name;
-    memset(name, 'n', REPLICA_NAME_BYTES);
+    memset(name, 'n', GROUP_NAME_BYTES);
     assert_refused(&frame, "name is longer");
     member.name = (char *)"db1";
     member.kind = (Mha__MemberKind)2;
@@ -423,7 +423,7 @@ static struct wire_bytes make_sample(unsigned i)
     static struct raft_entry entries[RAFT_APPEND_ENTRIES_MAX];
     struct wire_hello hello = {
         .version = 1, .cluster = "shop", .name = "db1", .id = 42, .to = "db2", .formed = true};
-    struct replica_membership membership;
+    struct group_membership membership;
     struct raft_message message;
     struct wire_bytes bytes;
     enum error_code code;
@@ -447,7 +447,7 @@ static struct wire_bytes make_sample(unsigned i)
 static unsigned walk(const void *data, size_t size)
 {
     static struct wire_frame frame;
-    struct replica_membership membership;
+    struct group_membership membership;
     struct wire_snapshot snapshot;
     volatile unsigned sum = 0;
     struct error err;

@@ -51,8 +51,8 @@ static enum error_code make_token(char token[REBUILD_TOKEN_BYTES], struct error 
 /* Where the members reach this node. */
 static enum error_code own_host(const struct job *job, char *out, size_t size, struct error *err)
 {
-    const struct replica_settings *group = &job->settings->group;
-    char host[REPLICA_ADDRESS_BYTES];
+    const struct group_settings *group = &job->settings->group;
+    char host[GROUP_ADDRESS_BYTES];
     unsigned port;
 
     for (unsigned i = 0; i < group->node_count; i++)
@@ -69,7 +69,7 @@ static enum error_code meet(struct job *job, int listener, const char *token, st
                             const struct net_stream_waiter *waiter, struct net_stream **out,
                             struct error *err)
 {
-    const struct replica_settings *group = &job->settings->group;
+    const struct group_settings *group = &job->settings->group;
     uint64_t end_us = clock_now_us() + OFFER_US;
 
     for (;;) {
@@ -176,7 +176,7 @@ enum error_code donate_run(struct job *job, struct error *err)
     struct patience patience = {.job = job, .until_us = UINT64_MAX};
     struct net_stream_waiter waiter = {.wait = wait_patiently, .context = &patience};
     struct net_stream *stream = NULL;
-    char host[REPLICA_ADDRESS_BYTES], address[REBUILD_ADDRESS_BYTES], token[REBUILD_TOKEN_BYTES];
+    char host[GROUP_ADDRESS_BYTES], address[REBUILD_ADDRESS_BYTES], token[REBUILD_TOKEN_BYTES];
     struct rebuild_line offer = {.verb = REBUILD_OFFER, .address = address, .token = token};
     unsigned port = 0;
     int listener = -1;

@@ -22,7 +22,7 @@ static enum error_code wait_for_stream(void *context, int fd, short events, stru
 }
 
 /* While the cluster's key is being replaced, the donor may have dropped the old one already. */
-static enum error_code dial_with_any_key(const char *address, const struct replica_settings *group,
+static enum error_code dial_with_any_key(const char *address, const struct group_settings *group,
                                          const struct net_stream_waiter *waiter, struct net_stream **stream,
                                          struct error *err)
 {
@@ -36,7 +36,7 @@ static enum error_code dial_with_any_key(const char *address, const struct repli
 static enum error_code dial(struct receive *receive, const struct net_stream_waiter *waiter,
                             struct net_stream **stream, uint64_t *total_bytes, struct error *err)
 {
-    const struct replica_settings *group = &receive->job->settings->group;
+    const struct group_settings *group = &receive->job->settings->group;
     struct rebuild_line want = {.verb = REBUILD_WANT}, offer;
     struct words words = {0};
     enum error_code code;

@@ -1,0 +1,336 @@
+/* The membership changed, one member at a time (raft.h). An operator asks the leader; what follows from that
+ * (a replaced node's new identity comes in, one that has caught up gets its vote) every leader does by level:
+ * it looks at the membership in the log, so a change survives the leader that began it. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/group/internal.h"
+
+/* An output of its own: what this turn has brought before counts for the change, and the new membership does
+ * from here on. */
+static enum error_code propose(struct raft_group *group, const struct group_membership *membership,
+                               uint64_t *index, struct error *err)
+{
+    struct wire_bytes bytes;
+    enum error_code failed = wire_pack_membership(membership, &bytes, err);
+    enum raft_code code;
+
+    if (failed)
+        return failed;
+    engine_take_output(group);
+    failed = engine_reserve(group, 1, bytes.size, err);
+    if (failed) {
+        free(bytes.data);
+        return failed;
+    }
+    code = raft_trace_propose(&group->tracer, group->raft, clock_now_us(), RAFT_ENTRY_MEMBERSHIP, bytes.data,
+                              bytes.size, index);
+    free(bytes.data);
+    engine_step_for_owner(group);
+    engine_take_output(group);
+    switch (code) {
+    case RAFT_OK:
+        return ERR_OK;
+    case RAFT_NOT_LEADER:
+        return error_set(err, ERR_NOT_LEADER, "this node does not lead the group");
+    case RAFT_NO_MEMORY:
+        return error_set(err, ERR_NO_MEMORY, "no memory for an entry");
+    case RAFT_INVALID:
+        return error_set(err, ERR_REFUSED,
+                         "that is no change by one member, or it would leave nobody to vote");
+    case RAFT_BUSY:
+        break;
+    }
+    return error_set(
+        err, ERR_BUSY,
+        "the group cannot change now: another change is under way, or too few of its members are "
+        "heard; see mhactl status, and ask again");
+}
+
+/* ---- what the leader does of itself ---- */
+
+/* Of two members that vote neither is a majority without the other: that is worse than one. So the second
+ * vote comes with the third. */
+static bool waits_for_third(const struct group_membership *now)
+{
+    return now->joining.id == 0 && now->count == 2 && group_membership_voters(now) == 1;
+}
+
+/* Both are there, so that one vote follows the other at once. */
+static bool can_all_vote(const struct raft_group *group, const struct raft_status *status, uint64_t now_us)
+{
+    for (unsigned i = 0; i < group->membership.count; i++) {
+        const struct group_membership_member *member = &group->membership.members[i];
+        bool ready = member->voter;
+        for (unsigned k = 0; k < status->peer_count && !ready; k++)
+            ready = status->peers[k].id == member->id && status->peers[k].heard_us != 0 &&
+                    now_us - status->peers[k].heard_us <= group->election_us &&
+                    status->peers[k].match_index >= status->commit_index;
+        if (!ready)
+            return false;
+    }
+    return true;
+}
+
+/* false: nothing is left to do. */
+static bool next_step(const struct group_membership *now, struct group_membership *next)
+{
+    *next = *now;
+    if (now->joining.id != 0) {
+        struct group_membership_member member = now->joining;
+        memset(&next->joining, 0, sizeof next->joining);
+        member.voter = false;
+        return group_membership_add(next, &member, NULL) == ERR_OK;
+    }
+    if (waits_for_third(now))
+        return false;
+    for (unsigned i = 0; i < next->count; i++)
+        if (!next->members[i].voter) {
+            next->members[i].voter = true;
+            return true;
+        }
+    return false;
+}
+
+void change_step(struct raft_group *group, uint64_t now_us)
+{
+    struct group_membership next;
+    struct raft_status status;
+    struct error err;
+    uint64_t index;
+    enum error_code code;
+
+    if (now_us < group->change_again_us || !next_step(&group->membership, &next))
+        return;
+    group->change_again_us = now_us + group->heartbeat_us;
+    raft_trace_status(&group->tracer, group->raft, now_us, &status);
+    if (!status.ready || status.membership_index > status.commit_index)
+        return;
+    if (group_membership_voters(&group->membership) == 1 && group_membership_voters(&next) == 2 &&
+        !can_all_vote(group, &status, now_us))
+        return;
+    code = propose(group, &next, &index, &err);
+    if (code && code != ERR_BUSY && code != ERR_NOT_LEADER)
+        log_warning("cluster \"%s\": a member cannot be let in: %s", group->cluster, err.text);
+}
+
+/* ---- what an operator asks for ---- */
+
+/* Who has been heard within the election timeout, of those who would vote. */
+static enum error_code check_quorum(const struct raft_group *group, const struct group_membership *next,
+                                    const struct raft_status *status, struct error *err)
+{
+    uint64_t now_us = clock_now_us();
+    unsigned voters = group_membership_voters(next), heard = 0, needed = voters / 2 + 1;
+
+    for (unsigned i = 0; i < next->count; i++) {
+        const struct group_membership_member *member = &next->members[i];
+        bool alive = member->id == group->id;
+        for (unsigned k = 0; k < status->peer_count; k++)
+            alive = alive || (status->peers[k].id == member->id && status->peers[k].heard_us != 0 &&
+                              now_us - status->peers[k].heard_us <= group->election_us);
+        heard += alive && member->voter;
+    }
+    if (heard >= needed)
+        return ERR_OK;
+    return error_set(
+        err, ERR_BUSY,
+        "of the %u members that would vote then %u are heard, and %u are needed; bring another one "
+        "back first",
+        voters, heard, needed);
+}
+
+static enum error_code check_leads(struct raft_group *group, struct raft_status *status, struct error *err)
+{
+    if (group->failed)
+        return error_set(err, ERR_IO, "this member has failed and stops: %s", group->why_failed);
+    if (!group->raft)
+        return error_set(err, ERR_NOT_LEADER, "%s", group_forming(group));
+    raft_trace_status(&group->tracer, group->raft, clock_now_us(), status);
+    if (status->role != RAFT_LEADER)
+        return error_set(err, ERR_NOT_LEADER, "%s does not lead the group", group->name);
+    if (!status->ready)
+        return error_set(err, ERR_BUSY, "%s leads since a moment only; ask again", group->name);
+    return ERR_OK;
+}
+
+/* A change that is under way ends before the next begins; but a member that cannot catch up may be removed.
+ */
+static enum error_code check_idle(const struct raft_group *group, const struct raft_status *status,
+                                  const char *name, struct error *err)
+{
+    const struct group_membership *now = &group->membership;
+
+    if (status->membership_index > status->commit_index)
+        return error_set(err, ERR_BUSY, "a change of the members is being agreed on; ask again in a moment");
+    if (now->joining.id != 0)
+        return error_set(err, ERR_BUSY, "%s is being let in; ask again in a moment", now->joining.name);
+    for (unsigned i = 0; i < now->count && !waits_for_third(now); i++)
+        if (!now->members[i].voter && strcmp(now->members[i].name, name) != 0)
+            return error_set(
+                err, ERR_BUSY,
+                "%s has been let in and has not caught up yet; wait until it votes, or remove it",
+                now->members[i].name);
+    return ERR_OK;
+}
+
+/* The node of that name that presents itself now. */
+static enum error_code find_stranger(const struct raft_group *group, const char *name,
+                                     struct group_membership_member *out, struct error *err)
+{
+    const struct stranger *stranger = greeting_stranger(group, name, clock_now_us());
+
+    if (!stranger)
+        return error_set(
+            err, ERR_REFUSED,
+            "no new %s has presented itself to %s, which leads; start it, with the cluster's key and "
+            "with %s in its `nodes`, and ask again",
+            name, group->name, group->name);
+    memset(out, 0, sizeof *out);
+    memcpy(out->name, stranger->name, sizeof out->name);
+    memcpy(out->address, stranger->address, sizeof out->address);
+    out->id = stranger->id;
+    out->arbiter = stranger->arbiter;
+    return ERR_OK;
+}
+
+/* Not lost: who calls itself so as well came by mistake. */
+static bool is_there(const struct raft_group *group, const struct group_membership_member *member)
+{
+    const struct peer *peer = peers_by_id((struct raft_group *)group, member->id);
+
+    return peer && peers_connected(peer);
+}
+
+static enum error_code make_change(const struct raft_group *group, enum group_change change, const char *name,
+                                   struct group_membership *next, struct error *err)
+{
+    const struct group_membership *now = &group->membership;
+    const struct group_membership_member *old = group_membership_by_name(now, name);
+    struct group_membership_member member;
+    enum error_code failed = ERR_OK;
+
+    *next = *now;
+    if (change == GROUP_ADD && old)
+        return error_set(
+            err, ERR_REFUSED,
+            "%s is a member already; if it has lost its data directory: mhactl member replace %s", name,
+            name);
+    if (change != GROUP_ADD && !old)
+        return error_set(err, ERR_REFUSED, "no member is called \"%s\"; see mhactl member list", name);
+    if (old && old->id == group->id)
+        return error_set(err, ERR_REFUSED, "%s leads the group; move that first: mhactl switchover", name);
+    if (change != GROUP_REMOVE)
+        failed = find_stranger(group, name, &member, err);
+    if (failed)
+        return failed;
+    if (change == GROUP_REPLACE && is_there(group, old))
+        return error_set(
+            err, ERR_REFUSED,
+            "%s is connected with the identity that it has in the group, and another one presents "
+            "itself under its name; stop one of them, or give it a name of its own",
+            name);
+    if (change == GROUP_REPLACE && old->id == member.id)
+        return error_set(err, ERR_REFUSED, "%s is there with the identity that it has in the group", name);
+    if (change == GROUP_REPLACE && old->arbiter != member.arbiter)
+        return error_set(err, ERR_REFUSED, "%s was %s and would be %s; remove the one and add the other",
+                         name, old->arbiter ? "an arbiter" : "a data node",
+                         member.arbiter ? "an arbiter" : "a data node");
+    if (old)
+        group_membership_remove(next, old->id);
+    if (change == GROUP_REPLACE) {
+        failed = group_membership_check(next, &member, err);
+        next->joining = member;
+    } else if (change == GROUP_ADD) {
+        failed = group_membership_add(next, &member, err);
+    }
+    return failed;
+}
+
+enum error_code group_change_member(struct raft_group *group, enum group_change change, const char *name,
+                                    struct error *err)
+{
+    struct group_membership next;
+    struct raft_status status;
+    uint64_t index;
+    enum error_code failed = check_leads(group, &status, err);
+
+    if (!failed)
+        failed = check_idle(group, &status, name, err);
+    if (!failed)
+        failed = make_change(group, change, name, &next, err);
+    if (!failed)
+        failed = check_quorum(group, &next, &status, err);
+    if (!failed)
+        failed = propose(group, &next, &index, err);
+    return failed;
+}
+
+/* ---- for status ---- */
+
+const char *group_removed(const struct raft_group *group)
+{
+    return group->removed
+               ? "this node was removed from the group, and stays without any power; `mhactl member "
+                 "add` on a member lets it in again"
+               : "";
+}
+
+struct group_stalls group_stalls(const struct raft_group *group)
+{
+    return group->stalls;
+}
+
+const char *group_changing(const struct raft_group *group, char *text, size_t size)
+{
+    const struct group_membership *now = &group->membership;
+
+    text[0] = '\0';
+    if (!group->formed)
+        return text;
+    if (now->joining.id != 0)
+        snprintf(text, size, "%s is being replaced", now->joining.name);
+    for (unsigned i = 0; i < now->count; i++) {
+        const struct group_membership_member *member = &now->members[i];
+        if (!member->voter && waits_for_third(now))
+            snprintf(text, size,
+                     "%s votes once there is a third member, for two that vote are worse than one; nothing "
+                     "fails over "
+                     "until then: mhactl invite%s",
+                     member->name, member->arbiter ? "" : " --arbiter");
+        else if (!member->voter)
+            snprintf(text, size, "%s has been let in, and votes once it has caught up", member->name);
+    }
+    return text;
+}
+
+bool group_settled(const struct raft_group *group)
+{
+    const struct group_membership *now = &group->membership;
+
+    return group->formed && now->joining.id == 0 && group->membership_index <= group->applied_index &&
+           (group_membership_voters(now) == now->count || waits_for_third(now));
+}
+
+unsigned group_strangers(const struct raft_group *group, struct group_stranger *out, unsigned most)
+{
+    uint64_t now_us = clock_now_us();
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < STRANGERS_MAX && count < most; i++) {
+        const struct stranger *stranger = &group->strangers[i];
+        if (!greeting_stranger(group, stranger->name, now_us))
+            continue;
+        out[count++] = (struct group_stranger){
+            .id = stranger->id,
+            .name = stranger->name,
+            .address = stranger->address,
+            .arbiter = stranger->arbiter,
+            .seen_us = stranger->seen_us,
+            .replaces = group_membership_by_name(&group->membership, stranger->name) != NULL};
+    }
+    return count;
+}

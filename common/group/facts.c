@@ -1,0 +1,37 @@
+#include "common/group/facts.h"
+
+#include <sys/statvfs.h>
+
+#include "common/base/clock.h"
+
+bool group_disk_free(const char *data_dir, uint64_t *mb)
+{
+    struct statvfs disk;
+
+    if (statvfs(data_dir, &disk) != 0)
+        return false;
+    *mb = (uint64_t)disk.f_bavail * disk.f_frsize >> 20;
+    return true;
+}
+
+void group_tell_facts(const struct raft_group *group, const char *data_dir, struct group_facts *storage,
+                      Mha__CheckFacts *out)
+{
+    if (data_dir && group_disk_free(data_dir, &out->disk_free_mb))
+        out->data_dir = (char *)data_dir;
+    out->program_version = (char *)MHA_VERSION;
+    out->wall_clock_us = clock_wall_us();
+    out->peers = storage->pointers;
+    out->n_peers = 0;
+    for (unsigned i = 0; i < group_member_count(group); i++) {
+        Mha__PeerTrouble *peer = &storage->peers[out->n_peers];
+        struct group_member member;
+        group_member(group, i, &member);
+        if (member.self || member.connected)
+            continue;
+        mha__peer_trouble__init(peer);
+        peer->name = (char *)member.name;
+        peer->trouble = (char *)member.trouble;
+        storage->pointers[out->n_peers++] = peer;
+    }
+}

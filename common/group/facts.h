@@ -1,0 +1,21 @@
+/* facts.h - what the agent and the arbiter alike tell of themselves, for `mhactl check`. */
+#ifndef MHA_GROUP_FACTS_H
+#define MHA_GROUP_FACTS_H
+
+#include "common/group/group.h"
+#include "control.pb-c.h"
+
+/* What the lists of a told CheckFacts point to; the names and reasons stay the group's. */
+struct group_facts {
+    Mha__PeerTrouble peers[GROUP_TOLD_MAX], *pointers[GROUP_TOLD_MAX];
+};
+
+/* This program's version and what its wall clock shows, the members that it has no connection to, and the
+ * room on the disk of `data_dir` (NULL: not that; some file systems take their time). */
+void group_tell_facts(const struct raft_group *group, const char *data_dir, struct group_facts *storage,
+                      Mha__CheckFacts *out);
+
+/* The room on the disk of `data_dir`. false: its file system could not be asked. */
+bool group_disk_free(const char *data_dir, uint64_t *mb);
+
+#endif

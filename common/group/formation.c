@@ -1,0 +1,229 @@
+#include "common/group/formation.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/log.h"
+
+uint64_t formation_digest(const struct group_node *nodes, unsigned count)
+{
+    uint64_t sum = 0;
+
+    for (unsigned i = 0; i < count; i++)
+        sum += !nodes[i].joins;
+    for (unsigned i = 0; i < count; i++) {
+        if (nodes[i].joins)
+            continue;
+        uint64_t one = nodes[i].arbiter ? 0x9e3779b97f4a7c15u : 14695981039346656037u;
+        for (const char *c = nodes[i].name; *c; c++)
+            one = (one ^ (uint8_t)*c) *
+                  1099511628211u; /* FNV-1a: a guard against mistakes, not against malice */
+        sum += one * one | 1;
+    }
+    return sum;
+}
+
+bool formation_includes_us(const struct raft_group *group, const struct group_membership *membership)
+{
+    const struct group_membership_member *us = group_membership_by_id(membership, group->id);
+
+    return us && strcmp(us->name, group->name) == 0;
+}
+
+/* NULL: nobody, for all are to be let in. */
+static const char *coordinator(const struct raft_group *group)
+{
+    const char *least = NULL;
+
+    for (unsigned i = 0; i < group->node_count; i++)
+        if (!group->nodes[i].joins && (!least || strcmp(group->nodes[i].name, least) < 0))
+            least = group->nodes[i].name;
+    return least;
+}
+
+static bool forms_alone(const struct raft_group *group)
+{
+    unsigned founders = 0;
+
+    for (unsigned i = 0; i < group->node_count; i++)
+        founders += !group->nodes[i].joins;
+    return founders == 1 && strcmp(coordinator(group), group->name) == 0;
+}
+
+/* On disk first; from then on this node is a member of the group and of no other. */
+static enum error_code become_formed(struct raft_group *group, const struct group_membership *membership,
+                                     struct error *err)
+{
+    struct wire_snapshot snapshot = {.membership = *membership};
+    struct store_snapshot stored = {0};
+    struct wire_bytes bytes;
+    enum error_code failed = wire_pack_snapshot(&snapshot, &bytes, err);
+
+    if (failed)
+        return failed;
+    stored.data = bytes.data;
+    stored.size = bytes.size;
+    failed = store_save_snapshot(group->store, &stored, err);
+    free(bytes.data);
+    if (failed)
+        return failed;
+    group->membership = group->snapshot_membership = group->applied_membership = *membership;
+    group->formed = true;
+    log_notice("cluster \"%s\": the group is formed, with %u members; this is %s (%016llx)", group->cluster,
+               membership->count, group->name, (unsigned long long)group->id);
+    failed = members_learn(group, err);
+    if (!failed)
+        failed = engine_start(group, err);
+    return failed;
+}
+
+/* The founding membership: all configured nodes, as they greeted us. */
+static enum error_code found(const struct raft_group *group, struct group_membership *membership,
+                             struct error *err)
+{
+    enum error_code failed = ERR_OK;
+
+    memset(membership, 0, sizeof *membership);
+    for (unsigned i = 0; i < group->node_count && !failed; i++) {
+        const struct group_node *node = &group->nodes[i];
+        struct group_membership_member member = {.arbiter = node->arbiter, .voter = true};
+        if (node->joins)
+            continue;
+        memcpy(member.name, node->name, sizeof member.name);
+        memcpy(member.address, node->address, sizeof member.address);
+        member.id = strcmp(node->name, group->name) == 0
+                        ? group->id
+                        : peers_by_name((struct raft_group *)group, node->name)->id;
+        failed = group_membership_add(membership, &member, err);
+    }
+    return failed;
+}
+
+static void send_form(struct raft_group *group)
+{
+    struct wire_bytes bytes;
+    struct error err;
+
+    if (wire_pack_form(&group->membership, &bytes, &err) != ERR_OK)
+        return; /* they learn it from our next greeting */
+    for (unsigned i = 0; i < group->membership.count; i++)
+        if (group->membership.members[i].id != group->id)
+            peers_send(group, group->membership.members[i].id, &bytes);
+    free(bytes.data);
+}
+
+void formation_try(struct raft_group *group)
+{
+    struct group_membership membership;
+    struct error err;
+    enum error_code failed;
+
+    if (group->formed || group->failed || !coordinator(group) || strcmp(coordinator(group), group->name) != 0)
+        return;
+    for (unsigned i = 0; i < group->node_count; i++) {
+        const struct group_node *node = &group->nodes[i];
+        const struct peer *peer = peers_by_name(group, node->name); /* NULL: this node */
+        if (peer && !node->joins && (!peers_connected(peer) || !peer->unformed || peer->id == 0))
+            return;
+    }
+    failed = found(group, &membership, &err);
+    if (failed == ERR_INVALID) { /* two nodes with one identity: a copied data directory */
+        log_error("cluster \"%s\": the group cannot be formed: %s; was a data directory copied?",
+                  group->cluster, err.text);
+        return;
+    }
+    if (!failed)
+        failed = become_formed(group, &membership, &err);
+    if (failed) {
+        engine_fail(group, err.text);
+        return;
+    }
+    send_form(group);
+}
+
+void formation_learn(struct raft_group *group, const char *from, const struct group_membership *membership)
+{
+    struct error err;
+
+    if (group->formed || group->failed || !formation_includes_us(group, membership))
+        return;
+    log_info("cluster \"%s\": %s shows the membership of the formed group", group->cluster, from);
+    if (become_formed(group, membership, &err) != ERR_OK)
+        engine_fail(group, err.text);
+}
+
+/* A member's kind is part of the membership; a file that says otherwise would make this node count votes
+ * wrongly in its reports. */
+static enum error_code check_configuration(const struct raft_group *group, struct error *err)
+{
+    if (group->snapshot_index == 0 && !formation_includes_us(group, &group->snapshot_membership))
+        return error_set(
+            err, ERR_REFUSED,
+            "the data directory's group has another identity for \"%s\" than the directory itself; restore "
+            "the directory as a whole",
+            group->name);
+    for (unsigned i = 0; i < group->node_count; i++) {
+        const struct group_node *node = &group->nodes[i];
+        const struct group_membership_member *member =
+            group_membership_by_name(&group->membership, node->name);
+        if (member && member->arbiter != node->arbiter)
+            return error_set(
+                err, ERR_REFUSED,
+                "the group was formed with \"%s\" as %s, and the configuration says %s; mend `nodes`",
+                node->name, member->arbiter ? "an arbiter" : "a data node",
+                node->arbiter ? "an arbiter" : "a data node");
+        if (!member)
+            log_warning("cluster \"%s\": node \"%s\" is configured, but no member of the group, which was "
+                        "formed without it",
+                        group->cluster, node->name);
+    }
+    return ERR_OK;
+}
+
+enum error_code formation_restore(struct raft_group *group, struct error *err)
+{
+    const struct store_recovered *recovered = store_recovered(group->store);
+    struct group_membership alone;
+    struct wire_snapshot snapshot;
+    enum error_code failed;
+
+    if (!recovered->has_snapshot) {
+        if (recovered->entry_count > 0)
+            return error_set(err, ERR_CORRUPT,
+                             "the data directory has a log, but not the membership that it belongs to");
+        if (!forms_alone(group))
+            return ERR_OK;
+        failed = found(group, &alone, err);
+        return failed ? failed : become_formed(group, &alone, err);
+    }
+    failed = wire_unpack_snapshot(recovered->snapshot.data, recovered->snapshot.size, &snapshot, err);
+    if (failed)
+        return error_prefix(err, "the data directory's snapshot");
+    snapshots_begin(group, &snapshot);
+    group->membership = group->snapshot_membership;
+    group->formed = true;
+    failed = members_learn(group, err);
+    if (!failed)
+        failed = engine_start(group, err);
+    return failed ? failed : check_configuration(group, err);
+}
+
+void formation_explain(struct raft_group *group)
+{
+    size_t used;
+
+    group->forming[0] = '\0';
+    if (group->formed)
+        return;
+    used = (size_t)snprintf(group->forming, sizeof group->forming, "the group is not formed yet; ");
+    for (unsigned i = 0; i < group->peer_count && used < sizeof group->forming; i++) {
+        const struct peer *peer = &group->peers[i];
+        if (!peers_connected(peer))
+            used += (size_t)snprintf(group->forming + used, sizeof group->forming - used, "%s: %s; ",
+                                     peer->name, peers_trouble(peer));
+    }
+    if (used < sizeof group->forming && coordinator(group))
+        snprintf(group->forming + used, sizeof group->forming - used, "%s forms it once all are connected",
+                 coordinator(group));
+}

@@ -1,0 +1,219 @@
+/* Who may connect. The TLS key says that the other side belongs to the cluster; its greeting says who it is,
+ * and the membership that counts here says whether that one is a member. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/group/formation.h"
+#include "common/group/internal.h"
+
+#define STRANGER_SEEN_US MS_TO_US(10000) /* whoever is there dials more often, in any profile */
+
+bool greeting_pack(const struct raft_group *group, const char *to, const char *refused,
+                   struct wire_bytes *out)
+{
+    struct wire_hello *hello = calloc(1, sizeof *hello);
+    struct error err;
+    bool packed;
+
+    if (!hello)
+        return false;
+    hello->version = WIRE_VERSION;
+    memcpy(hello->cluster, group->cluster, sizeof hello->cluster);
+    memcpy(hello->name, group->name, sizeof hello->name);
+    hello->id = group->id;
+    hello->formed = group->formed;
+    if (group->formed) {
+        hello->membership = group->membership;
+        hello->membership_index = group->membership_index;
+    }
+    hello->nodes_digest = group->nodes_digest;
+    for (unsigned i = 0; i < group->node_count; i++) {
+        if (strcmp(group->nodes[i].name, group->name) != 0)
+            continue;
+        memcpy(hello->address, group->nodes[i].address, sizeof hello->address);
+        hello->arbiter = group->nodes[i].arbiter;
+    }
+    snprintf(hello->refused, sizeof hello->refused, "%s", refused);
+    snprintf(hello->to, sizeof hello->to, "%s", to);
+    packed = wire_pack_hello(hello, out, &err) == ERR_OK;
+    free(hello);
+    return packed;
+}
+
+/* ---- strangers ---- */
+
+const struct stranger *greeting_stranger(const struct raft_group *group, const char *name, uint64_t now_us)
+{
+    for (unsigned i = 0; i < STRANGERS_MAX; i++) {
+        const struct stranger *stranger = &group->strangers[i];
+        if (name[0] != '\0' && strcmp(stranger->name, name) == 0 &&
+            now_us < stranger->seen_us + STRANGER_SEEN_US)
+            return stranger;
+    }
+    return NULL;
+}
+
+void greeting_forget(struct raft_group *group, uint64_t id)
+{
+    for (unsigned i = 0; i < STRANGERS_MAX; i++)
+        if (group->strangers[i].id == id)
+            memset(&group->strangers[i], 0, sizeof group->strangers[i]);
+}
+
+/* One for each name, the newest that was seen; the one that was silent for longest gives way. */
+static void remember(struct raft_group *group, const struct wire_hello *hello)
+{
+    struct stranger *slot = &group->strangers[0];
+    const struct peer *peer;
+
+    if (hello->id == 0)
+        return;
+    for (unsigned i = 0; i < STRANGERS_MAX; i++) {
+        struct stranger *stranger = &group->strangers[i];
+        if (strcmp(stranger->name, hello->name) == 0) {
+            slot = stranger;
+            break;
+        }
+        if (stranger->seen_us < slot->seen_us)
+            slot = stranger;
+    }
+    memcpy(slot->name, hello->name, sizeof slot->name);
+    memcpy(slot->address, hello->address, sizeof slot->address);
+    slot->id = hello->id;
+    slot->arbiter = hello->arbiter;
+    peer = peers_by_name(group, hello->name);
+    if (hello->address[0] == '\0' && peer) { /* an older program tells neither */
+        memcpy(slot->address, peer->address, sizeof slot->address);
+        slot->arbiter = peer->arbiter;
+    }
+    slot->seen_us = clock_now_us();
+    engine_note_change(group);
+}
+
+/* ---- the judgement ---- */
+
+#define WIPED                                                                                           \
+    "its data directory was wiped or replaced. Put the old one back, or let the new one in by `mhactl " \
+    "member replace %s`"
+
+/* It is ahead of us, and knows us both as members. */
+static bool vouches(const struct raft_group *group, const struct wire_hello *hello)
+{
+    return group->formed && hello->formed && hello->membership_index > group->membership_index &&
+           formation_includes_us(group, &hello->membership) &&
+           members_has(&hello->membership, hello->name, hello->id);
+}
+
+uint64_t greeting_lacks_us(const struct raft_group *group, const struct wire_hello *hello)
+{
+    bool lacks_us = hello->refused[0] != '\0' && group->formed && hello->formed &&
+                    hello->membership_index > group->membership_index &&
+                    !formation_includes_us(group, &hello->membership);
+
+    return lacks_us ? hello->membership_index : 0;
+}
+
+static void judge_program(const struct raft_group *group, const struct wire_hello *hello,
+                          char why[WIRE_REFUSED_BYTES])
+{
+    if (hello->version != WIRE_VERSION)
+        snprintf(why, WIRE_REFUSED_BYTES,
+                 "%s speaks protocol version %u and %s version %u; upgrade the older one", hello->name,
+                 hello->version, group->name, WIRE_VERSION);
+    else if (strcmp(hello->cluster, group->cluster) != 0)
+        snprintf(why, WIRE_REFUSED_BYTES,
+                 "%s belongs to cluster \"%s\"; make `cluster` the same in both files", hello->name,
+                 hello->cluster);
+    else if (strcmp(hello->name, group->name) == 0)
+        snprintf(why, WIRE_REFUSED_BYTES, "two nodes call themselves %s; give each its own `node`",
+                 group->name);
+}
+
+/* No group yet, on either side or on one. */
+static void judge_unformed(const struct raft_group *group, const struct wire_hello *hello,
+                           char why[WIRE_REFUSED_BYTES])
+{
+    if (hello->formed && !members_has(&hello->membership, hello->name, hello->id)) {
+        snprintf(why, WIRE_REFUSED_BYTES,
+                 "%s is no member of its own group; `mhactl member add %s` lets it in", hello->name,
+                 hello->name);
+    } else if (hello->formed) {
+        if (formation_includes_us(group, &hello->membership))
+            return;
+        if (group_membership_by_name(&hello->membership, group->name))
+            snprintf(why, WIRE_REFUSED_BYTES, "%s knows %s by another identity: " WIPED, hello->name,
+                     group->name, group->name);
+        else
+            snprintf(why, WIRE_REFUSED_BYTES,
+                     "the group of %s was formed without %s; let it in by `mhactl member add %s`",
+                     hello->name, group->name, group->name);
+    } else if (!peers_by_name((struct raft_group *)group, hello->name)) {
+        snprintf(why, WIRE_REFUSED_BYTES,
+                 "%s is not in the `nodes` of %s; make `nodes` the same in all files", hello->name,
+                 group->name);
+    } else if (hello->nodes_digest != group->nodes_digest) {
+        snprintf(why, WIRE_REFUSED_BYTES,
+                 "the `nodes` of %s and %s differ in their names or arbiters; make them the same",
+                 hello->name, group->name);
+    }
+}
+
+/* We have a membership: is that one in it? What its own says of us is for the other side to judge, as that
+ * may come to nothing. */
+static void judge_member(struct raft_group *group, const struct wire_hello *hello,
+                         char why[WIRE_REFUSED_BYTES])
+{
+    const struct group_membership_member *member = members_find(group, hello->name);
+
+    if (member && member->id == hello->id) {
+        const struct group_membership_member *ours =
+            hello->formed ? group_membership_by_name(&hello->membership, group->name) : NULL;
+        bool behind = hello->membership_index < group->membership_index &&
+                      formation_includes_us(group, &group->membership);
+        if (ours && ours->id != group->id && !behind)
+            snprintf(why, WIRE_REFUSED_BYTES, "%s knows %s by another identity: " WIPED, hello->name,
+                     group->name, group->name);
+        return;
+    }
+    if (group_membership_by_name(&group->membership, hello->name))
+        snprintf(why, WIRE_REFUSED_BYTES, "%s has a new identity: " WIPED, hello->name, hello->name);
+    else
+        snprintf(why, WIRE_REFUSED_BYTES, "%s is no member of the group; let it in by `mhactl member add %s`",
+                 hello->name, hello->name);
+    remember(group, hello);
+}
+
+/* The member that vouches for itself may be one that is not configured here. */
+static void take_up(struct raft_group *group, const struct wire_hello *hello, char why[WIRE_REFUSED_BYTES])
+{
+    struct peer *peer = peers_by_name(group, hello->name);
+    const struct group_membership_member *member = group_membership_by_id(&hello->membership, hello->id);
+    struct error err;
+
+    if (!peer) {
+        if (peers_add(group, member->name, member->address, member->arbiter, false, &err) != ERR_OK) {
+            snprintf(why, WIRE_REFUSED_BYTES, "%.200s", err.text);
+            return;
+        }
+        peer = peers_by_name(group, hello->name);
+    }
+    peer->vouched_id = peer->id = hello->id;
+    peer->vouched_index = hello->membership_index;
+}
+
+void greeting_judge(struct raft_group *group, const struct wire_hello *hello, char why[WIRE_REFUSED_BYTES])
+{
+    why[0] = '\0';
+    judge_program(group, hello, why);
+    if (why[0] != '\0')
+        return;
+    if (vouches(group, hello))
+        take_up(group, hello, why);
+    else if (group->formed)
+        judge_member(group, hello, why);
+    else
+        judge_unformed(group, hello, why);
+}

@@ -1,0 +1,192 @@
+/* group.h - a running member of one group: raft + store + net on a libevent loop.
+ *
+ * The agent has one; the arbiter has one for each cluster that it serves, all on one struct net (one
+ * listening port, the cluster chosen by the TLS identity). It turns events into raft inputs and carries out
+ * the outputs in the order that raft.h demands; one fdatasync covers all that waited. It forms the group on a
+ * first start (formation.h). From then on the membership in the log says who is a member and who votes; the
+ * configured nodes are where to dial (a configured address comes before the membership's).
+ *
+ * All callbacks come from the loop, never from inside a call of the owner's. Inside one the owner may call
+ * everything but group_close. A command of the owner's that has no effect brings no `changed`. */
+#ifndef MHA_GROUP_GROUP_H
+#define MHA_GROUP_GROUP_H
+
+#include <event2/event.h>
+
+#include "common/base/error.h"
+#include "common/base/trace.h"
+#include "common/net/net.h"
+#include "common/raft/raft.h"
+#include "common/raft/trace.h"
+#include "common/store/files.h"
+
+#define GROUP_NAME_BYTES 64
+#define GROUP_ADDRESS_BYTES 128
+#define GROUP_APPLICATION_BYTES_MAX (256 * 1024)
+
+/* A member as the configuration file names it. */
+struct group_node {
+    char name[GROUP_NAME_BYTES];
+    char address[GROUP_ADDRESS_BYTES]; /* host:port, [v6]:port */
+    bool arbiter;
+    bool joins; /* a formed group lets it in: it takes no part in the forming */
+};
+
+struct group_config {
+    const char *cluster;
+    const char *name;        /* one of nodes[] */
+    const uint8_t *key;      /* NET_KEY_BYTES, copied */
+    const uint8_t *next_key; /* the same; NULL: none (keyring.h) */
+    const char *data_dir;
+    uint64_t heartbeat_us;
+    uint64_t election_us;
+    unsigned node_count;
+    const struct group_node *nodes;
+    struct trace
+        *trace; /* every input and output of raft goes there, too (common/raft/trace.h); NULL: none */
+    const struct files *files; /* NULL: the real ones */
+};
+
+struct group_callbacks {
+    /* A committed COMMAND entry, in order, each once since group_open; at a start from the entry behind the
+     * snapshot that is on disk. What was agreed on is never skipped: with ERR_NEWER (a newer program's
+     * command) this member applies nothing from here on, but goes on voting and storing
+     * (group_cannot_apply); with any other ERR_* it stops with that text. */
+    enum error_code (*apply)(void *context, uint64_t index, uint64_t term, const void *data, size_t size,
+                             struct error *err);
+    /* Something in group_status or group_member changed. Batched: once per loop turn. */
+    void (*changed)(void *context);
+    /* Bytes that another member's group_send carried. */
+    void (*message)(void *context, uint64_t from, const void *data, size_t size);
+    /* The store failed, or an invariant: the owner logs and exits with status 1. */
+    void (*fatal)(void *context, const char *why);
+    /* The owner's state as of what was applied last, packed, from malloc: for a snapshot. false: no memory,
+     * ask again later. NULL: this owner has no state (an arbiter): its log gets shorter by the snapshots that
+     * a leader sends. */
+    bool (*pack_state)(void *context, uint8_t **state, size_t *size);
+    /* Take this state instead of the one that was applied so far: of the snapshot on disk, right after a
+     * start, or of one that the leader sent. ERR_*: as for `apply`. NULL: no state. */
+    enum error_code (*restore_state)(void *context, uint64_t index, const void *state, size_t size,
+                                     struct error *err);
+    /* Of group_read; `done` false: the leadership is lost, and with it the read. */
+    void (*read_done)(void *context, uint64_t read, bool done);
+};
+
+/* A member makes a snapshot, and its log starts anew behind it, once one of these has come together since the
+ * last one; at a quiet moment, so that it does not stand in the way of a failover, but at the latest at twice
+ * as much. So the log stays under about 1 MiB on disk (wal.h: WAL_SEGMENT_BYTES), for a member that was away
+ * too: what it lacks is sent as a snapshot. An arbiter follows within RAFT_ARBITER_BEHIND entries. */
+#define GROUP_COMPACT_ENTRIES 256
+#define GROUP_COMPACT_BYTES (96 * 1024)
+#define GROUP_COMPACT_QUIET_US 1000000u /* nothing was applied for so long */
+
+struct raft_group;
+
+/* The group of a node as far as it is known: from the membership once formed, from the configuration before.
+ */
+struct group_member {
+    uint64_t id; /* 0: not known yet */
+    const char *name;
+    const char *address;
+    bool arbiter;
+    bool voter; /* false: let in, and catching up, or the second one, which waits for a third */
+    bool self;
+    bool outside;        /* this node, which the group has not let in, or has removed */
+    bool connected;      /* our connection to it is up */
+    uint64_t heard_us;   /* the last frame from it; 0: never */
+    const char *trouble; /* why it is not connected, for a person; "" */
+};
+
+/* One that presented itself lately and is no member: by what command it could be let in says `replaces`. */
+struct group_stranger {
+    uint64_t id;
+    const char *name;
+    const char *address;
+    bool arbiter;
+    bool replaces; /* a member has its name: member replace; else: member add */
+    uint64_t seen_us;
+};
+#define GROUP_STRANGERS_MAX 8
+
+enum error_code group_open(struct event_base *base, struct net *net, const struct group_config *config,
+                           const struct group_callbacks *callbacks, void *context, struct raft_group **out,
+                           struct error *err);
+void group_close(struct raft_group *group);
+
+/* The keys that count now; group_set_keys is net_group_set_keys. */
+const struct keyring *group_keyring(const struct raft_group *group);
+enum error_code group_set_keys(struct raft_group *group, const struct keyring *keyring, struct error *err);
+/* Those of a member, as its connection to us names them; *count 0: an older program. false: it has no such
+ * connection. */
+bool group_member_keys(const struct raft_group *group, const char *name,
+                       uint64_t fingerprints[KEYRING_KEYS_MAX], size_t *count);
+
+bool group_formed(const struct raft_group *group);
+/* Why it is not formed yet, for a person; "" when formed. */
+const char *group_forming(const struct raft_group *group);
+uint64_t group_id(const struct raft_group *group);
+/* `ready` and `current` stay false on a member that cannot apply what is committed. */
+void group_status(struct raft_group *group, struct raft_status *out);
+/* Why nothing is applied any more, for a person: until a newer program is started here; "" = all is. */
+const char *group_cannot_apply(const struct raft_group *group);
+/* This node, which the group may not have, and its members: GROUP_TOLD_MAX at most. */
+#define GROUP_TOLD_MAX (RAFT_MEMBERS_MAX + 1)
+unsigned group_member_count(const struct raft_group *group);
+void group_member(const struct raft_group *group, unsigned i, struct group_member *out);
+
+/* ERR_NOT_LEADER, ERR_BUSY. Committed or not is seen by apply (or a change of term). */
+enum error_code group_propose(struct raft_group *group, const void *data, size_t size, uint64_t *index,
+                              struct error *err);
+/* To one member, or with to = 0 to every data member; dropped where there is no connection (bounded queue),
+ * like any datagram. */
+void group_send(struct raft_group *group, uint64_t to, const void *data, size_t size);
+/* What nobody waits for, so that it delays no heartbeat: false if something else is on its way to that
+ * member, or there is no connection. */
+bool group_send_spare(struct raft_group *group, uint64_t to, const void *data, size_t size);
+/* All that was sent to members has left this process. */
+bool group_sent(const struct raft_group *group);
+
+/* A change of the members, by one. The leader lets in whom it has seen present itself; the newcomer gets its
+ * vote from whoever leads once it has caught up; the second member gets it together with the third, for of
+ * two that vote neither is a majority. GROUP_REPLACE takes out the identity that the name has and lets in
+ * the one that presents itself now. Done: as group_member says and group_settled. ERR_NOT_LEADER;
+ * ERR_BUSY: not now; ERR_REFUSED: against a rule. Whom the owner's rules keep in the group he checks before.
+ */
+enum group_change { GROUP_ADD, GROUP_REMOVE, GROUP_REPLACE };
+enum error_code group_change_member(struct raft_group *group, enum group_change change, const char *name,
+                                    struct error *err);
+/* Is the membership that group_member tells committed, with nothing left to do? */
+bool group_settled(const struct raft_group *group);
+/* What is left to do, for a person; "". In `text`. */
+const char *group_changing(const struct raft_group *group, char *text, size_t size);
+/* Notes in the file "nodes" beside the control socket that the members have changed, once nothing is left to
+ * do; at a start, too. For who keeps `nodes` in the configuration up to date. To be called at each `changed`.
+ */
+void group_note_members(struct raft_group *group, const char *control_socket);
+/* Why this node takes no part any more, for a person; "" for a member. */
+const char *group_removed(const struct raft_group *group);
+/* How often this program was late by half an election time: a little more, and leases end and others
+ * campaign, though nothing but this host was at fault. */
+struct group_stalls {
+    uint64_t machine; /* busy or paused: this program stood still */
+    uint64_t disk;    /* syncing the log took so long */
+};
+struct group_stalls group_stalls(const struct raft_group *group);
+/* How many were written to `out`. */
+unsigned group_strangers(const struct raft_group *group, struct group_stranger *out, unsigned most);
+
+/* A linearizable read: everything that was committed anywhere before this call is applied here when
+ * callbacks.read_done says so. ERR_NOT_LEADER; ERR_BUSY: too many, or the leadership is a moment old;
+ * ERR_NEWER: this member cannot apply what is committed. */
+enum error_code group_read(struct raft_group *group, uint64_t *read, struct error *err);
+
+void group_end_lease(struct raft_group *group);
+void group_released(struct raft_group *group);
+enum error_code group_transfer(struct raft_group *group, uint64_t to, struct error *err);
+enum error_code group_renew_term(struct raft_group *group, struct error *err);
+void group_set_campaign_delay(struct raft_group *group, uint64_t delay_us);
+
+/* For replaying a trace. */
+extern const struct raft_trace_codec group_trace_codec;
+
+#endif

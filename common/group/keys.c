@@ -1,0 +1,75 @@
+#include "common/group/keys.h"
+
+#include <string.h>
+
+#include "common/base/log.h"
+
+static unsigned count_common(const struct keyring *a, const struct keyring *b)
+{
+    unsigned common = 0;
+
+    for (unsigned i = 0; i < a->count; i++)
+        common += keyring_find(b, key_fingerprint(a->keys[i])) >= 0;
+    return common;
+}
+
+static void log_keys(const char *cluster, const struct keyring *keyring)
+{
+    char texts[KEYRING_KEYS_MAX][KEY_FINGERPRINT_TEXT_BYTES] = {""};
+
+    for (unsigned i = 0; i < keyring->count; i++)
+        key_fingerprint_text(key_fingerprint(keyring->keys[i]), texts[i]);
+    log_notice("cluster \"%s\": the key is %s%s%s", cluster, texts[0],
+               keyring->count > 1 ? ", and the next one " : ", and no other is accepted", texts[1]);
+}
+
+static enum error_code reload_keys(struct raft_group *group, const struct group_settings *settings,
+                                   struct error *err)
+{
+    const struct keyring *present = group_keyring(group);
+    struct keyring read = {0};
+    enum error_code code = keyring_read(settings->key_file, &read, err);
+
+    if (code == ERR_OK && count_common(&read, present) == 0)
+        code =
+            error_set(err, ERR_REFUSED,
+                      "%s holds none of the keys that %s runs with, and would cut it off; put the old file "
+                      "back, or restart the program if the file is right",
+                      settings->key_file, settings->node);
+    if (code == ERR_OK &&
+        (read.count != present->count || memcmp(read.keys, present->keys, read.count * NET_KEY_BYTES) != 0) &&
+        (code = group_set_keys(group, &read, err)) == ERR_OK)
+        log_keys(settings->cluster, &read);
+    explicit_bzero(&read, sizeof read);
+    return code;
+}
+
+void group_answer_keys(struct raft_group *group, const struct group_settings *settings, bool reload,
+                       struct group_keys *storage, Mha__ControlReply *reply)
+{
+    Mha__KeyState *state = &storage->state;
+
+    if (reload && reload_keys(group, settings, &storage->err) != ERR_OK) {
+        reply->error = storage->err.text;
+        return;
+    }
+    mha__key_state__init(state);
+    state->cluster = (char *)settings->cluster;
+    state->key_file = (char *)settings->key_file;
+    state->members = storage->pointers;
+    state->n_members = group_member_count(group);
+    for (unsigned i = 0; i < state->n_members; i++) {
+        Mha__MemberKeys *out = storage->pointers[i] = &storage->members[i];
+        struct group_member member;
+
+        group_member(group, i, &member);
+        mha__member_keys__init(out);
+        out->name = (char *)member.name;
+        out->self = member.self;
+        out->arbiter = member.arbiter;
+        out->fingerprints = storage->fingerprints[i];
+        out->connected = group_member_keys(group, member.name, out->fingerprints, &out->n_fingerprints) &&
+                         member.connected;
+    }
+    reply->keys = state;
+}

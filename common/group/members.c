@@ -1,0 +1,197 @@
+/* The membership that counts is the newest in the log, committed or not (Raft); the peers follow it. The
+ * configuration names nodes to reach and to form a group with; once there is a group it says nothing about
+ * who is a member. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/base/note.h"
+#include "common/group/formation.h"
+#include "common/group/internal.h"
+
+bool members_has(const struct group_membership *membership, const char *name, uint64_t id)
+{
+    const struct group_membership_member *member = group_membership_by_id(membership, id);
+
+    return member && strcmp(member->name, name) == 0;
+}
+
+const struct group_membership_member *members_find(const struct raft_group *group, const char *name)
+{
+    const struct group_membership_member *member = group_membership_by_name(&group->membership, name);
+    bool is_open = group->applied_index < group->membership_index;
+
+    return member || !is_open ? member : group_membership_by_name(&group->membership_before, name);
+}
+
+/* ---- peers ---- */
+
+static void rename_peer(struct raft_group *group, struct peer *peer, uint64_t id)
+{
+    if (peer->id == id)
+        return;
+    if (id == 0 && peer->id != 0 && group->formed) { /* removed: it shall hear that */
+        peer->former_until_us = clock_now_us() + 2 * group->election_us;
+        return;
+    }
+    peer->id = id;
+    peers_reset(peer); /* it greeted as another one */
+}
+
+enum error_code members_learn(struct raft_group *group, struct error *err)
+{
+    for (unsigned i = 0; i < group->peer_count; i++) {
+        struct peer *peer = &group->peers[i];
+        const struct group_membership_member *member = members_find(group, peer->name);
+        if (peer->vouched_index <= group->membership_index)
+            peer->vouched_id = 0; /* we have come as far as that greeting */
+        if (peer->name[0] == '\0' || (peer->vouched_id != 0 && peer->vouched_id == peer->id))
+            continue;
+        if (member)
+            peer->former_until_us = 0;
+        rename_peer(group, peer, member ? member->id : 0);
+    }
+    for (unsigned i = 0; i < group->membership.count; i++) {
+        const struct group_membership_member *member = &group->membership.members[i];
+        enum error_code failed;
+
+        greeting_forget(group, member->id);
+        if (member->id == group->id || strcmp(member->name, group->name) == 0 ||
+            peers_by_name(group, member->name))
+            continue;
+        log_warning("cluster \"%s\": the group has a member \"%s\" (%s) that is not in `nodes`; add it there",
+                    group->cluster, member->name, member->address);
+        failed = peers_add(group, member->name, member->address, member->arbiter, false, err);
+        if (failed)
+            return failed;
+        peers_by_name(group, member->name)->id = member->id;
+    }
+    return ERR_OK;
+}
+
+/* ---- following the log ---- */
+
+static void tell_change(const struct raft_group *group, const struct group_membership *old)
+{
+    const struct group_membership *now = &group->membership;
+
+    for (unsigned i = 0; i < old->count; i++)
+        if (!group_membership_by_id(now, old->members[i].id))
+            log_notice("cluster \"%s\": entry %" PRIu64 " removes %s (%016" PRIx64 ") from the group",
+                       group->cluster, group->membership_index, old->members[i].name, old->members[i].id);
+    for (unsigned i = 0; i < now->count; i++) {
+        const struct group_membership_member *was = group_membership_by_id(old, now->members[i].id);
+        if (was && was->voter == now->members[i].voter)
+            continue;
+        log_notice("cluster \"%s\": entry %" PRIu64 " %s %s (%016" PRIx64 ")", group->cluster,
+                   group->membership_index, now->members[i].voter ? "gives a vote to" : "lets in",
+                   now->members[i].name, now->members[i].id);
+    }
+}
+
+/* The newest before the entry at `index`. Raft lets nobody propose a change before the one before it is
+ * committed, so this one is, and only the newest may come to nothing. */
+static enum error_code find_before(const struct raft_group *group, uint64_t index,
+                                   struct group_membership *out, struct error *err)
+{
+    *out = group->snapshot_membership;
+    while (index-- > group->snapshot_index + 1) {
+        const struct raft_entry *entry = raft_entry_at(group->raft, index);
+        if (entry && entry->kind == RAFT_ENTRY_MEMBERSHIP)
+            return wire_unpack_membership(entry->data, entry->size, out, err);
+    }
+    return ERR_OK;
+}
+
+void members_follow(struct raft_group *group)
+{
+    struct group_membership newest = group->snapshot_membership, old = group->membership;
+    const struct raft_entry *entry;
+    struct raft_status status;
+    struct error err;
+
+    if (!group->membership_dirty || group->failed)
+        return;
+    group->membership_dirty = false;
+    raft_trace_status(&group->tracer, group->raft, clock_now_us(), &status);
+    entry = status.membership_index ? raft_entry_at(group->raft, status.membership_index) : NULL;
+    if (entry && (wire_unpack_membership(entry->data, entry->size, &newest, &err) != ERR_OK ||
+                  find_before(group, status.membership_index, &group->membership_before, &err) != ERR_OK)) {
+        engine_fail(group, err.text); /* not reached: raft takes none that does not decode */
+        return;
+    }
+    group->membership_index = entry ? status.membership_index : group->snapshot_index;
+    if (group_membership_equal(&newest, &old))
+        return;
+    group->membership = newest;
+    tell_change(group, &old);
+    if (members_learn(group, &err) != ERR_OK)
+        engine_fail(group, err.text);
+    engine_note_change(group);
+}
+
+void group_note_members(struct raft_group *group, const char *control_socket)
+{
+    const char *end = strrchr(control_socket, '/');
+    char path[GROUP_PATH_BYTES + 16], text[64];
+
+    if (group->noted_index == group->membership_index + 1 || !group_settled(group))
+        return;
+    group->noted_index = group->membership_index + 1;
+    snprintf(path, sizeof path, "%.*snodes", end ? (int)(end + 1 - control_socket) : 0, control_socket);
+    snprintf(text, sizeof text, "%u members, entry %" PRIu64 "\n", group->membership.count,
+             group->membership_index);
+    if (!note_write(path, text))
+        log_warning("%s cannot be written: %s; who keeps `nodes` up to date hears of no change", path,
+                    strerror(errno));
+}
+
+/* ---- what time brings ---- */
+
+static void dismiss(struct raft_group *group, struct peer *peer)
+{
+    peer->former_until_us = 0;
+    peer->id = 0;
+    if (peer->configured) {
+        peers_reset(peer); /* it greets again, and is told */
+        return;
+    }
+    log_info("cluster \"%s\": %s is gone from the group and from `nodes`", group->cluster, peer->name);
+    peers_drop(peer);
+}
+
+static bool is_removed(struct raft_group *group, uint64_t now_us)
+{
+    struct raft_status status;
+
+    for (unsigned i = 0; i < group->peer_count; i++)
+        if (group->peers[i].without_us_index > group->membership_index)
+            return true;
+    if (formation_includes_us(group, &group->membership))
+        return false;
+    /* One that has just been let in reads of times when it was no member yet. */
+    raft_trace_status(&group->tracer, group->raft, now_us, &status);
+    return status.leader == 0;
+}
+
+void members_tick(struct raft_group *group, uint64_t now_us)
+{
+    bool removed;
+
+    for (unsigned i = 0; i < group->peer_count; i++)
+        if (group->peers[i].former_until_us && now_us >= group->peers[i].former_until_us)
+            dismiss(group, &group->peers[i]);
+    removed = is_removed(group, now_us);
+    if (removed == group->removed)
+        return;
+    group->removed = removed;
+    if (removed)
+        log_warning(
+            "cluster \"%s\": this node was removed from the group; `mhactl member add %s` on a member "
+            "lets it in again",
+            group->cluster, group->name);
+    engine_note_change(group);
+}

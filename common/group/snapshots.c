@@ -1,0 +1,202 @@
+/* Snapshots: one is made of what the owner has applied, the leader sends one, and a start begins with the one
+ * on disk. And the membership as of each: the one that counts is the newest in the log, committed or not. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/group/internal.h"
+
+#define COMPACT_RETRY_US MS_TO_US(5000)
+
+bool snapshots_decode_membership(const void *data, size_t size, struct raft_membership *out)
+{
+    struct group_membership membership;
+
+    if (wire_unpack_membership(data, size, &membership, NULL) != ERR_OK)
+        return false;
+    group_membership_to_raft(&membership, out);
+    return true;
+}
+
+bool snapshots_decode(const void *data, size_t size, struct raft_membership *out)
+{
+    struct wire_snapshot snapshot;
+
+    if (wire_unpack_snapshot(data, size, &snapshot, NULL) != ERR_OK)
+        return false;
+    group_membership_to_raft(&snapshot.membership, out);
+    wire_free_snapshot(&snapshot);
+    return true;
+}
+
+const struct raft_trace_codec group_trace_codec = {"replica", snapshots_decode_membership, snapshots_decode};
+
+static void drop_restore(struct raft_group *group)
+{
+    if (group->restore.memory)
+        wire_free_snapshot(&group->restore);
+}
+
+void snapshots_begin(struct raft_group *group, struct wire_snapshot *snapshot)
+{
+    drop_restore(group);
+    group->snapshot_index = snapshot->last_index;
+    group->snapshot_membership = snapshot->membership;
+    if (snapshot->last_index > 0)
+        group->restore = *snapshot;
+    else
+        wire_free_snapshot(snapshot); /* the founding: there is no state yet */
+    group->applied_membership = group->snapshot_membership;
+}
+
+void snapshots_end(struct raft_group *group)
+{
+    drop_restore(group);
+}
+
+enum error_code snapshots_save(struct raft_group *group, const struct raft_snapshot *snapshot,
+                               struct error *err)
+{
+    struct store_snapshot stored = {.last_index = snapshot->index,
+                                    .last_term = snapshot->term,
+                                    .data = snapshot->data,
+                                    .size = snapshot->size};
+    struct wire_snapshot unpacked;
+    enum error_code code = wire_unpack_snapshot(snapshot->data, snapshot->size, &unpacked, err);
+
+    if (code)
+        return code;
+    code = store_save_snapshot(group->store, &stored, err);
+    if (code) {
+        wire_free_snapshot(&unpacked);
+        return code;
+    }
+    log_notice("cluster \"%s\": a snapshot up to entry %" PRIu64 " has come from the leader", group->cluster,
+               snapshot->index);
+    drop_restore(group);
+    group->restore = unpacked;
+    group->snapshot_index = snapshot->index;
+    group->snapshot_membership = unpacked.membership;
+    return ERR_OK;
+}
+
+void snapshots_restore(struct raft_group *group)
+{
+    struct wire_snapshot *snapshot = &group->restore;
+    enum error_code failed;
+    struct error err;
+
+    if (!snapshot->memory)
+        return;
+    if (snapshot->last_index > group->applied_index) {
+        if (group->callbacks.restore_state &&
+            (failed = group->callbacks.restore_state(group->context, snapshot->last_index, snapshot->state,
+                                                     snapshot->state_size, &err))) {
+            engine_not_applied(group, failed, err.text);
+            drop_restore(group);
+            return;
+        }
+        group->applied_index = snapshot->last_index;
+        group->applied_term = snapshot->last_term;
+        group->applied_membership = snapshot->membership;
+        group->applied_us = clock_now_us();
+        if (members_learn(group, &err) != ERR_OK)
+            engine_fail(group, err.text);
+        engine_note_change(group);
+    }
+    drop_restore(group);
+}
+
+/* ---- one's own ---- */
+
+static bool is_due(const struct raft_group *group, uint64_t now_us)
+{
+    uint64_t entries = group->applied_index - group->snapshot_index;
+    uint64_t bytes = store_log_bytes(group->store);
+
+    if (!group->callbacks.pack_state || group->applied_index <= group->snapshot_index ||
+        now_us < group->compact_again_us)
+        return false;
+    if (entries >= 2 * GROUP_COMPACT_ENTRIES || bytes >= 2 * GROUP_COMPACT_BYTES)
+        return true;
+    return (entries >= GROUP_COMPACT_ENTRIES || bytes >= GROUP_COMPACT_BYTES) &&
+           now_us >= group->applied_us + GROUP_COMPACT_QUIET_US;
+}
+
+static enum error_code make(struct raft_group *group, struct wire_bytes *out, struct error *err)
+{
+    struct wire_snapshot snapshot = {.last_index = group->applied_index,
+                                     .last_term = group->applied_term,
+                                     .membership = group->applied_membership};
+    uint8_t *state;
+    enum error_code code;
+
+    if (!group->callbacks.pack_state(group->context, &state, &snapshot.state_size))
+        return error_set(err, ERR_NO_MEMORY, "no memory for the state");
+    snapshot.state = state;
+    code = wire_pack_snapshot(&snapshot, out, err);
+    free(state);
+    return code;
+}
+
+/* On the disk, then in raft. Between the two, and if raft has no memory for it now, the disk's snapshot is
+ * ahead of raft's; what raft then has more of its log is committed and does no harm. */
+static enum error_code take(struct raft_group *group, const struct wire_bytes *bytes, uint64_t now_us,
+                            struct error *err)
+{
+    struct store_snapshot stored = {.last_index = group->applied_index,
+                                    .last_term = group->applied_term,
+                                    .data = bytes->data,
+                                    .size = bytes->size};
+    struct raft_snapshot snapshot = {
+        .index = group->applied_index, .term = group->applied_term, .data = bytes->data, .size = bytes->size};
+    enum error_code code = store_reserve_snapshot(group->store, bytes->size, err);
+
+    if (!code)
+        code = store_save_snapshot(group->store, &stored, err);
+    if (code)
+        return code;
+    switch (raft_trace_compact(&group->tracer, group->raft, now_us, &snapshot)) {
+    case RAFT_OK:
+        return ERR_OK;
+    case RAFT_NO_MEMORY:
+        return error_set(err, ERR_NO_MEMORY, "no memory for a snapshot of %zu bytes", bytes->size);
+    default:
+        return error_set(err, ERR_INTERNAL,
+                         "a snapshot of what was applied is refused: this is a bug, please report it with "
+                         "the log");
+    }
+}
+
+void snapshots_compact(struct raft_group *group)
+{
+    uint64_t now_us = clock_now_us();
+    struct wire_bytes bytes;
+    struct error err;
+    enum error_code code;
+
+    if (!is_due(group, now_us))
+        return;
+    engine_take_output(group); /* what has its room in the log that ends here */
+    code = make(group, &bytes, &err);
+    if (!code) {
+        code = take(group, &bytes, now_us, &err);
+        free(bytes.data);
+    }
+    if (code == ERR_BUSY || code == ERR_NO_MEMORY) { /* the log goes on as it is */
+        group->compact_again_us = now_us + COMPACT_RETRY_US;
+        log_warning("cluster \"%s\": no snapshot can be saved: %s", group->cluster, err.text);
+        return;
+    }
+    if (code) {
+        engine_fail(group, err.text);
+        return;
+    }
+    log_info("cluster \"%s\": snapshot up to entry %" PRIu64 ", %zu bytes; the log starts anew",
+             group->cluster, group->applied_index, bytes.size);
+    group->snapshot_index = group->applied_index;
+    group->snapshot_membership = group->applied_membership;
+    engine_step(group);
+}
