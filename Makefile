@@ -45,7 +45,7 @@ PROTO_O := $(PROTO_C:.c=.o)
 
 objects = $(patsubst %.c,$(BUILD)/%.o,$(wildcard $(addsuffix /*.c,$(1))))
 
-COMMON_DIRS := common/base common/raft common/store common/net common/group
+COMMON_DIRS := common/base common/raft common/store common/net common/group common/status
 COMMON_LIB := $(BUILD)/libcommon.a
 # what the agent's parts share with the tests: all of the agent but its main.c, and the dbworker but its main
 AGENT_LIB := $(BUILD)/libagent.a
@@ -104,7 +104,7 @@ $(BUILD)/vipd/%.o: ALL_CFLAGS += $(NL_CFLAGS)
 $(BUILD)/tests/unit/%.o: ALL_CFLAGS += $(NL_CFLAGS) $(MYSQL_CFLAGS)
 
 # What says the version is compiled again once that is another one.
-SAY_VERSION := $(shell grep -rl --include=*.c MHA_VERSION common agent arbiter vipd client)
+SAY_VERSION := $(shell grep -rl --include=*.c MHA_VERSION common agent arbiter vipd client gate hooks)
 $(SAY_VERSION:%.c=$(BUILD)/%.o): $(BUILD)/version
 $(BUILD)/version: FORCE
 	@mkdir -p $(@D)
@@ -117,10 +117,10 @@ $(BUILD)/%.o: %.c | $(PROTO_H)
 	$(Q)$(CC) $(ALL_CFLAGS) -MMD -MP -c $< -o $@
 
 # The gate's status page is one document: its style and its script are put where it has room for them.
-$(BUILD)/client/gate/page.o: $(BUILD)/client/gate/page_text.h
-$(BUILD)/client/gate/page_text.h: $(addprefix client/gate/page/page.,html css js)
+$(BUILD)/gate/page.o: $(BUILD)/gate/page_text.h
+$(BUILD)/gate/page_text.h: $(addprefix gate/page/page.,html css js)
 	@mkdir -p $(@D)
-	$(Q)sed -e '/<style>/r client/gate/page/page.css' -e '/<script>/r client/gate/page/page.js' $< | \
+	$(Q)sed -e '/<style>/r gate/page/page.css' -e '/<script>/r gate/page/page.js' $< | \
 		sed -e 's/[\\"]/\\&/g' -e 's/.*/"&\\n"/' -e '1s/^/static const char page_text[] = /' -e '$$s/$$/;/' >$@
 
 $(COMMON_LIB): $(call objects,$(COMMON_DIRS)) $(PROTO_O)
@@ -131,9 +131,9 @@ $(POSTGRES_LIB): $(call objects,agent/db/postgres agent/db/opengauss)
 $(POSTGRES_REBUILD_LIB): $(call objects,agent/db/postgres/rebuild)
 $(VIPD_LIB): $(filter-out %/main.o,$(call objects,vipd))
 $(ARBITER_LIB): $(filter-out %/main.o,$(call objects,arbiter))
-$(CLIENT_LIB): $(filter-out %/main.o,$(call objects,client client/setup))
-$(GATE_LIB): $(filter-out %/main.o,$(call objects,client/gate))
-$(HOOKS_LIB): $(filter-out %/main.o,$(call objects,client/hooks))
+$(CLIENT_LIB): $(filter-out %/main.o,$(call objects,client/ctl client/setup))
+$(GATE_LIB): $(filter-out %/main.o,$(call objects,gate))
+$(HOOKS_LIB): $(filter-out %/main.o,$(call objects,hooks))
 $(LIBRARY_LIB): $(call objects,client/lib)
 $(SIM_LIB): $(patsubst %.c,$(BUILD)/%.o,$(filter-out tests/sim/test_%,$(wildcard tests/sim/*.c)) tests/unit/memory_files.c tests/unit/memory_crash.c)
 $(BUILD)/lib%.a:
@@ -159,11 +159,11 @@ $(BUILD)/mha4rdb-vipd: $(BUILD)/vipd/main.o $(VIPD_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(NL_LIBS) -lcap-ng
 $(BUILD)/mha4rdb-arbiter: $(BUILD)/arbiter/main.o $(ARBITER_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
-$(BUILD)/mha4rdb-gate: $(BUILD)/client/gate/main.o $(GATE_LIB) $(CLIENT_LIB) $(COMMON_LIB)
+$(BUILD)/mha4rdb-gate: $(BUILD)/gate/main.o $(GATE_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson
-$(BUILD)/mha4rdb-hooks: $(BUILD)/client/hooks/main.o $(HOOKS_LIB) $(GATE_LIB) $(CLIENT_LIB) $(COMMON_LIB)
+$(BUILD)/mha4rdb-hooks: $(BUILD)/hooks/main.o $(HOOKS_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) -ljansson
-$(BUILD)/mhactl: $(BUILD)/client/main.o $(CLIENT_LIB) $(VIPD_LIB) $(COMMON_LIB)
+$(BUILD)/mhactl: $(BUILD)/client/main.o $(CLIENT_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson
 
 # ---- libmha4rdb ----

@@ -47,17 +47,17 @@ def options_of(text, *forms):
 
 def check_mhactl():
     page = read("man/mhactl.1").split(".Ss JSON")[0]
-    verbs = dict(re.findall(r'^    \{"(\w+)",((?:\s+"[^"]*")+),', read("client/ctl.c"), re.M))
+    verbs = dict(re.findall(r'^    \{"(\w+)",((?:\s+"[^"]*")+),', read("client/ctl/ctl.c"), re.M))
     compare("mhactl's verb", set(verbs), "mhactl(1)", set(re.findall(r"^\.It Cm (\w+)", page, re.M)))
     for verb, usage in verbs.items():
-        options = set(re.findall(r'\.name = "([\w-]+)"', "".join(map(read, glob.glob(f"client/ctl_{verb}*.c")))))
+        options = set(re.findall(r'\.name = "([\w-]+)"', "".join(map(read, glob.glob(f"client/ctl/ctl_{verb}*.c")))))
         tags = " ".join(re.findall(rf"^\.It Cm {verb}\b(.*)$", page, re.M))
         compare(f"{verb}'s option", options, "its usage text", options_of(usage, r"--?([\w-]+)"))
         compare(f"{verb}'s option", options, "mhactl(1)", options_of(tags, r"Fl -?([\w-]+)", r", -([\w-]+)"))
 
 
 def check_metrics():
-    code = {f"mha4rdb_{name}" for name in re.findall(r'\b(?:simple|gauge|counter)\(writer,\s*"(\w+)"', read("client/gate/metrics.c"))}
+    code = {f"mha4rdb_{name}" for name in re.findall(r'\b(?:simple|gauge|counter)\(writer,\s*"(\w+)"', read("gate/metrics.c"))}
     compare("the metric", code, "mha4rdb-metrics(7)", set(re.findall(r"^\.It Cm (\w+)", read("man/mha4rdb-metrics.7"), re.M)))
     for path in glob.glob("packaging/monitoring/*"):
         asked = set(re.findall(r"\bmha4rdb_(?!as_patroni)\w+", read(path)))
@@ -65,7 +65,7 @@ def check_metrics():
 
 
 def check_routes():
-    code = set(re.findall(r'"(/[a-z_-]*)"', read("client/gate/health.c") + read("client/gate/answer.c")))
+    code = set(re.findall(r'"(/[a-z_-]*)"', read("gate/health.c") + read("gate/answer.c")))
     page = read("man/mha4rdb-gate.8").split(".Sh SIGNALS")[0]
     tags = " ".join(re.findall(r"^\.It Pa (/.*)", page, re.M))
     compare("the gate's route", code, "mha4rdb-gate(8)", set(tags.replace("/api/...", "").replace(",", " ").split()))
@@ -73,10 +73,10 @@ def check_routes():
 
 def check_hooks():
     page = read("man/mha4rdb-hooks.8")
-    names = re.search(r"hook_names\[HOOK_KINDS\] = \{(.*?)\};", read("client/hook_state.c"), re.S).group(1)
+    names = re.search(r"hook_names\[HOOK_KINDS\] = \{(.*?)\};", read("common/status/hook_state.c"), re.S).group(1)
     events = set(re.findall(r'"(\w+)"', names))
     compare("the event", events, "mha4rdb-hooks(8)", set(re.findall(r"^\.It Cm (\w+)", page, re.M)))
-    variables = set(re.findall(r'add\(list, "((?:MHA4RDB|ORC)_\w+)=', read("client/hooks/words.c")))
+    variables = set(re.findall(r'add\(list, "((?:MHA4RDB|ORC)_\w+)=', read("hooks/words.c")))
     tags = " ".join(re.findall(r"^\.It Ev (.*)", page, re.M))
     compare("the variable", variables, "mha4rdb-hooks(8)", set(re.findall(r"\b(?:MHA4RDB|ORC)_\w+", tags)))
 

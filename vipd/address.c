@@ -79,7 +79,7 @@ static void lose_interface(struct address *address, uint64_t now_us)
 {
     address->index = 0;
     address->failed_errno = 0;
-    announce_bind(&address->announce, NULL);
+    announce_bind(&address->announce, 0, NULL);
     lease_set_link(&address->lease, now_us, false, false);
 }
 
@@ -103,7 +103,7 @@ void address_set_link(struct address *address, uint64_t now_us, const struct net
         address->index = link->index;
         warn_about_secondaries(address);
     }
-    problem = announce_bind(&address->announce, link);
+    problem = announce_bind(&address->announce, link->index, link->ethernet ? link->mac : NULL);
     if (problem)
         log_error("%s cannot be announced on %s: %s", address->settings->text, link->name, strerror(problem));
     if (link->up != address->lease.link_up)

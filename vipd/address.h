@@ -6,7 +6,7 @@
 #ifndef MHA_VIPD_ADDRESS_H
 #define MHA_VIPD_ADDRESS_H
 
-#include "vipd/announce.h"
+#include "common/net/announce.h"
 #include "vipd/clients.h"
 #include "vipd/connections.h"
 #include "vipd/lease.h"
@@ -42,10 +42,10 @@ struct address {
     bool own;                        /* the host lives by it: it is left alone, and no lease is taken */
     enum lease_action failed_action; /* with `failed_errno` != 0: what the kernel refused last, and why */
     int failed_errno;
-    uint8_t other_mac[NETLINK_MAC_BYTES]; /* of the conflict */
-    const char *removal_reason;           /* for the log */
-    struct address_state reported;        /* what address_changed compares with */
-    bool listed;                          /* its clients are */
+    uint8_t other_mac[MAC_BYTES];  /* of the conflict */
+    const char *removal_reason;    /* for the log */
+    struct address_state reported; /* what address_changed compares with */
+    bool listed;                   /* its clients are */
 };
 
 /* ERR_IO, ERR_NO_MEMORY. Number `number` of `settings`, which must outlive it, as must the others. */

@@ -126,8 +126,8 @@ static void report_link(struct netlink *netlink, struct nlmsghdr *header)
     link.index = info->ifi_index;
     link.there = header->nlmsg_type == RTM_NEWLINK;
     link.up = (info->ifi_flags & IFF_UP) && (info->ifi_flags & IFF_LOWER_UP);
-    link.ethernet = info->ifi_type == ARPHRD_ETHER && !(info->ifi_flags & IFF_NOARP) && mac &&
-                    nla_len(mac) == NETLINK_MAC_BYTES;
+    link.ethernet =
+        info->ifi_type == ARPHRD_ETHER && !(info->ifi_flags & IFF_NOARP) && mac && nla_len(mac) == MAC_BYTES;
     if (link.ethernet)
         memcpy(link.mac, nla_data(mac), sizeof link.mac);
     netlink->callbacks.link(netlink->context, &link);

@@ -18,9 +18,9 @@
 #include <stdint.h>
 
 #include "common/base/error.h"
+#include "common/net/announce.h"
 
 #define NETLINK_PROTOCOL_MARK 0x4d /* `ip -d address show` prints it as "proto 77" */
-#define NETLINK_MAC_BYTES 6
 
 struct netlink_link {
     int index;
@@ -28,7 +28,7 @@ struct netlink_link {
     bool there;    /* false: it was just deleted; only `index` and `name` count */
     bool up;       /* administratively up, with a carrier */
     bool ethernet; /* speaks ARP; `mac` is set */
-    uint8_t mac[NETLINK_MAC_BYTES];
+    uint8_t mac[MAC_BYTES];
 };
 
 /* An IPv4 address of this host. */

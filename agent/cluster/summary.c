@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"
-#include "agent/cluster/writes_hang.h"
+#include "common/status/writes_hang.h"
 
 const char *policy_node_health(const struct policy_input *input, const struct policy_node *node)
 {

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/drained.h"
+#include "common/status/drained.h"
 
 /* ---- one node ---- */
 

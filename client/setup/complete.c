@@ -6,7 +6,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "client/ctl.h"
+#include "client/ctl/ctl.h"
 #include "client/setup/edit.h"
 #include "client/setup/files.h"
 #include "client/setup/setup.h"

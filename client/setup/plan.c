@@ -315,7 +315,7 @@ enum error_code setup_plan(const struct setup_wish *wish, const struct setup_hos
     else if (geteuid() != 0)
         code = error_set(err, ERR_REFUSED, "files and services of this host are root's: run this as root");
     if (code == ERR_OK && wish->role != SETUP_ARBITER && host->runs)
-        code = server_look(host, &facts, err);
+        code = setup_server_look(host, &facts, err);
     if (code == ERR_OK && facts.asked)
         code = check_server(wish, host, &facts, err);
     if (code == ERR_OK)

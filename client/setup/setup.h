@@ -14,9 +14,9 @@
  *
  * What setup_do replaces is kept in SETUP_KEPT, for setup_undo.
  *
- * Who does what in a join: client/ctl_join.c fills a struct setup_wish from the exchange, and does the four
- * steps with it. The plan ends with this host's programs enabled and started; what the cluster does with the
- * new member is the agents' matter. The other hosts' part is to have an account for the new node's
+ * Who does what in a join: client/ctl/ctl_join.c fills a struct setup_wish from the exchange, and does the
+ * four steps with it. The plan ends with this host's programs enabled and started; what the cluster does with
+ * the new member is the agents' matter. The other hosts' part is to have an account for the new node's
  * replication, mha4rdb_NODE: the agent's own account may make it, on the primary, for it has what the
  * replicas' accounts need WITH GRANT OPTION (samples/accounts*.sql). Its host part and password are those of
  * mha4rdb_standby, which setup has made everywhere. */

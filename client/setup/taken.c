@@ -8,31 +8,32 @@
 #include <string.h>
 
 #include "client/setup/setup.h"
-#include "vipd/announce.h"
+#include "common/net/announce.h"
 
 #define PROBES 3 /* one may be lost */
 #define ANSWER_MS 100
 
-static void find_link(const char *name, struct netlink_link *link)
+/* false: there is no such interface, or it speaks no ARP. */
+static bool bind_to(struct announce *announce, const char *name)
 {
     struct ifaddrs *all;
+    bool bound = false;
 
     if (getifaddrs(&all) != 0)
-        return;
+        return false;
     for (const struct ifaddrs *at = all; at; at = at->ifa_next) {
         struct sockaddr_ll own;
         if (strcmp(at->ifa_name, name) != 0 || !at->ifa_addr || at->ifa_addr->sa_family != AF_PACKET)
             continue;
         memcpy(&own, at->ifa_addr, sizeof own);
-        link->index = own.sll_ifindex;
-        link->ethernet = own.sll_hatype == ARPHRD_ETHER && own.sll_halen == NETLINK_MAC_BYTES &&
-                         !(at->ifa_flags & IFF_NOARP);
-        memcpy(link->mac, own.sll_addr, sizeof link->mac);
+        bound = own.sll_hatype == ARPHRD_ETHER && own.sll_halen == MAC_BYTES &&
+                !(at->ifa_flags & IFF_NOARP) && announce_bind(announce, own.sll_ifindex, own.sll_addr) == 0;
     }
     freeifaddrs(all);
+    return bound;
 }
 
-static bool is_answered(struct announce *announce, uint8_t mac[NETLINK_MAC_BYTES])
+static bool is_answered(struct announce *announce, uint8_t mac[MAC_BYTES])
 {
     struct pollfd answers = {.fd = announce->fd, .events = POLLIN};
 
@@ -45,8 +46,7 @@ static bool is_answered(struct announce *announce, uint8_t mac[NETLINK_MAC_BYTES
 
 enum error_code setup_check_free(const struct setup_wish *wish, struct error *err)
 {
-    uint8_t mac[NETLINK_MAC_BYTES];
-    struct netlink_link link = {0};
+    uint8_t mac[MAC_BYTES];
     struct announce announce;
     struct in_addr vip;
     char text[SETUP_NAME_BYTES];
@@ -55,8 +55,7 @@ enum error_code setup_check_free(const struct setup_wish *wish, struct error *er
     snprintf(text, sizeof text, "%.*s", (int)strcspn(wish->vip, "/"), wish->vip);
     if (inet_pton(AF_INET, text, &vip) != 1 || announce_open(&announce, vip, NULL) != ERR_OK)
         return ERR_OK;
-    find_link(wish->interface, &link);
-    taken = announce_bind(&announce, &link) == 0 && is_answered(&announce, mac);
+    taken = bind_to(&announce, wish->interface) && is_answered(&announce, mac);
     announce_close(&announce);
     if (!taken)
         return ERR_OK;

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/join_exchange.h"
+#include "client/ctl/join_exchange.h"
 
 int main(int argc, char **argv)
 {

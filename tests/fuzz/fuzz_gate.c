@@ -1,4 +1,4 @@
-/* What strangers ask the gate, and what it makes of an agent's status (client/gate/). fuzz: runs=4000
+/* What strangers ask the gate, and what it makes of an agent's status (gate/). fuzz: runs=4000
  * max_len=4096
  *
  * An input is a request's target, its length in the first byte, and a packed StatusReply. Each target gets an
@@ -6,8 +6,8 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "client/gate/answer.h"
-#include "client/gate/since.h"
+#include "common/status/since.h"
+#include "gate/answer.h"
 #include "tests/fuzz/fuzz.h"
 
 #define NOW_US 1000000u
@@ -92,7 +92,7 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t max_size, unsi
     return 1 + length + left;
 }
 
-static int ask(const struct gate_view *view, const char *target)
+static int ask(const struct status_view *view, const char *target)
 {
     struct gate_answer answer;
 
@@ -116,11 +116,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char *const tags[] = {"a=b", "noloadbalance=false", "=", NULL};
     size_t end = split(data, size);
-    struct gate_view view = {.now_us = NOW_US,
-                             .heard_us = NOW_US - 10,
-                             .loop_us = NOW_US - 10,
-                             .wall_us = 1798761600000000,
-                             .tags = tags};
+    struct status_view view = {.now_us = NOW_US,
+                               .heard_us = NOW_US - 10,
+                               .loop_us = NOW_US - 10,
+                               .wall_us = 1798761600000000,
+                               .tags = tags};
     Mha__StatusReply *status = mha__status_reply__unpack(NULL, size - end, data + end);
     char target[256] = "", check[256];
     struct since since = {0};

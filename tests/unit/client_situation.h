@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/ctl.h"
+#include "client/ctl/ctl.h"
 
 #define GOLDEN_DIR "tests/unit/client_golden/"
 #define GOLDEN_BYTES_MAX 65536

@@ -2,13 +2,13 @@
 #ifndef MHA_UNIT_GATE_FIXTURE_H
 #define MHA_UNIT_GATE_FIXTURE_H
 
-#include "client/gate/answer.h"
+#include "gate/answer.h"
 #include "tests/unit/client_situation.h"
 
 #define NOW_US 100000000u
 
 static struct situation it;
-static struct gate_view view;
+static struct status_view view;
 
 /* Where each database is, which the agents of today say. */
 static inline void place_databases(void)
@@ -35,13 +35,13 @@ static inline void stand_beside(unsigned on)
     it.node[1].self = on == 1;
     it.status.self = it.node[on].name;
     it.status.primary_until_us = on == 0 ? NOW_US + 1000000 : 0;
-    view = (struct gate_view){.status = &it.status,
-                              .now_us = NOW_US,
-                              .heard_us = NOW_US - 400000,
-                              .wall_us = 1798761600000000,
-                              .lag_most_ms = on == 0 ? 0 : 1500,
-                              .loop_us = NOW_US - 400000,
-                              .tags = no_tags};
+    view = (struct status_view){.status = &it.status,
+                                .now_us = NOW_US,
+                                .heard_us = NOW_US - 400000,
+                                .wall_us = 1798761600000000,
+                                .lag_most_ms = on == 0 ? 0 : 1500,
+                                .loop_us = NOW_US - 400000,
+                                .tags = no_tags};
 }
 
 static inline void maintain_db2(void)

@@ -9,10 +9,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/gate/remote.h"
 #include "common/base/clock.h"
 #include "common/net/control.h"
 #include "common/net/stream.h"
+#include "gate/remote.h"
 #include "tests/unit/gate_fixture.h"
 
 #define LEASE_US 400000u

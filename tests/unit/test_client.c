@@ -11,7 +11,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "client/ctl.h"
+#include "client/ctl/ctl.h"
 #include "common/base/clock.h"
 
 static char directory[] = "/tmp/mha-client-XXXXXX";

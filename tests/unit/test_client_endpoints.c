@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/endpoints.h"
+#include "client/ctl/endpoints.h"
 #include "common/net/client_key.h"
 #include "common/net/stream.h"
 

@@ -2,7 +2,7 @@
 #include <arpa/inet.h>
 #include <netdb.h>
 
-#include "client/endpoints.h"
+#include "client/ctl/endpoints.h"
 #include "tests/unit/remote_fixture.h"
 
 static struct error err;

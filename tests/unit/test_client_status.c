@@ -425,10 +425,10 @@ static void test_short_position(void)
 
 static void test_json_text(void)
 {
-    json_t *json = ctl_text_json("caf\xe9");
+    json_t *json = text_to_json("caf\xe9");
     CU_ASSERT_STRING_EQUAL(json_string_value(json), "caf?");
     json_decref(json);
-    json = ctl_text_json("caf\xc3\xa9");
+    json = text_to_json("caf\xc3\xa9");
     CU_ASSERT_STRING_EQUAL(json_string_value(json), "caf\xc3\xa9");
     json_decref(json);
 }

@@ -106,7 +106,7 @@ static void test_replica_ends(void)
     it.database[1].state = MHA__DB_STATE__DB_DOWN;
     expect_check("/replica", "down #database is down\n");
     stand_beside(1);
-    view.now_us = view.heard_us + GATE_STALE_US;
+    view.now_us = view.heard_us + STATUS_STALE_US;
     expect_check("/replica", "down #agent does not answer\n");
     expect_code("/liveness", 503);
     view.now_us--;

@@ -182,7 +182,7 @@ static void test_stale(void)
 
     stand_beside(0);
     for (unsigned round = 0; round < 2; round++) {
-        view.now_us = view.heard_us + GATE_STALE_US;
+        view.now_us = view.heard_us + STATUS_STALE_US;
         for (unsigned i = 0; i < sizeof paths / sizeof paths[0]; i++)
             expect_text(paths[i], 503, "the agent does not answer");
         expect_text("/patroni", 200, "\"state\": \"unknown\"");

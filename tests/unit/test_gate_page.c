@@ -1,7 +1,7 @@
 /* The status page, its events, and what the gate remembers for them. */
-#include "client/gate/digest.h"
-#include "client/gate/page.h"
-#include "client/gate/since.h"
+#include "common/status/digest.h"
+#include "common/status/since.h"
+#include "gate/page.h"
 #include "tests/unit/gate_fixture.h"
 
 #define SECOND 1000000u
@@ -106,7 +106,7 @@ static void an_event_is_the_status_and_more(void)
     check.n_findings = 1;
     view.check = &check;
     view.checked_us = NOW_US - SECOND;
-    view.now_us = view.heard_us + GATE_STALE_US;
+    view.now_us = view.heard_us + STATUS_STALE_US;
     event = hear();
     page = json_object_get(event, "page");
     CU_ASSERT_EQUAL(json_integer_value(json_object_get(page, "silent_ms")), 5000);
@@ -120,7 +120,7 @@ static void without_an_agent(void)
 {
     json_t *event;
 
-    view = (struct gate_view){.now_us = NOW_US};
+    view = (struct status_view){.now_us = NOW_US};
     event = hear();
     CU_ASSERT_PTR_NULL(json_object_get(event, "cluster"));
     CU_ASSERT_TRUE(json_integer_value(json_object_get(json_object_get(event, "page"), "silent_ms")) > 0);
@@ -142,7 +142,7 @@ static void what_is_sent_at_once(void)
     it.primary.opened = false;
     CU_ASSERT_NOT_EQUAL(page_digest(&view), before);
     stand_beside(0);
-    view.now_us = view.heard_us + GATE_STALE_US;
+    view.now_us = view.heard_us + STATUS_STALE_US;
     CU_ASSERT_NOT_EQUAL(page_digest(&view), before);
     CU_ASSERT_NOT_EQUAL(digest_text(digest_text(DIGEST_BEGIN, "a"), "bc"),
                         digest_text(digest_text(DIGEST_BEGIN, "ab"), "c"));

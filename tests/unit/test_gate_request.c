@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/gate/request.h"
+#include "gate/request.h"
 
 static struct request request;
 

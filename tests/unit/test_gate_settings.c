@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/gate/settings.h"
+#include "gate/settings.h"
 
 static struct gate_settings settings;
 static struct error err;

@@ -1,7 +1,7 @@
 /* What hooks are told next, by what they were told last and what the agent says now. */
 #include <unistd.h>
 
-#include "client/hooks/next.h"
+#include "hooks/next.h"
 #include "tests/unit/gate_fixture.h"
 
 static struct hook_told told;

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/hooks/process.h"
+#include "hooks/process.h"
 #include "tests/unit/capture.h"
 
 static struct event_base *base;

@@ -1,0 +1,366 @@
+#include "client/ctl/ctl.h"
+
+#include <errno.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/ctl/endpoints.h"
+#include "client/setup/setup.h"
+
+const struct ctl_verb ctl_verbs[] = {
+    {"setup", "--cluster NAME --vip ADDRESS [--node NAME] [--interface NAME] [--dry-run]",
+     "make this host the first of a cluster", ctl_setup},
+    {"leave", "[--dry-run] [--removed]", "take this host out of its cluster", ctl_leave},
+    {"status", "[--cluster NAME] [--confirmed] [--redundant] [--watch]", "show the state of the cluster",
+     ctl_status},
+    {"switchover", "[--to|--candidate NODE] [--timeout MS] [--check] [--force]",
+     "move the primary, losing nothing", ctl_switchover},
+    {"failover", "--to|--candidate NODE --accept-data-loss [--old-primary-is-off] [--yes|--force]",
+     "make NODE the primary though it may lack writes", ctl_failover},
+    {"pause", "[--length MS]", "no failover while programs are restarted", ctl_pause},
+    {"resume", "", "end the pause", ctl_resume},
+    {"maintenance", "NODE on | off", "keep NODE out while its host is worked on", ctl_maintenance},
+    {"config", "[show] | set NAME=VALUE... [--accept-data-loss] | unset NAME...",
+     "the settings that can be changed while the cluster runs", ctl_config},
+    {"check", "", "what stands in the way, on all nodes", ctl_check},
+    {"init", "--primary NODE [--discard-others]", "choose the first primary", ctl_init},
+    {"rebuild", "--node NODE [--donor NODE] [--rate MB] [--watch] [--cancel] [--force]",
+     "rebuild NODE's database", ctl_rebuild},
+    {"reinit", "NODE", "the same as rebuild --node NODE", ctl_reinit},
+    {"history", "", "the changes of primary and how long they took", ctl_history},
+    {"member", "list [--cluster NAME] | add NODE | remove NODE [--drain] | replace NODE [--drain] | save",
+     "the members, and changing them", ctl_member},
+    {"list", "", "the members, as member list", ctl_list},
+    {"invite", "[--arbiter]", "a code with which one new host may join", ctl_invite},
+    {"join", "HOST --code CODE [--arbiter] [--node NAME] [--address ADDRESS] [--interface NAME] [--dry-run]",
+     "make this host a member of the cluster of HOST", ctl_join},
+    {"key",
+     "generate [--client] [-o FILE] | derive --role ROLE --name NAME [--cluster NAME] [--from FILE] | "
+     "status | rotate | add [FILE] [--force] | finish [--force] | cancel [--force]",
+     "make a cluster's key or a person's; replace the cluster's", ctl_key},
+    {"completion", "bash | zsh | fish", "what a shell needs to complete all this", ctl_completion},
+    {"version", "", "the versions of mhactl and the agent", ctl_version},
+    {0},
+};
+
+bool ctl_read_ms(struct ctl *ctl, const char *option, const char *text, uint32_t *ms)
+{
+    unsigned long value;
+    char *end;
+
+    errno = 0;
+    value = strtoul(text, &end, 10);
+    if (errno != 0 || *text < '0' || *text > '9' || *end != '\0' || value < 1 ||
+        value > CONTROL_TIMEOUT_MS_MAX) {
+        fprintf(ctl->err, "mhactl: --%s %s: give milliseconds, from 1 to %u\n", option, text,
+                CONTROL_TIMEOUT_MS_MAX);
+        return false;
+    }
+    *ms = (uint32_t)value;
+    return true;
+}
+
+bool ctl_read_output(struct ctl *ctl, const char *text)
+{
+    if (strcmp(text, "table") != 0 && strcmp(text, "json") != 0) {
+        fprintf(ctl->err, "mhactl: -o %s: the output is \"table\" or \"json\"\n", text);
+        return false;
+    }
+    ctl->json = text[0] == 'j';
+    return true;
+}
+
+/* Where `text` is "--name", "--name=value" or "-l": true, and *value is the text behind "=". */
+static bool matches(const char *text, const char *name, char letter, const char **value)
+{
+    size_t length = strlen(name);
+
+    *value = NULL;
+    if (letter && text[0] == '-' && text[1] == letter) {
+        if (text[2] != '\0')
+            *value = text + 2;
+        return true;
+    }
+    if (strncmp(text, "--", 2) != 0 || strncmp(text + 2, name, length) != 0)
+        return false;
+    if (text[2 + length] == '=')
+        *value = text + 2 + length + 1;
+    return text[2 + length] == '\0' || text[2 + length] == '=';
+}
+
+static const struct ctl_option *find_option(const struct ctl_option *options, const char *text,
+                                            const char **value)
+{
+    for (; options->name; options++) {
+        if (matches(text, options->name, options->letter, value))
+            return options;
+    }
+    return NULL;
+}
+
+bool ctl_read_options(struct ctl *ctl, int argc, char **argv, const struct ctl_option *options)
+{
+    const char *output = NULL;
+    const struct ctl_option common[] = {
+        {.name = "socket", .letter = 's', .value = &ctl->socket},
+        {.name = "output", .letter = 'o', .value = &output},
+        {.name = "timeout", .number = &ctl->timeout_ms},
+        {.name = "reason", .value = &ctl->reason},
+        {.name = "endpoints", .value = &ctl->endpoints},
+        {.name = "key", .value = &ctl->key},
+        {0},
+    };
+
+    for (int i = 1; i < argc; i++) {
+        const char *value;
+        const struct ctl_option *option = find_option(options, argv[i], &value);
+        if (!option)
+            option = find_option(common, argv[i], &value);
+        if (!option) {
+            fprintf(ctl->err, "mhactl %s: %s is not understood; `mhactl --help` shows the usage\n", argv[0],
+                    argv[i]);
+            return false;
+        }
+        if (option->flag) {
+            if (value) {
+                fprintf(ctl->err, "mhactl %s: --%s takes no value\n", argv[0], option->name);
+                return false;
+            }
+            *option->flag = true;
+            continue;
+        }
+        if (!value) {
+            if (i + 1 >= argc) {
+                fprintf(ctl->err, "mhactl %s: --%s needs a value\n", argv[0], option->name);
+                return false;
+            }
+            value = argv[++i];
+        }
+        if (option->number && !ctl_read_ms(ctl, option->name, value, option->number))
+            return false;
+        if (option->value)
+            *option->value = value;
+    }
+    if (ctl->local && ctl->endpoints) {
+        fprintf(ctl->err, "mhactl %s: this is about the host where it is typed; leave --endpoints out\n",
+                argv[0]);
+        return false;
+    }
+    return output == NULL || ctl_read_output(ctl, output);
+}
+
+static void make_text_printable(char *text)
+{
+    for (; *text; text++)
+        if (((unsigned char)*text < ' ' && *text != '\n') || *text == 0x7f)
+            *text = ' ';
+}
+
+void ctl_make_printable(ProtobufCMessage *message)
+{
+    for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
+        bool repeated = field->label == PROTOBUF_C_LABEL_REPEATED;
+        uint8_t *at = (uint8_t *)message + field->offset;
+        size_t count = repeated ? *(size_t *)((uint8_t *)message + field->quantifier_offset) : 1;
+        void **values = repeated ? *(void ***)at : (void **)at;
+        for (size_t j = 0; j < count; j++) {
+            if (field->type == PROTOBUF_C_TYPE_STRING && values[j] != field->default_value &&
+                *(const char *)values[j])
+                make_text_printable(values[j]);
+            else if (field->type == PROTOBUF_C_TYPE_MESSAGE && values[j])
+                ctl_make_printable(values[j]);
+        }
+    }
+}
+
+/* For the cluster's history. Behind sudo it is the person who typed it. */
+static const char *user_name(void)
+{
+    const char *person = getuid() == 0 ? getenv("SUDO_USER") : NULL;
+    const struct passwd *user = person && person[0] ? NULL : getpwuid(getuid());
+
+    return person && person[0] ? person : user ? user->pw_name : "";
+}
+
+/* The agent has a socket for each role; the widest that this user may open. On an arbiter's host the arbiter
+ * is asked, without being named. */
+static const char *choose_socket(const struct ctl *ctl)
+{
+    static const char *const sockets[] = {CONTROL_SOCKET, CTL_OPERATE_SOCKET, CTL_OBSERVE_SOCKET};
+
+    if (strcmp(ctl->socket, CONTROL_SOCKET) != 0)
+        return ctl->socket;
+    for (unsigned i = 0; i < sizeof sockets / sizeof sockets[0]; i++)
+        if (access(sockets[i], W_OK) == 0)
+            return sockets[i];
+    if (access(SETUP_AGENT_FILE, F_OK) != 0 && access(CONTROL_ARBITER_SOCKET, F_OK) == 0)
+        return CONTROL_ARBITER_SOCKET;
+    /* No agent runs: a user who may not look into the agent's own folder is told so all the same. */
+    return access(CONTROL_SOCKET, F_OK) != 0 && errno == EACCES && access(CTL_OBSERVE_FOLDER, F_OK) == 0
+               ? CTL_OBSERVE_SOCKET
+               : CONTROL_SOCKET;
+}
+
+static enum error_code ask_here(const struct ctl *ctl, const Mha__ControlRequest *request,
+                                uint32_t timeout_ms, Mha__ControlReply **reply, struct error *err)
+{
+    struct control_client *connection;
+    enum error_code code = control_client_connect(choose_socket(ctl), timeout_ms, &connection, err);
+
+    if (code != ERR_OK)
+        return code;
+    code = control_client_ask(connection, request, timeout_ms, reply, err);
+    control_client_close(connection);
+    return code;
+}
+
+/* -s is for this host, whatever the environment says. */
+static bool asks_others(const struct ctl *ctl)
+{
+    return ctl->endpoints && strcmp(ctl->socket, CONTROL_SOCKET) == 0;
+}
+
+enum ctl_exit ctl_ask_whole(struct ctl *ctl, const Mha__ControlRequest *request, uint32_t default_ms,
+                            Mha__ControlReply **reply)
+{
+    Mha__ControlRequest signed_request = *request;
+    uint32_t timeout_ms = ctl->timeout_ms ? ctl->timeout_ms : default_ms;
+    struct error err;
+    enum error_code code;
+
+    *reply = NULL;
+    signed_request.by = (char *)user_name();
+    if (ctl->reason)
+        signed_request.reason = (char *)ctl->reason;
+    if (asks_others(ctl) && !ctl->key) {
+        fprintf(ctl->err,
+                "mhactl: another machine wants a key: --key FILE, or MHACTL_KEY; `mhactl key derive` "
+                "on a database host makes one\n");
+        return CTL_USAGE;
+    }
+    code = asks_others(ctl)
+               ? endpoints_ask(ctl->endpoints, ctl->key, &signed_request, timeout_ms, reply, &err)
+               : ask_here(ctl, &signed_request, timeout_ms, reply, &err);
+    if (code != ERR_OK) {
+        fprintf(ctl->err, "mhactl: %s\n", err.text);
+        return CTL_UNREACHABLE;
+    }
+    if (!ctl->json)
+        ctl_make_printable(&(*reply)->base);
+    return (*reply)->error[0] ? CTL_REFUSED : CTL_OK;
+}
+
+enum ctl_exit ctl_ask(struct ctl *ctl, const Mha__ControlRequest *request, uint32_t default_ms,
+                      Mha__ControlReply **reply)
+{
+    enum ctl_exit result = ctl_ask_whole(ctl, request, default_ms, reply);
+
+    if (result == CTL_REFUSED) {
+        fprintf(ctl->err, "mhactl: %s\n", (*reply)->error);
+        control_client_reply_free(*reply);
+        *reply = NULL;
+    }
+    return result;
+}
+
+Mha__ControlReply *ctl_look(const struct ctl *ctl, const char *cluster)
+{
+    Mha__StatusRequest status = MHA__STATUS_REQUEST__INIT;
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+    uint32_t timeout_ms = ctl->timeout_ms ? ctl->timeout_ms : CTL_TIMEOUT_MS;
+    Mha__ControlReply *reply = NULL;
+    struct control_client *connection;
+
+    status.cluster = (char *)cluster;
+    request.body_case = MHA__CONTROL_REQUEST__BODY_STATUS;
+    request.status = &status;
+    if (control_client_connect(ctl->socket, timeout_ms, &connection, NULL) != ERR_OK)
+        return NULL;
+    control_client_ask(connection, &request, timeout_ms, &reply, NULL);
+    control_client_close(connection);
+    if (reply && !reply->status) {
+        control_client_reply_free(reply);
+        return NULL;
+    }
+    if (reply && !ctl->json)
+        ctl_make_printable(&reply->base);
+    return reply;
+}
+
+enum ctl_exit ctl_ask_status(struct ctl *ctl, const char *cluster, bool confirmed, Mha__ControlReply **reply)
+{
+    Mha__StatusRequest status = MHA__STATUS_REQUEST__INIT;
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+    enum ctl_exit result;
+
+    status.cluster = (char *)cluster;
+    status.confirmed = confirmed;
+    request.body_case = MHA__CONTROL_REQUEST__BODY_STATUS;
+    request.status = &status;
+    result = ctl_ask(ctl, &request, CTL_TIMEOUT_MS, reply);
+    if (result == CTL_OK && !(*reply)->status) {
+        fprintf(
+            ctl->err,
+            "mhactl: %s: the answer has no status: is the agent of another version? See `mhactl version`\n",
+            ctl->socket);
+        control_client_reply_free(*reply);
+        *reply = NULL;
+        return CTL_UNREACHABLE;
+    }
+    /* An agent has one cluster, and tells of that whatever it is asked for. */
+    if (result == CTL_OK && cluster[0] && strcmp((*reply)->status->cluster, cluster) != 0) {
+        fprintf(ctl->err, "mhactl: there is no cluster \"%s\" here; there is \"%s\"\n", cluster,
+                (*reply)->status->cluster);
+        control_client_reply_free(*reply);
+        *reply = NULL;
+        return CTL_REFUSED;
+    }
+    return result;
+}
+
+enum ctl_exit ctl_command(struct ctl *ctl, const Mha__ControlRequest *request, uint32_t default_ms)
+{
+    Mha__ControlReply *reply;
+    enum ctl_exit result = ctl_ask(ctl, request, default_ms, &reply);
+
+    if (result != CTL_OK)
+        return result;
+    if (ctl->json)
+        result = ctl_print_json(ctl, json_pack("{s:o}", "message", text_to_json(reply->message)));
+    else
+        fprintf(ctl->out, "%s\n", reply->message[0] ? reply->message : "done");
+    control_client_reply_free(reply);
+    return result;
+}
+
+enum ctl_exit ctl_print_json(struct ctl *ctl, json_t *json)
+{
+    int result = json ? json_dumpf(json, ctl->out, STATUS_JSON_FLAGS) : -1;
+
+    json_decref(json);
+    if (result != 0) {
+        fprintf(ctl->err,
+                "mhactl: the answer cannot be written as JSON: out of memory, or it holds invalid text\n");
+        return CTL_REFUSED;
+    }
+    fputc('\n', ctl->out);
+    return CTL_OK;
+}
+
+static const char *const sequences[] = {
+    [CTL_PLAIN] = "",          [CTL_BOLD] = "\033[1m", [CTL_GREEN] = "\033[32m",
+    [CTL_YELLOW] = "\033[33m", [CTL_RED] = "\033[31m",
+};
+
+const char *ctl_colour_on(const struct ctl *ctl, enum ctl_colour colour)
+{
+    return ctl->colour ? sequences[colour] : "";
+}
+
+const char *ctl_colour_off(const struct ctl *ctl, enum ctl_colour colour)
+{
+    return ctl->colour && colour != CTL_PLAIN ? "\033[0m" : "";
+}

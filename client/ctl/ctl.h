@@ -1,0 +1,196 @@
+/* ctl.h - what the verbs of mhactl share.
+ *
+ * Each verb is one file, ctl_<verb>.c: it reads its own arguments, asks the agent at most a question or two
+ * through control_client.h, and prints. What is printed is made by functions that take a message and a
+ * stream, so that tests can hold the output against a text. Standard output carries the answer, standard
+ * error every complaint. */
+#ifndef MHA_CLIENT_CTL_CTL_H
+#define MHA_CLIENT_CTL_CTL_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include "client/ctl/control_client.h"
+#include "common/net/keyring.h"
+#include "common/status/json.h"
+#include "common/status/status.h"
+
+/* The exit statuses; mhactl(1) documents them. */
+enum ctl_exit {
+    CTL_OK = 0,
+    CTL_REFUSED = 1, /* the cluster refused the command, or it cannot serve writes, or a finding is fatal */
+    CTL_USAGE = 2,   /* a wrong argument, a file that cannot be written */
+    CTL_UNREACHABLE = 3, /* no answer from the agent */
+};
+
+/* Beside CONTROL_SOCKET, for those who may not open it: the group mha4rdb-operator, and everybody. */
+#define CTL_OPERATE_SOCKET "/run/mha4rdb-operate/operate.sock"
+#define CTL_OBSERVE_FOLDER "/run/mha4rdb-observe"
+#define CTL_OBSERVE_SOCKET CTL_OBSERVE_FOLDER "/observe.sock"
+
+#define CTL_ARGUMENTS_MAX 32 /* of a verb that stands for another one */
+#define CTL_TIMEOUT_MS 5000
+/* Commands that wait for the cluster to act (switchover, failover, pause) get longer, unless --timeout says
+ * otherwise. */
+#define CTL_COMMAND_TIMEOUT_MS 60000
+
+struct ctl {
+    const char *socket;
+    const char *endpoints; /* of other machines (endpoints.h); NULL: this host is asked */
+    const char *key;       /* the file of the personal key for them; NULL: none was given */
+    bool local;            /* the verb is about this host */
+    uint32_t timeout_ms;   /* 0: the verb's own default */
+    const char *reason;    /* of a command, for the journal and the history; NULL: none */
+    bool json;
+    FILE *in; /* answers of the operator */
+    FILE *out;
+    FILE *err;
+    bool colour;   /* `out` is a terminal that wants it */
+    bool screen;   /* `out` is a terminal */
+    bool terminal; /* somebody sits at `in` and can be asked */
+};
+
+struct ctl_verb {
+    const char *name;
+    const char *arguments; /* for the usage text */
+    const char *purpose;
+    enum ctl_exit (*run)(struct ctl *ctl, int argc, char **argv); /* argv[0] is the verb */
+};
+
+extern const struct ctl_verb ctl_verbs[]; /* ends with name NULL */
+
+enum ctl_exit ctl_status(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_switchover(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_failover(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_pause(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_resume(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_check(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_init(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_rebuild(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_invite(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_history(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_maintenance(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_config(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_list(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_reinit(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_completion(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_member(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_key(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_leave(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_version(struct ctl *ctl, int argc, char **argv);
+
+/* ---- arguments (ctl.c) ---- */
+
+/* Reads the options that stand after the verb: the common ones (-s, -o, --timeout) into *ctl, a verb's own
+ * into its list. `value` takes a text, `number` milliseconds from 1 to 86400000, `flag` neither. The list
+ * ends with name NULL. A verb's own option comes before a common one of the same name. false: a mistake,
+ * already explained on ctl->err. */
+struct ctl_option {
+    const char *name; /* without the dashes */
+    char letter;      /* 0: none */
+    const char **value;
+    uint32_t *number;
+    bool *flag;
+};
+bool ctl_read_options(struct ctl *ctl, int argc, char **argv, const struct ctl_option *options);
+bool ctl_read_ms(struct ctl *ctl, const char *option, const char *text, uint32_t *ms);
+bool ctl_read_output(struct ctl *ctl, const char *text);
+
+/* ---- asking (ctl.c) ---- */
+
+/* One question on a connection of its own. CTL_OK: *reply is the caller's. CTL_REFUSED: the agent's reply had
+ * an error, which was printed. Both errors' texts go to ctl->err. `default_ms` serves when --timeout was not
+ * given. */
+enum ctl_exit ctl_ask(struct ctl *ctl, const Mha__ControlRequest *request, uint32_t default_ms,
+                      Mha__ControlReply **reply);
+/* The same, but a reply with an error is the caller's, too, and nothing was printed of it: CTL_REFUSED. */
+enum ctl_exit ctl_ask_whole(struct ctl *ctl, const Mha__ControlRequest *request, uint32_t default_ms,
+                            Mha__ControlReply **reply);
+/* Of all texts in a reply: control characters but newlines become spaces. A database's error message, say,
+ * may hold what a client of it made up, and must not steer an operator's terminal. ctl_ask does so for all
+ * but JSON, which has escapes of its own. */
+void ctl_make_printable(ProtobufCMessage *message);
+/* `cluster` picks one of an arbiter's clusters; "": the only or first one. `confirmed`: only what a quorum
+ * has confirmed, by the leader. */
+enum ctl_exit ctl_ask_status(struct ctl *ctl, const char *cluster, bool confirmed, Mha__ControlReply **reply);
+/* The same without a word where there is no answer: NULL, as while a program starts. */
+Mha__ControlReply *ctl_look(const struct ctl *ctl, const char *cluster);
+/* Asks, prints the reply's message ({"message": ...} as JSON), frees it. */
+enum ctl_exit ctl_command(struct ctl *ctl, const Mha__ControlRequest *request, uint32_t default_ms);
+/* Prints and drops `json`. CTL_REFUSED when memory or the stream failed. */
+enum ctl_exit ctl_print_json(struct ctl *ctl, json_t *json);
+
+/* ---- colours ---- */
+
+enum ctl_colour { CTL_PLAIN, CTL_BOLD, CTL_GREEN, CTL_YELLOW, CTL_RED };
+const char *ctl_colour_on(const struct ctl *ctl, enum ctl_colour colour); /* "" without colour */
+const char *ctl_colour_off(const struct ctl *ctl, enum ctl_colour colour);
+
+/* ---- status --watch (status_watch.c) ---- */
+
+/* Whether something has changed that a person would call news: who serves, roles, health; not the figures
+ * that always change. */
+bool status_is_news(const Mha__StatusReply *before, const Mha__StatusReply *now);
+/* One turn of --watch. `before` is NULL at first and after a silence. `said` keeps the last line's sentence:
+ * NULL at first, and the caller's to free. */
+void status_show_news(const struct ctl *ctl, const Mha__StatusReply *before, const Mha__StatusReply *now,
+                      char **said);
+/* Shows the status until it is interrupted, or nobody reads it any more. */
+enum ctl_exit ctl_watch_status(struct ctl *ctl);
+
+/* ---- printing ---- */
+
+void status_print(const struct ctl *ctl, const Mha__StatusReply *status);  /* status_text.c */
+void history_print(const struct ctl *ctl, const Mha__StatusReply *status); /* ctl_history.c */
+void members_print(const struct ctl *ctl, const Mha__StatusReply *status); /* ctl_member.c */
+enum ctl_exit members_list(struct ctl *ctl, int argc, char **argv);        /* ctl_member.c */
+/* What a forced failover may lose. `lacks`: what the target lacks, in the leader's words; "": not known.
+ * `accepted`: the operator said so already; else how to say it. ctl_failover.c */
+void failover_explain(const struct ctl *ctl, const Mha__StatusReply *status, const char *to,
+                      const char *lacks, bool accepted);
+/* On a terminal: asks for the node's name to be typed. false: it was not, or there is nobody to ask; why is
+ * on ctl->err. */
+bool failover_confirm(struct ctl *ctl, const char *to);                  /* ctl_failover.c */
+void check_print(const struct ctl *ctl, const Mha__ControlReply *reply); /* ctl_check.c */
+/* The findings alone, by node, in the order in which the nodes first occur. */
+void check_print_findings(const struct ctl *ctl, const Mha__ControlReply *reply); /* ctl_check.c */
+enum rebuild_progress { REBUILD_GOES_ON, REBUILD_OVER, REBUILD_FAILED };
+/* How far the rebuild of node `name` is, for --watch; ctl_rebuild.c */
+enum rebuild_progress rebuild_progress(const Mha__StatusReply *status, const char *name, char *text,
+                                       size_t size);
+/* How far a host that joins is, by its own program's status; ctl_join.c */
+enum join_progress { JOIN_GOES_ON, JOIN_WANTS_COPY, JOIN_DONE };
+enum join_progress join_progress(const Mha__StatusReply *status, char *text, size_t size);
+
+/* Asks for a code for one new host. `command`: what is to be typed there, with the code in it. The reply is
+ * the caller's, as with ctl_ask. ctl_invite.c */
+#define INVITE_COMMAND_BYTES 400
+enum ctl_exit invitation_ask(struct ctl *ctl, bool arbiter, char command[INVITE_COMMAND_BYTES],
+                             Mha__ControlReply **reply);
+
+/* The command for each host that a cluster of two and an arbiter lacks; nothing where it lacks none.
+ * ctl_invite.c */
+enum ctl_exit invitation_print_missing(struct ctl *ctl, const Mha__StatusReply *status);
+
+/* `mhactl key status`, `rotate`, `add`, `finish` and `cancel`; argv[0] is that word. ctl_key_rotate.c */
+bool ctl_key_is_rotation(const char *word);
+enum ctl_exit ctl_key_rotation(struct ctl *ctl, int argc, char **argv);
+
+/* 32 bytes of getrandom(2) as 64 hex digits and a newline. */
+#define KEY_TEXT_BYTES 66
+enum error_code key_generate(char text[KEY_TEXT_BYTES], struct error *err);
+/* Its two halves. */
+enum error_code key_random(uint8_t key[NET_KEY_BYTES], struct error *err);
+void key_to_text(const uint8_t key[NET_KEY_BYTES], char text[KEY_TEXT_BYTES]);
+/* A new file of mode 0640, synced; an existing one is refused (ERR_REFUSED). Removed again when it cannot be
+ * written. */
+enum error_code key_write(const char *path, const char *text, struct error *err);
+/* The same with another mode, and, for root, of another group; NULL: it stays the user's. */
+enum error_code key_write_for(const char *path, const char *text, unsigned mode, const char *group,
+                              struct error *err);
+
+#endif

@@ -1,0 +1,72 @@
+#include <inttypes.h>
+
+#include "client/ctl/ctl.h"
+#include "client/ctl/table.h"
+
+static void set_ms(struct table *table, unsigned column, uint64_t us)
+{
+    table_set(table, column, CTL_PLAIN, "%" PRIu64 ".%" PRIu64, us / 1000, us % 1000 / 100);
+}
+
+void history_print(const struct ctl *ctl, const Mha__StatusReply *status)
+{
+    static const char *const headings[] = {"ID",     "AT",      "KIND",     "FROM",      "TO",
+                                           "EPOCH",  "BY",      "OUTAGE",   "DETECTED",  "ELECTED",
+                                           "FROZEN", "DRAINED", "PROMOTED", "ANNOUNCED", "REASON"};
+    static const Mha__Phases no_phases = MHA__PHASES__INIT;
+    static struct table table; /* too large for the stack's taste */
+    size_t count = status->state ? status->state->n_history : 0;
+
+    if (count == 0) {
+        fprintf(ctl->out, "No change of primary yet.\n");
+        return;
+    }
+    table_start(&table, 15, headings);
+    for (size_t i = 0; i < count; i++) {
+        const Mha__Change *change = status->state->history[i];
+        const Mha__Phases *phases = change->phases ? change->phases : &no_phases;
+        char at[STATUS_TIME_BYTES];
+        status_wall_time(change->at_us, at);
+        table_add_row(&table);
+        table_set(&table, 0, CTL_PLAIN, "%" PRIu64, change->id);
+        table_set(&table, 1, CTL_PLAIN, at[0] ? "%.19sZ" : "-", at);
+        table_set(&table, 2, CTL_PLAIN, "%s", status_change_name(change->kind));
+        table_set(&table, 3, CTL_PLAIN, "%s", change->from ? status_node_name(status, change->from) : "-");
+        table_set(&table, 4, CTL_BOLD, "%s", status_node_name(status, change->to));
+        table_set(&table, 5, CTL_PLAIN, "%" PRIu64, change->epoch);
+        table_set(&table, 6, CTL_PLAIN, "%s", change->by[0] ? change->by : "-");
+        if (change->outage_us)
+            set_ms(&table, 7, change->outage_us);
+        else
+            table_set(&table, 7, change->complete ? CTL_PLAIN : CTL_YELLOW, "%s",
+                      change->complete ? "-" : "unfinished");
+        set_ms(&table, 8, phases->detected_us);
+        set_ms(&table, 9, phases->elected_us);
+        set_ms(&table, 10, phases->frozen_us);
+        set_ms(&table, 11, phases->drained_us);
+        set_ms(&table, 12, phases->promoted_us);
+        set_ms(&table, 13, phases->announced_us);
+        table_set(&table, 14, CTL_PLAIN, "%s", change->reason);
+    }
+    table_print(&table, ctl);
+    fprintf(ctl->out, "\nDurations in milliseconds, \"-\": not known; the newest change is the last one.\n");
+}
+
+enum ctl_exit ctl_history(struct ctl *ctl, int argc, char **argv)
+{
+    const struct ctl_option options[] = {{0}};
+    Mha__ControlReply *reply;
+    enum ctl_exit result;
+
+    if (!ctl_read_options(ctl, argc, argv, options))
+        return CTL_USAGE;
+    result = ctl_ask_status(ctl, "", false, &reply);
+    if (result != CTL_OK)
+        return result;
+    if (ctl->json)
+        result = ctl_print_json(ctl, history_to_json(reply->status));
+    else
+        history_print(ctl, reply->status);
+    control_client_reply_free(reply);
+    return result;
+}

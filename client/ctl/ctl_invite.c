@@ -1,0 +1,90 @@
+#include <string.h>
+
+#include "client/ctl/ctl.h"
+
+enum ctl_exit invitation_ask(struct ctl *ctl, bool arbiter, char command[INVITE_COMMAND_BYTES],
+                             Mha__ControlReply **reply)
+{
+    Mha__InviteRequest invite = MHA__INVITE_REQUEST__INIT;
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+    enum ctl_exit result;
+
+    invite.arbiter = arbiter;
+    request.body_case = MHA__CONTROL_REQUEST__BODY_INVITE;
+    request.invite = &invite;
+    result = ctl_ask(ctl, &request, CTL_TIMEOUT_MS, reply);
+    if (result != CTL_OK)
+        return result;
+    if (!(*reply)->invitation) {
+        fprintf(ctl->err,
+                "mhactl: the agent makes no codes: is it of another version? See `mhactl version`\n");
+        control_client_reply_free(*reply);
+        *reply = NULL;
+        return CTL_REFUSED;
+    }
+    snprintf(command, INVITE_COMMAND_BYTES, "mhactl join %s --code %s%s", (*reply)->invitation->address,
+             (*reply)->invitation->code, arbiter ? " --arbiter" : "");
+    return CTL_OK;
+}
+
+static enum ctl_exit print_missing(struct ctl *ctl, bool arbiter)
+{
+    char command[INVITE_COMMAND_BYTES];
+    Mha__ControlReply *reply;
+    enum ctl_exit result = invitation_ask(ctl, arbiter, command, &reply);
+
+    if (result != CTL_OK)
+        return result;
+    /* Nothing follows the command: behind a comment, a --dry-run that somebody adds would be lost. */
+    fprintf(ctl->out, "    # on the %s host\n    %s\n", arbiter ? "arbiter's" : "second database", command);
+    explicit_bzero(command, sizeof command);
+    control_client_reply_free(reply);
+    return CTL_OK;
+}
+
+enum ctl_exit invitation_print_missing(struct ctl *ctl, const Mha__StatusReply *status)
+{
+    unsigned data = 0, arbiters = 0;
+    enum ctl_exit result = CTL_OK;
+
+    for (size_t i = 0; i < status->n_nodes; i++)
+        if (status->nodes[i]->kind == MHA__MEMBER_KIND__MEMBER_ARBITER)
+            arbiters++;
+        else
+            data++;
+    if (data >= 2 && (arbiters || data > 2))
+        return CTL_OK;
+    fprintf(ctl->out, "Nothing fails over yet. Within 15 minutes, as root:\n\n");
+    if (data < 2)
+        result = print_missing(ctl, false);
+    if (result == CTL_OK && !arbiters)
+        result = print_missing(ctl, true);
+    fputc('\n', ctl->out);
+    return result;
+}
+
+enum ctl_exit ctl_invite(struct ctl *ctl, int argc, char **argv)
+{
+    bool arbiter = false;
+    const struct ctl_option options[] = {{.name = "arbiter", .flag = &arbiter}, {0}};
+    char command[INVITE_COMMAND_BYTES];
+    Mha__ControlReply *reply;
+    enum ctl_exit result;
+
+    if (!ctl_read_options(ctl, argc, argv, options))
+        return CTL_USAGE;
+    result = invitation_ask(ctl, arbiter, command, &reply);
+    if (result != CTL_OK)
+        return result;
+    if (ctl->json)
+        result = ctl_print_json(ctl, json_pack("{s:s s:s s:i s:b s:s}", "code", reply->invitation->code,
+                                               "address", reply->invitation->address, "valid_s",
+                                               (int)reply->invitation->valid_s, "arbiter", arbiter, "command",
+                                               command));
+    else
+        fprintf(ctl->out, "On the new %s host, as root, within %u minutes:\n\n    %s\n\n",
+                arbiter ? "arbiter's" : "database", reply->invitation->valid_s / 60, command);
+    explicit_bzero(command, sizeof command);
+    control_client_reply_free(reply);
+    return result;
+}

@@ -1,0 +1,444 @@
+/* `mhactl join`: the settings from the host that invited this one, this host set up with them, let in, and
+ * waited for until it is what it was to become. */
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "client/ctl/ctl.h"
+#include "client/ctl/join_exchange.h"
+#include "client/setup/setup.h"
+#include "common/base/clock.h"
+
+#define ENTER_US (60 * 1000000ull)
+#define REPLICATES_US (600 * 1000000ull) /* its data may have to be copied first */
+#define ACCOUNT_US (60 * 1000000ull)
+#define CHECK_TIMEOUT_MS 30000
+/* Nobody tells by himself how far it is: so often is asked. */
+#define ASK_INTERVAL_NS 200000000
+
+struct joining {
+    struct ctl *ctl;
+    const char *host, *node, *address, *interface;
+    char code[2 * INVITATION_TEXT_BYTES]; /* as it was typed */
+    bool arbiter, dry_run;
+    struct join_door door;
+    struct setup_host here;
+    struct setup_wish wish;
+    char own_address[SETUP_ADDRESS_BYTES];
+};
+
+static enum ctl_exit complain(const struct joining *joining, const struct error *err)
+{
+    fprintf(joining->ctl->err, "mhactl join: %s\n", err->text);
+    return err->code == ERR_IO || err->code == ERR_TIMEOUT ? CTL_UNREACHABLE
+           : err->code == ERR_INVALID                      ? CTL_USAGE
+                                                           : CTL_REFUSED;
+}
+
+static void wait_a_moment(void)
+{
+    nanosleep(&(struct timespec){0, ASK_INTERVAL_NS}, NULL);
+}
+
+/* ---- the exchange ---- */
+
+static enum error_code ask(const struct joining *joining, Mha__JoinStep step, Mha__JoinReply **reply,
+                           struct error *err)
+{
+    static const char *const kinds[] = {
+        [SETUP_NO_SERVER] = "", [SETUP_MARIADB] = "mariadb", [SETUP_MYSQL] = "mysql"};
+    Mha__JoinRequest request = MHA__JOIN_REQUEST__INIT;
+    enum error_code failed;
+
+    request.version = 1;
+    request.step = step;
+    request.name = (char *)joining->wish.node;
+    request.address = (char *)joining->own_address;
+    request.arbiter = joining->arbiter;
+    request.server_kind = (char *)kinds[joining->here.server];
+    request.server_version = (char *)joining->here.version;
+    request.program_version = (char *)MHA_VERSION;
+    failed = join_ask(&joining->door, &request, reply, err);
+    if (!failed)
+        ctl_make_printable(&(*reply)->base);
+    return failed;
+}
+
+static bool take_text(char *out, size_t size, const char *text)
+{
+    snprintf(out, size, "%s", text);
+    return strlen(text) < size;
+}
+
+static bool add_node(struct setup_wish *wish, const char *name, const char *address, bool arbiter)
+{
+    struct setup_node *node = &wish->nodes[wish->node_count];
+
+    if (wish->node_count == SETUP_NODES_MAX)
+        return false;
+    wish->node_count++;
+    node->arbiter = arbiter;
+    return take_text(node->name, sizeof node->name, name) &&
+           take_text(node->address, sizeof node->address, address);
+}
+
+/* false: something does not fit. */
+static bool fill_wish(struct joining *joining, const Mha__JoinReply *reply)
+{
+    struct setup_wish *wish = &joining->wish;
+    bool fits =
+        take_text(wish->cluster, sizeof wish->cluster, reply->cluster) &&
+        take_text(wish->key, sizeof wish->key, reply->key) &&
+        take_text(wish->vip, sizeof wish->vip, reply->vip) &&
+        take_text(wish->agent_password, sizeof wish->agent_password, reply->agent_password) &&
+        take_text(wish->replication_password, sizeof wish->replication_password, reply->replication_password);
+
+    fits = fits && reply->n_settings <= SETUP_SETTINGS_MAX &&
+           add_node(wish, wish->node, joining->own_address, joining->arbiter);
+    for (size_t i = 0; i < reply->n_nodes && fits; i++)
+        if (strcmp(reply->nodes[i]->name, wish->node) != 0)
+            fits = add_node(wish, reply->nodes[i]->name, reply->nodes[i]->address, reply->nodes[i]->arbiter);
+    /* Not so many can form a group: until the next one comes this host is a guest in its own list. */
+    wish->nodes[0].joins = wish->node_count % 2 == 0;
+    setup_sort_nodes(wish->nodes, wish->node_count);
+    for (size_t i = 0; i < reply->n_settings && fits; i++) {
+        struct setup_setting *setting = &wish->settings[wish->setting_count++];
+        fits = take_text(setting->name, sizeof setting->name, reply->settings[i]->name) &&
+               take_text(setting->value, sizeof setting->value, reply->settings[i]->value);
+    }
+    return fits;
+}
+
+static enum ctl_exit get_settings(struct joining *joining)
+{
+    Mha__JoinReply *reply;
+    struct error err;
+    enum ctl_exit result = CTL_OK;
+
+    if (ask(joining, MHA__JOIN_STEP__JOIN_STEP_SETTINGS, &reply, &err) != ERR_OK)
+        return complain(joining, &err);
+    if (reply->error[0]) {
+        fprintf(joining->ctl->err, "mhactl join: %s: %s\n", joining->door.address, reply->error);
+        result = CTL_REFUSED;
+    } else if (!fill_wish(joining, reply)) {
+        fprintf(
+            joining->ctl->err,
+            "mhactl join: the settings of %s do not fit in here; set this host up by hand, see mha4rdb(7)\n",
+            joining->door.address);
+        result = CTL_REFUSED;
+    }
+    mha__join_reply__free_unpacked(reply, NULL);
+    return result;
+}
+
+/* ---- this host ---- */
+
+static enum ctl_exit look_here(struct joining *joining)
+{
+    struct setup_wish *wish = &joining->wish;
+    struct error err;
+
+    wish->role = joining->arbiter ? SETUP_ARBITER : SETUP_DATABASE;
+    if (join_find_door(joining->host, joining->code, &joining->door, &err) != ERR_OK ||
+        setup_find(wish->role, joining->door.ip, &joining->here, &err) != ERR_OK)
+        return complain(joining, &err);
+    snprintf(wish->node, sizeof wish->node, "%s", joining->node[0] ? joining->node : joining->here.node);
+    snprintf(wish->interface, sizeof wish->interface, "%s", joining->interface);
+    snprintf(joining->own_address, sizeof joining->own_address,
+             strchr(joining->address, ':') ? "%s" : "%s:%d",
+             joining->address[0] ? joining->address : joining->here.address, SETUP_PORT);
+    return CTL_OK;
+}
+
+static enum ctl_exit set_up(struct joining *joining)
+{
+    struct ctl *ctl = joining->ctl;
+    struct setup_plan *plan = NULL;
+    struct error err;
+    enum error_code failed = setup_complete(&joining->wish, &joining->here, &err);
+
+    if (!failed)
+        failed = setup_plan(&joining->wish, &joining->here, &plan, &err);
+    if (!failed && joining->dry_run)
+        setup_print(plan, ctl->out);
+    else if (!failed)
+        failed = setup_do(plan, ctl->json ? ctl->err : ctl->out, &err);
+    setup_plan_free(plan);
+    return failed ? complain(joining, &err) : CTL_OK;
+}
+
+/* ---- until it is a member ---- */
+
+static enum ctl_exit enter(struct joining *joining)
+{
+    uint64_t deadline_us = clock_now_us() + ENTER_US;
+    struct error err = {.text = ""};
+
+    for (;;) {
+        Mha__JoinReply *reply;
+        bool member = false, again = true;
+        if (ask(joining, MHA__JOIN_STEP__JOIN_STEP_ENTER, &reply, &err) == ERR_OK) {
+            member = reply->member;
+            again = reply->again;
+            error_set(&err, ERR_REFUSED, "%s", reply->error);
+            mha__join_reply__free_unpacked(reply, NULL);
+        }
+        if (member)
+            return CTL_OK;
+        if (!again || clock_now_us() >= deadline_us) {
+            fprintf(
+                joining->ctl->err,
+                "mhactl join: this host is set up and runs, but is not let in: %s. The same command tries "
+                "again\n",
+                err.text);
+            return CTL_REFUSED;
+        }
+        wait_a_moment();
+    }
+}
+
+/* ---- until it is what it was to become ---- */
+
+/* Its server is empty, and the primary's log does not go back to the beginning: nothing is lost with what it
+ * has, so that no further question is needed. */
+static bool wants_copy(const Mha__StatusReply *status, const Mha__DbObservation *db)
+{
+    const Mha__NodeStatus *primary = status_primary(status);
+
+    return !status->rejoin_auto && db && db->state == MHA__DB_STATE__DB_UP && db->empty && !db->received[0] &&
+           primary && primary->database &&
+           (primary->database->older_data || primary->database->numbers_since_us ||
+            db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_NOT_IN_LOG);
+}
+
+/* For good. The only replica stands by on its way into the sync set, and is not there yet. */
+static bool stands_by(const Mha__StatusReply *status, const Mha__NodeStatus *node)
+{
+    bool needed = !status->durability_available;
+
+    for (size_t i = 0; i < status->n_nodes; i++)
+        if (status->nodes[i]->in_sync && status->nodes[i] != status_primary(status))
+            needed = false;
+    return !needed && node->voter && node->database && node->database->standing_by;
+}
+
+enum join_progress join_progress(const Mha__StatusReply *status, char *text, size_t size)
+{
+    const Mha__NodeStatus *node = status_find_name(status, status->self);
+    const Mha__DbObservation *db = node ? node->database : NULL;
+    bool waits_for_third = node && !node->voter && status->n_nodes == 2;
+
+    if (!status->formed || !node || status->removed[0] || !status->leader[0]) {
+        snprintf(text, size, "%s waits for the members", status->self);
+        return JOIN_GOES_ON;
+    }
+    if (node->kind == MHA__MEMBER_KIND__MEMBER_ARBITER) {
+        bool votes = node->voter && !status->changing[0];
+        snprintf(text, size, "%s %s", status->self,
+                 votes             ? "votes"
+                 : waits_for_third ? "is a member"
+                                   : "is a member, and catches up");
+        return waits_for_third || votes ? JOIN_DONE : JOIN_GOES_ON;
+    }
+    rebuild_describe(node, text, size);
+    if (text[0])
+        return JOIN_GOES_ON;
+    if (status_primary(status) == node || node->in_sync || stands_by(status, node)) {
+        snprintf(text, size, "%s votes, and its server %s", status->self,
+                 status_primary(status) == node ? "is the primary"
+                 : node->in_sync                ? "is in sync"
+                                                : "stands by");
+        return JOIN_DONE;
+    }
+    /* Not as it did before it came: by its agent's word. */
+    if (waits_for_third && db && db->source_epoch && db->receiving && db->applying) {
+        snprintf(text, size, "%s is a member, and its server replicates", status->self);
+        return JOIN_DONE;
+    }
+    if (wants_copy(status, db)) {
+        snprintf(text, size, "the server of %s gets a copy of the primary's data", status->self);
+        return JOIN_WANTS_COPY;
+    }
+    snprintf(text, size, "%s: %s", status->self,
+             node->waiting_for[0] ? node->waiting_for
+             : node->health[0]    ? node->health
+                                  : "its server does not replicate yet");
+    return JOIN_GOES_ON;
+}
+
+static enum ctl_exit ask_for_copy(struct ctl *ctl, const char *node)
+{
+    Mha__RebuildRequest rebuild = MHA__REBUILD_REQUEST__INIT;
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+    Mha__ControlReply *reply;
+    enum ctl_exit result;
+
+    rebuild.node = (char *)node;
+    request.body_case = MHA__CONTROL_REQUEST__BODY_REBUILD;
+    request.rebuild = &rebuild;
+    result = ctl_ask(ctl, &request, CTL_COMMAND_TIMEOUT_MS, &reply);
+    if (result == CTL_OK)
+        control_client_reply_free(reply);
+    return result;
+}
+
+/* NULL: this host's check has logged in to the primary with its replication account, and has found that
+ * account on its own server too. */
+static const Mha__Finding *account_finding(const Mha__ControlReply *check)
+{
+    static const char *const names[] = {"replication-account-missing", "replication-login",
+                                        "server-not-checked"};
+
+    for (size_t i = 0; i < check->n_findings; i++)
+        for (size_t k = 0; k < sizeof names / sizeof names[0]; k++)
+            if (strcmp(check->findings[i]->name, names[k]) == 0)
+                return check->findings[i];
+    return NULL;
+}
+
+/* A host that stands by replicates by a shared account. It needs its own, which the agents make, on the day
+ * when it must replace the replica in the sync set. */
+static enum ctl_exit wait_for_account(struct ctl *ctl)
+{
+    uint64_t deadline_us = clock_now_us() + ACCOUNT_US;
+    Mha__CheckRequest check = MHA__CHECK_REQUEST__INIT;
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+
+    check.local = true;
+    request.body_case = MHA__CONTROL_REQUEST__BODY_CHECK;
+    request.check = &check;
+    for (;;) {
+        Mha__ControlReply *reply;
+        enum ctl_exit result = ctl_ask(ctl, &request, CHECK_TIMEOUT_MS, &reply);
+        bool late = clock_now_us() >= deadline_us;
+
+        if (result != CTL_OK)
+            return result;
+        const Mha__Finding *finding = account_finding(reply);
+        if (finding && late)
+            fprintf(ctl->err,
+                    "mhactl join: this host is a member, but its replication account is not known to work: "
+                    "%s\n    %s\n",
+                    finding->problem, finding->remedy);
+        result = finding ? CTL_REFUSED : CTL_OK;
+        control_client_reply_free(reply);
+        if (result == CTL_OK || late)
+            return result;
+        sleep(1); /* each check costs its server some dozens of statements */
+    }
+}
+
+static void print_end(struct ctl *ctl, const Mha__StatusReply *status, const char *text)
+{
+    if (ctl->json) {
+        ctl_print_json(ctl, json_pack("{s:o s:o s:o}", "cluster", text_to_json(status->cluster), "message",
+                                      text_to_json(text), "changing",
+                                      status->changing[0] ? text_to_json(status->changing) : json_null()));
+        return;
+    }
+    fprintf(ctl->out, "%s\n", text);
+    if (status->changing[0])
+        fprintf(ctl->out, "%s\n", status->changing);
+}
+
+static enum ctl_exit wait_until_done(struct ctl *ctl, const char *cluster, bool arbiter)
+{
+    uint64_t deadline_us = clock_now_us() + REPLICATES_US;
+    enum join_progress progress = JOIN_GOES_ON;
+    char last[512] = "", text[512] = "";
+    enum ctl_exit result = CTL_OK;
+    bool copied = false;
+
+    while (progress != JOIN_DONE) {
+        bool late = clock_now_us() >= deadline_us;
+        Mha__ControlReply *reply = ctl_look(ctl, cluster);
+        if (late && !reply)
+            ctl_ask_status(ctl, cluster, false, &reply); /* which says why there is none */
+        if (reply) {
+            progress = join_progress(reply->status, text, sizeof text);
+            if (progress == JOIN_DONE && !arbiter)
+                result = wait_for_account(ctl);
+            if (progress == JOIN_DONE && result == CTL_OK)
+                print_end(ctl, reply->status, text);
+            else if (progress != JOIN_DONE && strcmp(text, last) != 0)
+                fprintf(ctl->err, "%s\n", text);
+            memcpy(last, text, sizeof last);
+            if (progress == JOIN_WANTS_COPY && !copied)
+                copied = ask_for_copy(ctl, reply->status->self) == CTL_OK;
+        }
+        control_client_reply_free(reply);
+        if (late && progress != JOIN_DONE) {
+            fprintf(ctl->err, "mhactl join: this host is a member, and not ready yet; see mhactl status\n");
+            return CTL_REFUSED;
+        }
+        if (progress != JOIN_DONE)
+            wait_a_moment();
+    }
+    return result;
+}
+
+/* Every user of this host sees the arguments of its programs, and whoever asks from here with the code gets
+ * the key and the passwords. */
+static void take_code(struct joining *joining, char *argument)
+{
+    snprintf(joining->code, sizeof joining->code, "%s", argument);
+    memset(argument, 'x', strlen(argument));
+}
+
+/* The host stands before the options. */
+static bool read_arguments(struct joining *joining, int argc, char **argv)
+{
+    struct ctl *ctl = joining->ctl;
+    const char *code = "";
+    const struct ctl_option options[] = {{.name = "code", .value = &code},
+                                         {.name = "arbiter", .flag = &joining->arbiter},
+                                         {.name = "node", .value = &joining->node},
+                                         {.name = "address", .value = &joining->address},
+                                         {.name = "interface", .value = &joining->interface},
+                                         {.name = "dry-run", .flag = &joining->dry_run},
+                                         {0}};
+
+    if (argc < 2 || argv[1][0] == '-') {
+        fprintf(ctl->err,
+                "mhactl join: name the host that made the code first: mhactl join HOST --code CODE\n");
+        return false;
+    }
+    joining->host = argv[1];
+    argv[1] = argv[0];
+    if (!ctl_read_options(ctl, argc - 1, argv + 1, options))
+        return false;
+    if (code[0]) {
+        take_code(joining, (char *)code);
+        return true;
+    }
+    fprintf(
+        ctl->err,
+        "mhactl join: --code is missing; `mhactl invite%s` on %s makes one, and prints the whole command\n",
+        joining->arbiter ? " --arbiter" : "", joining->host);
+    return false;
+}
+
+enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv)
+{
+    struct joining joining = {.ctl = ctl, .node = "", .address = "", .interface = ""};
+    char cluster[SETUP_NAME_BYTES];
+    enum ctl_exit result;
+
+    if (!read_arguments(&joining, argc, argv))
+        return CTL_USAGE;
+    result = look_here(&joining);
+    if (result == CTL_OK)
+        result = get_settings(&joining);
+    if (result == CTL_OK)
+        result = set_up(&joining);
+    if (result == CTL_OK && !joining.dry_run)
+        result = enter(&joining);
+    memcpy(cluster, joining.wish.cluster, sizeof cluster);
+    explicit_bzero(&joining.wish, sizeof joining.wish);
+    explicit_bzero(&joining.door, sizeof joining.door);
+    explicit_bzero(joining.code, sizeof joining.code);
+    if (joining.arbiter && strcmp(ctl->socket, CONTROL_SOCKET) == 0)
+        ctl->socket = CONTROL_ARBITER_SOCKET;
+    return result == CTL_OK && !joining.dry_run ? wait_until_done(ctl, cluster, joining.arbiter) : result;
+}

@@ -1,0 +1,381 @@
+/* Replacing the cluster's key while it serves (common/net/keyring.h).
+ *
+ * The operator carries the new key from host to host. The members could pass it on, but only under the old
+ * key, which is replaced because somebody else may know it. Each verb changes the files of this host and has
+ * the program here read them, and refuses what would leave a member without a key in common with this one. */
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/ctl/ctl.h"
+#include "client/ctl/key_state.h"
+#include "common/base/clock.h"
+
+#define RECONNECT_US 5000000u
+#define LOOK_AGAIN_US 20000u
+
+struct rotation {
+    struct ctl *ctl;
+    const char *cluster; /* of an arbiter; "": its only one */
+    bool force;
+    Mha__ControlReply *before;
+    const char *key_file;
+    char next_file[PATH_MAX];
+    struct keyring files; /* as they are */
+    bool next_unreadable; /* that file is there, and holds no key */
+    struct error err;
+};
+
+static enum ctl_exit ask(const struct rotation *rotation, bool reload, Mha__ControlReply **reply)
+{
+    Mha__KeyRequest key = MHA__KEY_REQUEST__INIT;
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+    enum ctl_exit result;
+
+    key.cluster = (char *)rotation->cluster;
+    key.reload = reload;
+    request.body_case = MHA__CONTROL_REQUEST__BODY_KEY;
+    request.key = &key;
+    result = ctl_ask(rotation->ctl, &request, CTL_TIMEOUT_MS, reply);
+    if (result != CTL_OK || ((*reply)->keys && key_state_self((*reply)->keys)))
+        return result;
+    fprintf(rotation->ctl->err, "mhactl: the answer names no keys; see `mhactl version`\n");
+    control_client_reply_free(*reply);
+    *reply = NULL;
+    return CTL_UNREACHABLE;
+}
+
+/* The program that names the file has fewer rights than we do: so it must hold that program's key. */
+static enum error_code read_files(struct rotation *rotation)
+{
+    const Mha__KeyState *state = rotation->before->keys;
+    enum error_code code;
+
+    rotation->key_file = state->key_file;
+    if (state->shared_with[0])
+        return error_set(
+            &rotation->err, ERR_REFUSED,
+            "%s is the key file of cluster \"%s\" as well, whose members would be cut off; give each "
+            "cluster a copy of its own in arbiter.conf, and restart the arbiter",
+            state->key_file, state->shared_with);
+    snprintf(rotation->next_file, sizeof rotation->next_file, "%s" KEYRING_NEXT_SUFFIX, state->key_file);
+    code = keyring_read(state->key_file, &rotation->files, &rotation->err);
+    if (rotation->files.count == 0)
+        return code;
+    rotation->next_unreadable = code != ERR_OK;
+    if (!key_state_member_has(key_state_self(state), key_fingerprint(rotation->files.keys[0])))
+        return error_set(
+            &rotation->err, ERR_REFUSED,
+            "%s does not hold the key that the program here runs with; put the old file back, or "
+            "restart the program if the file is right",
+            state->key_file);
+    return ERR_OK;
+}
+
+/* ---- the files ---- */
+
+static enum error_code sync_folder(struct rotation *rotation)
+{
+    char path[PATH_MAX];
+    int fd;
+
+    snprintf(path, sizeof path, "%s", rotation->key_file);
+    fd = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0 && fsync(fd) == 0) {
+        close(fd);
+        return ERR_OK;
+    }
+    error_set(&rotation->err, ERR_IO, "the folder of %s cannot be synced: %s", rotation->key_file,
+              strerror(errno));
+    if (fd >= 0)
+        close(fd);
+    return ERR_IO;
+}
+
+static enum error_code put_in_place(struct rotation *rotation, const char *from, const char *to)
+{
+    if (rename(from, to) != 0)
+        return error_set(&rotation->err, ERR_IO, "%s cannot be replaced: %s", to, strerror(errno));
+    return sync_folder(rotation);
+}
+
+/* With the owner, group and mode of the key file, and whole or not at all. */
+static enum error_code write_next(struct rotation *rotation, const uint8_t key[NET_KEY_BYTES])
+{
+    char draft[PATH_MAX + 8], text[KEY_TEXT_BYTES];
+    struct stat model;
+    enum error_code code;
+
+    if (stat(rotation->key_file, &model) != 0)
+        return error_set(&rotation->err, ERR_IO, "%s: %s", rotation->key_file, strerror(errno));
+    snprintf(draft, sizeof draft, "%s.draft", rotation->next_file);
+    unlink(draft);
+    key_to_text(key, text);
+    code = key_write_for(draft, text, model.st_mode & 0770, NULL, &rotation->err);
+    explicit_bzero(text, sizeof text);
+    if (code == ERR_OK && lchown(draft, model.st_uid, model.st_gid) != 0)
+        code = error_set(&rotation->err, ERR_IO, "%s cannot be given the owner of %s: %s; do this as root",
+                         rotation->next_file, rotation->key_file, strerror(errno));
+    if (code == ERR_OK)
+        code = put_in_place(rotation, draft, rotation->next_file);
+    unlink(draft);
+    return code;
+}
+
+/* ---- the verbs ---- */
+
+/* `kept`: the keys that this member would have afterwards. */
+static enum error_code cuts_nobody_off(struct rotation *rotation, const struct keyring *kept)
+{
+    const Mha__KeyState *state = rotation->before->keys;
+    const Mha__MemberKeys *self = key_state_self(state);
+    enum key_drop drop = KEY_DROP_NONE;
+
+    if (keyring_find(kept, self->fingerprints[0]) < 0)
+        drop = KEY_DROP_OLD;
+    else if (self->n_fingerprints > 1 && keyring_find(kept, self->fingerprints[1]) < 0)
+        drop = KEY_DROP_NEXT;
+    return rotation->force ? key_state_keeps_quorum(state, kept, drop, &rotation->err)
+                           : key_state_allows(state, kept, drop, &rotation->err);
+}
+
+static enum error_code take_next(struct rotation *rotation, const uint8_t key[NET_KEY_BYTES])
+{
+    struct keyring *files = &rotation->files;
+    enum error_code code;
+
+    if (keyring_find(files, key_fingerprint(key)) == 0)
+        return error_set(
+            &rotation->err, ERR_REFUSED,
+            "that is the key in force here; the new one is in the file that ends in " KEYRING_NEXT_SUFFIX
+            ", on the host where `mhactl key rotate` made it");
+    files->count = 2;
+    memcpy(files->keys[1], key, NET_KEY_BYTES);
+    code = cuts_nobody_off(rotation, files);
+    return code == ERR_OK ? write_next(rotation, key) : code;
+}
+
+/* A second run makes no second key: half of the members might get the one, and half the other. */
+static enum error_code rotate(struct rotation *rotation, const char *argument)
+{
+    const Mha__MemberKeys *ahead = key_state_ahead(rotation->before->keys, &rotation->files);
+    const Mha__MemberKeys *behind = key_state_behind(rotation->before->keys);
+    uint8_t key[NET_KEY_BYTES];
+    enum error_code code;
+
+    (void)argument;
+    if (rotation->files.count == 2)
+        return ERR_OK;
+    if (behind)
+        return error_set(&rotation->err, ERR_REFUSED,
+                         "%s still accepts the key before this one; run `mhactl key finish` there first",
+                         behind->name);
+    if (ahead)
+        return error_set(
+            &rotation->err, ERR_REFUSED,
+            "%s has a new key already; take that one with `mhactl key add`, or drop it there with "
+            "`mhactl key cancel`",
+            ahead->name);
+    code = key_random(key, &rotation->err);
+    if (code == ERR_OK)
+        code = take_next(rotation, key);
+    explicit_bzero(key, sizeof key);
+    return code;
+}
+
+static enum error_code read_key(struct rotation *rotation, const char *path, uint8_t key[NET_KEY_BYTES])
+{
+    bool piped = !path || strcmp(path, "-") == 0;
+    FILE *file = piped ? rotation->ctl->in : fopen(path, "re");
+    char line[2 * KEY_TEXT_BYTES] = "";
+    bool sound;
+
+    if (!file && !piped && key_parse(path, strlen(path), key))
+        return error_set(
+            &rotation->err, ERR_INVALID,
+            "give the key in a file or on the standard input: every user can read a command line");
+    if (!file)
+        return error_set(&rotation->err, ERR_IO, "%s: %s", path, strerror(errno));
+    if (piped && rotation->ctl->terminal)
+        fprintf(rotation->ctl->err, "The new key, 64 hexadecimal digits: ");
+    sound = fgets(line, sizeof line, file) && key_parse(line, strlen(line), key);
+    explicit_bzero(line, sizeof line);
+    if (!piped)
+        fclose(file);
+    return sound ? ERR_OK
+                 : error_set(
+                       &rotation->err, ERR_INVALID,
+                       "%s holds no key of 64 hexadecimal digits; give it the file that `mhactl key rotate` "
+                       "has named",
+                       piped ? "the input" : path);
+}
+
+static enum error_code add(struct rotation *rotation, const char *path)
+{
+    uint8_t key[NET_KEY_BYTES];
+    enum error_code code = read_key(rotation, path, key);
+
+    if (code == ERR_OK)
+        code = take_next(rotation, key);
+    explicit_bzero(key, sizeof key);
+    return code;
+}
+
+/* The others go by the keys that the program runs with. A file that was copied here by hand is not among
+ * them, and may be unreadable for the program; one that was removed still is. */
+static enum error_code check_next_file(struct rotation *rotation)
+{
+    const Mha__MemberKeys *self = key_state_self(rotation->before->keys);
+    const struct keyring *files = &rotation->files;
+
+    if (files->count == 2 && !key_state_member_has(self, key_fingerprint(files->keys[1])))
+        return error_set(&rotation->err, ERR_REFUSED,
+                         "the program here has not taken up the new key; run `mhactl key add %s` first",
+                         rotation->next_file);
+    if (files->count == 1 && self->n_fingerprints > 1 && keyring_find(files, self->fingerprints[1]) < 0)
+        return error_set(&rotation->err, ERR_REFUSED,
+                         "%s is gone; give this host the new key again with `mhactl key add`",
+                         rotation->next_file);
+    return ERR_OK;
+}
+
+static enum error_code finish(struct rotation *rotation, const char *argument)
+{
+    const Mha__MemberKeys *ahead = key_state_ahead(rotation->before->keys, &rotation->files);
+    struct keyring kept = {.count = 1};
+    enum error_code code;
+
+    (void)argument;
+    if (rotation->next_unreadable)
+        return ERR_INVALID;
+    code = check_next_file(rotation);
+    if (code != ERR_OK)
+        return code;
+    if (rotation->files.count == 1 && ahead)
+        return error_set(&rotation->err, ERR_REFUSED,
+                         "this host lacks the new key, which %s has; give it with `mhactl key add` first",
+                         ahead->name);
+    if (rotation->files.count == 1)
+        return ERR_OK;
+    memcpy(kept.keys[0], rotation->files.keys[1], NET_KEY_BYTES);
+    code = cuts_nobody_off(rotation, &kept);
+    explicit_bzero(&kept, sizeof kept);
+    return code == ERR_OK ? put_in_place(rotation, rotation->next_file, rotation->key_file) : code;
+}
+
+static enum error_code cancel(struct rotation *rotation, const char *argument)
+{
+    enum error_code code;
+
+    (void)argument;
+    rotation->files.count = 1;
+    code = cuts_nobody_off(rotation, &rotation->files);
+    if (code == ERR_OK && unlink(rotation->next_file) != 0 && errno != ENOENT)
+        code = error_set(&rotation->err, ERR_IO, "%s cannot be removed: %s", rotation->next_file,
+                         strerror(errno));
+    return code == ERR_OK ? sync_folder(rotation) : code;
+}
+
+static const struct step {
+    const char *name;
+    enum error_code (*change)(struct rotation *rotation, const char *argument); /* NULL: it only looks */
+} steps[] = {{"status", NULL}, {"rotate", rotate}, {"add", add}, {"finish", finish}, {"cancel", cancel}};
+
+static const struct step *find_step(const char *name)
+{
+    for (unsigned i = 0; i < sizeof steps / sizeof steps[0]; i++)
+        if (strcmp(steps[i].name, name) == 0)
+            return &steps[i];
+    return NULL;
+}
+
+bool ctl_key_is_rotation(const char *word)
+{
+    return find_step(word) != NULL;
+}
+
+/* The members learn of the change as this one dials them again; the next command, on another host, counts on
+ * that. */
+static enum ctl_exit reload(const struct rotation *rotation, Mha__ControlReply **reply)
+{
+    uint64_t until_us = clock_now_us() + RECONNECT_US;
+    enum ctl_exit result = ask(rotation, true, reply);
+
+    while (result == CTL_OK && !key_state_reconnected(rotation->before->keys, (*reply)->keys) &&
+           clock_now_us() < until_us) {
+        control_client_reply_free(*reply);
+        usleep(LOOK_AGAIN_US);
+        result = ask(rotation, false, reply);
+    }
+    return result;
+}
+
+static enum ctl_exit run(struct rotation *rotation, const struct step *step, const char *argument)
+{
+    struct ctl *ctl = rotation->ctl;
+    Mha__ControlReply *after = NULL;
+    enum ctl_exit result = CTL_OK;
+
+    if (step->change) {
+        enum error_code code = read_files(rotation);
+        if (code == ERR_OK)
+            code = step->change(rotation, argument);
+        if (code != ERR_OK) {
+            fprintf(ctl->err, "mhactl: %s\n", rotation->err.text);
+            return code == ERR_REFUSED ? CTL_REFUSED : CTL_USAGE;
+        }
+        result = reload(rotation, &after);
+    }
+    if (result == CTL_OK && ctl->json)
+        result = ctl_print_json(ctl, key_state_to_json((after ? after : rotation->before)->keys));
+    else if (result == CTL_OK)
+        key_state_print(ctl, (after ? after : rotation->before)->keys);
+    control_client_reply_free(after);
+    return result;
+}
+
+static bool is_option(const char *word)
+{
+    return word[0] == '-' && word[1] != '\0';
+}
+
+/* Takes the file of `add` out of the words, wherever it stands among the options; NULL: there is none. */
+static const char *take_file(int *argc, char **argv)
+{
+    for (int i = 1; i < *argc; i++) {
+        const char *word = argv[i];
+
+        if (!is_option(word)) {
+            memmove(argv + i, argv + i + 1, (size_t)(--*argc - i) * sizeof *argv);
+            return word;
+        }
+        if (strcmp(word, "--force") != 0 && (word[1] == '-' ? !strchr(word, '=') : word[2] == '\0'))
+            i++; /* its value */
+    }
+    return NULL;
+}
+
+enum ctl_exit ctl_key_rotation(struct ctl *ctl, int argc, char **argv)
+{
+    struct rotation rotation = {.ctl = ctl, .cluster = ""};
+    const struct ctl_option options[] = {
+        {.name = "cluster", .value = &rotation.cluster}, {.name = "force", .flag = &rotation.force}, {0}};
+    const struct step *step = find_step(argv[0]);
+    const char *argument = step->change == add ? take_file(&argc, argv) : NULL;
+    enum ctl_exit result;
+
+    argv[0] = (char *)"key";
+    if (!ctl_read_options(ctl, argc, argv, options))
+        return CTL_USAGE;
+    result = ask(&rotation, false, &rotation.before);
+    if (result != CTL_OK)
+        return result;
+    result = run(&rotation, step, argument);
+    control_client_reply_free(rotation.before);
+    explicit_bzero(&rotation.files, sizeof rotation.files);
+    return result;
+}

@@ -1,0 +1,168 @@
+/* `mhactl leave`: the cluster lets this host go, and what setup did here is undone. */
+#include <string.h>
+#include <unistd.h>
+
+#include "client/ctl/ctl.h"
+#include "client/setup/files.h"
+#include "client/setup/setup.h"
+#include "client/setup/units.h"
+
+static enum ctl_exit refuse(struct ctl *ctl, const char *why)
+{
+    fprintf(ctl->err, "mhactl leave: %s\n", why);
+    return CTL_REFUSED;
+}
+
+static bool has_other_data(const Mha__StatusReply *status)
+{
+    for (size_t i = 0; i < status->n_nodes; i++)
+        if (!status->nodes[i]->self && status->nodes[i]->kind == MHA__MEMBER_KIND__MEMBER_DATA)
+            return true;
+    return false;
+}
+
+/* A primary hands over first: clients are interrupted as by a switchover, and no longer. */
+static enum ctl_exit hand_over(struct ctl *ctl)
+{
+    Mha__SwitchoverRequest switchover = MHA__SWITCHOVER_REQUEST__INIT;
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+
+    request.body_case = MHA__CONTROL_REQUEST__BODY_SWITCHOVER;
+    request.switchover = &switchover;
+    return ctl_command(ctl, &request, CTL_COMMAND_TIMEOUT_MS);
+}
+
+static enum ctl_exit remove_member(struct ctl *ctl, const char *name)
+{
+    Mha__MemberRequest member = MHA__MEMBER_REQUEST__INIT;
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+
+    member.change = MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE;
+    member.name = (char *)name;
+    member.drain = true;
+    request.body_case = MHA__CONTROL_REQUEST__BODY_MEMBER;
+    request.member = &member;
+    return ctl_command(ctl, &request, CTL_COMMAND_TIMEOUT_MS);
+}
+
+static enum ctl_exit leave_group(struct ctl *ctl, const Mha__StatusReply *status, bool dry_run)
+{
+    const Mha__NodeStatus *primary = status_primary(status);
+    bool is_primary = primary && primary->self;
+    enum ctl_exit result = CTL_OK;
+
+    if (status->removed[0] || !status->formed || status->n_nodes < 2)
+        return CTL_OK; /* it is let go already, or there is nobody else */
+    if (!has_other_data(status))
+        return refuse(ctl,
+                      "the arbiter would be left alone: say `mhactl member remove` with its name first, then "
+                      "`mhactl leave` there");
+    if (dry_run) {
+        fprintf(ctl->out, "%smhactl member remove %s --drain\n\n", is_primary ? "mhactl switchover\n" : "",
+                status->self);
+        return CTL_OK;
+    }
+    if (is_primary)
+        result = hand_over(ctl);
+    return result == CTL_OK ? remove_member(ctl, status->self) : result;
+}
+
+/* It has no way to ask the others, which is a database host's. */
+static enum ctl_exit leave_as_arbiter(struct ctl *ctl, const Mha__StatusReply *status)
+{
+    if (status->removed[0] || status->n_nodes < 2)
+        return CTL_OK;
+    fprintf(
+        ctl->err,
+        "mhactl leave: %s votes for \"%s\", as far as it knows: say `mhactl member remove %s` on a database "
+        "host first, then `mhactl leave --removed` here\n",
+        status->self, status->cluster, status->self);
+    return CTL_REFUSED;
+}
+
+static enum ctl_exit ask_group(const struct ctl *ctl, bool arbiter, bool dry_run)
+{
+    struct ctl asked = *ctl;
+    Mha__ControlReply *reply;
+    enum ctl_exit result;
+
+    if (arbiter && (strcmp(ctl->socket, CONTROL_SOCKET) == 0 || access(FILES_AGENT, F_OK) == 0))
+        asked.socket = CONTROL_ARBITER_SOCKET;
+    result = ctl_ask_status(&asked, "", false, &reply);
+    if (result != CTL_OK) {
+        fprintf(ctl->err, "mhactl leave: so the others cannot be asked to let this host go. Start its "
+                          "program; or, if they have "
+                          "removed it already or are gone, say `mhactl leave --removed`\n");
+        return result;
+    }
+    result = arbiter ? leave_as_arbiter(&asked, reply->status) : leave_group(&asked, reply->status, dry_run);
+    control_client_reply_free(reply);
+    return result;
+}
+
+/* What setup_undo does to an arbiter it does to all of its clusters. */
+static bool serves_several(void)
+{
+    char second[SETUP_NAME_BYTES];
+
+    return setup_arbiter_cluster(1, second);
+}
+
+/* They are the operator's, and are left alone: a hook may still be at work for the handover, and the gate
+ * tells balancers that this host does not serve. */
+static void name_what_runs_on(FILE *out)
+{
+    static const char *const units[] = {"mha4rdb-gate.service", "mha4rdb-remote.service",
+                                        "mha4rdb-hooks.service", NULL};
+    char list[128] = "";
+    size_t used = 0;
+
+    for (const char *const *unit = units; *unit; unit++)
+        if (unit_is_in_use(*unit))
+            used += (size_t)snprintf(list + used, sizeof list - used, " %s", *unit);
+    if (used)
+        fprintf(out,
+                "What was enabled here beside the agent keeps running. Unless this host is to join again, "
+                "stop it:\n    systemctl disable --now%s\n",
+                list);
+}
+
+enum ctl_exit ctl_leave(struct ctl *ctl, int argc, char **argv)
+{
+    bool removed = false, dry_run = false;
+    const struct ctl_option options[] = {
+        {.name = "removed", .flag = &removed}, {.name = "dry-run", .flag = &dry_run}, {0}};
+    struct error err;
+    enum ctl_exit result = CTL_OK;
+
+    if (!ctl_read_options(ctl, argc, argv, options))
+        return CTL_USAGE;
+    if (geteuid() != 0)
+        return refuse(ctl, "files and services of this host are root's: run this as root");
+    if (serves_several())
+        return refuse(ctl,
+                      "the arbiter here votes for several clusters, and all of them would lose it. To leave "
+                      "one, say `mhactl member remove` on a database host of it, take it out of `clusters` "
+                      "in " FILES_ARBITER ", and say `systemctl restart mha4rdb-arbiter`");
+    /* A host that is removed and cannot undo its setup is left with a closed server. */
+    if (setup_undo(true, NULL, &err) != ERR_OK)
+        return refuse(ctl, err.text);
+    if (!removed && access(FILES_ARBITER, F_OK) == 0)
+        result = ask_group(ctl, true, dry_run);
+    if (!removed && result == CTL_OK && access(FILES_AGENT, F_OK) == 0)
+        result = ask_group(ctl, false, dry_run);
+    if (result != CTL_OK)
+        return result;
+    if (setup_undo(dry_run, ctl->out, &err) != ERR_OK) {
+        refuse(ctl, err.text);
+        if (!dry_run)
+            fprintf(ctl->err,
+                    "The cluster has let this host go; `mhactl leave --removed` does what is left.\n");
+        return CTL_REFUSED;
+    }
+    if (!dry_run) {
+        fprintf(ctl->out, "This host has left the cluster.\n");
+        name_what_runs_on(ctl->out);
+    }
+    return CTL_OK;
+}

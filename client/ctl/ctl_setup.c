@@ -1,0 +1,113 @@
+/* `mhactl setup`: this host becomes the first of a cluster. */
+#include <string.h>
+#include <time.h>
+
+#include "client/ctl/ctl.h"
+#include "client/setup/setup.h"
+#include "common/base/clock.h"
+
+#define SERVES_US (60 * 1000000ull)
+#define ASK_INTERVAL_NS 50000000
+
+static enum ctl_exit fail(struct ctl *ctl, const struct error *err)
+{
+    fprintf(ctl->err, "mhactl setup: %s\n", err->text);
+    return err->code == ERR_INVALID ? CTL_USAGE : CTL_REFUSED;
+}
+
+/* Its file names the members that the group has by now; only as many as a file may name. */
+static void take_members(const struct ctl *ctl, struct setup_wish *wish)
+{
+    Mha__ControlReply *reply = ctl_look(ctl, "");
+    const Mha__StatusReply *status = reply ? reply->status : NULL;
+
+    if (status && status->formed && status->n_nodes % 2 == 1 && status->n_nodes <= SETUP_NODES_MAX)
+        for (size_t i = 0; i < status->n_nodes; i++) {
+            struct setup_node *node = &wish->nodes[wish->node_count++];
+            snprintf(node->name, sizeof node->name, "%s", status->nodes[i]->name);
+            snprintf(node->address, sizeof node->address, "%s", status->nodes[i]->address);
+            node->arbiter = status->nodes[i]->kind == MHA__MEMBER_KIND__MEMBER_ARBITER;
+        }
+    setup_sort_nodes(wish->nodes, wish->node_count);
+    control_client_reply_free(reply);
+}
+
+static enum ctl_exit wait_until_it_serves(struct ctl *ctl)
+{
+    const struct timespec interval = {0, ASK_INTERVAL_NS};
+    uint64_t deadline_us = clock_now_us() + SERVES_US;
+
+    for (;;) {
+        Mha__ControlReply *reply = ctl_look(ctl, "");
+        bool serves = reply && status_is_serving(reply->status), late = clock_now_us() >= deadline_us;
+        if (serves) {
+            fprintf(ctl->out, "%s serves on %s.\n", reply->status->self, reply->status->vip);
+            invitation_print_missing(ctl, reply->status);
+        } else if (late) {
+            fprintf(ctl->err, "mhactl setup: all is set up, but the cluster does not serve yet%s\n",
+                    reply ? "; `mhactl status` says:\n"
+                          : ": its agent gives no answer; see journalctl -u mha4rdb-agent");
+            if (reply)
+                status_print(ctl, reply->status);
+        }
+        control_client_reply_free(reply);
+        if (serves || late)
+            return serves ? CTL_OK : CTL_REFUSED;
+        nanosleep(&interval, NULL);
+    }
+}
+
+static enum ctl_exit set_up(struct ctl *ctl, struct setup_wish *wish, bool dry_run)
+{
+    struct setup_host host;
+    struct setup_plan *plan;
+    struct error err;
+    enum error_code code = setup_find(SETUP_FIRST, wish->vip, &host, &err);
+
+    if (code == ERR_OK && host.agent_configured)
+        take_members(ctl, wish);
+    if (code == ERR_OK)
+        code = setup_complete(wish, &host, &err);
+    if (code == ERR_OK && !host.agent_configured)
+        code = setup_check_free(wish, &err);
+    if (code == ERR_OK)
+        code = setup_plan(wish, &host, &plan, &err);
+    if (code != ERR_OK)
+        return fail(ctl, &err);
+    if (setup_plan_steps(plan) == 0)
+        fprintf(ctl->out, "This host is set up already: nothing is changed.\n");
+    else if (dry_run)
+        setup_print(plan, ctl->out);
+    else
+        code = setup_do(plan, ctl->out, &err);
+    setup_plan_free(plan);
+    return code == ERR_OK ? CTL_OK : fail(ctl, &err);
+}
+
+enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv)
+{
+    const char *cluster = "", *vip = "", *node = "", *interface = "";
+    bool dry_run = false;
+    const struct ctl_option options[] = {
+        {.name = "cluster", .value = &cluster}, {.name = "vip", .value = &vip},
+        {.name = "node", .value = &node},       {.name = "interface", .value = &interface},
+        {.name = "dry-run", .flag = &dry_run},  {0}};
+    struct setup_wish wish = {.role = SETUP_FIRST};
+    enum ctl_exit result;
+
+    if (!ctl_read_options(ctl, argc, argv, options))
+        return CTL_USAGE;
+    if (!cluster[0] || !vip[0]) {
+        fprintf(ctl->err,
+                "mhactl setup: say how the cluster is called, and give it an address that no host has: "
+                "mhactl setup --cluster shop --vip 192.0.2.10\n");
+        return CTL_USAGE;
+    }
+    snprintf(wish.cluster, sizeof wish.cluster, "%s", cluster);
+    snprintf(wish.vip, sizeof wish.vip, "%s", vip);
+    snprintf(wish.node, sizeof wish.node, "%s", node);
+    snprintf(wish.interface, sizeof wish.interface, "%s", interface);
+    result = set_up(ctl, &wish, dry_run);
+    explicit_bzero(&wish, sizeof wish);
+    return result == CTL_OK && !dry_run ? wait_until_it_serves(ctl) : result;
+}

@@ -1,0 +1,134 @@
+#include "client/ctl/join_exchange.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <netdb.h>
+#include <openssl/crypto.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/config.h"
+#include "common/net/stream.h"
+
+struct patience {
+    const char *address;
+    uint64_t deadline_us;
+};
+
+/* ---- where to ---- */
+
+static enum error_code resolve(struct join_door *door, const char *host, struct error *err)
+{
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found;
+    int result = getaddrinfo(host, NULL, &hints, &found);
+
+    if (result != 0)
+        return error_set(err, ERR_INVALID, "%s: %s; give the address of a member of the cluster", host,
+                         gai_strerror(result));
+    result =
+        getnameinfo(found->ai_addr, found->ai_addrlen, door->ip, sizeof door->ip, NULL, 0, NI_NUMERICHOST);
+    freeaddrinfo(found);
+    return result == 0 ? ERR_OK : error_set(err, ERR_INVALID, "%s: %s", host, gai_strerror(result));
+}
+
+enum error_code join_find_door(const char *host, const char *code, struct join_door *out, struct error *err)
+{
+    uint8_t secret[INVITATION_BYTES], binary[sizeof(struct in6_addr)];
+    char name[256];
+    unsigned port;
+    enum error_code failed = invitation_read(code, secret, err);
+
+    if (failed)
+        return failed;
+    invitation_derive(secret, out->identity, out->key);
+    OPENSSL_cleanse(secret, sizeof secret);
+    if (inet_pton(AF_INET6, host, binary) == 1)
+        snprintf(out->address, sizeof out->address, "[%s]:%d", host, JOIN_PORT);
+    else if (strchr(host, ':'))
+        snprintf(out->address, sizeof out->address, "%s", host);
+    else
+        snprintf(out->address, sizeof out->address, "%s:%d", host, JOIN_PORT);
+    if (strlen(host) >= sizeof name || !config_parse_address(out->address, name, sizeof name, &port) ||
+        port == 0)
+        return error_set(err, ERR_INVALID, "\"%.200s\" is no host; write a name or an address, or host:port",
+                         host);
+    return resolve(out, name, err);
+}
+
+/* ---- the question ---- */
+
+static enum error_code wait_until(void *context, int fd, short events, struct error *err)
+{
+    const struct patience *patience = context;
+    struct pollfd poll_fd = {.fd = fd, .events = events};
+
+    for (;;) {
+        uint64_t now_us = clock_now_us();
+        int count = now_us >= patience->deadline_us
+                        ? 0
+                        : poll(&poll_fd, 1, (int)((patience->deadline_us - now_us) / 1000 + 1));
+        if (count > 0)
+            return ERR_OK;
+        if (count == 0)
+            return error_set(
+                err, ERR_TIMEOUT,
+                "%s does not answer; is its agent running, and does a firewall let TCP port %s pass?",
+                patience->address, strrchr(patience->address, ':') + 1);
+        if (errno != EINTR)
+            return error_set(err, ERR_IO, "waiting for %s: %s", patience->address, strerror(errno));
+    }
+}
+
+static enum error_code send_request(struct net_stream *stream, const Mha__JoinRequest *request,
+                                    struct error *err)
+{
+    size_t size = mha__join_request__get_packed_size(request);
+    uint8_t *data = malloc(size ? size : 1);
+    enum error_code failed;
+
+    if (!data)
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    mha__join_request__pack(request, data);
+    failed = net_stream_send_frame(stream, data, size, err);
+    free(data);
+    return failed;
+}
+
+static enum error_code receive_reply(struct net_stream *stream, Mha__JoinReply **reply, struct error *err)
+{
+    uint8_t *data;
+    size_t size;
+    enum error_code failed = net_stream_receive_frame(stream, NET_FRAME_BYTES_MAX, &data, &size, err);
+
+    if (failed)
+        return failed;
+    *reply = mha__join_reply__unpack(NULL, size, data);
+    if (!*reply)
+        failed = error_set(err, ERR_INVALID,
+                           "the answer of %s cannot be read; install the same version on both hosts",
+                           net_stream_peer(stream));
+    OPENSSL_cleanse(data, size);
+    free(data);
+    return failed;
+}
+
+enum error_code join_ask(const struct join_door *door, const Mha__JoinRequest *request,
+                         Mha__JoinReply **reply, struct error *err)
+{
+    struct patience patience = {door->address, clock_now_us() + MS_TO_US(JOIN_ANSWER_MS)};
+    const struct net_stream_waiter waiter = {wait_until, &patience};
+    struct net_stream *stream;
+    enum error_code failed = net_stream_dial(door->address, door->identity, door->key, &waiter, &stream, err);
+
+    *reply = NULL;
+    if (failed)
+        return failed;
+    failed = send_request(stream, request, err);
+    if (!failed)
+        failed = receive_reply(stream, reply, err);
+    net_stream_free(stream);
+    return failed;
+}

@@ -1,0 +1,27 @@
+/* join_exchange.h - a new host's questions to the agent that invited it: join.proto, over TLS with the code's
+ * key. */
+#ifndef MHA_CLIENT_CTL_JOIN_EXCHANGE_H
+#define MHA_CLIENT_CTL_JOIN_EXCHANGE_H
+
+#include "common/net/invitation.h"
+#include "join.pb-c.h"
+
+#define JOIN_PORT 7420
+#define JOIN_ANSWER_MS 10000
+
+/* Whom to ask, and by which code. */
+struct join_door {
+    char address[280]; /* host:port */
+    char ip[64];       /* the first address of that name */
+    char identity[NET_CLUSTER_BYTES];
+    uint8_t key[NET_KEY_BYTES];
+};
+
+/* `host` is a name or an address, with or without a port. ERR_INVALID: it, or the code, has a mistake. */
+enum error_code join_find_door(const char *host, const char *code, struct join_door *out, struct error *err);
+/* One question on a connection of its own. ERR_OK: *reply is the caller's, from malloc, and may hold an
+ * error. ERR_REFUSED: nobody there knows the code. ERR_IO, ERR_TIMEOUT, ERR_INVALID. */
+enum error_code join_ask(const struct join_door *door, const Mha__JoinRequest *request,
+                         Mha__JoinReply **reply, struct error *err);
+
+#endif

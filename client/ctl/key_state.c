@@ -1,0 +1,249 @@
+#include "client/ctl/key_state.h"
+
+#include <string.h>
+
+#include "client/ctl/table.h"
+
+const Mha__MemberKeys *key_state_self(const Mha__KeyState *state)
+{
+    for (size_t i = 0; i < state->n_members; i++)
+        if (state->members[i]->self && state->members[i]->n_fingerprints > 0)
+            return state->members[i];
+    return NULL;
+}
+
+bool key_state_member_has(const Mha__MemberKeys *member, uint64_t fingerprint)
+{
+    for (size_t i = 0; i < member->n_fingerprints; i++)
+        if (member->fingerprints[i] == fingerprint)
+            return true;
+    return false;
+}
+
+const Mha__MemberKeys *key_state_ahead(const Mha__KeyState *state, const struct keyring *own)
+{
+    for (size_t i = 0; i < state->n_members; i++) {
+        const Mha__MemberKeys *member = state->members[i];
+        if (!member->self && member->n_fingerprints > 1 && keyring_find(own, member->fingerprints[0]) == 0 &&
+            keyring_find(own, member->fingerprints[1]) < 0)
+            return member;
+    }
+    return NULL;
+}
+
+const Mha__MemberKeys *key_state_behind(const Mha__KeyState *state)
+{
+    for (size_t i = 0; i < state->n_members; i++) {
+        const Mha__MemberKeys *member = state->members[i];
+        if (member->n_fingerprints > 1 && member->fingerprints[1] == key_state_self(state)->fingerprints[0])
+            return member;
+    }
+    return NULL;
+}
+
+static bool has_any(const Mha__MemberKeys *member, const struct keyring *keyring)
+{
+    for (size_t i = 0; i < member->n_fingerprints; i++)
+        if (keyring_find(keyring, member->fingerprints[i]) >= 0)
+            return true;
+    return false;
+}
+
+static bool is_cut_off(const Mha__MemberKeys *member, const struct keyring *kept, enum key_drop drop)
+{
+    if (member->self)
+        return false;
+    return member->n_fingerprints > 0 ? !has_any(member, kept) : drop == KEY_DROP_OLD;
+}
+
+/* A member drops the old key only once all have the new one. */
+static bool one_may_have_finished(const Mha__KeyState *state)
+{
+    uint64_t next = key_state_self(state)->fingerprints[1];
+
+    for (size_t i = 0; i < state->n_members; i++)
+        if (state->members[i]->connected && !key_state_member_has(state->members[i], next))
+            return false;
+    return true;
+}
+
+static enum error_code explain_cut_off(const Mha__MemberKeys *member, enum key_drop drop, struct error *err)
+{
+    if (drop != KEY_DROP_OLD)
+        return error_set(err, ERR_REFUSED,
+                         "%s has dropped the old key already, and would be cut off; go on with `mhactl key "
+                         "finish`",
+                         member->name);
+    if (member->n_fingerprints > 0)
+        return error_set(err, ERR_REFUSED,
+                         "%s lacks the new key, and would be cut off; give it with `mhactl key add` there",
+                         member->name);
+    return error_set(err, ERR_REFUSED,
+                     "%s runs a version that knows one key only, and would be cut off; upgrade it first",
+                     member->name);
+}
+
+/* --force is named only once nothing else stands in the way: it would override that, too. */
+enum error_code key_state_allows(const Mha__KeyState *state, const struct keyring *kept, enum key_drop drop,
+                                 struct error *err)
+{
+    const Mha__MemberKeys *away = NULL;
+
+    for (size_t i = 0; i < state->n_members; i++) {
+        const Mha__MemberKeys *member = state->members[i];
+
+        if (!member->connected && member->n_fingerprints == 0)
+            away = member;
+        else if (is_cut_off(member, kept, drop))
+            return explain_cut_off(member, drop, err);
+    }
+    if (away && drop == KEY_DROP_OLD)
+        return error_set(
+            err, ERR_REFUSED,
+            "%s is not connected, and may lack the new key; wait until it is back, or add --force "
+            "and copy the new %s there before its program starts",
+            away->name, state->key_file);
+    if (away && drop == KEY_DROP_NEXT && one_may_have_finished(state))
+        return error_set(
+            err, ERR_REFUSED,
+            "%s is not connected, and may have dropped the old key; wait until it is back, or add "
+            "--force and copy %s there before its program starts",
+            away->name, state->key_file);
+    return ERR_OK;
+}
+
+enum error_code key_state_keeps_quorum(const Mha__KeyState *state, const struct keyring *kept,
+                                       enum key_drop drop, struct error *err)
+{
+    const Mha__MemberKeys *lost = NULL;
+    size_t before = 0, after = 0;
+    struct error why;
+
+    for (size_t i = 0; i < state->n_members; i++) {
+        const Mha__MemberKeys *member = state->members[i];
+
+        if (!member->self && !member->connected)
+            continue;
+        before++;
+        if (is_cut_off(member, kept, drop))
+            lost = member;
+        else
+            after++;
+    }
+    if (!lost || 2 * before <= state->n_members || 2 * after > state->n_members)
+        return ERR_OK;
+    explain_cut_off(lost, drop, &why);
+    return error_set(err, ERR_REFUSED, "--force does not leave this member without a quorum: %.300s",
+                     why.text);
+}
+
+bool key_state_reconnected(const Mha__KeyState *before, const Mha__KeyState *now)
+{
+    for (size_t i = 0; i < before->n_members; i++)
+        for (size_t k = 0; k < now->n_members; k++)
+            if (before->members[i]->connected && !now->members[k]->connected &&
+                strcmp(before->members[i]->name, now->members[k]->name) == 0)
+                return false;
+    return true;
+}
+
+/* ---- printing ---- */
+
+static void print_command(const struct ctl *ctl, const Mha__KeyState *state, const Mha__MemberKeys *member,
+                          const char *verb)
+{
+    if (member->self)
+        fprintf(ctl->out, "  mhactl key %s", verb);
+    else
+        fprintf(ctl->out, "  ssh %s mhactl key %s", member->name, verb);
+    if (member->arbiter) /* it may serve several */
+        fprintf(ctl->out, " --cluster %s", state->cluster);
+    if (strcmp(verb, "add") == 0)
+        fprintf(ctl->out, " <%s" KEYRING_NEXT_SUFFIX, state->key_file);
+    fputc('\n', ctl->out);
+}
+
+static void print_next_steps(const struct ctl *ctl, const Mha__KeyState *state)
+{
+    const Mha__MemberKeys *self = key_state_self(state);
+    uint64_t newest = self->fingerprints[self->n_fingerprints - 1];
+    unsigned lacking = 0, unfinished = 0;
+
+    for (size_t i = 0; i < state->n_members && self->n_fingerprints == 1; i++) {
+        const Mha__MemberKeys *member = state->members[i];
+
+        if (member->n_fingerprints > 1 && member->fingerprints[0] == newest) {
+            fprintf(ctl->out, "\n%s has a new key, which this host lacks. For the commands that remain:\n",
+                    member->name);
+            print_command(ctl, state, member, "status");
+            break;
+        }
+    }
+    for (size_t i = 0; i < state->n_members; i++) {
+        if (self->n_fingerprints < 2 || key_state_member_has(state->members[i], newest))
+            continue;
+        if (lacking++ == 0)
+            fprintf(ctl->out, "\nGive the new key to the others:\n");
+        print_command(ctl, state, state->members[i], "add");
+    }
+    for (size_t i = 0; i < state->n_members; i++) {
+        const Mha__MemberKeys *member = state->members[i];
+        bool has_both = member->n_fingerprints > 1 && member->fingerprints[1] == newest;
+
+        if (!has_both && (self->n_fingerprints < 2 || key_state_member_has(member, newest)))
+            continue;
+        if (unfinished++ == 0)
+            fprintf(ctl->out,
+                    lacking ? "Then drop the old key:\n" : "\nThe old key is still accepted; drop it:\n");
+        print_command(ctl, state, member, "finish");
+    }
+}
+
+void key_state_print(const struct ctl *ctl, const Mha__KeyState *state)
+{
+    static const char *const headings[] = {"MEMBER", "KEY", "NEXT KEY"};
+    static struct table table;
+
+    table_start(&table, 3, headings);
+    for (size_t i = 0; i < state->n_members; i++) {
+        const Mha__MemberKeys *member = state->members[i];
+
+        table_add_row(&table);
+        table_set(&table, 0, CTL_BOLD, "%s", member->name);
+        for (unsigned k = 0; k < KEYRING_KEYS_MAX; k++) {
+            char text[KEY_FINGERPRINT_TEXT_BYTES] = "-";
+            if (k < member->n_fingerprints)
+                key_fingerprint_text(member->fingerprints[k], text);
+            table_set(&table, 1 + k, CTL_PLAIN, "%s", text);
+        }
+        if (member->n_fingerprints == 0)
+            table_set(&table, 1, CTL_YELLOW, "%s", member->connected ? "an older version" : "not connected");
+    }
+    table_print(&table, ctl);
+    print_next_steps(ctl, state);
+}
+
+static json_t *fingerprint_json(const Mha__MemberKeys *member, size_t which)
+{
+    char text[KEY_FINGERPRINT_TEXT_BYTES];
+
+    if (which >= member->n_fingerprints)
+        return json_null();
+    key_fingerprint_text(member->fingerprints[which], text);
+    return json_string(text);
+}
+
+json_t *key_state_to_json(const Mha__KeyState *state)
+{
+    json_t *members = json_array();
+
+    for (size_t i = 0; i < state->n_members; i++) {
+        const Mha__MemberKeys *member = state->members[i];
+        json_array_append_new(members, json_pack("{s:o s:b s:b s:o s:o}", "name", text_to_json(member->name),
+                                                 "self", member->self, "connected", member->connected, "key",
+                                                 fingerprint_json(member, 0), "next_key",
+                                                 fingerprint_json(member, 1)));
+    }
+    return json_pack("{s:o s:o s:o}", "cluster", text_to_json(state->cluster), "key_file",
+                     text_to_json(state->key_file), "members", members);
+}

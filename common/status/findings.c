@@ -1,0 +1,105 @@
+#include "common/status/findings.h"
+
+#include <stdlib.h>
+
+#include "common/base/clock.h"
+#include "common/net/frames.h"
+#include "common/status/dial.h"
+
+#define REPLY_BYTES_MAX (1024 * 1024)
+
+struct status_findings {
+    struct event_base *base;
+    const char *path;
+    struct bufferevent *bev; /* NULL: nothing is asked now */
+    uint64_t asked_us;       /* 0: never */
+    Mha__ControlReply *reply;
+    uint64_t heard_us;
+};
+
+/* No answer takes the place of an old one: what was found a while ago is no news of today. */
+static void end(struct status_findings *findings, Mha__ControlReply *reply)
+{
+    bufferevent_free(findings->bev);
+    findings->bev = NULL;
+    mha__control_reply__free_unpacked(findings->reply, NULL);
+    findings->reply = reply;
+    findings->heard_us = clock_now_us();
+}
+
+static void on_readable(struct bufferevent *bev, void *context)
+{
+    struct status_findings *findings = context;
+    const uint8_t *data;
+    size_t size;
+
+    switch (frames_next(bev, REPLY_BYTES_MAX, &data, &size)) {
+    case FRAMES_NONE:
+        return;
+    case FRAMES_BAD:
+        end(findings, NULL);
+        return;
+    case FRAMES_ONE:
+        break;
+    }
+    end(findings, mha__control_reply__unpack(NULL, size, data));
+}
+
+/* Its end, or FINDINGS_WAIT_MS without a word. */
+static void on_event(struct bufferevent *bev, short what, void *context)
+{
+    (void)bev;
+    (void)what;
+    end(context, NULL);
+}
+
+void status_findings_want(struct status_findings *findings)
+{
+    static const struct timeval patience = {.tv_sec = FINDINGS_WAIT_MS / 1000};
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+    Mha__CheckRequest body = MHA__CHECK_REQUEST__INIT;
+    uint64_t now_us = clock_now_us();
+    uint8_t bytes[64];
+    const char *why;
+
+    if (findings->bev || (findings->asked_us && now_us < findings->asked_us + MS_TO_US(FINDINGS_PACE_MS)))
+        return;
+    findings->asked_us = now_us;
+    findings->bev = status_dial(findings->base, findings->path, &why);
+    if (!findings->bev)
+        return; /* the watch says so */
+    request.body_case = MHA__CONTROL_REQUEST__BODY_CHECK;
+    request.check = &body;
+    bufferevent_setcb(findings->bev, on_readable, NULL, on_event, findings);
+    bufferevent_set_timeouts(findings->bev, &patience, NULL);
+    bufferevent_enable(findings->bev, EV_READ | EV_WRITE);
+    if (!frames_send(findings->bev, bytes, mha__control_request__pack(&request, bytes), sizeof bytes * 4))
+        end(findings, NULL);
+}
+
+void status_findings_view(const struct status_findings *findings, struct status_view *out)
+{
+    out->check = findings->reply;
+    out->checked_us = findings->heard_us;
+}
+
+struct status_findings *status_findings_new(struct event_base *base, const char *socket_path)
+{
+    struct status_findings *findings = calloc(1, sizeof *findings);
+
+    if (findings) {
+        findings->base = base;
+        findings->path = socket_path;
+    }
+    return findings;
+}
+
+void status_findings_free(struct status_findings *findings)
+{
+    if (!findings)
+        return;
+    if (findings->bev)
+        bufferevent_free(findings->bev);
+    mha__control_reply__free_unpacked(findings->reply, NULL);
+    free(findings);
+}

@@ -1,0 +1,24 @@
+/* json.h - replies as JSON, under the names that mhactl(1) documents.
+ *
+ * Each function returns a new reference; NULL: no memory. */
+#ifndef MHA_STATUS_JSON_H
+#define MHA_STATUS_JSON_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "control.pb-c.h"
+
+#define STATUS_JSON_FLAGS JSON_INDENT(2)
+
+json_t *status_to_json(const Mha__StatusReply *status);
+json_t *history_to_json(const Mha__StatusReply *status);
+json_t *members_to_json(const Mha__StatusReply *status);
+json_t *settings_to_json(const Mha__StatusReply *status);
+json_t *setting_value_json(const char *value); /* a number where it is one */
+json_t *finding_to_json(const Mha__Finding *finding);
+json_t *check_to_json(const Mha__ControlReply *reply);
+bool check_is_fatal(const Mha__ControlReply *reply);
+json_t *text_to_json(const char *text); /* a string of any bytes */
+
+#endif

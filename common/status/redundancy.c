@@ -1,0 +1,87 @@
+/* Can the cluster bear one more failure? The agent says so (agent/cluster/verdict.h); for one of 0.2.0 or
+ * before it is worked out from the rest of its status. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/status/status.h"
+
+static bool has_spare_vote(const Mha__StatusReply *status, char *why, size_t size)
+{
+    unsigned voters = 0, reachable = 0;
+
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        const Mha__NodeStatus *node = status->nodes[i];
+        voters += node->voter;
+        reachable += node->voter && (node->self || node->reachable);
+    }
+    if (reachable > voters / 2 + 1)
+        return true;
+    if (voters == 1)
+        snprintf(why, size, "there is no other node");
+    else
+        snprintf(why, size, "%u of %u members are heard, and without one of these nothing could be opened",
+                 reachable, voters);
+    return false;
+}
+
+/* What keeps that node from taking over now; "": nothing. */
+static const char *obstacle(const Mha__StatusReply *status, const Mha__NodeStatus *node)
+{
+    if (!node->self && !node->reachable)
+        return node->health[0] ? node->health : "not heard";
+    if (!node->in_sync && !status->durability_available)
+        return strcmp(node->health, "ok") != 0 ? node->health : "it is not in the sync set";
+    if (!node->promotable)
+        return node->waiting_for[0] ? node->waiting_for : node->health;
+    if (status->vip[0] && !node->vip)
+        return "mha4rdb-vipd is not connected there";
+    return status->vip[0] && node->vip->trouble[0] ? node->vip->trouble : "";
+}
+
+static bool may_succeed(const Mha__StatusReply *status, const Mha__NodeStatus *node)
+{
+    return node != status_primary(status) && node->kind != MHA__MEMBER_KIND__MEMBER_ARBITER;
+}
+
+unsigned status_count_successors(const Mha__StatusReply *status)
+{
+    unsigned count = 0;
+
+    if (status->verdict)
+        return status->verdict->successors;
+    for (size_t i = 0; i < status->n_nodes; i++)
+        count += may_succeed(status, status->nodes[i]) && !obstacle(status, status->nodes[i])[0];
+    return count;
+}
+
+static bool has_successor(const Mha__StatusReply *status, char *why, size_t size)
+{
+    size_t used = (size_t)snprintf(why, size, "nobody could take over from %s", status_primary(status)->name);
+
+    if (status_count_successors(status) > 0) {
+        why[0] = '\0';
+        return true;
+    }
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        const Mha__NodeStatus *node = status->nodes[i];
+        if (may_succeed(status, node) && used < size)
+            used += (size_t)snprintf(why + used, size - used, "; %s: %s", node->name, obstacle(status, node));
+    }
+    return false;
+}
+
+bool status_is_redundant(const Mha__StatusReply *status, char *why, size_t size)
+{
+    why[0] = '\0';
+    if (status_is_arbiters(status))
+        snprintf(why, size, "an arbiter knows nothing of the databases: ask a database host");
+    else if (!status_is_serving(status))
+        snprintf(why, size, "clients cannot write now");
+    else if (status->verdict)
+        return snprintf(why, size, "%s", status->verdict->redundancy_lost) == 0;
+    else if (status_pause(status))
+        snprintf(why, size, "during a pause nobody takes over; mhactl resume ends it");
+    else
+        return has_spare_vote(status, why, size) && has_successor(status, why, size);
+    return false;
+}

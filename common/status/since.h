@@ -1,0 +1,32 @@
+/* since.h - for how long each member, and the service, have been as they are. Pure.
+ *
+ * The agent says what is. The gate sees it change, and keeps when: for an operator who looks at the page
+ * minutes later. What was so before the gate came has been so for longer than it can tell. */
+#ifndef MHA_STATUS_SINCE_H
+#define MHA_STATUS_SINCE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "control.pb-c.h"
+
+#define SINCE_MEMBERS_MAX 16
+
+struct since_item {
+    uint64_t what;    /* a digest of how it is */
+    uint64_t from_us; /* when it was first seen so; 0: never seen */
+    bool seen_before; /* it was another one before, so that `from_us` is when it became so */
+};
+
+struct since { /* zeroed: nothing was seen yet */
+    struct since_item service;
+    struct since_item members[SINCE_MEMBERS_MAX];
+    uint64_t ids[SINCE_MEMBERS_MAX];
+    unsigned count;
+};
+
+void since_note(struct since *since, const Mha__StatusReply *status, uint64_t now_us);
+/* NULL: that member was never seen. */
+const struct since_item *since_member(const struct since *since, uint64_t id);
+
+#endif

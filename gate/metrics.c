@@ -1,0 +1,279 @@
+#include "gate/metrics.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/status/status.h"
+#include "gate/health.h"
+
+struct writer {
+    FILE *out;
+    const char *metric; /* the one under way */
+    const char *scope, *name;
+};
+
+static void put_value(FILE *out, const char *text)
+{
+    for (; *text; text++) {
+        if (*text == '\\' || *text == '"')
+            fputc('\\', out);
+        if (*text == '\n')
+            fputs("\\n", out);
+        else
+            fputc(*text, out);
+    }
+}
+
+static void begin(struct writer *writer, const char *metric, const char *type, const char *help)
+{
+    writer->metric = metric;
+    fprintf(writer->out, "# HELP mha4rdb_%s %s\n# TYPE mha4rdb_%s %s\n", metric, help, metric, type);
+}
+
+/* Begin a metric; samples follow. */
+static void gauge(struct writer *writer, const char *metric, const char *help)
+{
+    begin(writer, metric, "gauge", help);
+}
+
+static void counter(struct writer *writer, const char *metric, const char *help)
+{
+    begin(writer, metric, "counter", help);
+}
+
+static void put_label(FILE *out, const char *label, const char *value)
+{
+    fprintf(out, "\",%s=\"", label);
+    put_value(out, value);
+}
+
+static void begin_labels(struct writer *writer)
+{
+    fprintf(writer->out, "mha4rdb_%s{scope=\"", writer->metric);
+    put_value(writer->out, writer->scope);
+    fputs("\",name=\"", writer->out);
+    put_value(writer->out, writer->name);
+}
+
+/* `label`: one more than scope and name; NULL: none. */
+static void labels(struct writer *writer, const char *label, const char *value)
+{
+    begin_labels(writer);
+    if (label)
+        put_label(writer->out, label, value);
+    fputs("\"} ", writer->out);
+}
+
+static void sample(struct writer *writer, const char *label, const char *label_value, int64_t value)
+{
+    labels(writer, label, label_value);
+    fprintf(writer->out, "%" PRId64 "\n", value);
+}
+
+/* In seconds, exactly. */
+static void sample_us(struct writer *writer, const char *label, const char *label_value, uint64_t us)
+{
+    labels(writer, label, label_value);
+    fprintf(writer->out, "%" PRIu64 ".%06" PRIu64 "\n", us / 1000000, us % 1000000);
+}
+
+static void simple(struct writer *writer, const char *metric, int64_t value, const char *help)
+{
+    gauge(writer, metric, help);
+    sample(writer, NULL, NULL, value);
+}
+
+/* ---- the group ---- */
+
+static int64_t quorum_margin(const Mha__StatusReply *status)
+{
+    int64_t voters = 0, heard = 0;
+
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        const Mha__NodeStatus *node = status->nodes[i];
+        voters += node->voter;
+        heard += node->voter && (node->self || node->reachable);
+    }
+    return status->has_quorum && heard > voters / 2 ? heard - (voters / 2 + 1) : -1;
+}
+
+static void write_group(struct writer *writer, const Mha__StatusReply *status, const Mha__NodeStatus *self)
+{
+    gauge(writer, "build_info", "Always 1; the version of the agent that runs.");
+    sample(writer, "version", self->program_version, 1);
+    simple(writer, "quorum_margin", quorum_margin(status),
+           "Voters that may still be lost before nobody leads; -1 without a quorum.");
+    gauge(writer, "peer_reachable", "Whether this member hears the peer.");
+    for (size_t i = 0; i < status->n_nodes; i++)
+        if (status->nodes[i] != self)
+            sample(writer, "peer", status->nodes[i]->name, status->nodes[i]->reachable);
+}
+
+/* ---- the cluster ---- */
+
+/* One series for each kind, so that none ends with the next change. */
+static void write_change_times(struct writer *writer, const Mha__ClusterState *state)
+{
+    gauge(writer, "last_change_timestamp_seconds",
+          "When the primary changed last in this way, Unix time; 0 if never, or not known.");
+    for (Mha__ChangeKind kind = MHA__CHANGE_KIND__CHANGE_FIRST_START;
+         kind <= MHA__CHANGE_KIND__CHANGE_LOSSY_FAILOVER; kind++) {
+        uint64_t at_us = 0;
+        for (size_t i = 0; state && i < state->n_history; i++)
+            if (state->history[i]->kind == kind)
+                at_us = state->history[i]->at_us;
+        sample_us(writer, "kind", status_change_name(kind), at_us);
+    }
+}
+
+static void write_last_change(struct writer *writer, const Mha__ClusterState *state)
+{
+    const Mha__Change *change = state && state->n_history ? state->history[state->n_history - 1] : NULL;
+    const Mha__Phases *phases = change ? change->phases : NULL;
+
+    if (change && change->outage_us) {
+        gauge(writer, "last_change_outage_seconds",
+              "For how long nobody served during the last change; absent where not known.");
+        sample_us(writer, NULL, NULL, change->outage_us);
+    }
+    if (!phases)
+        return;
+    gauge(writer, "last_change_phase_seconds", "How long each phase of the last change took.");
+    sample_us(writer, "phase", "detected", phases->detected_us);
+    sample_us(writer, "phase", "elected", phases->elected_us);
+    sample_us(writer, "phase", "frozen", phases->frozen_us);
+    sample_us(writer, "phase", "drained", phases->drained_us);
+    sample_us(writer, "phase", "promoted", phases->promoted_us);
+    sample_us(writer, "phase", "announced", phases->announced_us);
+}
+
+static void sample_fault(struct writer *writer, const char *member, const char *cause)
+{
+    begin_labels(writer);
+    put_label(writer->out, "member", member);
+    put_label(writer->out, "cause", cause);
+    fputs("\"} 1\n", writer->out);
+}
+
+static void write_faults(struct writer *writer, const Mha__StatusReply *status)
+{
+    gauge(writer, "fault",
+          "1 for each fatal finding of the regular check, and for an operation that keeps failing.");
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        const Mha__NodeStatus *node = status->nodes[i];
+        if (node->failing[0])
+            sample_fault(writer, node->name, "operation");
+        for (size_t k = 0; k < node->n_findings; k++) {
+            size_t first = 0;
+            while (strcmp(node->findings[first]->name, node->findings[k]->name) != 0)
+                first++;
+            if (first == k) /* Prometheus takes no series twice */
+                sample_fault(writer, node->name, node->findings[k]->name);
+        }
+    }
+}
+
+static void write_cluster(struct writer *writer, const Mha__StatusReply *status)
+{
+    const Mha__SyncSet *sync = status->state ? status->state->sync : NULL;
+    char why[STATUS_WHY_BYTES];
+
+    simple(writer, "serving", status_is_serving(status),
+           "Whether clients can write, by what this member knows.");
+    simple(writer, "redundant", status_is_redundant(status, why, sizeof why),
+           "Whether they could still write after the failure of any one member.");
+    write_faults(writer, status);
+    simple(writer, "successors", status_count_successors(status),
+           "Other members that could take over now, as the configured durability demands.");
+    simple(writer, "sync_members", sync ? (int64_t)sync->n_members : 0,
+           "Members of the sync set, the primary included.");
+    simple(writer, "acks_required", sync ? sync->acks : 0, "Acknowledgements that each commit waits for.");
+    simple(writer, "epoch", (int64_t)status_epoch(status),
+           "Epoch of the primary; it grows with each promotion.");
+    simple(writer, "is_paused", status_pause(status) != NULL, "Whether the primary is kept where it is.");
+    write_change_times(writer, status->state);
+    write_last_change(writer, status->state);
+}
+
+/* ---- the node ---- */
+
+static void write_node(struct writer *writer, const struct status_view *view, const Mha__NodeStatus *self)
+{
+    static const Mha__DbObservation nothing = MHA__DB_OBSERVATION__INIT;
+    const Mha__DbObservation *database = self->database ? self->database : &nothing;
+    bool up = database->state == MHA__DB_STATE__DB_UP,
+         replicating = database->receiving && database->applying;
+    bool primary = !status_view_not_primary(view);
+
+    simple(writer, "primary", primary, "Whether this member is the primary, open and with the right to be.");
+    simple(writer, "replica", strcmp(self->role, "replica") == 0, "Whether this member is a replica.");
+    if (view->status->vip[0])
+        simple(writer, "vip_held", self->vip && self->vip->held,
+               "Whether this host holds the virtual address; absent where there is none.");
+    simple(writer, "database_up", up, "Whether the database answers.");
+    simple(writer, "database_writable", up && database->open, "Whether the database takes writes.");
+    simple(writer, "in_sync", self->in_sync, "Whether this member is in the sync set.");
+    simple(writer, "replicating", up && replicating, "Whether receiver and applier run; 0 on the primary.");
+    if (primary || (up && replicating)) {
+        gauge(writer, "replication_lag_seconds",
+              "How far behind the primary, at most in the last 5 seconds; 0 on it, absent where not known.");
+        sample_us(writer, NULL, NULL, primary ? 0 : view->lag_most_ms * 1000);
+    }
+    simple(writer, "waiting_commits", database->waiting_commits, "Commits that wait for an acknowledgement.");
+    gauge(writer, "acknowledgement_wait_seconds",
+          "For how long commits have waited with none acknowledged; 0: they do not.");
+    sample_us(writer, NULL, NULL, database->acknowledgement_wait_ms * 1000);
+    simple(writer, "set_aside", self->set_aside[0] != '\0',
+           "Whether this host keeps transactions that the cluster went on without.");
+}
+
+static void write_host(struct writer *writer, const Mha__StatusReply *status)
+{
+    counter(writer, "stalls_total",
+            "Times that the agent was late by half an election time, for a busy or paused machine or disk.");
+    sample(writer, "cause", "machine", (int64_t)status->machine_stalls);
+    sample(writer, "cause", "disk", (int64_t)status->disk_stalls);
+    simple(writer, "disk_free_bytes", (int64_t)(status->disk_free_mb << 20),
+           "Free space on the disk with the agent's data_dir.");
+}
+
+static void write_events(struct writer *writer, const uint64_t counts[HOOK_KINDS])
+{
+    for (enum hook_kind kind = HOOK_NONE + 1; kind < HOOK_KINDS; kind++)
+        sample(writer, "event", hook_names[kind], (int64_t)counts[kind]);
+}
+
+static void write_hooks(struct writer *writer, const struct hook_counts *hooks)
+{
+    counter(writer, "hook_runs_total", "Programs that mha4rdb-hooks ran; absent where it never has.");
+    write_events(writer, hooks->runs);
+    counter(writer, "hook_failures_total", "... and that failed, or took too long.");
+    write_events(writer, hooks->failures);
+}
+
+char *metrics_write(const struct status_view *view, size_t *size)
+{
+    const Mha__NodeStatus *self = status_view_self(view);
+    struct writer writer = {.scope = view->status->cluster, .name = view->status->self};
+    char *text = NULL;
+
+    writer.out = open_memstream(&text, size);
+    if (!writer.out)
+        return NULL;
+    if (self)
+        write_group(&writer, view->status, self);
+    if (self && !status_is_arbiters(view->status)) {
+        write_cluster(&writer, view->status);
+        write_node(&writer, view, self);
+    }
+    if (view->status->tells_host)
+        write_host(&writer, view->status);
+    if (view->hooks)
+        write_hooks(&writer, view->hooks);
+    if (fclose(writer.out) == 0)
+        return text;
+    free(text);
+    return NULL;
+}

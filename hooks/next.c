@@ -1,0 +1,201 @@
+#include "hooks/next.h"
+
+#include <string.h>
+
+#include "common/status/status.h"
+#include "common/status/view.h"
+
+/* Everything that a look needs. */
+struct look {
+    const struct hook_told *told;
+    const struct status_view *view;
+    const Mha__StatusReply *status;
+    const Mha__NodeStatus *self;
+    const Mha__Primary *primary;
+    struct next_wait before, after;
+    struct next next;
+};
+
+static const Mha__Primary *primary_of(const Mha__StatusReply *status)
+{
+    static const Mha__Primary none = MHA__PRIMARY__INIT;
+
+    return status && status->state && status->state->primary ? status->state->primary : &none;
+}
+
+static void tell(struct look *look, enum hook_kind kind, uint64_t epoch)
+{
+    look->next = (struct next){.kind = kind, .epoch = epoch};
+}
+
+/* Tells it once it has been seen for `length_us`. Not: once it has been so for that long, as the last
+ * snapshot is old when this program, or the machine, has stood still, and a newer one is about to be read. */
+static void tell_if_it_lasts(struct look *look, enum hook_kind kind, uint64_t epoch, uint64_t length_us)
+{
+    bool known = look->before.kind == kind && look->before.epoch == epoch;
+
+    look->after = (struct next_wait){
+        .kind = kind, .epoch = epoch, .since_us = known ? look->before.since_us : look->view->now_us};
+    if (look->view->now_us >= look->after.since_us + length_us)
+        tell(look, kind, epoch);
+    else
+        look->next.again_us = look->after.since_us + length_us;
+}
+
+/* ---- the new primary ---- */
+
+/* The epoch that `change` ended, where this node took over from another one without being asked; else 0. */
+static uint64_t failed_over_from(const struct look *look, size_t change)
+{
+    const Mha__ClusterState *state = look->status->state;
+    const Mha__Change *it = state->history[change];
+
+    if (change == 0 || it->from == it->to || it->kind == MHA__CHANGE_KIND__CHANGE_SWITCHOVER)
+        return 0;
+    return state->history[change - 1]->epoch;
+}
+
+/* Its beginning is reported first, though it may have been over before anybody saw it. */
+static void look_at_promotion(struct look *look)
+{
+    const Mha__ClusterState *state = look->status->state;
+    const Mha__Change *change = state->n_history ? state->history[state->n_history - 1] : NULL;
+    uint64_t epoch = look->primary->epoch;
+
+    if (!change || change->epoch != epoch) {
+        tell(look, HOOK_PROMOTED, epoch);
+        return;
+    }
+    if (failed_over_from(look, state->n_history - 1) > look->told->begun)
+        tell(look, HOOK_FAILOVER_BEGUN, failed_over_from(look, state->n_history - 1));
+    else
+        tell_if_it_lasts(look, HOOK_PROMOTED, epoch, change->complete ? 0 : NEXT_ANNOUNCED_US);
+}
+
+/* ---- the old one ---- */
+
+static bool is_closed(const struct look *look)
+{
+    const Mha__DbObservation *database = look->self->database;
+
+    return database && (database->state == MHA__DB_STATE__DB_DOWN || !database->open);
+}
+
+static void look_at_loss(struct look *look)
+{
+    const Mha__Switchover *switchover = status_switchover(look->status);
+    uint64_t until_us = look->status->primary_until_us;
+
+    if (look->primary->node != look->self->id) {
+        if (look->primary->epoch > look->told->epoch && is_closed(look))
+            tell(look, HOOK_DEMOTED, look->primary->epoch);
+        return;
+    }
+    if (look->told->role == HOOK_FENCED || (switchover && switchover->from == look->self->id))
+        return;
+    if (until_us > look->view->now_us) /* its server is being started again, in a pause, say */
+        look->next.again_us = until_us;
+    else
+        tell_if_it_lasts(look, HOOK_FENCED, look->told->epoch, NEXT_FENCED_US);
+}
+
+/* ---- the leader, while nobody serves ---- */
+
+static bool serves(const struct look *look)
+{
+    const Mha__NodeStatus *primary = status_primary(look->status);
+
+    return primary && (primary->self || primary->reachable) && strcmp(primary->role, "primary") == 0;
+}
+
+static void look_at_failover(struct look *look)
+{
+    const Mha__StatusReply *status = look->status;
+    uint64_t epoch = look->primary->epoch;
+
+    if (!look->primary->node || !look->self->leader || !status_view_is_fresh(look->view) ||
+        status_switchover(status) || status_pause(status))
+        return;
+    if (look->primary->node != look->self->id && look->self->promotable && look->told->begun < epoch)
+        tell(look, HOOK_FAILOVER_BEGUN, epoch);
+    else if (!serves(look) && look->told->failed < epoch)
+        tell_if_it_lasts(look, HOOK_FAILOVER_FAILED, epoch, NEXT_FAILED_US);
+}
+
+/* ---- all of it ---- */
+
+bool next_begin(struct hook_told *told, const struct status_view *view)
+{
+    const Mha__NodeStatus *self = status_view_self(view);
+    uint64_t epoch = primary_of(view->status)->epoch;
+    bool primary = !status_view_not_primary(view);
+
+    if (!self || !self->id || told->member == self->id)
+        return false;
+    *told = (struct hook_told){.member = self->id,
+                               .role = primary ? HOOK_PROMOTED : HOOK_DEMOTED,
+                               .epoch = epoch,
+                               .begun = primary ? epoch : 0,
+                               .count = told->count};
+    return true;
+}
+
+struct next next_look(const struct hook_told *told, struct next_wait *wait, const struct status_view *view)
+{
+    struct look look = {.told = told,
+                        .view = view,
+                        .status = view->status,
+                        .self = status_view_self(view),
+                        .primary = primary_of(view->status),
+                        .before = *wait};
+
+    /* An agent that has just been started may still be reading what had been agreed on. */
+    if (look.self && look.self->id == told->member && look.primary->epoch >= told->epoch) {
+        if (!status_view_not_primary(view)) {
+            if (told->role != HOOK_PROMOTED || told->epoch != look.primary->epoch)
+                look_at_promotion(&look);
+            else /* its right may end without a further word */
+                look.next.again_us = view->status->primary_until_us;
+        } else {
+            if (told->role != HOOK_DEMOTED)
+                look_at_loss(&look);
+            if (!look.next.kind && !look.next.again_us)
+                look_at_failover(&look);
+        }
+    }
+    *wait = look.after;
+    return look.next;
+}
+
+bool next_begun(struct hook_told *told, const struct next *next)
+{
+    /* After HOOK_DEMOTED the node is the primary again only in a new epoch, which is reported anyway. */
+    if (next->kind != HOOK_PROMOTED && next->kind != HOOK_FENCED)
+        return false;
+    told->role = HOOK_NONE;
+    told->epoch = next->epoch;
+    return true;
+}
+
+void next_done(struct hook_told *told, const struct next *next)
+{
+    told->count++;
+    switch (next->kind) {
+    case HOOK_PROMOTED:
+    case HOOK_DEMOTED:
+        told->role = next->kind;
+        told->epoch = next->epoch;
+        break;
+    case HOOK_FENCED:
+        told->role = next->kind;
+        break;
+    case HOOK_FAILOVER_BEGUN:
+        told->begun = next->epoch;
+        break;
+    case HOOK_FAILOVER_FAILED:
+        told->failed = next->epoch;
+        break;
+    default:
+        break;
+    }
+}

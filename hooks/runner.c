@@ -1,0 +1,286 @@
+#include "hooks/runner.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "common/base/repeat.h"
+#include "common/status/view.h"
+#include "common/status/watch.h"
+#include "hooks/process.h"
+#include "hooks/question.h"
+#include "hooks/trust.h"
+
+struct runner {
+    struct event_base *base;
+    const struct hooks_settings *settings;
+    struct status_watch *watch;
+    struct question *asked; /* NULL: no hook for it */
+    struct event *look;
+    struct hook_state state;
+    struct next_wait wait;
+    struct next next;             /* what is being told */
+    struct hook_event event;      /* kind HOOK_NONE: nothing */
+    unsigned position;            /* in the settings' list */
+    unsigned question;            /* with HOOK_BEFORE_SWITCHOVER: which one it is about */
+    struct hook_process *program; /* NULL: none runs */
+    struct repeat complaint;
+};
+
+static void save(struct runner *runner)
+{
+    const char *path = runner->settings->hooks_state;
+
+    if (hook_state_write(path, &runner->state))
+        repeat_forget(&runner->complaint);
+    else if (repeat_is_due(&runner->complaint, clock_now_us(), strerror(errno)))
+        log_error("%s cannot be written: %s; the next start may tell an event again, or not know of one",
+                  path, strerror(errno));
+}
+
+static void look_soon(struct runner *runner)
+{
+    event_active(runner->look, EV_TIMEOUT, 0);
+}
+
+/* ---- one event ---- */
+
+static void end_event(struct runner *runner)
+{
+    if (runner->event.kind != HOOK_BEFORE_SWITCHOVER)
+        next_done(&runner->state.told, &runner->next);
+    else
+        runner->state.told.count++;
+    hook_event_free(&runner->event);
+    save(runner);
+    look_soon(runner);
+}
+
+static void look_at(struct runner *runner, uint64_t again_us, uint64_t now_us)
+{
+    uint64_t left_us = again_us > now_us ? again_us - now_us : 0;
+    struct timeval rest = {.tv_sec = (time_t)(left_us / 1000000),
+                           .tv_usec = (suseconds_t)(left_us % 1000000)};
+
+    if (again_us)
+        evtimer_add(runner->look, &rest);
+}
+
+enum standing {
+    HOLDS,
+    IN_DOUBT, /* the node does not serve now, and what comes of that is not known yet: the next look decides
+               */
+    OVER      /* another role has come: the programs that were not told of this one yet are told of that */
+};
+
+static enum standing standing_of_event(struct runner *runner)
+{
+    enum hook_kind kind = runner->event.kind;
+    struct status_view view;
+    struct next now;
+
+    if (kind != HOOK_PROMOTED && kind != HOOK_DEMOTED && kind != HOOK_FENCED)
+        return HOLDS;
+    status_watch_view(runner->watch, &view);
+    now = next_look(&runner->state.told, &runner->wait, &view);
+    if (now.kind == kind && now.epoch == runner->next.epoch)
+        return HOLDS;
+    if (kind != HOOK_PROMOTED)
+        return now.kind == HOOK_PROMOTED || now.kind == HOOK_DEMOTED ? OVER : HOLDS;
+    if (now.kind || !status_view_self(&view) || status_view_self(&view)->id != runner->state.told.member)
+        return OVER;
+    look_at(runner, now.again_us, view.now_us);
+    return IN_DOUBT;
+}
+
+/* The agent still waits for what these hooks say. Else it has been refused: by one of them, or for the time
+ * that they took; and another question may have come. */
+static bool is_asked(const struct runner *runner)
+{
+    struct question_facts facts;
+
+    return runner->event.kind == HOOK_BEFORE_SWITCHOVER && question_get(runner->asked, &facts) &&
+           facts.number == runner->question;
+}
+
+static void run_next(struct runner *runner);
+
+static void ended(struct runner *runner, const struct hook_settings *hook, bool well, const char *why)
+{
+    char refusal[PROGRAM_LINE_BYTES + 512];
+
+    runner->state.counts.runs[hook->on]++;
+    if (!well) {
+        runner->state.counts.failures[hook->on]++;
+        log_error("%s: %s failed: %s", hook_names[hook->on], hook->run, why);
+    } else {
+        log_info("%s: %s is done", hook_names[hook->on], hook->run);
+    }
+    save(runner);
+    if (!well && is_asked(runner)) {
+        snprintf(refusal, sizeof refusal, "%s refuses it: %s", hook->run, why);
+        question_answer(runner->asked, refusal);
+    }
+    run_next(runner);
+}
+
+static void on_ended(void *context, bool well, const char *why)
+{
+    struct runner *runner = context;
+    struct hook_process *program = runner->program;
+
+    runner->program = NULL;
+    ended(runner, &runner->settings->list[runner->position - 1], well, why);
+    hook_process_free(program);
+}
+
+static enum error_code start(struct runner *runner, const struct hook_settings *hook, struct error *err)
+{
+    bool for_all;
+    char **arguments, **environment;
+    struct hook_process_spec order = {
+        .name = hook_names[hook->on], .input = runner->event.json, .timeout_ms = hook->timeout_ms};
+    enum error_code code = trust_program(hook->run, &for_all, err);
+
+    if (code != ERR_OK)
+        return code;
+    arguments = hook_event_arguments(&runner->event, hook->style, hook->run);
+    environment = hook_event_environment(&runner->event, (const char *const *)environ);
+    order.argv = (const char *const *)arguments;
+    order.env = (const char *const *)environment;
+    if (arguments && environment)
+        code = hook_process_start(runner->base, &order, on_ended, runner, &runner->program, err);
+    else
+        code = error_set(err, ERR_NO_MEMORY, "no memory for its arguments");
+    hook_event_free_texts(arguments);
+    hook_event_free_texts(environment);
+    return code;
+}
+
+static void run_next(struct runner *runner)
+{
+    const struct hooks_settings *settings = runner->settings;
+    struct error err;
+
+    while (runner->position < settings->count) {
+        const struct hook_settings *hook = &settings->list[runner->position++];
+        enum standing standing;
+
+        if (hook->on != runner->event.kind || !hook_event_concerns(&runner->event, hook->style))
+            continue;
+        if (hook->on == HOOK_BEFORE_SWITCHOVER && !is_asked(runner))
+            break;
+        standing = standing_of_event(runner);
+        if (standing == IN_DOUBT) {
+            runner->position--;
+            return;
+        }
+        if (standing == OVER) {
+            log_notice("%s: over before %s was run", hook_names[hook->on], hook->run);
+            break;
+        }
+        if (start(runner, hook, &err) != ERR_OK)
+            ended(runner, hook, false, err.text);
+        return;
+    }
+    if (is_asked(runner))
+        question_answer(runner->asked, "");
+    end_event(runner);
+}
+
+/* ---- what is to be told ---- */
+
+static void begin_event(struct runner *runner, bool made)
+{
+    if (!made) {
+        log_error("no memory for an event; it is tried again");
+        hook_event_free(&runner->event);
+        return;
+    }
+    if (runner->event.kind != HOOK_BEFORE_SWITCHOVER && next_begun(&runner->state.told, &runner->next))
+        save(runner);
+    runner->position = 0;
+    run_next(runner);
+}
+
+static void look(struct runner *runner)
+{
+    struct question_facts question;
+    struct status_view view;
+
+    if (runner->event.kind) {
+        if (!runner->program) /* it was in doubt */
+            run_next(runner);
+        return;
+    }
+    status_watch_view(runner->watch, &view);
+    if (!view.status)
+        return;
+    if (next_begin(&runner->state.told, &view))
+        save(runner);
+    if (question_get(runner->asked, &question)) {
+        runner->question = question.number;
+        begin_event(runner, hook_event_make_before(&runner->event, &runner->state.told, &view, question.to,
+                                                   question.by));
+        return;
+    }
+    runner->next = next_look(&runner->state.told, &runner->wait, &view);
+    if (runner->next.kind)
+        begin_event(runner, hook_event_make(&runner->event, &runner->next, &runner->state.told, &view));
+    else
+        look_at(runner, runner->next.again_us, view.now_us);
+}
+
+static void on_look(evutil_socket_t fd, short what, void *context)
+{
+    (void)fd;
+    (void)what;
+    look(context);
+}
+
+static void on_news(void *context)
+{
+    look(context);
+}
+
+enum error_code runner_open(struct event_base *base, const struct hooks_settings *settings,
+                            struct runner **out, struct error *err)
+{
+    struct runner *runner = calloc(1, sizeof *runner);
+    enum error_code code = ERR_OK;
+
+    if (!runner)
+        return error_set(err, ERR_NO_MEMORY, "no memory to run hooks");
+    runner->base = base;
+    runner->settings = settings;
+    hook_state_read(settings->hooks_state, &runner->state);
+    runner->look = evtimer_new(base, on_look, runner);
+    runner->watch = status_watch_new(base, settings->observe_socket);
+    if (!runner->look || !runner->watch)
+        code = error_set(err, ERR_NO_MEMORY, "no memory to run hooks");
+    else if (hooks_settings_time(settings, HOOK_BEFORE_SWITCHOVER))
+        code = question_open(base, settings, on_news, runner, &runner->asked, err);
+    if (code != ERR_OK) {
+        runner_close(runner);
+        return code;
+    }
+    status_watch_on_news(runner->watch, on_news, runner);
+    *out = runner;
+    return ERR_OK;
+}
+
+void runner_close(struct runner *runner)
+{
+    if (!runner)
+        return;
+    question_close(runner->asked);
+    hook_process_free(runner->program);
+    hook_event_free(&runner->event);
+    status_watch_free(runner->watch);
+    if (runner->look)
+        event_free(runner->look);
+    free(runner);
+}

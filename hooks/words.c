@@ -1,0 +1,231 @@
+/* words.c - an event in the words of each tool: arguments and environment. */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/status/status.h"
+#include "hooks/event.h"
+
+const char *const hook_style_names[HOOK_STYLES] = {"",    "patroni",    "keepalived",
+                                                   "mha", "mha-report", "mha-stop"};
+
+/* What each style calls the event; NULL: it has no word for it. */
+static const char *const words[HOOK_KINDS][HOOK_STYLES] = {
+    [HOOK_BEFORE_SWITCHOVER] = {""},
+    [HOOK_FAILOVER_BEGUN] = {""},
+    [HOOK_PROMOTED] = {"", "on_role_change", "MASTER", "start", "succeeded", "stop"},
+    [HOOK_DEMOTED] = {"", "on_role_change", "BACKUP", "stop"},
+    [HOOK_FENCED] = {"", "on_stop", "FAULT"},
+    [HOOK_FAILOVER_FAILED] = {"", NULL, NULL, NULL, "failed"},
+};
+
+bool hook_event_has_words(enum hook_kind kind, enum hook_style style)
+{
+    return words[kind][style] != NULL;
+}
+
+bool hook_event_concerns(const struct hook_event *event, enum hook_style style)
+{
+    return style != STYLE_MHA_STOP || event->old.name[0];
+}
+
+struct list {
+    char **texts;
+    size_t count, room;
+    bool failed;
+};
+
+static void add(struct list *list, const char *format, ...) __attribute__((format(printf, 2, 3)));
+static void add(struct list *list, const char *format, ...)
+{
+    va_list arguments;
+    int length;
+
+    if (list->count + 2 > list->room) {
+        size_t room = 2 * list->room + 32;
+        char **texts = realloc(list->texts, room * sizeof *texts);
+
+        if (!texts) {
+            list->failed = true;
+            return;
+        }
+        list->texts = texts;
+        list->room = room;
+    }
+    va_start(arguments, format);
+    length = vasprintf(&list->texts[list->count], format, arguments);
+    va_end(arguments);
+    if (length < 0)
+        list->failed = true;
+    else
+        list->count++;
+    list->texts[list->count] = NULL;
+}
+
+static char **finish(struct list *list)
+{
+    if (!list->failed)
+        return list->texts;
+    hook_event_free_texts(list->texts);
+    return NULL;
+}
+
+void hook_event_free_texts(char **texts)
+{
+    for (char **text = texts; text && *text; text++)
+        free(*text);
+    free(texts);
+}
+
+/* ---- arguments ---- */
+
+static void add_mha_place(struct list *list, const char *which, const struct event_place *place)
+{
+    if (!place->name[0])
+        return;
+    add(list, "--%s_host=%s", which, place->host);
+    add(list, "--%s_ip=%s", which, place->host);
+    add(list, "--%s_port=%u", which, place->port);
+}
+
+static void add_report(struct list *list, const struct hook_event *event, const char *outcome)
+{
+    const struct event_place *old = &event->old, *new = &event->new;
+
+    add(list, "--orig_master_host=%s", old->host);
+    if (new->name[0]) {
+        add(list, "--new_master_host=%s", new->host);
+        add(list, "--new_slave_hosts=%s", event->new_replicas);
+    }
+    add(list, "--subject=%s: %s %s", event->cluster, event->change, outcome);
+    if (new->name[0])
+        add(list, "--body=The primary of %s is %s (%s), epoch %" PRIu64 ". %s%s: %s", event->cluster,
+            new->name, new->address, event->epoch, old->name[0] ? "It was " : "", old->name, event->reason);
+    else
+        add(list, "--body=%s", event->reason);
+}
+
+char **hook_event_arguments(const struct hook_event *event, enum hook_style style, const char *program)
+{
+    const char *word = words[event->kind][style];
+    struct list list = {0};
+
+    add(&list, "%s", program);
+    switch (style) {
+    case STYLE_PLAIN:
+        break;
+    case STYLE_PATRONI:
+        add(&list, "%s", word);
+        add(&list, "%s", event->kind == HOOK_DEMOTED ? "replica" : "primary");
+        add(&list, "%s", event->cluster);
+        break;
+    case STYLE_KEEPALIVED:
+        add(&list, "INSTANCE");
+        add(&list, "%s", event->cluster);
+        add(&list, "%s", word);
+        add(&list, "100");
+        break;
+    case STYLE_MHA:
+    case STYLE_MHA_STOP:
+        add(&list, "--command=%s", word);
+        add_mha_place(&list, "orig_master", &event->old);
+        if (style == STYLE_MHA)
+            add_mha_place(&list, "new_master", &event->new);
+        break;
+    case STYLE_MHA_REPORT:
+        add_report(&list, event, word);
+        break;
+    }
+    return finish(&list);
+}
+
+/* ---- environment ---- */
+
+/* What is ours alone: a program that spoke to the service manager would speak for us. */
+static bool is_own(const char *variable)
+{
+    static const char *const own[] = {"NOTIFY_SOCKET=", "JOURNAL_STREAM=", "MHA4RDB_", "ORC_"};
+
+    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++)
+        if (strncmp(variable, own[i], strlen(own[i])) == 0)
+            return true;
+    return false;
+}
+
+static void add_own(struct list *list, const struct hook_event *event)
+{
+    add(list, "MHA4RDB_EVENT=%s", hook_names[event->kind]);
+    add(list, "MHA4RDB_EVENT_ID=%s", event->id);
+    add(list, "MHA4RDB_CLUSTER=%s", event->cluster);
+    add(list, "MHA4RDB_NODE=%s", event->node);
+    add(list, "MHA4RDB_ROLE=%s", event->role);
+    add(list, "MHA4RDB_EPOCH=%" PRIu64, event->epoch);
+    add(list, "MHA4RDB_KIND=%s", event->change);
+    add(list, "MHA4RDB_REASON=%s", event->reason);
+    add(list, "MHA4RDB_BY=%s", event->by);
+    add(list, "MHA4RDB_AT=%s", event->at);
+    add(list, "MHA4RDB_OLD_PRIMARY=%s", event->old.name);
+    add(list, "MHA4RDB_OLD_PRIMARY_ADDRESS=%s", event->old.address);
+    add(list, "MHA4RDB_NEW_PRIMARY=%s", event->new.name);
+    add(list, "MHA4RDB_NEW_PRIMARY_ADDRESS=%s", event->new.address);
+    add(list, "MHA4RDB_VIP=%s", event->vip);
+    add(list, "MHA4RDB_DATA_LOSS=%s", event->may_lose ? "possible" : "none");
+    if (event->outage_us)
+        add(list, "MHA4RDB_DURATION_MS=%" PRIu64, event->outage_us / 1000);
+    else
+        add(list, "MHA4RDB_DURATION_MS=");
+}
+
+static const char *orchestrator_command(const struct hook_event *event)
+{
+    if (strcmp(event->change, status_change_name(MHA__CHANGE_KIND__CHANGE_SWITCHOVER)) == 0)
+        return "graceful-master-takeover";
+    return strcmp(event->change, status_change_name(MHA__CHANGE_KIND__CHANGE_FORCED)) == 0
+               ? "force-master-failover"
+               : "";
+}
+
+static void add_orchestrators(struct list *list, const struct hook_event *event)
+{
+    bool successful = event->kind == HOOK_PROMOTED || event->kind == HOOK_DEMOTED;
+
+    add(list, "ORC_FAILURE_TYPE=DeadMaster");
+    add(list, "ORC_INSTANCE_TYPE=master");
+    add(list, "ORC_IS_MASTER=true");
+    add(list, "ORC_IS_CO_MASTER=false");
+    add(list, "ORC_IS_DOWNTIMED=%s", event->old.in_maintenance ? "true" : "false");
+    add(list, "ORC_AUTO_MASTER_RECOVERY=%s", event->paused ? "false" : "true");
+    add(list, "ORC_AUTO_INTERMEDIATE_MASTER_RECOVERY=false");
+    add(list, "ORC_FAILURE_DESCRIPTION=%s", event->reason);
+    add(list, "ORC_COMMAND=%s", orchestrator_command(event));
+    add(list, "ORC_FAILED_HOST=%s", event->old.host);
+    add(list, "ORC_FAILED_PORT=%u", event->old.port);
+    add(list, "ORC_FAILURE_CLUSTER=%s", event->old.address);
+    add(list, "ORC_FAILURE_CLUSTER_ALIAS=%s", event->cluster);
+    add(list, "ORC_FAILURE_CLUSTER_DOMAIN=%s", event->vip);
+    add(list, "ORC_COUNT_REPLICAS=%u", event->replica_count);
+    add(list, "ORC_REPLICA_HOSTS=%s", event->replicas);
+    add(list, "ORC_LOST_REPLICAS=%s", event->lost);
+    add(list, "ORC_ORCHESTRATOR_HOST=%s", event->node);
+    add(list, "ORC_RECOVERY_UID=%s", event->recovery);
+    add(list, "ORC_IS_SUCCESSFUL=%s", successful ? "true" : "false");
+    if (!event->new.name[0])
+        return;
+    add(list, "ORC_SUCCESSOR_HOST=%s", event->new.host);
+    add(list, "ORC_SUCCESSOR_PORT=%u", event->new.port);
+    add(list, "ORC_SUCCESSOR_ALIAS=%s", event->new.name);
+}
+
+char **hook_event_environment(const struct hook_event *event, const char *const *inherited)
+{
+    struct list list = {0};
+
+    for (; *inherited; inherited++)
+        if (!is_own(*inherited))
+            add(&list, "%s", *inherited);
+    add_own(&list, event);
+    add_orchestrators(&list, event);
+    return finish(&list);
+}
