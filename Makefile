@@ -45,18 +45,16 @@ PROTO_O := $(PROTO_C:.c=.o)
 
 objects = $(patsubst %.c,$(BUILD)/%.o,$(wildcard $(addsuffix /*.c,$(1))))
 
-COMMON_DIRS := common/base common/raft common/store common/net common/group common/status
+# Each program is a main.c and an archive of the rest of its folder, which the tests link too.
+library_of = $(filter-out %/main.o,$(call objects,$(1)))
+
 COMMON_LIB := $(BUILD)/libcommon.a
-# what the agent's parts share with the tests: all of the agent but its main.c, and the dbworker but its main
+DB_LIB := $(BUILD)/libdb.a
 AGENT_LIB := $(BUILD)/libagent.a
-AGENT_DIRS := agent/position agent/cluster agent/db agent/vip agent/api agent/join agent/rebuild agent
-# servers that are alike share a folder, with what the dbworker does with them; in rebuild/, what a rebuild does
-DB_FAMILIES := agent/db/mysql
 DBWORKER_LIB := $(BUILD)/libdbworker.a
 REBUILD_LIB := $(BUILD)/librebuild.a
-# PostgreSQL's parts come before those two in programs of their own, so that nobody else needs libpq
+# What needs libpq is apart, so that the other programs build without it.
 POSTGRES_LIB := $(BUILD)/libpostgres.a
-POSTGRES_REBUILD_LIB := $(BUILD)/libpostgres-rebuild.a
 VIPD_LIB := $(BUILD)/libvipd.a
 ARBITER_LIB := $(BUILD)/libarbiter.a
 CLIENT_LIB := $(BUILD)/libclient.a
@@ -65,7 +63,6 @@ HOOKS_LIB := $(BUILD)/libhooks.a
 # libmha4rdb, for applications: here for its tests, in $(BUILD)/library as it is installed
 LIBRARY_LIB := $(BUILD)/liblibrary.a
 SIM_LIB := $(BUILD)/libsim.a
-LIBS := $(COMMON_LIB) $(AGENT_LIB) $(DBWORKER_LIB) $(REBUILD_LIB) $(POSTGRES_LIB) $(POSTGRES_REBUILD_LIB) $(VIPD_LIB) $(ARBITER_LIB) $(HOOKS_LIB) $(GATE_LIB) $(CLIENT_LIB) $(LIBRARY_LIB)
 
 PROGRAMS := mha4rdb-agent mha4rdb-dbworker mha4rdb-rebuild mha4rdb-vipd mha4rdb-arbiter mha4rdb-gate mha4rdb-hooks mhactl mariadb-trim-binlog
 PROGRAMS += mha4rdb-dbworker-postgresql mha4rdb-rebuild-postgresql
@@ -97,14 +94,14 @@ $(BUILD)/proto/%.o: $(BUILD)/proto/%.c | $(PROTO_H)
 	@echo "  CC    $@"
 	$(Q)$(CC) $(ALL_CFLAGS) -c $< -o $@
 
-$(BUILD)/agent/db/mysql/%.o: ALL_CFLAGS += $(MYSQL_CFLAGS) -pthread
-$(BUILD)/agent/db/postgres/%.o $(BUILD)/agent/db/opengauss/%.o: ALL_CFLAGS += $(PQ_CFLAGS) -pthread
-$(BUILD)/agent/db/worker/%.o $(BUILD)/agent/rebuild/program/%.o: ALL_CFLAGS += -pthread
+$(BUILD)/db/mysql/%.o $(BUILD)/rebuild/mysql/%.o: ALL_CFLAGS += $(MYSQL_CFLAGS) -pthread
+$(BUILD)/db/postgres/%.o $(BUILD)/db/opengauss/%.o $(BUILD)/rebuild/postgres/%.o: ALL_CFLAGS += $(PQ_CFLAGS) -pthread
+$(BUILD)/dbworker/%.o $(BUILD)/rebuild/%.o: ALL_CFLAGS += -pthread
 $(BUILD)/vipd/%.o: ALL_CFLAGS += $(NL_CFLAGS)
 $(BUILD)/tests/unit/%.o: ALL_CFLAGS += $(NL_CFLAGS) $(MYSQL_CFLAGS)
 
 # What says the version is compiled again once that is another one.
-SAY_VERSION := $(shell grep -rl --include=*.c MHA_VERSION common agent arbiter vipd client gate hooks)
+SAY_VERSION := $(shell grep -rl --include=*.c MHA_VERSION common agent arbiter vipd client gate hooks db dbworker rebuild)
 $(SAY_VERSION:%.c=$(BUILD)/%.o): $(BUILD)/version
 $(BUILD)/version: FORCE
 	@mkdir -p $(@D)
@@ -123,17 +120,17 @@ $(BUILD)/gate/page_text.h: $(addprefix gate/page/page.,html css js)
 	$(Q)sed -e '/<style>/r gate/page/page.css' -e '/<script>/r gate/page/page.js' $< | \
 		sed -e 's/[\\"]/\\&/g' -e 's/.*/"&\\n"/' -e '1s/^/static const char page_text[] = /' -e '$$s/$$/;/' >$@
 
-$(COMMON_LIB): $(call objects,$(COMMON_DIRS)) $(PROTO_O)
-$(AGENT_LIB): $(filter-out $(BUILD)/agent/main.o,$(call objects,$(AGENT_DIRS)))
-$(DBWORKER_LIB): $(filter-out %/main.o,$(call objects,agent/db/worker $(DB_FAMILIES)))
-$(REBUILD_LIB): $(filter-out %/main.o,$(call objects,agent/rebuild/program $(DB_FAMILIES:%=%/rebuild)))
-$(POSTGRES_LIB): $(call objects,agent/db/postgres agent/db/opengauss)
-$(POSTGRES_REBUILD_LIB): $(call objects,agent/db/postgres/rebuild)
-$(VIPD_LIB): $(filter-out %/main.o,$(call objects,vipd))
-$(ARBITER_LIB): $(filter-out %/main.o,$(call objects,arbiter))
-$(CLIENT_LIB): $(filter-out %/main.o,$(call objects,client/ctl client/setup))
-$(GATE_LIB): $(filter-out %/main.o,$(call objects,gate))
-$(HOOKS_LIB): $(filter-out %/main.o,$(call objects,hooks))
+$(COMMON_LIB): $(call objects,common/*) $(PROTO_O)
+$(DB_LIB): $(call objects,db db/position db/mysql)
+$(POSTGRES_LIB): $(call library_of,db/postgres db/opengauss rebuild/postgres)
+$(AGENT_LIB): $(call library_of,agent agent/*)
+$(DBWORKER_LIB): $(call objects,dbworker)
+$(REBUILD_LIB): $(call library_of,rebuild rebuild/mysql)
+$(VIPD_LIB): $(call library_of,vipd)
+$(ARBITER_LIB): $(call library_of,arbiter)
+$(CLIENT_LIB): $(call library_of,client/ctl client/setup)
+$(GATE_LIB): $(call library_of,gate)
+$(HOOKS_LIB): $(call library_of,hooks)
 $(LIBRARY_LIB): $(call objects,client/lib)
 $(SIM_LIB): $(patsubst %.c,$(BUILD)/%.o,$(filter-out tests/sim/test_%,$(wildcard tests/sim/*.c)) tests/unit/memory_files.c tests/unit/memory_crash.c)
 $(BUILD)/lib%.a:
@@ -143,17 +140,17 @@ $(BUILD)/lib%.a:
 
 link = @echo "  LINK  $@"; $(if $(V),set -x;) $(CC) $(ALL_LDFLAGS) $(filter %.o,$^) $(filter %.a,$^) -o $@
 
-$(BUILD)/mha4rdb-agent: $(BUILD)/agent/main.o $(AGENT_LIB) $(COMMON_LIB)
+$(BUILD)/mha4rdb-agent: $(BUILD)/agent/main.o $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
-$(BUILD)/mha4rdb-dbworker: $(BUILD)/agent/db/worker/main.o $(DBWORKER_LIB) $(AGENT_LIB) $(COMMON_LIB)
+$(BUILD)/mha4rdb-dbworker: $(BUILD)/dbworker/mysql/main.o $(DBWORKER_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(MYSQL_LIBS) -pthread
-$(BUILD)/mha4rdb-dbworker-postgresql: $(BUILD)/agent/db/worker/main.o $(POSTGRES_LIB) $(DBWORKER_LIB) $(AGENT_LIB) $(COMMON_LIB)
+$(BUILD)/mha4rdb-dbworker-postgresql: $(BUILD)/dbworker/postgres/main.o $(DBWORKER_LIB) $(POSTGRES_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(PQ_LIBS) -pthread
-$(BUILD)/mha4rdb-rebuild-postgresql: $(BUILD)/agent/rebuild/program/main.o $(POSTGRES_REBUILD_LIB) $(REBUILD_LIB) $(POSTGRES_LIB) $(DBWORKER_LIB) $(AGENT_LIB) $(COMMON_LIB)
+$(BUILD)/mha4rdb-rebuild-postgresql: $(BUILD)/rebuild/postgres/main.o $(POSTGRES_LIB) $(REBUILD_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(PQ_LIBS) -lz -pthread
-$(BUILD)/mariadb-trim-binlog: $(call objects,agent/db/mysql/trim) $(BUILD)/common/base/log.o $(BUILD)/common/base/error.o $(BUILD)/common/base/secret.o
+$(BUILD)/mariadb-trim-binlog: $(call objects,db/mysql/trim) $(BUILD)/common/base/log.o $(BUILD)/common/base/error.o $(BUILD)/common/base/secret.o
 	$(link) -lz
-$(BUILD)/mha4rdb-rebuild: $(BUILD)/agent/rebuild/program/main.o $(REBUILD_LIB) $(DBWORKER_LIB) $(AGENT_LIB) $(COMMON_LIB)
+$(BUILD)/mha4rdb-rebuild: $(BUILD)/rebuild/mysql/main.o $(REBUILD_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(MYSQL_LIBS) -lz -pthread
 $(BUILD)/mha4rdb-vipd: $(BUILD)/vipd/main.o $(VIPD_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(NL_LIBS) -lcap-ng
@@ -163,7 +160,7 @@ $(BUILD)/mha4rdb-gate: $(BUILD)/gate/main.o $(GATE_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson
 $(BUILD)/mha4rdb-hooks: $(BUILD)/hooks/main.o $(HOOKS_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) -ljansson
-$(BUILD)/mhactl: $(BUILD)/client/main.o $(CLIENT_LIB) $(COMMON_LIB)
+$(BUILD)/mhactl: $(BUILD)/client/ctl/main.o $(CLIENT_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson
 
 # ---- libmha4rdb ----
@@ -209,7 +206,7 @@ $(LIBRARY_A): $(LIBRARY_O) $(BUILD)/libproto-pic.a
 	$(Q)ar qcs $@ $(@D)/mha4rdb.o
 
 # A unit test links the part that it names and what lies below; the archives give each what it uses.
-$(BUILD)/tests/unit/test_%: $(BUILD)/tests/unit/test_%.o $(REBUILD_LIB) $(DBWORKER_LIB) $(ARBITER_LIB) $(LIBRARY_LIB) $(HOOKS_LIB) $(GATE_LIB) $(CLIENT_LIB) $(VIPD_LIB) $(AGENT_LIB) $(COMMON_LIB)
+$(BUILD)/tests/unit/test_%: $(BUILD)/tests/unit/test_%.o $(REBUILD_LIB) $(DBWORKER_LIB) $(ARBITER_LIB) $(LIBRARY_LIB) $(HOOKS_LIB) $(GATE_LIB) $(CLIENT_LIB) $(VIPD_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(NL_LIBS) $(MYSQL_LIBS) -lcap-ng -ljansson -lz -pthread
 # These need common/ alone.
 COMMON_TESTS := $(patsubst tests/unit/%.c,%,$(wildcard tests/unit/test_net*.c tests/unit/test_group*.c))
@@ -217,12 +214,12 @@ $(COMMON_TESTS:%=$(BUILD)/tests/unit/%): %: %.o $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 $(BUILD)/tests/unit/test_net $(BUILD)/tests/unit/test_net_keys $(BUILD)/tests/unit/test_net_names $(BUILD)/tests/unit/test_net_room $(BUILD)/tests/unit/test_net_strangers: $(BUILD)/tests/unit/net_fixture.o
 # The leases of vipd and the dbworker, who may write, and how long a server may take are pure: the simulator runs them as they are.
-RIGHT_O := $(patsubst %,$(BUILD)/agent/db/worker/%.o,right lease patience)
+RIGHT_O := $(patsubst %,$(BUILD)/dbworker/%.o,right lease patience)
 # So are when PostgreSQL's commit rule needs proof, and which timeline a promotion takes.
-POSTGRES_VALUES_O := $(patsubst %,$(BUILD)/agent/db/postgres/%.o,rule timeline)
-$(BUILD)/tests/unit/test_postgres_values: %: %.o $(POSTGRES_VALUES_O) $(AGENT_LIB) $(COMMON_LIB)
+POSTGRES_VALUES_O := $(patsubst %,$(BUILD)/db/postgres/%.o,rule timeline)
+$(BUILD)/tests/unit/test_postgres_values: %: %.o $(POSTGRES_VALUES_O) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit
-$(BUILD)/tests/sim/test_%: $(BUILD)/tests/sim/test_%.o $(BUILD)/vipd/lease.o $(RIGHT_O) $(POSTGRES_VALUES_O) $(SIM_LIB) $(AGENT_LIB) $(COMMON_LIB)
+$(BUILD)/tests/sim/test_%: $(BUILD)/tests/sim/test_%.o $(BUILD)/vipd/lease.o $(RIGHT_O) $(POSTGRES_VALUES_O) $(SIM_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz -Wl,--wrap=getrandom
 
 tests: $(UNIT_TESTS) $(SIM_TESTS)

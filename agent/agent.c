@@ -45,7 +45,7 @@ static void reach_others(struct agent *agent)
     for (unsigned i = 0; i < group_member_count(agent->group); i++) {
         struct group_member member;
 
-        group_member(agent->group, i, &member);
+        group_member_at(agent->group, i, &member);
         if (member.connected && !member.self && !member.arbiter && member.id != 0)
             nodes[count++] = member.id;
     }

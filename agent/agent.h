@@ -19,7 +19,7 @@
 #include "agent/cluster/step.h"
 #include "agent/cluster/verdict.h"
 #include "agent/command.h"
-#include "agent/db/dbworker.h"
+#include "agent/dbworker.h"
 #include "agent/rebuild/child.h"
 #include "agent/settings.h"
 #include "agent/vip/clients.h"

@@ -13,7 +13,7 @@ static const char *name_of(const struct agent *agent, uint64_t id)
 
     for (unsigned i = 0; i < count; i++) {
         struct group_member member;
-        group_member(agent->group, i, &member);
+        group_member_at(agent->group, i, &member);
         if (member.id == id && id)
             return member.name;
     }

@@ -85,7 +85,7 @@ static void forget_former(struct agent *agent)
         struct group_member member;
         bool is_member = false;
         for (unsigned k = 0; k < members && !is_member; k++) {
-            group_member(agent->group, k, &member);
+            group_member_at(agent->group, k, &member);
             is_member = member.id == agent->nodes[i].id;
         }
         if (is_member)
@@ -107,7 +107,7 @@ static void look_at_members(struct agent *agent)
         struct step_member *told = &facts->members[facts->member_count++];
         struct group_member member;
         const struct agent_node *heard;
-        group_member(agent->group, i, &member);
+        group_member_at(agent->group, i, &member);
         *told = (struct step_member){.node = {.id = member.id,
                                               .name = member.name,
                                               .arbiter = member.arbiter,
@@ -184,7 +184,7 @@ bool agent_member_named(const struct agent *agent, const char *name, struct grou
     unsigned members = group_member_count(agent->group);
 
     for (unsigned i = 0; i < members; i++) {
-        group_member(agent->group, i, out);
+        group_member_at(agent->group, i, out);
         if (strcmp(out->name, name) == 0)
             return true;
     }

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/db/server_place.h"
+#include "db/server_place.h"
 
 static void read_vip(struct config_file *file, const config_setting_t *root, struct agent_settings *out)
 {
@@ -104,28 +104,6 @@ static bool read_choice(struct config_file *file, const config_setting_t *root, 
         config_fail(file, config_setting_get_member(root, key), "\"%s\" is \"%s\"; write \"%s\" or \"%s\"",
                     key, text, usual, other);
     return strcmp(text, other) == 0;
-}
-
-static void read_rebuild(struct config_file *file, const config_setting_t *root, struct rebuild_settings *out)
-{
-    static const char *const keys[] = {"donate",  "receive",   "mysqlbinlog", "port",
-                                       "rate_mb", "timeout_s", NULL};
-    const config_setting_t *group = config_get_group(file, root, "rebuild", false);
-    long long port = 7421, rate = 0, timeout = 300;
-
-    *out = (struct rebuild_settings){.port = 7421, .timeout_s = 300};
-    if (!group)
-        return;
-    config_get_string(file, group, "donate", "", out->donate, sizeof out->donate);
-    config_get_string(file, group, "receive", "", out->receive, sizeof out->receive);
-    config_get_string(file, group, "mysqlbinlog", "", out->mysqlbinlog, sizeof out->mysqlbinlog);
-    config_get_int(file, group, "port", false, 7421, 1, 65535, &port);
-    config_get_int(file, group, "rate_mb", false, 0, 0, 100000, &rate);
-    config_get_int(file, group, "timeout_s", false, 300, 10, 86400, &timeout);
-    out->port = (unsigned)port;
-    out->rate_mb = (unsigned)rate;
-    out->timeout_s = (unsigned)timeout;
-    config_finish_group(file, group, keys);
 }
 
 /* MySQL copies itself (CLONE), PostgreSQL by one command, MariaDB by two and a port of the program
@@ -264,7 +242,7 @@ static void read_all(struct config_file *file, struct agent_settings *out)
 
     config_finish_group(file, root, keys);
     group_settings_read(file, root, &out->group);
-    config_get_string(file, root, "data_dir", "/var/lib/mha4rdb/agent", out->data_dir, sizeof out->data_dir);
+    config_get_string(file, root, "data_dir", AGENT_DATA_DIR, out->data_dir, sizeof out->data_dir);
     config_get_string(file, root, "control_socket", "/run/mha4rdb/agent.sock", out->control_socket,
                       sizeof out->control_socket);
     config_get_string(file, root, "operate_socket", "/run/mha4rdb-operate/operate.sock", out->operate_socket,
@@ -288,7 +266,7 @@ static void read_all(struct config_file *file, struct agent_settings *out)
     config_get_int(file, root, "lag_most_ms", false, 10000, 0, 3600000, &number);
     out->lag_most_ms = (unsigned)number;
     out->rejoin_auto = read_choice(file, root, "rejoin", "manual", "auto");
-    read_rebuild(file, root, &out->rebuild);
+    rebuild_settings_read(file, root, &out->rebuild);
     database = config_get_group(file, root, "database", true);
     if (database)
         db_settings_read(file, database, &out->database);

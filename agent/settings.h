@@ -3,26 +3,14 @@
 #define MHA_AGENT_SETTINGS_H
 
 #include "agent/cluster/policy.h"
-#include "agent/db/settings.h"
 #include "agent/vip/vip.h"
 #include "common/base/log.h"
 #include "common/group/settings.h"
+#include "db/rebuild_settings.h"
+#include "db/settings.h"
 
 /* Of data nodes, in agent.conf and in the group. */
 #define AGENT_DATA_NODES_MAX 7
-
-/* How a replica is made anew; the "rebuild" group of agent.conf. */
-struct rebuild_settings {
-    char donate[DB_COMMAND_BYTES]; /* MariaDB: writes a backup stream to standard output; else "" */
-    /* MariaDB: replaces the stopped server's files by the stream on standard input. PostgreSQL: does all that
-     * needs the server's own user. */
-    char receive[DB_COMMAND_BYTES];
-    /* The program that reads a binary log; "": mysqlbinlog or, of MariaDB, mariadb-binlog, on the path. */
-    char mysqlbinlog[DB_PATH_BYTES];
-    unsigned port;      /* the donor listens there, 1 .. 65535, default 7421 */
-    unsigned rate_mb;   /* MB a second at most, 0 .. 100000; 0, the default: no limit */
-    unsigned timeout_s; /* without any progress; 10 .. 86400, default 300 */
-};
 
 struct agent_settings {
     struct group_settings group;

@@ -13,7 +13,7 @@ static const char *member_name(const struct raft_group *group, uint64_t id)
     struct group_member member;
 
     for (unsigned i = 0; i < group_member_count(group); i++) {
-        group_member(group, i, &member);
+        group_member_at(group, i, &member);
         if (member.id == id)
             return member.name;
     }

@@ -50,7 +50,7 @@ static void describe_member(const struct arbiter_cluster *cluster, const struct 
     struct group_member member;
 
     mha__node_status__init(node);
-    group_member(cluster->group, i, &member);
+    group_member_at(cluster->group, i, &member);
     node->id = member.id;
     node->name = (char *)member.name;
     node->kind = member.arbiter ? MHA__MEMBER_KIND__MEMBER_ARBITER : MHA__MEMBER_KIND__MEMBER_DATA;

@@ -23,7 +23,7 @@ def compare(what, code, where, manual):
 def keys():
     """In lists named `keys` or `known`, and in macros for those that several files share."""
     found = set()
-    for path in glob.glob("**/settings.[ch]", recursive=True):
+    for path in glob.glob("**/settings.[ch]", recursive=True) + ["db/rebuild_settings.c"]:
         text = read(path)
         for body in re.findall(r"static const char \*const (?:keys|known)\[\] = \{(.*?)\};", text, re.S):
             found |= set(re.findall(r'"(\w+)"', body))

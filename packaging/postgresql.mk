@@ -3,7 +3,7 @@
 
 # The servers that the guard is built for: those from 15 on whose headers are installed.
 PG_CONFIGS ?= $(wildcard /usr/lib/postgresql/*/bin/pg_config /usr/pgsql-*/bin/pg_config /usr/bin/pg_server_config)
-GUARD_SOURCE := agent/db/postgres/guard/mha4rdb_guard.c
+GUARD_SOURCE := db/postgres/guard/mha4rdb_guard.c
 GUARD_CFLAGS = $(filter-out -fPIE,$(CFLAGS_COMMON)) -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fPIC -fno-strict-aliasing -fwrapv
 
 # Runs $(1) for each of them, with $$config, $$major and $$headers.

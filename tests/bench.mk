@@ -17,16 +17,16 @@ build/node/node_modules/mysql2:
 	@echo "  FETCH build/node"
 	$(Q)mkdir -p build/node && npm install --prefix build/node --no-audit --no-fund --loglevel=error mysql2@3 || true
 
-$(BUILD)/tests/bench/log: $(BUILD)/tests/bench/log.o $(AGENT_LIB) $(COMMON_LIB)
+$(BUILD)/tests/bench/log: $(BUILD)/tests/bench/log.o $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 
 # The same source with the headers and libraries of an earlier release, which may call a group a replica.
 build/releases/%/log: tests/bench/log.c | build/releases/%/built
 	@echo "  CC    $@"
 	$(Q)if [ -d $(@D)/common/group ]; then cat $<; \
-		else sed -E 's,group/group\.h,replica/replica.h,; s/\braft_group\b/replica/; s/\bgroup_/replica_/g' $<; fi >$@.c
+		else sed -E 's,group/group\.h,replica/replica.h,; s/\braft_group\b/replica/; s/member_at\b/member/; s/\bgroup_/replica_/g' $<; fi >$@.c
 	$(Q)$(CC) $(filter-out -I%,$(CFLAGS_COMMON)) -Wno-error -D_FORTIFY_SOURCE=2 \
-		$(addprefix -I$(@D)/,. build/release build/release/proto) $@.c $(@D)/build/release/libagent.a $(@D)/build/release/libcommon.a -o $@ \
+		$(addprefix -I$(@D)/,. build/release build/release/proto) $@.c $(@D)/build/release/libagent.a $$(ls $(@D)/build/release/libdb.a 2>/dev/null) $(@D)/build/release/libcommon.a -o $@ \
 		$(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 
 comma := ,

@@ -392,7 +392,7 @@ static void ask_members(struct gathering *gathering, bool all, uint64_t other, b
     unsigned told = group_member_count(group), count = 0;
 
     for (unsigned i = 0; i < told && i < GROUP_TOLD_MAX; i++) {
-        group_member(group, i, &members[count]);
+        group_member_at(group, i, &members[count]);
         if (all || members[count].self || (other && members[count].id == other))
             count++;
     }

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/db/catalogue.h"
+#include "db/catalogue.h"
 
 #define REMEDY_BYTES (CATALOGUE_VALUE_BYTES + 256)
 #define NAME_BYTES 64

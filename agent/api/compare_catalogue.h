@@ -1,4 +1,4 @@
-/* compare_catalogue.h - the settings of the members' servers against each other, as agent/db/catalogue.h
+/* compare_catalogue.h - the settings of the members' servers against each other, as db/catalogue.h
  * classes them. Pure.
  *
  * All findings are warnings: with each of these differences a node can still take over. A setting that a

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "agent/db/finding.h"
+#include "db/finding.h"
 #include "dbworker.pb-c.h"
 
 /* Zeroed at first. */

@@ -10,10 +10,10 @@
 #include "agent/api/reach.h"
 #include "agent/api/rebuild_check.h"
 #include "agent/api/server_places.h"
-#include "agent/db/catalogue.h"
 #include "agent/vip/place.h"
 #include "common/base/clock.h"
 #include "common/group/facts.h"
+#include "db/catalogue.h"
 
 #define REACH_US 2000000u
 

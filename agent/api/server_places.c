@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/db/own_address.h"
-#include "agent/db/server_place.h"
+#include "db/own_address.h"
+#include "db/server_place.h"
 
 static const Mha__NodeReport *report_of(const struct agent *agent, uint64_t id)
 {
@@ -32,7 +32,7 @@ void server_places_check(const struct agent *agent, uint64_t only, struct findin
     for (unsigned i = 0; i < told && count < GROUP_TOLD_MAX; i++) {
         struct group_member member;
         const Mha__NodeReport *report;
-        group_member(agent->group, i, &member);
+        group_member_at(agent->group, i, &member);
         report = member.arbiter ? NULL : report_of(agent, member.id);
         ids[count] = member.id;
         places[count++] = (struct server_place){.node = member.name,

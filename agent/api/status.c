@@ -152,7 +152,7 @@ Mha__StatusReply *api_status_make(struct agent *agent)
         struct group_member member;
         fill_node(input, node, &storage->nodes[i]);
         storage->pointers[i] = &storage->nodes[i];
-        group_member(agent->group, i, &member);
+        group_member_at(agent->group, i, &member);
         storage->nodes[i].address = (char *)member.address;
         if (!node->self && !storage->nodes[i].reachable && member.trouble[0])
             storage->nodes[i].health = (char *)member.trouble;

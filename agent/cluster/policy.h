@@ -37,10 +37,10 @@
 
 #include "agent.pb-c.h"
 #include "agent/cluster/state.h"
-#include "agent/db/kind.h"
-#include "agent/db/order.h"
-#include "agent/position/position.h"
 #include "common/raft/raft.h"
+#include "db/kind.h"
+#include "db/order.h"
+#include "db/position/position.h"
 
 #define POLICY_NODES_MAX RAFT_MEMBERS_MAX
 #define POLICY_WHY_BYTES 320 /* what stands in the way, and the remedy with its names */

@@ -146,7 +146,7 @@ static bool another_could_hold_it(const struct policy_input *input)
 }
 
 /* A server that closes by stopping is a standby again after that. Promoted twice for one epoch it would take
- * the timeline of the next (agent/db/postgres/timeline.h). */
+ * the timeline of the next (db/postgres/timeline.h). */
 static bool restarted_since_promotion(const struct policy_input *input)
 {
     const struct sync_member *self = cluster_sync_find(&input->state->sync, input->self->id);

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"
-#include "agent/db/finding.h"
+#include "db/finding.h"
 
 /* What the sentences are made of. Arrays are as the input's nodes. */
 struct assessment {

@@ -243,7 +243,7 @@ static bool judge(struct invited *invited, struct net_conn *conn, const Mha__Joi
     char error[ADMISSION_TEXT_BYTES];
 
     for (unsigned i = 0; i < cluster.count; i++)
-        group_member(agent->group, i, &members[i]);
+        group_member_at(agent->group, i, &members[i]);
     if (admission_judge(&invited->admission, &cluster, asked, net_conn_peer_address(conn), clock_now_us(),
                         error))
         return true;

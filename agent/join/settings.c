@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/db/password.h"
 #include "agent/join/join.h"
+#include "db/password.h"
 
 #define SETTINGS_MAX 16
 #define VALUE_BYTES 300
@@ -93,7 +93,7 @@ static void add_members(struct join_settings *all, const struct agent *agent, Mh
     reply->nodes = all->node_pointers;
     for (unsigned i = 0; i < reply->n_nodes; i++) {
         struct group_member *member = &all->members[i];
-        group_member(agent->group, i, member);
+        group_member_at(agent->group, i, member);
         mha__join_node__init(&all->nodes[i]);
         all->nodes[i].name = (char *)member->name;
         all->nodes[i].address = (char *)member->address;

@@ -8,10 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/rebuild/lines.h"
 #include "common/base/child.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "db/rebuild_lines.h"
 
 #define NODE_BYTES 256
 #define RECIPIENT_GONE_US 5000000u

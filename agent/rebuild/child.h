@@ -2,7 +2,7 @@
  * being the donor for one.
  *
  * One object for the agent's life; at most one rebuild and one donation run at a time, each in a child
- * (agent/rebuild/, mha4rdb-rebuild(8)) that talks in lines (agent/rebuild/lines.h). A child outlives nothing:
+ * (agent/rebuild/, mha4rdb-rebuild(8)) that talks in lines (db/rebuild_lines.h). A child outlives nothing:
  * at end of file of its standard input it cancels what it does and ends; the agent need not wait for it.
  *
  * How the agent uses it, as the recipient:
@@ -32,10 +32,8 @@
 #include <stdint.h>
 
 #include "common/base/error.h"
+#include "db/rebuild_lines.h"
 #include "rebuild.pb-c.h"
-
-/* Below data_dir; see rebuild_child_unfinished. */
-#define REBUILD_CHILD_MARKER "rebuild.unfinished"
 
 struct rebuild_child;
 

@@ -26,7 +26,7 @@ void group_tell_facts(const struct raft_group *group, const char *data_dir, stru
     for (unsigned i = 0; i < group_member_count(group); i++) {
         Mha__PeerTrouble *peer = &storage->peers[out->n_peers];
         struct group_member member;
-        group_member(group, i, &member);
+        group_member_at(group, i, &member);
         if (member.self || member.connected)
             continue;
         mha__peer_trouble__init(peer);

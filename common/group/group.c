@@ -194,7 +194,7 @@ static const struct group_node *own_node(const struct raft_group *group)
     return &group->nodes[i];
 }
 
-void group_member(const struct raft_group *group, unsigned i, struct group_member *out)
+void group_member_at(const struct raft_group *group, unsigned i, struct group_member *out)
 {
     const struct group_membership_member *member = group->formed ? told_member(group, i) : NULL;
     const struct group_node *node = group->formed ? own_node(group) : &group->nodes[i];

@@ -132,7 +132,7 @@ const char *group_cannot_apply(const struct raft_group *group);
 /* This node, which the group may not have, and its members: GROUP_TOLD_MAX at most. */
 #define GROUP_TOLD_MAX (RAFT_MEMBERS_MAX + 1)
 unsigned group_member_count(const struct raft_group *group);
-void group_member(const struct raft_group *group, unsigned i, struct group_member *out);
+void group_member_at(const struct raft_group *group, unsigned i, struct group_member *out);
 
 /* ERR_NOT_LEADER, ERR_BUSY. Committed or not is seen by apply (or a change of term). */
 enum error_code group_propose(struct raft_group *group, const void *data, size_t size, uint64_t *index,

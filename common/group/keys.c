@@ -62,7 +62,7 @@ void group_answer_keys(struct raft_group *group, const struct group_settings *se
         Mha__MemberKeys *out = storage->pointers[i] = &storage->members[i];
         struct group_member member;
 
-        group_member(group, i, &member);
+        group_member_at(group, i, &member);
         mha__member_keys__init(out);
         out->name = (char *)member.name;
         out->self = member.self;

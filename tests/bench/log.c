@@ -188,7 +188,7 @@ static bool all_connected(const struct member *member)
     struct group_member other;
 
     for (unsigned i = 0; i < group_member_count(member->group); i++) {
-        group_member(member->group, i, &other);
+        group_member_at(member->group, i, &other);
         if (!other.connected)
             return false;
     }

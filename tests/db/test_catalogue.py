@@ -1,4 +1,4 @@
-"""The catalogue of settings (agent/db/catalogue.h) against real servers: each setting has a class, what is said to be overridden is, and what is
+"""The catalogue of settings (db/catalogue.h) against real servers: each setting has a class, what is said to be overridden is, and what is
 said to be required is checked."""
 
 import ctypes
@@ -31,9 +31,9 @@ class Catalogue:
 
     def __init__(self, folder):
         path = os.path.join(folder, "catalogue.so")
-        subprocess.run(["gcc", "-shared", "-fPIC", "-I", ROOT, "-o", path, *glob.glob(os.path.join(ROOT, "agent/db/catalogue*.c"))], check=True)
+        subprocess.run(["gcc", "-shared", "-fPIC", "-I", ROOT, "-o", path, *glob.glob(os.path.join(ROOT, "db/catalogue*.c"))], check=True)
         self.library = ctypes.CDLL(path)
-        with open(os.path.join(ROOT, "agent/db/catalogue.h")) as f:
+        with open(os.path.join(ROOT, "db/catalogue.h")) as f:
             self.constants = {name: int(value) for name, value in re.findall(r"CATALOGUE_(\w+) (?:= )?(\d+)", f.read())}
 
     def classes(self, kind, name):
@@ -79,7 +79,7 @@ def test_each_setting_has_a_class(catalogue, server, kind, strict):
     settings = settings_of(server)
     version = settings.get("server_version") or settings["version"]
     missing = sorted(name for name in settings if not catalogue.classes(kind, name))
-    message = f"{kind} {version}: give {', '.join(missing)} a class in agent/db/catalogue_*.c, then add that release to CLASSED"
+    message = f"{kind} {version}: give {', '.join(missing)} a class in db/catalogue_*.c, then add that release to CLASSED"
     assert len(settings) > 300
     if missing and not strict and not was_classed(kind, version):
         pytest.xfail(message)
@@ -224,7 +224,7 @@ def test_a_server_without_privileges(make_server, make_worker):
 @pytest.mark.kinds("mariadb", "mysql")
 def test_the_remedies_for_harmful_values(make_server, make_worker, kind):
     """Those of sql_check_settings.c. The others are carried out in test_cures.py and on whole clusters."""
-    with open(os.path.join(ROOT, "agent/db/mysql/sql_check_settings.c")) as f:
+    with open(os.path.join(ROOT, "db/mysql/sql_check_settings.c")) as f:
         rows = set(re.findall(r'\{\w+, "(\w+)", ', f.read()))
     for values in [values for values in HARMFUL[kind] if rows & set(values)]:
         server = start_with(make_server, {name: value for name, value in values.items() if name in rows})

@@ -145,7 +145,7 @@ def test_the_samples_leave_nothing_to_find(primary, standby):
 # ---- settings ----
 
 def test_each_setting_has_a_case():
-    with open(os.path.join(ROOT, "agent/db/postgres/check_settings.c")) as f:
+    with open(os.path.join(ROOT, "db/postgres/check_settings.c")) as f:
         assert re.findall(r'(?m)^ +\{"(\w+)",', f.read().split("wanted[] = {")[1].split("};")[0]) == list(SETTINGS)
 
 

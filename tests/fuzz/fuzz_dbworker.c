@@ -1,4 +1,4 @@
-/* What a dbworker tells its agent (agent/db/dbworker.h). fuzz: runs=12000 max_len=4096
+/* What a dbworker tells its agent (agent/dbworker.h). fuzz: runs=12000 max_len=4096
  *
  * Steps are DbReplies over a real socket into the agent's own reader; the control byte makes a request first,
  * whose number the reply may bear, or frees the worker from inside a callback. Each request is answered at
@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "agent/db/dbworker.c"
+#include "agent/dbworker.c"
 #include "tests/fuzz/fuzz.h"
 
 static const char *const words[] = {"", "0-1-5", "MariaDB 10.11", "the database hangs", NULL};

@@ -1,4 +1,4 @@
-/* Positions in text, as servers and other agents tell them (agent/position/position.h, client/ctl/ctl.h).
+/* Positions in text, as servers and other agents tell them (db/position/position.h, client/ctl/ctl.h).
  * fuzz: runs=60000 max_len=600
  *
  * Two texts, separated by the first NUL or 0xff. The order is a partial order, the union is the least upper
@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"
-#include "agent/position/position.h"
 #include "client/ctl/ctl.h"
+#include "db/position/position.h"
 #include "tests/fuzz/fuzz.h"
 
 #define TEXT_BYTES 4096

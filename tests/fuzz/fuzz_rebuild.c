@@ -1,14 +1,14 @@
 /* What mha4rdb-rebuild hears: the agent's lines, a donor's offer, the stream between donor and recipient
- * (agent/rebuild/lines.h, agent/rebuild/program/chunks.h); and what one position has alone
- * (agent/position/alone.h). fuzz: runs=40000 max_len=2000
+ * (db/rebuild_lines.h, rebuild/chunks.h); and what one position has alone
+ * (db/position/alone.h). fuzz: runs=40000 max_len=2000
  *
  * The first byte says which. A stream that ends early or says what it must not is never taken for a whole
  * one; a line survives being written; what is alone and what is not make up the whole. */
 #include <string.h>
 
-#include "agent/position/alone.h"
-#include "agent/rebuild/program/chunks.h"
 #include "common/base/config.h"
+#include "db/position/alone.h"
+#include "rebuild/chunks.h"
 #include "tests/fuzz/fuzz.h"
 
 /* ---- a stream that is read from memory ---- */

@@ -1,4 +1,4 @@
-/* What the agent sends to its dbworker (agent/db/worker). fuzz: runs=2500 max_len=4096
+/* What the agent sends to its dbworker (dbworker). fuzz: runs=2500 max_len=4096
  *
  * Steps are DbRequests over a real socket into the worker's own reader; the control byte ends the operation
  * under way. The database behind it is a stub that notes what is asked. Nothing is begun that the rules
@@ -10,13 +10,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "agent/db/worker/worker.h"
+#include "dbworker/worker.h"
 #include "tests/fuzz/fuzz.h"
 
 static jmp_buf ended;
 #define _exit(status) longjmp(ended, 1 + (status))
-#include "agent/db/worker/worker.c"
-#include "agent/db/worker/worker_request.c"
+#include "dbworker/worker.c"
+#include "dbworker/worker_request.c"
 #undef _exit
 
 static const char *const words[] = {"192.0.2.1", "alpha", "its lease was ended", NULL};

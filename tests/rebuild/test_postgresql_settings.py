@@ -125,4 +125,4 @@ def test_the_scripts_override_all_that_the_programs_do():
         with open(os.path.join(ROOT, path)) as f:
             return set(re.findall(r"-c (\w+=\w+)", f.read()))
 
-    assert options("agent/db/postgres/session.c") - {"plan_cache_mode=force_generic_plan"} <= options("packaging/libexec/postgresql-receive")
+    assert options("db/postgres/session.c") - {"plan_cache_mode=force_generic_plan"} <= options("packaging/libexec/postgresql-receive")

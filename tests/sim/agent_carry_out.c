@@ -8,7 +8,7 @@
 #include "tests/sim/rebuild.h"
 #include "tests/sim/vip.h"
 
-/* ---- requests to the worker, as agent/db/dbworker.c keeps them ---- */
+/* ---- requests to the worker, as agent/dbworker.c keeps them ---- */
 
 void agent_answered(struct cluster *cluster, unsigned host, uint64_t id, const char *error)
 {

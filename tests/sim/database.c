@@ -490,7 +490,7 @@ void server_write_promotion(struct cluster *cluster, unsigned host)
     append_own(cluster, cluster->hosts[host].server, (struct txn){.promotion = true, .committed = true});
 }
 
-/* One-wait: off, none waits, new settings, on (agent/db/mysql/mariadb_rule.c): what waits is let go. Not so
+/* One-wait: off, none waits, new settings, on (db/mysql/mariadb_rule.c): what waits is let go. Not so
  * if the rule is in force already. The others take the new number as it comes. */
 void server_set_rule(struct cluster *cluster, unsigned host, unsigned acks)
 {

@@ -33,7 +33,7 @@ struct txn {
     uint64_t sequence;
     uint64_t uid;   /* of this very transaction, whatever its GTID */
     uint64_t epoch; /* not 0: an epoch record */
-    int64_t base;   /* of its timelines, agent/db/postgres/timeline.h */
+    int64_t base;   /* of its timelines, db/postgres/timeline.h */
 };
 
 #define LOG_PARTS_MAX 32

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/db/worker/patience.h"
+#include "dbworker/patience.h"
 #include "tests/sim/agent.h"
 
 #define DOWN_INTERVAL_US 20000u
@@ -228,7 +228,7 @@ static void seen_up(struct cluster *cluster, unsigned host)
 }
 
 /* Nobody of ours is let in. What the server is then is known of who opened it, if anybody did since its start
- * (agent/db/worker/start_note.h). */
+ * (dbworker/start_note.h). */
 static void seen_refused(struct cluster *cluster, unsigned host)
 {
     struct worker_model *worker = worker_of(cluster, host);

@@ -1,13 +1,13 @@
-/* dbworker.h - the model of mha4rdb-dbworker, after agent/db/worker: what it looks at and when, what it
+/* dbworker.h - the model of mha4rdb-dbworker, after dbworker: what it looks at and when, what it
  * remembers, one operation at a time in statements that take time and may outlive it. Who may write and when
  * the fence begins, how long an operation may take and when a server hangs decides the product's own code
- * (agent/db/worker/right.c, patience.c).
+ * (dbworker/right.c, patience.c).
  *
  * All instants are of the host's clock.  */
 #ifndef MHA_SIM_DBWORKER_H
 #define MHA_SIM_DBWORKER_H
 
-#include "agent/db/worker/right.h"
+#include "dbworker/right.h"
 #include "tests/sim/database.h"
 
 struct worker_request {
@@ -101,7 +101,7 @@ struct worker_model {
     uint64_t last_statement;
     /* on its disk */
     uint64_t note_epoch, note_deadline_us; /* the lease of a pause; 0: none */
-    bool ours;                             /* agent/db/worker/start_note.h */
+    bool ours;                             /* dbworker/start_note.h */
 };
 
 struct worker_model *worker_model_new(void);

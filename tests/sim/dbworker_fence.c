@@ -1,5 +1,5 @@
-/* What the product's own agent/db/worker/right.c decides, carried out on the model of a server; as
- * agent/db/worker/worker_fence.c does on a real one. */
+/* What the product's own dbworker/right.c decides, carried out on the model of a server; as
+ * dbworker/worker_fence.c does on a real one. */
 #include <string.h>
 
 #include "tests/sim/dbworker.h"

@@ -1,10 +1,10 @@
 /* The agent's operations, from request to answer, statement by statement; after
- * agent/db/worker/worker_request.c. */
+ * dbworker/worker_request.c. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/db/worker/patience.h"
+#include "dbworker/patience.h"
 #include "tests/sim/cluster_check.h"
 #include "tests/sim/dbworker.h"
 

@@ -1,11 +1,11 @@
-/* What the adapter of agent/db/postgres does to a named-wait server (postgres.h), statement by statement, and
+/* What the adapter of db/postgres does to a named-wait server (postgres.h), statement by statement, and
  * what it makes of a look. When a rule needs proof and which timeline a promotion takes is decided by the
  * product's own rule.c and timeline.c. */
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "agent/db/postgres/rule.h"
-#include "agent/db/postgres/timeline.h"
+#include "db/postgres/rule.h"
+#include "db/postgres/timeline.h"
 #include "tests/sim/cluster_check.h"
 #include "tests/sim/dbworker.h"
 

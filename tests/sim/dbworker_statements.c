@@ -1,4 +1,4 @@
-/* What the statements of an operation do to the server, after agent/db/worker/mariadb_*.c and what is known
+/* What the statements of an operation do to the server, after dbworker/mariadb_*.c and what is known
  * of MySQL. Those for a named-wait server are in dbworker_postgres.c. */
 #include <inttypes.h>
 #include <stdio.h>

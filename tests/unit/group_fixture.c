@@ -231,7 +231,7 @@ bool all_connected(struct node *nodes, unsigned count)
     for (unsigned i = 0; i < count; i++)
         for (unsigned k = 0; nodes[i].group && k < group_member_count(nodes[i].group); k++) {
             struct group_member member;
-            group_member(nodes[i].group, k, &member);
+            group_member_at(nodes[i].group, k, &member);
             if (!member.connected)
                 return false;
         }
@@ -383,7 +383,7 @@ const char *trouble(const struct node *node, const char *name, bool *connected)
     struct group_member member = {0};
 
     for (unsigned i = 0; i < group_member_count(node->group); i++) {
-        group_member(node->group, i, &member);
+        group_member_at(node->group, i, &member);
         if (strcmp(member.name, name) == 0)
             break;
     }

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/position/position.h"
+#include "db/position/position.h"
 
 #define U1 "3e11fa47-71ca-11e1-9e33-c80aa9429562"
 #define U2 "4e11fa47-71ca-11e1-9e33-c80aa9429562"

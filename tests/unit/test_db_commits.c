@@ -1,8 +1,8 @@
 /* How long commits have waited, as the dbworker reports it: a primary is given up by this figure. */
 #include <CUnit/Basic.h>
 
-#include "agent/db/worker/worker.h"
 #include "common/base/clock.h"
+#include "dbworker/worker.h"
 
 static struct worker worker;
 

@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "agent/db/dbworker.h"
+#include "agent/dbworker.h"
 #include "common/base/clock.h"
 #include "run_loop.h"
 

@@ -2,8 +2,8 @@
 #include <CUnit/Basic.h>
 #include <string.h>
 
-#include "agent/db/mysql/dialect.h"
-#include "agent/db/worker/lease.h"
+#include "db/mysql/dialect.h"
+#include "dbworker/lease.h"
 
 #define S 1000000ull
 

@@ -1,7 +1,7 @@
 /* Which statements in MariaDB's log change no data. */
 #include <CUnit/Basic.h>
 
-#include "agent/db/mysql/mariadb.h"
+#include "db/mysql/mariadb.h"
 
 static void test_no_data(void)
 {

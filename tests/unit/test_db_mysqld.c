@@ -2,8 +2,8 @@
 #include <CUnit/Basic.h>
 #include <string.h>
 
-#include "agent/db/mysql/mariadb.h"
-#include "agent/db/mysql/mysqld.h"
+#include "db/mysql/mariadb.h"
+#include "db/mysql/mysqld.h"
 
 #define FIRST "5e6101b3-fb12-11f1-8a77-02fc00000001"
 #define SECOND "12345678-fb12-11f1-8a77-02fc00000002"

@@ -2,7 +2,7 @@
 #include <CUnit/Basic.h>
 #include <string.h>
 
-#include "agent/db/order.h"
+#include "db/order.h"
 
 /* As the worker gets it: packed and unpacked. */
 static bool sent(const struct db_order *order, struct db_order *out)

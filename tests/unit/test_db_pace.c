@@ -1,7 +1,7 @@
 /* When a watch is quick, and when it is slack. */
 #include <CUnit/Basic.h>
 
-#include "agent/db/worker/pace.h"
+#include "dbworker/pace.h"
 
 #define USUAL_US 250000
 #define QUICK_US 5000

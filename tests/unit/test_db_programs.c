@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/db/mysql/mariadb.h"
+#include "db/mysql/mariadb.h"
 
 static char first[] = "/tmp/mha-programs-XXXXXX", second[] = "/tmp/mha-programs-XXXXXX";
 static char both[128];

@@ -1,9 +1,9 @@
-/* Who may write to a database: the rules of agent/db/worker/right.h, row by row. */
+/* Who may write to a database: the rules of dbworker/right.h, row by row. */
 #include <CUnit/Basic.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/db/worker/right.h"
+#include "dbworker/right.h"
 
 #define S 1000000ull
 #define MS 1000ull

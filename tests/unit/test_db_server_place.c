@@ -2,7 +2,7 @@
 #include <CUnit/Basic.h>
 #include <string.h>
 
-#include "agent/db/server_place.h"
+#include "db/server_place.h"
 
 #define ONE "192.0.2.11"
 #define TWO "192.0.2.12"

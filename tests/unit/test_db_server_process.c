@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "agent/db/worker/server_process.h"
+#include "db/server_process.h"
 
 static char folder[] = "/tmp/test_db_server_process.XXXXXX", path[sizeof folder + 8];
 

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/db/settings.h"
+#include "db/settings.h"
 
 static char dir[] = "/tmp/mha-test-settings-XXXXXX";
 static char config_path[128], password_path[128], replication_path[128];

@@ -5,12 +5,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "agent/db/worker/standstill.h"
+#include "dbworker/standstill.h"
 
 #define MS 1000u
 #define ENOUGH_US (100 * MS)
 
-static const dev_t no_disks[STANDSTILL_DISKS];
+static const dev_t no_disks[DB_DISKS_MAX];
 static struct standstill still;
 static pid_t child;
 

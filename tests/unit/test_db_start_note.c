@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "agent/db/worker/start_note.h"
 #include "common/base/note.h"
+#include "dbworker/start_note.h"
 
 static char dir[] = "/tmp/mha-test-start-XXXXXX";
 

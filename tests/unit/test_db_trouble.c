@@ -2,7 +2,7 @@
 #include <CUnit/Basic.h>
 #include <string.h>
 
-#include "agent/db/worker/trouble.h"
+#include "dbworker/trouble.h"
 
 #define MS 1000ull
 #define NONE MHA__DB_TROUBLE__DB_TROUBLE_NONE

@@ -8,8 +8,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "agent/db/dbworker.h"
-#include "agent/db/worker/worker.h"
+#include "agent/dbworker.h"
+#include "dbworker/worker.h"
 
 #define TERM 7
 

@@ -350,7 +350,7 @@ static void make_fake(const struct node *from, const struct node *to, struct fak
     for (unsigned i = 0; i < group_member_count(to->group); i++) {
         struct group_membership_member member = {.voter = true};
         struct group_member known;
-        group_member(to->group, i, &known);
+        group_member_at(to->group, i, &known);
         member.id = known.id;
         member.arbiter = known.arbiter;
         snprintf(member.name, sizeof member.name, "%s", known.name);

@@ -20,7 +20,7 @@ static unsigned voters(const struct node *node)
     unsigned found = 0;
 
     for (unsigned i = 0; i < group_member_count(node->group); i++) {
-        group_member(node->group, i, &member);
+        group_member_at(node->group, i, &member);
         found += member.voter;
     }
     return found;
@@ -31,7 +31,7 @@ static uint64_t id_of(const struct node *node, const char *name)
     struct group_member member;
 
     for (unsigned i = 0; i < group_member_count(node->group); i++) {
-        group_member(node->group, i, &member);
+        group_member_at(node->group, i, &member);
         if (strcmp(member.name, name) == 0)
             return member.id;
     }
@@ -218,7 +218,7 @@ static void grows(void)
     }
     struct group_member member;
     for (unsigned i = 0; i < 3; i++) { /* its kind and address are its own */
-        group_member(nodes[0].group, i, &member);
+        group_member_at(nodes[0].group, i, &member);
         CU_ASSERT_EQUAL(member.arbiter, strcmp(member.name, "xarb") == 0);
         for (unsigned k = 1; k < 3; k++)
             CU_ASSERT(strcmp(member.name, nodes[k].name) != 0 ||
@@ -324,7 +324,7 @@ static void removed_one_is_quiet(void)
         struct group_member member = {0};
         bool self = false;
         for (unsigned i = 0; i < group_member_count(out->group); i++) {
-            group_member(out->group, i, &member);
+            group_member_at(out->group, i, &member);
             self = self || (member.self && !member.voter == (running == 1));
         }
         CU_ASSERT(self); /* its owner always finds itself */

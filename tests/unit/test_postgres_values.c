@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/db/postgres/rule.h"
-#include "agent/db/postgres/timeline.h"
-#include "agent/position/position.h"
+#include "db/position/position.h"
+#include "db/postgres/rule.h"
+#include "db/postgres/timeline.h"
 
 #define PAGE 8192u
 #define SEGMENT (16u * 1024 * 1024)

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/position/alone.h"
-#include "agent/rebuild/lines.h"
-#include "agent/rebuild/program/process.h"
+#include "db/position/alone.h"
+#include "db/rebuild_lines.h"
+#include "rebuild/process.h"
 
 /* ---- what a program said ---- */
 

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "agent/rebuild/child.h"
-#include "agent/rebuild/lines.h"
+#include "db/rebuild_lines.h"
 
 #define TOKEN "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 

@@ -10,8 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/rebuild/program/relay.h"
 #include "common/base/clock.h"
+#include "rebuild/relay.h"
 
 #define WAIT_MS 20000
 

@@ -1,0 +1,333 @@
+/* adapter.h - what the worker asks of a database, whichever it is. One table of functions per kind; mariadb.c
+ * is the first, and db/postgres/postgres.h says where PostgreSQL's differs from what follows.
+ *
+ * All of it blocks, and each call names its line: a thread of the worker with a connection of its own. The
+ * probe line looks, the ops line does what the agent asks, the fence line is kept connected so that a fence
+ * depends neither on a free slot nor on the others. The log line asks what waits for whoever writes the
+ * server's log, as every commit does; the doubt line asks why another one is not answered. The sweep line
+ * is a second one of the fence's thread, where an adapter ends sessions while its fence line waits; the
+ * check line looks for what stands in the way, beside all operations; the login line logs in anew, again and
+ * again; the disk line writes on closed servers; the probe write and nudge lines are the
+ * probe's, for statements that it does not wait for. The tend line is connected now and then, for what may
+ * take its time.
+ *
+ * No late statements (design, section 5): a statement that its caller has given up may still run in the
+ * server. So before the first statement of the ops line, before every opening, and in every fence, all
+ * sessions of the agent's own account that are not on a line's list are killed and seen gone. A fence ends
+ * the ops line's session in the same way.
+ *
+ * Errors are in English with the remedy, fit for the operator. */
+#ifndef MHA_DB_ADAPTER_H
+#define MHA_DB_ADAPTER_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "common/base/error.h"
+#include "db/catalogue.h"
+#include "db/finding.h"
+#include "db/order.h"
+#include "db/settings.h"
+#include "dbworker.pb-c.h"
+
+#define DB_DISKS_MAX 3 /* devices that a server writes to */
+
+#define VIEW_POSITION_BYTES 16384
+#define VIEW_TEXT_BYTES 512
+#define FINDINGS_MAX 48
+#define ACKNOWLEDGERS_MAX 16
+
+enum adapter_line {
+    LINE_PROBE,
+    LINE_OPS,
+    LINE_CHECK,
+    LINE_LOGIN,
+    LINE_DISK,
+    LINE_COMMITS,
+    LINE_FENCE,
+    LINE_SWEEP,
+    LINE_LOG,
+    LINE_DOUBT,
+    LINE_PROBE_WRITE,
+    LINE_NUDGE,
+    LINE_NUDGE_LAST = LINE_NUDGE + 2,
+    LINE_TEND,
+    LINE_RECORD,  /* connected while the epoch record is restored */
+    LINE_RESERVE, /* by which the others get a connection on a full server; of whichever thread needs one */
+    LINE_COUNT
+};
+
+struct adapter; /* one database, with one session per line */
+
+/* Why a server owes an answer. */
+struct doubt {
+    Mha__DbTrouble kind;        /* DB_TROUBLE_NONE: it cannot be told */
+    bool has_room;              /* of DISK_FULL: no longer, but the server has not looked since */
+    uint64_t log_bytes;         /* grows with what is written where the log lies, by whomever; 0: not known */
+    dev_t disks[DB_DISKS_MAX];  /* the devices that it writes to; 0: not known */
+    char text[VIEW_TEXT_BYTES]; /* for a person; "": nothing seen */
+};
+
+/* What one look at the database shows. Everything is measured. */
+struct db_view {
+    char version[64];
+    bool read_only;
+    bool half_closed; /* not read_only in this sense, but ordinary accounts cannot write */
+    bool empty;
+    bool started_to_follow;
+    uint64_t written_epoch;
+    unsigned acks;
+    bool acks_enforced;
+    /* Nodes whose own replication account may log in here; false: this server's accounts are not one per
+     * node. */
+    bool acknowledgers_known;
+    unsigned acknowledger_count;
+    char acknowledgers[ACKNOWLEDGERS_MAX][DB_NODE_BYTES];
+    unsigned account_count; /* nodes that have such an account here, locked or not; known with the former */
+    char accounts[ACKNOWLEDGERS_MAX][DB_NODE_BYTES];
+    unsigned acknowledging_clients;
+    bool not_ready; /* it listens, but starts or shuts down; nothing else is filled in */
+    unsigned waiting_commits;
+    bool replicas_locked_out; /* no replica can connect until the commit rule is set anew */
+    bool has_source;
+    char source[DB_TEXT_BYTES + 8];
+    bool receiving;
+    bool receiver_stopped; /* seen stopped, of each connection; true without replication */
+    bool applying;
+    bool applier_failed;                      /* it has stopped with an error */
+    uint64_t receiver_thread, applier_thread; /* their numbers in the server; 0: not running, or not told */
+    bool drained;
+    uint64_t lag_ms;
+    uint64_t applier_delay_s; /* it stays so far behind on purpose */
+    bool standby_account;
+    uint64_t received_log; /* where the receiver is in its source's log; 0: not known */
+    bool acknowledging;
+    /* What shows that the receiver has connected anew between two looks (MariaDB, tried on 10.11): its
+     * acknowledgements are counted from 0 again, and it begins another relay log; the name of that is known
+     * once the applier has come to it. */
+    uint64_t acknowledgements_sent;
+    char relay_log[128];
+    uint64_t acknowledged; /* commits so far that one has */
+    uint64_t let_go;       /* commits so far that no replica acknowledged; 0 where it is not told */
+    bool standing_by;
+    bool applier_may_go_on; /* it stopped over what may be over by now (sql_replica.c) */
+    bool filtered;          /* it drops a part of what it receives, and acknowledges it all the same */
+    bool received_is_durable;
+    bool foreign; /* no epoch record; or, by worker_records.c, only another cluster's */
+    char record_author[DB_AUTHOR_BYTES]; /* of the newest record (db_record_author); "": not known */
+    bool older_data;
+    /* Grows with each transaction of this server's own in its log, not with what it applies as a replica; 0:
+     * not told. Growing while it is read-only: somebody writes all the same. */
+    uint64_t own_writes;
+    char own_last[96];        /* the GTID of the last of them; "": not told */
+    bool own_writes_received; /* all of them may have come by replication, after a crash that had cut them off
+                               */
+    Mha__DbTrouble trouble_kind;
+    /* Of its own log (worker_numbers.c): how far it is, as one number that grows until somebody resets it;
+     * how often a RESET of any kind was begun since the server's start; and what its table of the probe's
+     * notes. */
+    uint64_t logged, resets;
+    uint64_t numbers_since_us, noted_logged;
+    bool log_is_on;
+    bool write_refused; /* the write that was asked for, by the server's files rather than by a lock or a
+                           right */
+    char executed[VIEW_POSITION_BYTES]; /* canonical, db/position/position.h */
+    char received[VIEW_POSITION_BYTES];
+    char trouble[VIEW_TEXT_BYTES]; /* "" = nothing */
+};
+
+enum log_answer {
+    LOG_HOLDS_ALL,
+    LOG_REFUSES, /* its file does not grow: commits are refused */
+    LOG_IS_OFF,  /* until the server is restarted: commits are in no log, and wait for no acknowledgement */
+};
+
+/* Why a call should end early; set by the main thread at any time. */
+enum adapter_stop { STOP_NONE, STOP_NEWER, STOP_DEADLINE, STOP_FENCE };
+
+/* Shared by the main thread and the call's thread. */
+struct adapter_call {
+    atomic_int stop;                        /* enum adapter_stop */
+    atomic_uint_fast64_t writable_until_us; /* the lease that an opening may rely on; 0: none */
+    uint64_t deadline_us;
+    bool leased;          /* the lease of the order's epoch lived when the call began */
+    bool foreign_records; /* promote: the table of epochs is another cluster's, and is to be replaced */
+    const struct db_order *order;       /* NULL: a check */
+    char position[VIEW_POSITION_BYTES]; /* promote: the epoch record's own, or if it was there before, the end
+                                         * of the log */
+    bool needs_fence;                   /* a close that has failed has begun to shut the server down */
+    int shutdown_fd; /* an eventfd, written when a switchover has shut new clients out for good */
+    pid_t ending; /* the operation has stopped this server, whose processes may take long to end; 0: none */
+    bool kill_ending; /* at once: left alone, it would still write to its log */
+};
+
+/* Carries an order out. ERR_BUSY: stopped early, as asked. What is done by then, by enum db_op:
+ *
+ *   close              read-only with all clients gone by call->deadline_us, or writable as before (unless a
+ *                      fence or the lease's end forbids it)
+ *   freeze             receiver stopped and seen stopped, applier running; at once without replication
+ *   drain              all that was received is applied
+ *   follow             read-only, replicating from host:port: by this node's own account and acknowledging,
+ * or `standing_by`: by the account of those whose acknowledgements never count, and giving none. Which of the
+ * two changes only while the receiver is stopped. Nothing if it does so already. Who is `counted_on` for what
+ * it has received drops nothing of that: an error if it cannot be applied promote            replication
+ * ended and forgotten, epoch record written, rule in force; still read-only open               writable, if
+ * the newest epoch record is `epoch` and the lease lives set_commit_rule    commits wait for `acks`
+ * acknowledgements, of `names` where the server knows names; ERR_INVALID: this database cannot wait for that
+ * many set_acknowledging  whether acknowledgements of `node` count here: its account unlocked; or locked
+ * without logging, its dump thread killed, and both seen done. ERR_INVALID: the accounts are not one per node
+ */
+typedef enum error_code adapter_operation(struct adapter *adapter, struct adapter_call *call,
+                                          struct error *err);
+
+struct db_finding {
+    const char *name; /* of finding.h */
+    char subject[64];
+    char problem[256];
+    char remedy[512];
+    bool fatal;
+};
+
+struct db_findings {
+    uint64_t server_id;
+    char limits[256];                      /* DbReply.limits */
+    char settings[CATALOGUE_REPORT_BYTES]; /* DbReply.settings */
+    unsigned count;
+    struct db_finding items[FINDINGS_MAX];
+};
+
+/* What a preflight is to look at. */
+struct check_request {
+    uint64_t
+        lost_record; /* the epoch whose record a closed server had, and has lacked for a while; 0: none */
+    pid_t server;    /* its process; 0: not known */
+    bool booted_writable; /* how this start of the server was first seen */
+    bool booted_foreign;  /* it had no epoch record then */
+    bool switchover; /* only what would stand in the way of a switchover now, as its source if the server is
+                      * open, else as its target */
+    const char *source_host; /* log in there as this node would to replicate: at its source, or, before a
+                              * switchover from here, at its target; "": nowhere */
+    unsigned source_port;
+    bool copies; /* MariaDB: mariadb-donate and mariadb-receive are to find their programs */
+    /* The agent's own, every few seconds: the same fatal findings, without the warnings that cost much. */
+    bool regular;
+};
+
+struct adapter_kind {
+    const char *name; /* settings.kind */
+    /* Once in this process, before any thread of it: what the client library needs. false: it cannot. */
+    bool (*open_library)(void);
+    /* NULL: no memory. `settings` must outlive it. */
+    struct adapter *(*create)(const struct db_settings *settings);
+    void (*destroy)(struct adapter *adapter);
+
+    /* ---- from any thread ---- */
+
+    /* The call that blocks on `line` returns soon, with an error; its statement may go on in the server. */
+    void (*interrupt)(struct adapter *adapter, enum adapter_line line);
+    /* While refused, `line` may not connect. */
+    void (*refuse)(struct adapter *adapter, enum adapter_line line, bool refused);
+
+    /* What is noted beside the probe's row from now on; `unnoted`: on a closed server by the next operation,
+     * for the mark is new. */
+    void (*note_numbers)(struct adapter *adapter, uint64_t since_us, bool unnoted, uint64_t logged);
+    /* The number of the log's current file, as the last answer of ask_log had it; 0: none had. */
+    uint64_t (*log_file)(struct adapter *adapter);
+
+    /* ---- probe line ---- */
+
+    /* `write`: if the server is writable, write a row too that no log sees. ERR_OK: the view is filled in.
+     * ERR_BUSY: it lives but has no connection free. ERR_REFUSED: it answers, but not to our account. ERR_IO:
+     * lost or not listening. ERR_TIMEOUT with view->not_ready, which is always set: it counts as down. */
+    enum error_code (*probe)(struct adapter *adapter, bool write, struct db_view *view, struct error *err);
+
+    /* ---- log line ---- */
+
+    /* Answered once nobody who writes the server's log is at work: it hangs as commits do where the log's
+     * device is full or hangs. NULL: this adapter has no such question. */
+    enum error_code (*ask_log)(struct adapter *adapter, enum log_answer *answer, struct error *err);
+    /* Tells the source, by this node's own account, what was received: a commit there that waits for it,
+     * since its acknowledgement was lost, goes on. NULL: this server does so itself when it connects. */
+    enum error_code (*tell)(struct adapter *adapter, struct error *err);
+
+    /* ---- login line ---- */
+
+    /* Logs in anew with `password`, looks whether the account has its rights, and leaves. ERR_REFUSED: it
+     * could not, or has not; the text has the way out. Anything else but ERR_OK: it cannot be told. */
+    enum error_code (*login)(struct adapter *adapter, const char *password, struct error *err);
+    /* The same at host:port by the accounts by which this node replicates. `standing_by`: by that one alone,
+     * for the primary makes the other once the node's acknowledgements are to count. */
+    enum error_code (*login_as_replica)(struct adapter *adapter, const char *host, unsigned port,
+                                        bool standing_by, struct error *err);
+    /* All lines log in anew before they are used next: rights count from then on. */
+    void (*renew)(struct adapter *adapter);
+
+    /* ---- disk line ---- */
+
+    /* Has a closed server write something to its disk that no log sees. Any error that it answers says
+     * nothing about the disk. */
+    enum error_code (*write_closed)(struct adapter *adapter, struct error *err);
+    /* ---- tend line ---- */
+    /* Now and then, while it is up: whether replicas can read the file that its log is written to, and a new
+     * one begun if they cannot. What is still wrong then the next looks tell. NULL: ask_log sees to that. */
+    enum error_code (*tend)(struct adapter *adapter, struct error *err);
+    bool tend_learns_disks; /* those that `doubt` tells of */
+
+    /* ---- commits line ---- */
+
+    /* Writes a row that is logged, as a client would: done once it is acknowledged. */
+    enum error_code (*write_logged)(struct adapter *adapter, struct error *err);
+
+    /* ---- record line ---- */
+
+    /* On an open primary: logs that the table of epochs holds this record, and no other. NULL: no dump
+     * replaces it. */
+    enum error_code (*restore_record)(struct adapter *adapter, uint64_t epoch, const char *node,
+                                      struct error *err);
+
+    /* For an operator: statements that remove a dump's records from a closed server, and open it. */
+    const char *disown_records;
+
+    /* ---- doubt line ---- */
+
+    /* Why the server owes an answer. Asks nothing that waits for a disk or a lock. NULL: this adapter
+     * cannot tell. */
+    enum error_code (*doubt)(struct adapter *adapter, struct doubt *out, struct error *err);
+
+    /* ---- fence line ---- */
+
+    /* Be connected, so that the next fence is quick. */
+    enum error_code (*prepare_fence)(struct adapter *adapter, struct error *err);
+    /* Read-only, then all clients' sessions and our own ops line ended and seen gone by
+     * `deadline_us`. ERR_TIMEOUT or ERR_IO: not in time, the server must be killed. No session is killed
+     * before read-only is confirmed: that would let a commit that waits for its acknowledgement go.
+     * Acknowledgements stay demanded throughout. */
+    enum error_code (*fence)(struct adapter *adapter, uint64_t deadline_us, struct error *err);
+
+    /* What a person does about a write to a closed server. */
+    const char *intruder;
+    /* Ends the sessions of all accounts but our own that can write though the server is read-only; `who`:
+     * whose they were, "" if none was there. NULL: it is no matter of accounts. */
+    enum error_code (*expel)(struct adapter *adapter, char *who, size_t size, struct error *err);
+
+    /* ---- ops line ---- */
+
+    adapter_operation *operations[DB_OPS];
+    /* Between two operations, unlogged, on a closed server too; NULL: not needed. The one makes the account
+     * by which `node` replicates, locked; the other writes what note_numbers was told. */
+    enum error_code (*make_account)(struct adapter *adapter, const char *node, struct error *err);
+    enum error_code (*write_notes)(struct adapter *adapter, struct error *err);
+
+    /* ---- check line ---- */
+
+    enum error_code (*check)(struct adapter *adapter, struct adapter_call *call,
+                             const struct check_request *request, struct db_findings *out, struct error *err);
+};
+
+/* Each is linked only into the program that lists it. */
+extern const struct adapter_kind adapter_mariadb, adapter_mysql, adapter_postgresql, adapter_gauss;
+
+#endif

@@ -1,0 +1,43 @@
+/* connection.h - how a connection to a server is made, by the dbworker and by a rebuild alike: what bounds
+ * it, by which account, with or without TLS, and which server it leads to. What the two client libraries
+ * (MariaDB's and MySQL's own) call differently in it differs here alone.
+ *
+ * A MYSQL is the caller's, who ends it with mysql_close, whatever became of it. */
+#ifndef MHA_DB_MYSQL_CONNECTION_H
+#define MHA_DB_MYSQL_CONNECTION_H
+
+#include <mysql.h>
+#include <stdbool.h>
+
+#include "db/mysql/dialect.h"
+#include "db/settings.h"
+
+/* Not connected yet. Connecting and writing are given up after `connect_s`, reading after `read_s` without a
+ * byte (0: never; all in whole seconds, the library's). NULL: no memory. */
+MYSQL *connection_new(unsigned connect_s, unsigned read_s);
+
+/* To the own server by its unix socket, as the agent's account, with `password` (NULL: that of the settings).
+ * false: mysql_errno says why. */
+bool connection_to_own(MYSQL *mysql, const struct db_settings *settings, const char *password);
+/* As a replica comes: by TCP, by an account for replication, with TLS where replication_tls demands it (the
+ * server's certificate is not verified, as in replication). ERR_IO: mysql_errno says why, too. ERR_REFUSED:
+ * the server has no TLS, and it is demanded; it was not sent the password. */
+enum error_code connection_as_replica(MYSQL *mysql, const struct db_settings *settings, const char *host,
+                                      unsigned port, const char *user, struct error *err);
+
+/* After a refusal: the account is locked. A node's is so on purpose while its acknowledgements do not count.
+ */
+bool connection_is_locked_out(MYSQL *mysql);
+/* After a refusal, to end a message with: what else it can mean on a server without TLS; "": nothing. */
+const char *connection_tls_note(MYSQL *mysql);
+/* After a refusal: that server takes the same login by TLS, which replication_tls does not ask for. So it is
+ * no matter of the password, though some say "access denied". Takes `timeout_s` at most. */
+bool connection_needs_tls(const struct db_settings *settings, const char *host, unsigned port,
+                          const char *user, unsigned timeout_s);
+
+/* Of one that is connected: its descriptor. */
+int connection_fd(MYSQL *mysql);
+/* Which server it is, by its own words. */
+struct dialect connection_server(MYSQL *mysql);
+
+#endif

@@ -1,0 +1,102 @@
+/* mariadb.h - shared by the files of the MariaDB adapter, beside sql.h: mariadb.c (the table, looking),
+ * mariadb_words.c (names), mariadb_fence.c, mariadb_rule.c (commit rule), mariadb_replica.c, mariadb_own.c
+ * (what changed no data), mariadb_number.c (its server_id), mariadb_tell.c, mariadb_health.c,
+ * mariadb_locks.c, mariadb_password.c, mariadb_check.c, mariadb_programs.c. */
+#ifndef MHA_DB_MYSQL_MARIADB_H
+#define MHA_DB_MYSQL_MARIADB_H
+
+#include "db/mysql/sql.h"
+
+/* The timeout of commits under `acks` = 0, where a replica that follows is waited for at most this long. */
+#define RULE_NO_TIMEOUT_MS "1"
+
+/* mariadb_words.c */
+extern const struct sql_status_names mariadb_status_names;
+
+/* mariadb_replica.c */
+adapter_operation mariadb_freeze;
+adapter_operation mariadb_follow;
+enum error_code mariadb_executed(struct session *session, struct position *out, struct error *err);
+
+/* mariadb_own.c */
+
+/* A statement as the log shows it: FLUSH, ANALYZE TABLE and the like. */
+bool mariadb_changes_no_data(const char *statement);
+/* What is noted on this server so far. */
+enum error_code mariadb_ask_unchanged(struct session *session, struct mariadb_unchanged *out,
+                                      struct error *err);
+void mariadb_leave_out(const struct mariadb_unchanged *list, struct position *position);
+/* Where the log ends; before the look that it is for. */
+enum error_code mariadb_log_place(struct session *session, struct mariadb_log_place *out, struct error *err);
+/* What one look has shown. */
+struct mariadb_own_look {
+    bool closed;
+    uint32_t server_id;
+    struct mariadb_log_place place;
+    const struct position *applied; /* gtid_slave_pos */
+    const struct group_status *replica;
+};
+/* Reads in the log what is new there of a closed server's own, and takes out of `executed` what changed no
+ * data. */
+enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *own,
+                                 const struct mariadb_own_look *look, struct position *executed,
+                                 struct error *err);
+/* The applier has stopped at a number that such a transaction has taken. */
+bool mariadb_may_pass(const struct group_status *status, const struct mariadb_unchanged *unchanged,
+                      const struct position *executed, const struct position *applied);
+/* It goes on behind that. */
+enum error_code mariadb_pass(struct adapter *adapter, struct session *session, bool receiver_runs,
+                             struct error *err);
+
+/* mariadb_fence.c */
+enum error_code mariadb_read_only(struct adapter *adapter, struct session *session, uint64_t deadline_us,
+                                  struct error *err);
+enum error_code mariadb_writable(struct session *session, struct error *err);
+enum error_code mariadb_fence(struct adapter *adapter, uint64_t deadline_us, struct error *err);
+
+/* mariadb_locks.c */
+enum error_code mariadb_try_locks(struct session *session, bool closed, const char **lock, struct error *err);
+
+/* mariadb_health.c */
+enum error_code mariadb_ask_log(struct adapter *adapter, enum log_answer *answer, struct error *err);
+enum error_code mariadb_write_closed(struct adapter *adapter, struct error *err);
+enum error_code mariadb_doubt(struct adapter *adapter, struct doubt *out, struct error *err);
+enum error_code mariadb_expel(struct adapter *adapter, char *who, size_t size, struct error *err);
+
+/* mariadb_number.c */
+#define MARIADB_SERVER_ID_MAX 131071u
+/* server_id as it is configured, whatever the server goes by now. */
+uint32_t mariadb_own_number(uint32_t server_id);
+/* Between two runs of the receiver: the number of one that stands by, or its own again. ERR_REFUSED: its own
+ * is larger than MARIADB_SERVER_ID_MAX. */
+enum error_code mariadb_take_number(struct session *session, bool standing_by, struct error *err);
+/* Its own number again, once nothing is received any more and before anything is written: a promotion that is
+ * refused earlier leaves it as it was. */
+enum error_code mariadb_leave_replication(struct session *session, struct error *err);
+
+/* mariadb_password.c */
+/* The argument of STATEMENT_PASSWORD_MASKED on this session; "": the password is to be sent as it is. */
+enum error_code mariadb_mask_password(struct session *session, const char *password, char *masked,
+                                      size_t size, struct error *err);
+
+/* mariadb_tell.c */
+enum error_code mariadb_tell(struct adapter *adapter, struct error *err);
+
+/* mariadb_rule.c */
+/* No replica can connect: a dump thread that was killed does not end. Setting the rule 0, though it is in
+ * force, ends that. */
+enum error_code mariadb_senders_stuck(struct session *session, bool *out, struct error *err);
+enum error_code mariadb_rule(struct session *session, unsigned acks, struct error *err);
+/* For an acknowledgement, or it cannot be seen. */
+bool mariadb_commits_wait(struct session *session);
+
+/* mariadb_programs.c */
+/* The first program of mariadb-donate and mariadb-receive that is in none of `folders` ("/a:/b"); NULL: none
+ * is missing. */
+const char *mariadb_missing_program(const char *folders);
+enum error_code mariadb_check_programs(struct session *session, struct db_findings *out, struct error *err);
+
+/* mariadb_check.c */
+extern const struct sql_check mariadb_check;
+
+#endif

@@ -1,0 +1,285 @@
+/* What the preflight looks at on MariaDB, beside what sql_check.c looks at everywhere. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "db/mysql/mariadb.h"
+
+/* ---- variables and start ---- */
+
+static const struct sql_wanted wanted[] = {
+    {"log_bin", "ON", true, "without a binary log there is nothing to replicate",
+     "[mysqld] log_bin = mysql-bin   (and a restart)"},
+    {"log_slave_updates", "ON", true,
+     "a replica that becomes the primary would lack what it applied in its own log",
+     "[mysqld] log_slave_updates = 1   (and a restart)"},
+    {"sync_binlog", "1", true, "an acknowledged write can vanish from the binary log in a power cut",
+     "SET GLOBAL sync_binlog = 1;   and in my.cnf: sync_binlog = 1"},
+    {"innodb_flush_log_at_trx_commit", "1", true,
+     "an acknowledged write can vanish from InnoDB in a power cut",
+     "SET GLOBAL innodb_flush_log_at_trx_commit = 1;   and in my.cnf: innodb_flush_log_at_trx_commit = 1"},
+    {"innodb_doublewrite", "ON", false, "a torn page after a power cut cannot be repaired",
+     "[mysqld] innodb_doublewrite = 1   (and a restart)"},
+    {"gtid_strict_mode", "ON", false,
+     "a diverged replica would connect without complaint; the agent switches it on where it replicates",
+     "SET GLOBAL gtid_strict_mode = 1;   and in my.cnf: gtid_strict_mode = 1"},
+    {"rpl_semi_sync_master_wait_point", "AFTER_SYNC", false,
+     "clients could read what no replica has; the agent sets it, but a restart forgets that",
+     "SET GLOBAL rpl_semi_sync_master_wait_point = AFTER_SYNC;   and in my.cnf: "
+     "rpl_semi_sync_master_wait_point = AFTER_SYNC"},
+    {"skip_slave_start", "ON", true,
+     "replication starts by itself at boot, from a source that may be an old primary",
+     "[mysqld] skip_slave_start   (and a restart)"},
+    {"slave_skip_errors", "OFF", true, "a replica would say that it holds what it failed to apply",
+     "take slave_skip_errors out of [mysqld]   (and a restart)"},
+    {"slave_exec_mode", "STRICT", true, "a replica would pass over rows that it lacks, and say nothing",
+     "SET GLOBAL slave_exec_mode = STRICT;   and in my.cnf: slave_exec_mode = STRICT"},
+    {"binlog_format", "ROW", false, "statements can give other results on a replica",
+     "SET GLOBAL binlog_format = ROW;   and in my.cnf: binlog_format = ROW"},
+    {"binlog_checksum", "CRC32", false,
+     "who looks at the end of the binary log reads all of it, and commits wait meanwhile",
+     "SET GLOBAL binlog_checksum = CRC32;   and in my.cnf: binlog_checksum = CRC32"},
+    {NULL, NULL, false, NULL, NULL},
+};
+
+static void check_variable(const char *name, const char *value, struct db_findings *out)
+{
+    char remedy[128];
+
+    if (strcasecmp(name, "server_id") == 0)
+        out->server_id = mariadb_own_number((uint32_t)strtoull(value, NULL, 10));
+    if (strcasecmp(name, "server_id") == 0 && out->server_id > MARIADB_SERVER_ID_MAX) {
+        snprintf(remedy, sizeof remedy, "[mysqld] server_id = %u   (from 2 to 131071, and a restart)",
+                 (unsigned)(2 + out->server_id % 131000));
+        sql_finding(out, true, FINDING_SERVER_ID_LARGE, remedy,
+                    "it is %.20s: too large for a node that is to stand by", value);
+    }
+    if (strcasecmp(name, "wsrep_on") == 0 && sql_truth(value))
+        sql_finding(out, true, FINDING_WSREP_ON, "[mysqld] wsrep_on = 0   (and a restart)",
+                    "Galera replicates here already: its writes wait for no acknowledgement");
+    /* This and NO_LOCK_NO_ADMIN came with MariaDB 12, which the tests do not have. */
+    if (strcasecmp(name, "binlog_storage_engine") == 0 && value[0])
+        sql_finding(out, true, FINDING_BINLOG_STORAGE_ENGINE, NO_REMEDY,
+                    "it is %.20s: semi-synchronous replication needs a binary log in files, so no commit can "
+                    "wait for a replica",
+                    value);
+    if (strncasecmp(name, "replicate_", 10) == 0 && value[0] && strcasecmp(value, "REPLICATE") != 0)
+        sql_finding_about(out, true, FINDING_REPLICATION_FILTER, name,
+                          "take it out of my.cnf   (and a restart)",
+                          "it is %.60s: this node would acknowledge what it does not keep", value);
+    if (strcasecmp(name, "read_only") == 0 && strcasecmp(value, "NO_LOCK_NO_ADMIN") == 0)
+        sql_finding(
+            out, true, FINDING_READ_ONLY_FOR_ALL, NO_REMEDY,
+            "it is %s, not ON: the agent's account cannot write either, so this node cannot be promoted",
+            value);
+    if (strcasecmp(name, "slave_connections_needed_for_purge") == 0 && strcmp(value, "0") != 0)
+        sql_finding(out, false, FINDING_SLAVE_CONNECTIONS,
+                    "SET GLOBAL slave_connections_needed_for_purge = 0;   and in my.cnf: "
+                    "loose_slave_connections_needed_for_purge = 0",
+                    "it is %.20s: a replica, from which nobody replicates, never purges its binary logs, "
+                    "which fill its disk",
+                    value);
+    if (strcasecmp(name, "slave_parallel_mode") == 0 && strcasecmp(value, "minimal") == 0)
+        sql_finding(out, false, FINDING_SLAVE_PARALLEL_MODE,
+                    "[mysqld] slave_parallel_mode = optimistic   (and a restart)",
+                    "it is %.20s: a replica applies one transaction after the other, and what it has not "
+                    "applied yet is part of the outage",
+                    value);
+}
+
+/* Where a file system begins, mkfs and fsck put a folder that only root may look into. */
+static enum error_code check_folder(struct session *session, struct db_findings *out, struct error *err)
+{
+    char data[DB_PATH_BYTES], lost[DB_PATH_BYTES + 16], remedy[2 * DB_PATH_BYTES + 64];
+    struct stat folder, found;
+    enum error_code code =
+        session_ask_text(session, STATEMENT_DATA_FOLDER, NO_ARGUMENTS, data, sizeof data, err);
+
+    snprintf(lost, sizeof lost, "%slost+found", data); /* datadir ends with a slash */
+    if (code != ERR_OK || stat(data, &folder) != 0 || stat(lost, &found) != 0 ||
+        folder.st_uid == found.st_uid || (found.st_mode & S_IROTH))
+        return code;
+    snprintf(remedy, sizeof remedy, "chown --reference=%s %s", data, lost);
+    sql_finding(out, false, FINDING_LOST_AND_FOUND, remedy,
+                "mariabackup may not look into %s, and ends there: this node can give no copy of its "
+                "database for a rebuild",
+                lost);
+    return code;
+}
+
+/* Tried on 10.11: after a switchover the old primary goes on running its events. Those whose definer may
+ * write under read_only do, and its applier stops at the next transaction that it receives (1950). */
+static void name_event(void *context, MYSQL_ROW row)
+{
+    char remedy[320];
+
+    if (!row[0] || !row[1] || !row[2])
+        return;
+    if (sql_truth(row[2])) {
+        snprintf(remedy, sizeof remedy,
+                 "ALTER DEFINER = ... EVENT %.200s ENABLE;   (on the primary; ...: an account that "
+                 "read_only holds)",
+                 row[0]);
+        sql_finding(context, true, FINDING_EVENT_WRITES, remedy,
+                    "the event %.200s runs on a closed server, too, and writes there, as %.100s may: after a "
+                    "switchover the old primary cannot replicate",
+                    row[0], row[1]);
+    } else {
+        /* without its definer it would become that of who runs this */
+        snprintf(remedy, sizeof remedy, "ALTER DEFINER = %.100s EVENT %.200s ENABLE;", row[1], row[0]);
+        sql_finding(
+            context, false, FINDING_EVENT_OFF, remedy,
+            "the event %.200s does not run: it was made on another server, and is switched off where it "
+            "was replicated to",
+            row[0]);
+    }
+}
+
+/* Written with each transaction that a replica applies, and committed with it only by the same engine. */
+static void name_engine(void *context, MYSQL_ROW row)
+{
+    if (row[0])
+        sql_finding(
+            context, true, FINDING_GTID_SLAVE_POS,
+            "SET sql_log_bin = 0; ALTER TABLE mysql.gtid_slave_pos ENGINE = InnoDB;" SQL_LOGGED_AGAIN
+            "   (on a replica between STOP SLAVE SQL_THREAD and START SLAVE SQL_THREAD, and only while "
+            "its receiver runs: else the second one throws away what is not applied)",
+            "mysql.gtid_slave_pos is of %.60s: after a crash a replica can take transactions for "
+            "applied whose rows it has lost",
+            row[0]);
+}
+
+static enum error_code ask_origin(struct session *session, const char *variable, char *out, size_t size,
+                                  struct error *err)
+{
+    return session_ask_text(session, STATEMENT_CHECK_ORIGINS, ARGUMENTS(variable), out, size, err);
+}
+
+/* Once the agent has set it, or has started the server to follow, what stands in the configuration cannot be
+ * told. */
+static void check_recovery(const struct session *session, const char *origin, struct db_findings *out)
+{
+    if (!dialect_cuts_when_acknowledging(session->dialect) || strcmp(origin, "COMPILE-TIME") == 0)
+        return;
+    if (strcmp(origin, "CONFIG") != 0)
+        sql_finding(out, false, FINDING_CUTS_WHEN_ACKNOWLEDGING,
+                    "go on to 10.6.19, 10.11.9, 11.4.3 or later   (until then keep "
+                    "rpl_semi_sync_slave_enabled out of the server's configuration)",
+                    "should it stand in the server's configuration, a start after a crash throws away "
+                    "writes that were acknowledged: so do MariaDB's versions before these");
+    else
+        sql_finding(out, true, FINDING_CUTS_WHEN_ACKNOWLEDGING,
+                    "take rpl_semi_sync_slave_enabled out of the server's configuration   (and a restart; or "
+                    "go on to 10.6.19, 10.11.9, 11.4.3 or later)",
+                    "a start after a crash throws away writes that were acknowledged: so do MariaDB's "
+                    "versions before these, with this in their configuration");
+}
+
+/* What a start brings: boots it read-only, and does it keep what was acknowledged? Of the former what counts
+ * once the agent has set it is how this start was first seen. */
+static enum error_code check_start(struct session *session, bool booted_writable, struct db_findings *out,
+                                   struct error *err)
+{
+    char origin[64];
+    enum error_code code = ask_origin(session, "READ_ONLY", origin, sizeof origin, err);
+
+    if (code == ERR_OK && (booted_writable || strcmp(origin, "COMPILE-TIME") == 0))
+        sql_finding_about(
+            out, true, FINDING_BOOTS_WRITABLE, "read_only",
+            "[mysqld] read_only = 1   (it counts from the server's next start)",
+            "the server boots writable: between its start and the agent's first look clients can write "
+            "to a node that is not the primary");
+    if (code == ERR_OK)
+        code = ask_origin(session, "RPL_SEMI_SYNC_SLAVE_ENABLED", origin, sizeof origin, err);
+    if (code == ERR_OK)
+        check_recovery(session, origin, out);
+    if (code == ERR_OK)
+        code = session_ask_rows(session, STATEMENT_CHECK_EVENTS, NO_ARGUMENTS, name_event, out, err);
+    if (code == ERR_OK)
+        code = session_ask_rows(session, STATEMENT_CHECK_POSITIONS, NO_ARGUMENTS, name_engine, out, err);
+    return code == ERR_OK ? check_folder(session, out, err) : code;
+}
+
+static const struct sql_right rights[] = {
+    {{"PROCESS"}, "to see sessions", FOR_ALL},
+    {{"SHOW DATABASES"}, "to tell an empty server", FOR_ALL},
+    {{"RELOAD"}, "to forget an old source", FOR_ALL},
+    {{"BINLOG MONITOR", "REPLICATION CLIENT"}, "to read positions", FOR_ALL},
+    {{"BINLOG ADMIN"}, "to write its probe without logging it", FOR_ALL},
+    {{"CONNECTION ADMIN"}, "to end sessions, and to connect when all connections are taken", FOR_ALL},
+    {{"READ_ONLY ADMIN", "READ ONLY ADMIN"}, "to switch read_only and to write the epoch record", FOR_ALL},
+    {{"REPLICATION MASTER ADMIN"}, "to set the commit rule", FOR_ALL},
+    {{"REPLICATION SLAVE ADMIN", "REPLICATION REPLICA ADMIN"}, "to start and stop replication", FOR_ALL},
+    {{"SLAVE MONITOR", "REPLICA MONITOR"}, "to see replication", FOR_ALL},
+    {{"CREATE USER"},
+     "to lock the account of a node whose acknowledgements must not count",
+     FOR_NODES_ACCOUNTS},
+    {{"SHOW VIEW"}, "to see which tables are not InnoDB", FOR_REBUILDS},
+    {{NULL}, NULL, FOR_ALL},
+};
+
+static const struct sql_donor_right donor_rights[] = {{NULL, NULL}};
+
+/* ---- before a switchover ---- */
+
+static enum error_code check_waiting(struct session *session, struct db_findings *out, struct error *err)
+{
+    uint64_t waiting;
+    enum error_code code = session_ask_number(session, STATEMENT_WAITING_ASK, NO_ARGUMENTS, &waiting, err);
+
+    if (code == ERR_OK && waiting)
+        sql_finding(out, false, FINDING_COMMITS_WAIT, "mhactl status",
+                    "commits wait for an acknowledgement of a replica: a switchover waits for them");
+    return code;
+}
+
+static void name_session(void *context, MYSQL_ROW row)
+{
+    char remedy[64];
+
+    if (!row[0] || !row[1] || !row[2])
+        return;
+    /* no KILL: of one whose commit waits for an acknowledgement it would let that go */
+    snprintf(remedy, sizeof remedy, "end it there, or leave it to the switchover");
+    sql_finding(context, false, FINDING_SESSION_WRITES, remedy,
+                "connection %s of %.60s@%.60s can write though read_only is on: a switchover ends it", row[0],
+                row[1], row[2]);
+}
+
+static enum error_code check_source(struct adapter *adapter, struct session *session, struct db_findings *out,
+                                    struct error *err)
+{
+    enum error_code code = check_waiting(session, out, err);
+
+    return code == ERR_OK ? session_ask_rows(session, STATEMENT_PRIVILEGED_SESSIONS,
+                                             ARGUMENTS(adapter->settings->user), name_session, out, err)
+                          : code;
+}
+
+const struct sql_check mariadb_check = {
+    .wanted = wanted,
+    .net_timeout = "slave_net_timeout",
+    .net_timeout_remedy = "SET GLOBAL slave_net_timeout = 4;   and in my.cnf: slave_net_timeout = 4",
+    .log_expiry_remedy = "SET GLOBAL binlog_expire_logs_seconds = 864000;   and in my.cnf: "
+                         "binlog_expire_logs_seconds = 864000",
+    .log_size_remedy = "SET GLOBAL max_binlog_size = 134217728;   and in my.cnf: max_binlog_size = 128M",
+    .variable = check_variable,
+    .start = check_start,
+    .other_engines = "a power cut can take their rows, a restart takes those of MEMORY",
+    .copies = mariadb_check_programs,
+    .for_accounts = "SET sql_log_bin = 0;",
+    .unblock_hosts = "FLUSH LOCAL HOSTS;",
+    .offer_tls = "ssl_cert and ssl_key in that server's configuration, and a restart; or replication_tls = "
+                 "false in agent.conf, on all nodes alike",
+    .rights = rights,
+    .replica_right = "REPLICATION SLAVE",
+    .donor_rights = donor_rights,
+    .replica_grants = "REPLICATION SLAVE",
+    .replica_remedy = "on every server; needs SELECT on mysql.* to be seen by the agent's account",
+    .writers_rights = {"SUPER", "READ_ONLY ADMIN", "READ ONLY ADMIN"},
+    .writers_revoked = "READ ONLY ADMIN, SUPER",
+    .writers_problem = "can write though read_only is on: its sessions are ended by a fence, and whenever it "
+                       "has written to a closed server",
+    .source = check_source,
+};

@@ -1,0 +1,357 @@
+/* What a closed server writes to its own log, and changes no data by.
+ *
+ * read_only lets a client analyse, optimise and repair its temporary tables, and whoever has RELOAD flush,
+ * and MariaDB logs that under the next number of the domain (tried on 10.11). The next transaction of the
+ * primary has the same number: under gtid_strict_mode the applier stops at it (1950), and the node has
+ * something alone. Such a transaction is read in the log in the moment in which it shows. If it changes no
+ * data, it is noted in a table of this server's that no log sees, and is part of no position that is told;
+ * and once, without gtid_strict_mode, the applier goes on behind it. All else that is written here counts as
+ * ever. */
+#include <ctype.h>
+#include <mysqld_error.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "db/mysql/mariadb.h"
+
+#define PASS_US 2000000
+
+/* ---- statements ---- */
+
+static const char *after_word(const char *text, const char *word)
+{
+    size_t length = strlen(word);
+
+    return strncasecmp(text, word, length) == 0 && !isalnum((unsigned char)text[length]) &&
+                   text[length] != '_'
+               ? text + length
+               : NULL;
+}
+
+/* Blanks and comments; not those that a server executes. */
+static const char *skip(const char *text)
+{
+    for (;;) {
+        const char *end = NULL;
+        if (isspace((unsigned char)*text))
+            end = text + 1;
+        else if (*text == '#' || (strncmp(text, "--", 2) == 0 && isspace((unsigned char)text[2])))
+            end = text + strcspn(text, "\n");
+        else if (strncmp(text, "/*", 2) == 0 && text[2] != '!' && strncmp(text + 2, "M!", 2) != 0)
+            end = strstr(text + 2, "*/") ? strstr(text + 2, "*/") + 2 : NULL;
+        if (!end)
+            return text;
+        text = end;
+    }
+}
+
+bool mariadb_changes_no_data(const char *statement)
+{
+    static const char *const on_tables[] = {"ANALYZE", "OPTIMIZE", "REPAIR"};
+    const char *rest;
+
+    /* SHOW BINLOG EVENTS: "use `shop`; ANALYZE TABLE t" */
+    if (strncmp(statement, "use `", 5) == 0) {
+        statement += 5;
+        while (*statement && (*statement != '`' || statement[1] == '`'))
+            statement += *statement == '`' ? 2 : 1;
+        if (strncmp(statement, "`; ", 3) != 0)
+            return false;
+        statement += 3;
+    }
+    statement = skip(statement);
+    if (after_word(statement, "FLUSH"))
+        return true;
+    for (size_t i = 0; i < sizeof on_tables / sizeof on_tables[0]; i++) {
+        rest = after_word(statement, on_tables[i]);
+        if (rest) /* ANALYZE UPDATE ... updates */
+            return after_word(skip(rest), "TABLE") || after_word(skip(rest), "TABLES");
+    }
+    return false;
+}
+
+/* ---- the table ---- */
+
+static void note_row(void *context, MYSQL_ROW row)
+{
+    struct mariadb_unchanged *list = context;
+    struct mariadb_unchanged_row *item = &list->rows[list->count];
+
+    if (list->count == MARIADB_UNCHANGED_MOST || !row[0] || !row[1] || !row[2] || !row[3])
+        return;
+    item->domain = (uint32_t)strtoul(row[0], NULL, 10);
+    item->server = (uint32_t)strtoul(row[1], NULL, 10);
+    item->last = strtoull(row[2], NULL, 10);
+    item->kept = strtoull(row[3], NULL, 10);
+    list->count++;
+}
+
+enum error_code mariadb_ask_unchanged(struct session *session, struct mariadb_unchanged *out,
+                                      struct error *err)
+{
+    enum error_code code;
+
+    out->count = 0;
+    code = session_ask_rows(session, STATEMENT_UNCHANGED_ASK, NO_ARGUMENTS, note_row, out, err);
+    return code == ERR_REFUSED && sql_table_missing(session) ? ERR_OK : code;
+}
+
+static struct mariadb_unchanged_row *find(struct mariadb_unchanged *list, const struct position_item *item)
+{
+    for (unsigned i = 0; i < list->count; i++)
+        if (list->rows[i].domain == item->domain && list->rows[i].server == item->server)
+            return &list->rows[i];
+    return NULL;
+}
+
+void mariadb_leave_out(const struct mariadb_unchanged *list, struct position *position)
+{
+    unsigned kept = 0;
+
+    for (unsigned i = 0; i < position->count; i++) {
+        struct position_item item = position->items[i];
+        const struct mariadb_unchanged_row *row = find((struct mariadb_unchanged *)list, &item);
+        if (row && row->last == item.sequence)
+            item.sequence = row->kept;
+        if (item.sequence)
+            position->items[kept++] = item;
+    }
+    position->count = kept;
+}
+
+static enum error_code note(struct session *session, struct mariadb_unchanged *list,
+                            const struct position_item *item, uint64_t before, struct error *err)
+{
+    struct mariadb_unchanged_row *row = find(list, item);
+    uint64_t kept = row && row->last == before ? row->kept : before;
+    char domain[16], server[16], last[32], kept_text[32];
+    enum error_code code;
+
+    if (!row && list->count == MARIADB_UNCHANGED_MOST)
+        return error_set(err, ERR_REFUSED, "too many domains and servers");
+    snprintf(domain, sizeof domain, "%u", item->domain);
+    snprintf(server, sizeof server, "%u", item->server);
+    snprintf(last, sizeof last, "%llu", (unsigned long long)item->sequence);
+    snprintf(kept_text, sizeof kept_text, "%llu", (unsigned long long)kept);
+    code = session_run(session, STATEMENT_UNCHANGED_CREATE, NO_ARGUMENTS, err);
+    if (code == ERR_OK)
+        code =
+            session_run(session, STATEMENT_UNCHANGED_NOTE, ARGUMENTS(domain, server, last, kept_text), err);
+    if (code != ERR_OK)
+        return code;
+    if (!row)
+        row = &list->rows[list->count++];
+    *row = (struct mariadb_unchanged_row){item->domain, item->server, item->sequence, kept};
+    return ERR_OK;
+}
+
+/* ---- the log ---- */
+
+/* The transactions of one server in one domain, after `before` and up to `last`. */
+struct scan {
+    struct position_item last;
+    uint64_t before;
+    uint64_t found; /* the newest so far */
+    bool open;      /* its statement comes next */
+    bool changes;   /* one of them is more than such a statement */
+};
+
+static void read_event(void *context, MYSQL_ROW row)
+{
+    struct scan *scan = context;
+    const char *type = row[2] ? row[2] : "", *info = row[5] ? row[5] : "";
+    const char *gtid = strcmp(type, "Gtid") == 0 ? strstr(info, "GTID ") : NULL;
+    unsigned domain, server;
+    unsigned long long sequence;
+
+    if (!gtid) {
+        if (scan->open)
+            scan->changes = scan->changes || strcmp(type, "Query") != 0 || !mariadb_changes_no_data(info);
+        scan->open = false;
+        return;
+    }
+    scan->changes = scan->changes || scan->open;
+    scan->open = sscanf(gtid, "GTID %u-%u-%llu", &domain, &server, &sequence) == 3 &&
+                 domain == scan->last.domain && server == scan->last.server && sequence > scan->before &&
+                 sequence <= scan->last.sequence;
+    if (!scan->open)
+        return;
+    scan->found = sequence;
+    scan->changes = scan->changes || gtid != info; /* "BEGIN GTID ...": rows, or several statements */
+}
+
+static enum error_code scan_log(struct session *session, const struct mariadb_log_place *from,
+                                const struct mariadb_log_place *now, struct scan *scan, struct error *err)
+{
+    char place[32];
+    enum error_code code;
+
+    snprintf(place, sizeof place, "%llu", (unsigned long long)from->position);
+    code =
+        session_ask_rows(session, STATEMENT_LOG_EVENTS, ARGUMENTS(from->file, place), read_event, scan, err);
+    if (code == ERR_OK && strcmp(from->file, now->file) != 0)
+        code =
+            session_ask_rows(session, STATEMENT_LOG_EVENTS, ARGUMENTS(now->file, "4"), read_event, scan, err);
+    scan->changes = scan->changes || scan->open || scan->found != scan->last.sequence;
+    return code;
+}
+
+static void note_place(void *context, MYSQL_ROW row)
+{
+    struct mariadb_log_place *place = context;
+
+    if (row[0] && row[1] && strcasecmp(row[0], "Binlog_snapshot_file") == 0)
+        snprintf(place->file, sizeof place->file, "%s", row[1]);
+    else if (row[0] && row[1])
+        place->position = strtoull(row[1], NULL, 10);
+}
+
+enum error_code mariadb_log_place(struct session *session, struct mariadb_log_place *out, struct error *err)
+{
+    memset(out, 0, sizeof *out);
+    return session_ask_rows(session, STATEMENT_LOG_PLACE, NO_ARGUMENTS, note_place, out, err);
+}
+
+static uint64_t sequence_of(const struct position *position, const struct position_item *item)
+{
+    for (unsigned i = 0; i < position->count; i++)
+        if (position->items[i].domain == item->domain && position->items[i].server == item->server)
+            return position->items[i].sequence;
+    return 0;
+}
+
+static enum error_code sort(struct session *session, struct mariadb_own *own,
+                            const struct position_item *item, const struct mariadb_log_place *now,
+                            struct error *err)
+{
+    struct scan scan = {.last = *item, .before = sequence_of(&own->seen, item)};
+    enum error_code code = scan_log(session, &own->place, now, &scan, err);
+
+    if (code != ERR_OK || scan.changes)
+        return code;
+    code = note(session, &own->unchanged, item, scan.before, err);
+    if (code == ERR_OK)
+        log_notice(
+            "somebody has flushed or analysed something without LOCAL: %u-%u-%llu is in this log alone, and "
+            "is passed over",
+            item->domain, item->server, (unsigned long long)item->sequence);
+    return code;
+}
+
+/* A replica's positions have one number for each domain, the highest. */
+static bool has_number(const struct position *position, const struct position_item *item)
+{
+    for (unsigned i = 0; i < position->count; i++)
+        if (position->items[i].domain == item->domain && position->items[i].sequence >= item->sequence)
+            return true;
+    return false;
+}
+
+/* ---- the applier ---- */
+
+/* An applier of several threads may say 1964, as one of them met the other error. */
+static bool stopped_at_a_number(const struct group_status *status)
+{
+    return !status->applying && (status->applier_errno == ER_GTID_STRICT_OUT_OF_ORDER ||
+                                 status->applier_errno == ER_PRIOR_COMMIT_FAILED);
+}
+
+bool mariadb_may_pass(const struct group_status *status, const struct mariadb_unchanged *unchanged,
+                      const struct position *executed, const struct position *applied)
+{
+    if (!stopped_at_a_number(status))
+        return false;
+    for (unsigned i = 0; i < executed->count; i++)
+        if (!has_number(applied, &executed->items[i]))
+            return false; /* data that was written here */
+    for (unsigned i = 0; i < unchanged->count; i++) {
+        const struct mariadb_unchanged_row *row = &unchanged->rows[i];
+        struct position_item item = {row->domain, row->server, row->last};
+        if (!has_number(applied, &item))
+            return true;
+    }
+    return false;
+}
+
+/* ---- looking ---- */
+
+enum origin { WRITTEN_HERE, REPLICATED, NOT_KNOWN_YET };
+
+/* After a crash that had cut them off, a server's own come back by replication. One that is written while the
+ * applier lags has a number that was received, too: the applier stops at it. */
+static enum origin origin_of(const struct mariadb_own_look *look, const struct position_item *item)
+{
+    struct position received;
+
+    if (has_number(look->applied, item))
+        return REPLICATED;
+    if (!position_parse(look->replica->received, &received) || !has_number(&received, item))
+        return WRITTEN_HERE;
+    return stopped_at_a_number(look->replica) ? WRITTEN_HERE : NOT_KNOWN_YET;
+}
+
+enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *own,
+                                 const struct mariadb_own_look *look, struct position *executed,
+                                 struct error *err)
+{
+    enum error_code code = own->asked ? ERR_OK : mariadb_ask_unchanged(session, &own->unchanged, err);
+    bool all = true;
+
+    own->asked = code == ERR_OK;
+    for (unsigned i = 0; i < executed->count && code == ERR_OK && look->closed && own->place.file[0]; i++) {
+        const struct position_item *item = &executed->items[i];
+        enum origin origin;
+        if (mariadb_own_number(item->server) != mariadb_own_number(look->server_id) ||
+            item->sequence <= sequence_of(&own->seen, item))
+            continue;
+        origin = origin_of(look, item);
+        all = all && origin != NOT_KNOWN_YET;
+        /* what cannot be read or noted now counts as data until the next look */
+        if (origin == WRITTEN_HERE && sort(session, own, item, &look->place, err) != ERR_OK) {
+            code = err->code == ERR_IO ? ERR_IO : ERR_OK;
+            all = false;
+        }
+    }
+    if (code != ERR_OK)
+        return code;
+    if (all) {
+        own->seen = *executed;
+        own->place = look->closed ? look->place : (struct mariadb_log_place){.position = 0};
+    }
+    mariadb_leave_out(&own->unchanged, executed);
+    return ERR_OK;
+}
+
+/* Only the first transaction behind it is out of order. */
+enum error_code mariadb_pass(struct adapter *adapter, struct session *session, bool receiver_runs,
+                             struct error *err)
+{
+    uint64_t until_us = clock_now_us() + PASS_US, pause_us = 500;
+    struct group_status status;
+    struct error ignored;
+    char before[VIEW_POSITION_BYTES], now[VIEW_POSITION_BYTES];
+    enum error_code code =
+        session_ask_text(session, STATEMENT_APPLIED, NO_ARGUMENTS, before, sizeof before, err);
+
+    if (code == ERR_OK)
+        code = session_run(session, STATEMENT_STRICT_OFF, NO_ARGUMENTS, err);
+    if (code == ERR_OK)
+        code = receiver_runs ? session_run(session, STATEMENT_APPLIER_START, NO_ARGUMENTS, err)
+                             : sql_apply_relay_log(adapter, session, err);
+    while (code == ERR_OK && clock_now_us() < until_us) {
+        code = session_ask_text(session, STATEMENT_APPLIED, NO_ARGUMENTS, now, sizeof now, err);
+        if (code == ERR_OK)
+            code = sql_replica_status(session, &status, err);
+        if (code != ERR_OK || strcmp(now, before) != 0 || !status.applying)
+            break;
+        sql_pause_longer(&pause_us);
+    }
+    if (session_run(session, STATEMENT_STRICT_ON, NO_ARGUMENTS, &ignored) != ERR_OK && code == ERR_OK) {
+        *err = ignored;
+        return ignored.code;
+    }
+    return code;
+}

@@ -1,0 +1,373 @@
+/* The replica's side: freeze, drain, follow. The order of the statements was paid for; see the comments. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "db/mysql/connection.h"
+#include "db/mysql/mariadb.h"
+#include "db/password.h"
+
+#define FOLLOW_DRAIN_US 30000000
+#define RECEIVER_STOP_TRIES 3
+#define OTHERS_MOST 16
+/* Between KILL of the receiver and STOP SLAVE, which the service waits for in a switchover: 1 to 20 ms were
+ * tried, all good; none at all helps only sometimes. */
+#define RECEIVER_KILL_US 3000
+/* At least 4 E of the default profile: in the state "Reconnecting" the quick stop works less surely. */
+#define NET_TIMEOUT_S "4"
+#define HEARTBEAT_S "1"
+/* How long an ending receiver dials its source. 10.11 is spared that by stop_receiver; 11.8 was not by
+ * anything that was tried (5 s with its default of 5, 1 s with 1, which is the least: 0 means no limit). */
+#define DIAL_TIMEOUT_S "1"
+#define TLS_TIMEOUT_S 1u
+
+/* gtid_binlog_pos, gtid_slave_pos and gtid_binlog_state, in this order, without what changed no data. */
+static enum error_code ask_positions(struct session *session, struct position out[3], struct error *err)
+{
+    struct mariadb_unchanged unchanged;
+    MYSQL_RES *result;
+    MYSQL_ROW row;
+    enum error_code code = session_ask(session, STATEMENT_POSITIONS, NO_ARGUMENTS, &result, err);
+
+    if (code != ERR_OK)
+        return code;
+    row = result ? mysql_fetch_row(result) : NULL;
+    for (unsigned i = 0; code == ERR_OK && i < 3; i++)
+        if (!row || !position_parse(row[i] ? row[i] : "", &out[i]))
+            code = error_set(err, ERR_REFUSED, "the server's GTID state is no position that can be compared");
+    if (result)
+        mysql_free_result(result);
+    if (code == ERR_OK)
+        code = mariadb_ask_unchanged(session, &unchanged, err);
+    for (unsigned i = 0; code == ERR_OK && i < 3; i++)
+        mariadb_leave_out(&unchanged, &out[i]);
+    return code;
+}
+
+enum error_code mariadb_executed(struct session *session, struct position *out, struct error *err)
+{
+    struct position positions[3];
+    enum error_code code = ask_positions(session, positions, err);
+
+    if (code != ERR_OK)
+        return code;
+    *out = positions[2];
+    if (!position_merge(out, &positions[1]))
+        return error_set(err, ERR_REFUSED, "the server's GTID state has too many domains and servers");
+    return ERR_OK;
+}
+
+/* Stops the receiver at once, though its source may be silently gone. A plain STOP SLAVE then takes 2 s: the
+ * ending receiver first dials the dead source to end its dump thread there. KILL of the receiver, a moment,
+ * then STOP does not. KILL alone proves nothing: Slave_IO_Running stays Yes. */
+static enum error_code stop_receiver(struct session *session, struct adapter_call *call, struct error *err)
+{
+    struct group_status status;
+    enum error_code code = sql_replica_status(session, &status, err);
+
+    for (int i = 0; code == ERR_OK && status.receiver_runs; i++) {
+        char id[32];
+        if (i == RECEIVER_STOP_TRIES)
+            return error_set(err, ERR_TIMEOUT, "the receiver does not stop (STOP SLAVE IO_THREAD)");
+        code = sql_stopped(call, err);
+        if (code == ERR_OK)
+            code = session_ask_text(session, STATEMENT_RECEIVER_ID, NO_ARGUMENTS, id, sizeof id, err);
+        if (code == ERR_OK && session_run(session, STATEMENT_KILL, ARGUMENTS(id), err) == ERR_OK)
+            sql_pause_us(RECEIVER_KILL_US);
+        else if (code == ERR_INVALID)
+            code = ERR_OK; /* no such row: it is just ending */
+        if (!session_connected(session))
+            return err->code;
+        if (code == ERR_OK)
+            code = session_run(session, STATEMENT_RECEIVER_STOP, NO_ARGUMENTS, err);
+        if (code == ERR_OK)
+            code = sql_replica_status(session, &status, err);
+    }
+    return code;
+}
+
+/* Those of named connections, which an operator set up: one from another member would go on receiving, and
+ * acknowledging, from a source that is none any more. */
+static enum error_code stop_others(struct session *session, struct adapter_call *call,
+                                   struct group_status *status, struct error *err)
+{
+    enum error_code code = ERR_OK;
+
+    for (int i = 0; code == ERR_OK && status->other_runs; i++) {
+        if (i == OTHERS_MOST)
+            return error_set(err, ERR_TIMEOUT,
+                             "the receiver of '%s' does not stop (STOP SLAVE '%s' IO_THREAD)", status->other,
+                             status->other);
+        code = sql_stopped(call, err);
+        if (code == ERR_OK)
+            code = session_run(session, STATEMENT_OTHER_RECEIVER_STOP, ARGUMENTS(status->other), err);
+        if (code == ERR_OK)
+            code = sql_replica_status(session, status, err);
+    }
+    return code;
+}
+
+/* The applier runs before the receiver is touched. With both threads stopped a START of either throws away
+ * what was received but not applied (Gtid_IO_Pos goes back, tried), unless it goes on in the relay log. */
+static enum error_code start_applier(struct adapter *adapter, struct session *session,
+                                     const struct group_status *status, struct error *err)
+{
+    struct mariadb_unchanged unchanged;
+    struct position positions[3];
+    bool drained;
+    enum error_code code;
+
+    if (status->applying)
+        return ERR_OK;
+    code = mariadb_ask_unchanged(session, &unchanged, err);
+    if (code == ERR_OK)
+        code = ask_positions(session, positions, err);
+    if (code == ERR_OK && mariadb_may_pass(status, &unchanged, &positions[2], &positions[1]))
+        return mariadb_pass(adapter, session, status->receiver_runs, err);
+    if (code != ERR_OK)
+        return code;
+    if (!status->receiver_runs) {
+        code = sql_is_drained(adapter, session, status, &drained, err);
+        if (code == ERR_OK && !drained) {
+            code = sql_apply_relay_log(adapter, session, err);
+            if (code == ERR_REFUSED)
+                log_warning("what was received is not applied: %s", err->text);
+            return code == ERR_REFUSED ? ERR_OK : code;
+        }
+        /* after a restart its place in the relay log may be an old one */
+        if (code == ERR_OK && !status->by_gtid)
+            code = session_run(session, STATEMENT_FOLLOW_BY_GTID, NO_ARGUMENTS, err);
+        if (code != ERR_OK)
+            return code;
+    }
+    return session_run(session, STATEMENT_APPLIER_START, NO_ARGUMENTS, err);
+}
+
+/* An old primary's own log counts as applied: gtid_slave_pos becomes the newest of it and the log's end, per
+ * domain. */
+static enum error_code count_own_log(struct session *session, struct error *err)
+{
+    struct position positions[3], merged = {0};
+    char text[VIEW_POSITION_BYTES];
+    bool behind = false;
+    enum error_code code = ask_positions(session, positions, err);
+
+    if (code != ERR_OK)
+        return code;
+    /* gtid_slave_pos has one item per domain, whichever server wrote it. */
+    for (unsigned which = 0; which < 2; which++) {
+        for (unsigned i = 0; i < positions[which].count; i++) {
+            const struct position_item *item = &positions[which].items[i];
+            unsigned j = 0;
+            while (j < merged.count && merged.items[j].domain != item->domain)
+                j++;
+            if (j == merged.count)
+                merged.items[merged.count++] = *item;
+            else if (item->sequence > merged.items[j].sequence)
+                merged.items[j] = *item;
+        }
+    }
+    for (unsigned i = 0; i < merged.count; i++) {
+        unsigned j = 0;
+        while (j < positions[1].count && positions[1].items[j].domain != merged.items[i].domain)
+            j++;
+        behind =
+            behind || j == positions[1].count || positions[1].items[j].sequence < merged.items[i].sequence;
+    }
+    if (!behind)
+        return ERR_OK;
+    if (!position_format(&merged, text, sizeof text))
+        return error_set(err, ERR_REFUSED, "the server's GTID state is too long");
+    return session_run(session, STATEMENT_SET_APPLIED, ARGUMENTS(text), err);
+}
+
+/* Whoever was the primary until now follows the next one soon, which waits for it to have the epoch record.
+ * To set its position takes 10 to 30 ms, because the server recreates a table (tried on 10.11): it is
+ * done while the others elect. */
+static void expect_to_follow(struct session *session)
+{
+    struct error err;
+    bool closed = false;
+    enum error_code code = sql_is_read_only(session, &closed, &err);
+
+    if (code == ERR_OK && closed)
+        code = count_own_log(session, &err);
+    if (code != ERR_OK)
+        log_info("its position as a replica is not set yet: %s", err.text);
+}
+
+enum error_code mariadb_freeze(struct adapter *adapter, struct adapter_call *call, struct error *err)
+{
+    struct session *session;
+    struct group_status status;
+    enum error_code code = sql_ops(adapter, &session, err);
+
+    if (code == ERR_OK)
+        code = sql_replica_status(session, &status, err);
+    if (code == ERR_OK)
+        code = stop_others(session, call, &status, err);
+    if (code == ERR_OK && !status.configured)
+        expect_to_follow(session);
+    if (code != ERR_OK || !status.configured)
+        return code;
+    code = start_applier(adapter, session, &status, err);
+    if (code == ERR_OK)
+        code = stop_receiver(session, call, err);
+    return code;
+}
+
+/* The account by which this node replicates. */
+static void own_account(const struct db_settings *settings, bool standing_by, char *out, size_t size)
+{
+    db_replication_user(settings, standing_by ? DB_STANDBY_NAME : settings->node, out, size);
+}
+
+/* `before`: how it replicated. Whom we set up has been no primary since: what its own log has beyond its
+ * position is nothing that a source could go on from. */
+static enum error_code change_source(struct adapter *adapter, struct session *session, const char *host,
+                                     unsigned port, bool standing_by, const struct group_status *before,
+                                     struct error *err)
+{
+    const struct db_settings *settings = adapter->settings;
+    char port_text[16], delay_text[32], user[DB_TEXT_BYTES], password[DB_TEXT_BYTES],
+        masked[2 * DB_TEXT_BYTES] = "";
+    enum error_code code = session_run(session, STATEMENT_REPLICA_STOP, NO_ARGUMENTS, err);
+
+    own_account(settings, standing_by, user, sizeof user);
+    /* Only now: a receiver that runs asked for acknowledgements, or did not, when it started. */
+    if (code == ERR_OK)
+        code = session_run(session, standing_by ? STATEMENT_ACKNOWLEDGE_OFF : STATEMENT_ACKNOWLEDGE_ON,
+                           NO_ARGUMENTS, err);
+    if (code == ERR_OK)
+        code = mariadb_take_number(session, standing_by, err);
+    if (code == ERR_OK && !(before->configured && sql_is_replication_user(settings, before->user)))
+        code = count_own_log(session, err);
+    snprintf(port_text, sizeof port_text, "%u", port);
+    password_get_replication(settings, password);
+    if (code == ERR_OK)
+        code = mariadb_mask_password(session, password, masked, sizeof masked, err);
+    if (code == ERR_OK) {
+        const char *const *arguments = ARGUMENTS(host, port_text, user, masked[0] ? "" : password,
+                                                 HEARTBEAT_S, settings->replication_tls ? "1" : "0");
+        code = session_run(session, STATEMENT_FOLLOW, arguments, err);
+        /* A server does not sync its notes on its source and its relay log (master.info, relay-log.info): a
+         * power cut leaves them empty, and from then on every CHANGE MASTER fails with 1201 until they are
+         * forgotten (tried on 10.11). Nothing that counts stands in them: the position is in a table. */
+        if (code != ERR_OK && session_connected(session) &&
+            session_run(session, STATEMENT_REPLICA_FORGET, NO_ARGUMENTS, err) == ERR_OK)
+            code = session_run(session, STATEMENT_FOLLOW, arguments, err);
+    }
+    if (code == ERR_OK && masked[0])
+        code = session_run(session, STATEMENT_PASSWORD_MASKED, ARGUMENTS(masked), err);
+    snprintf(delay_text, sizeof delay_text, "%llu", (unsigned long long)before->delay_s);
+    if (code == ERR_OK && before->delay_s)
+        code = session_run(session, STATEMENT_FOLLOW_LATE, ARGUMENTS(delay_text), err);
+    return code == ERR_OK ? session_run(session, STATEMENT_REPLICA_START, NO_ARGUMENTS, err) : code;
+}
+
+/* A replica never waits for acknowledgements of what it applies: its applier would hang without a replica of
+ * its own. */
+static enum error_code set_up(struct session *session, struct error *err)
+{
+    enum error_code code = mariadb_rule(session, 0, err);
+
+    if (code == ERR_OK)
+        code = session_run(session, STATEMENT_STRICT_ON, NO_ARGUMENTS, err);
+    if (code == ERR_OK)
+        code = session_run(session, STATEMENT_NET_TIMEOUT, ARGUMENTS(NET_TIMEOUT_S), err);
+    if (code == ERR_OK)
+        code = session_run(session, STATEMENT_DIAL_TIMEOUT, ARGUMENTS(DIAL_TIMEOUT_S), err);
+    return code;
+}
+
+/* MariaDB's receiver goes on in plain text where its source has no TLS, whatever MASTER_SSL says, unless it
+ * verifies the certificate (tried on 10.11): the source is asked before. By the account of who stands by, as
+ * the node's own may be locked there. */
+static enum error_code demand_tls(const struct adapter *adapter, struct session *session,
+                                  const struct group_status *status, const char *host, unsigned port,
+                                  struct error *err)
+{
+    char user[DB_TEXT_BYTES];
+    struct error other;
+    enum error_code code;
+    MYSQL *mysql;
+
+    if (!adapter->settings->replication_tls)
+        return ERR_OK;
+    mysql = connection_new(TLS_TIMEOUT_S, TLS_TIMEOUT_S);
+    if (!mysql)
+        return error_set(err, ERR_NO_MEMORY, "no memory for a connection");
+    own_account(adapter->settings, true, user, sizeof user);
+    code = connection_as_replica(mysql, adapter->settings, host, port, user, err);
+    mysql_close(mysql);
+    if (code == ERR_REFUSED && status->receiver_runs)
+        session_run(session, STATEMENT_RECEIVER_STOP, NO_ARGUMENTS, &other);
+    if (code == ERR_IO)
+        error_prefix(err, "%s:%u could not be asked whether it has TLS", host, port);
+    return code;
+}
+
+/* It receives as it is to; whether it applies is another matter. */
+static enum error_code receives_well(struct adapter *adapter, struct session *session,
+                                     const struct group_status *status, const char *host, unsigned port,
+                                     bool standing_by, bool *out, struct error *err)
+{
+    char user[DB_TEXT_BYTES];
+    struct semi_sync_status semi_sync;
+    enum error_code code;
+
+    *out = false;
+    own_account(adapter->settings, standing_by, user, sizeof user);
+    if (!status->receiving || strcmp(status->host, host) != 0 || status->port != port ||
+        strcmp(status->user, user) != 0 || status->tls != adapter->settings->replication_tls)
+        return ERR_OK;
+    /* The receiver asks for acknowledgements only when it starts. */
+    code = sql_semi_sync_status(adapter->sql->status, session, &semi_sync, err);
+    *out = code == ERR_OK && semi_sync.replica_on == !standing_by;
+    return code;
+}
+
+enum error_code mariadb_follow(struct adapter *adapter, struct adapter_call *call, struct error *err)
+{
+    const char *host = call->order->host;
+    unsigned port = call->order->port;
+    bool standing_by = call->order->standing_by, counted_on = call->order->counted_on;
+    struct session *session;
+    struct group_status status;
+    bool well = false;
+    enum error_code code = sql_ops(adapter, &session, err);
+
+    /* bounded well below the agent's patience: a server that is to follow has nothing to commit */
+    if (code == ERR_OK)
+        code = mariadb_read_only(adapter, session, clock_now_us() + 5000000, err);
+    if (code == ERR_OK)
+        code = sql_replica_status(session, &status, err);
+    if (code == ERR_OK)
+        code = demand_tls(adapter, session, &status, host, port, err);
+    if (code == ERR_OK)
+        code = receives_well(adapter, session, &status, host, port, standing_by, &well, err);
+    if (code == ERR_OK && status.other_runs)
+        code = sql_refuse_other(&status, &mariadb_words, err);
+    if (code != ERR_OK)
+        return code;
+    if (well)
+        return start_applier(adapter, session, &status, err);
+    code = set_up(session, err);
+    /* With both threads stopped there is nothing left to save, unless this node is counted on for it: what
+     * was not applied comes again from the new source. */
+    if (code == ERR_OK && status.configured && (status.receiver_runs || status.applying || counted_on)) {
+        code = start_applier(adapter, session, &status, err);
+        if (code == ERR_OK)
+            code = stop_receiver(session, call, err);
+        /* what is applied late would take as long: it comes again, too */
+        if (code == ERR_OK && counted_on)
+            code = sql_end_delay(adapter, session, err);
+        if (code == ERR_OK && (counted_on || !status.delay_s))
+            code = sql_drain_until(adapter, session, call, clock_now_us() + FOLLOW_DRAIN_US, err);
+    }
+    if (code == ERR_OK)
+        code = sql_stopped(call, err);
+    return code == ERR_OK ? change_source(adapter, session, host, port, standing_by, &status, err) : code;
+}

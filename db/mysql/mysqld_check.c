@@ -1,0 +1,291 @@
+/* What the preflight looks at on MySQL, beside what sql_check.c looks at everywhere. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "db/mysql/mysqld.h"
+
+/* ---- variables and start ---- */
+
+/* SET PERSIST wherever a statement does it: what somebody has persisted counts before the option files. */
+static const struct sql_wanted wanted[] = {
+    {"log_bin", "ON", true, "without a binary log there is nothing to replicate",
+     "[mysqld] log_bin = mysql-bin   (and a restart)"},
+    {"log_replica_updates", "ON", true,
+     "a replica that becomes the primary would lack what it applied in its own log",
+     "[mysqld] log_replica_updates = 1   (and a restart)"},
+    {"gtid_mode", "ON", true, "positions of servers are compared by GTIDs",
+     "[mysqld] gtid_mode = ON and enforce_gtid_consistency = ON   (and a restart)"},
+    {"enforce_gtid_consistency", "ON", true, "statements that GTIDs cannot name would break replication",
+     "[mysqld] gtid_mode = ON and enforce_gtid_consistency = ON   (and a restart)"},
+    {"sync_binlog", "1", true, "an acknowledged write can vanish from the binary log in a power cut",
+     "SET PERSIST sync_binlog = 1;"},
+    {"innodb_flush_log_at_trx_commit", "1", true,
+     "an acknowledged write can vanish from InnoDB in a power cut",
+     "SET PERSIST innodb_flush_log_at_trx_commit = 1;"},
+    {"innodb_doublewrite", "ON", false, "a torn page after a power cut cannot be repaired",
+     "[mysqld] innodb_doublewrite = ON   (and a restart)"},
+    {"relay_log_recovery", "OFF", false,
+     "a restart throws away what was received and not applied: after it this node counts only with what it "
+     "has applied",
+     "[mysqld] relay_log_recovery = OFF   (and a restart)"},
+    {"skip_replica_start", "ON", true,
+     "replication starts by itself at boot, from a source that may be an old primary",
+     "[mysqld] skip_replica_start = ON   (and a restart)"},
+    {"rpl_semi_sync_source_wait_point", "AFTER_SYNC", false,
+     "clients could read what no replica has; the agent sets it, but a restart forgets that",
+     "SET PERSIST rpl_semi_sync_source_wait_point = AFTER_SYNC;"},
+    {"binlog_error_action", "ABORT_SERVER", true,
+     "with a log that takes no writes it would go on without one, and acknowledge what no other node has",
+     "SET PERSIST binlog_error_action = ABORT_SERVER;"},
+    {"binlog_expire_logs_auto_purge", "ON", false,
+     "its binary logs are not purged by age: unless something else does so they fill its disk",
+     "SET PERSIST binlog_expire_logs_auto_purge = ON;"},
+    {"replica_skip_errors", "OFF", true, "a replica would say that it holds what it failed to apply",
+     "take replica_skip_errors out of [mysqld]   (and a restart)"},
+    {"replica_exec_mode", "STRICT", true, "a replica would pass over rows that it lacks, and say nothing",
+     "SET PERSIST replica_exec_mode = STRICT;"},
+    {"binlog_format", "ROW", false, "statements can give other results on a replica",
+     "[mysqld] binlog_format = ROW   (and a restart)"},
+    {"replica_preserve_commit_order", "ON", false,
+     "a replica can commit in another order than the primary: its set of transactions has holes, and a "
+     "client can read what never was",
+     "STOP REPLICA SQL_THREAD; SET PERSIST replica_preserve_commit_order = ON; START REPLICA SQL_THREAD;   "
+     "(a server that does not replicate refuses the last one, and does not need it)"},
+    /* Tried on 9.7: it also makes 5 events of a small transaction 2. */
+    {"binlog_transaction_compression", "ON", false,
+     "a replica syncs each event before it acknowledges, so that a large transaction can hold up all commits "
+     "for minutes; compressed it is one event",
+     "SET PERSIST binlog_transaction_compression = ON;   (8.0: not with transactions of more than 1 GB)"},
+    {"offline_mode", "OFF", true, "clients are refused", "SET PERSIST offline_mode = OFF;"},
+    {NULL, NULL, false, NULL, NULL},
+};
+
+static void check_variable(const char *name, const char *value, struct db_findings *out)
+{
+    if (strcasecmp(name, "server_id") == 0)
+        out->server_id = strtoull(value, NULL, 10);
+    if (strcasecmp(name, "sync_relay_log") == 0 && strcmp(value, "1") != 0 &&
+        strcmp(value, MYSQLD_SYNC_STANDING_BY) != 0)
+        sql_finding(out, false, FINDING_SYNC_RELAY_LOG, "SET PERSIST sync_relay_log = 1;",
+                    "it is %.60s: nobody can tell after a restart whether what this node has acknowledged "
+                    "outlived it: it counts only with what it has applied then",
+                    value);
+}
+
+static const struct plugin {
+    const char *name;
+    const char *library;
+    bool fatal;
+    const char *problem;
+    const char *old; /* its name before 8.0.26; where both are to be loaded, neither is */
+} plugins[] = {
+    {"rpl_semi_sync_source", "semisync_source.so", true, "commits cannot wait for acknowledgements",
+     "rpl_semi_sync_master"},
+    {"rpl_semi_sync_replica", "semisync_replica.so", true, "this node can acknowledge nothing",
+     "rpl_semi_sync_slave"},
+    {"clone", "mysql_clone.so", false, "this node can neither be rebuilt nor be a donor", NULL},
+};
+
+#define PLUGINS (sizeof plugins / sizeof plugins[0])
+
+enum plugin_state { PLUGIN_NOT_LOADED, PLUGIN_OFF, PLUGIN_ACTIVE };
+
+static void note_plugin(void *context, MYSQL_ROW row)
+{
+    enum plugin_state *states = context;
+
+    for (size_t i = 0; row[0] && i < PLUGINS; i++)
+        if (strcasecmp(row[0], plugins[i].name) == 0)
+            states[i] = sql_truth(row[1]) ? PLUGIN_ACTIVE : PLUGIN_OFF;
+}
+
+static void note_row(void *context, MYSQL_ROW row)
+{
+    bool *seen = context;
+
+    *seen = row[0] != NULL;
+}
+
+/* false: the old plugin is not seen. UNINSTALL PLUGIN is no remedy: it refuses one that has failed to load.
+ */
+static bool report_old_plugin(struct session *session, const struct plugin *plugin, struct db_findings *out)
+{
+    char remedy[512];
+    struct error ignored;
+    bool seen = false;
+
+    if (!plugin->old ||
+        session_ask_rows(session, STATEMENT_CHECK_OLD_PLUGIN, ARGUMENTS(plugin->old), note_row, &seen,
+                         &ignored) != ERR_OK ||
+        !seen)
+        return false;
+    snprintf(remedy, sizeof remedy,
+             "%s DELETE FROM mysql.plugin WHERE name = '%s';" SQL_LOGGED_AGAIN
+             "   (then remove that plugin and its options from the option files, "
+             "add plugin_load_add = %s and restart)",
+             mysqld_check.for_accounts, plugin->old, plugin->library);
+    sql_finding(out, true, FINDING_PLUGIN, remedy,
+                "the old plugin %s is installed, and keeps %s from loading: %s", plugin->old, plugin->name,
+                plugin->problem);
+    return true;
+}
+
+static enum error_code check_plugins(struct session *session, struct db_findings *out, struct error *err)
+{
+    enum plugin_state states[PLUGINS] = {PLUGIN_NOT_LOADED};
+    char remedy[256];
+    enum error_code code =
+        session_ask_rows(session, STATEMENT_CHECK_PLUGINS, NO_ARGUMENTS, note_plugin, states, err);
+
+    for (size_t i = 0; code == ERR_OK && i < PLUGINS; i++) {
+        if (states[i] == PLUGIN_ACTIVE || report_old_plugin(session, &plugins[i], out))
+            continue;
+        if (states[i] == PLUGIN_OFF)
+            snprintf(remedy, sizeof remedy,
+                     "[mysqld] %s = ON   (and a restart; it is loaded, and an option has switched it off)",
+                     plugins[i].name);
+        else
+            snprintf(remedy, sizeof remedy,
+                     "[mysqld] plugin_load_add = %s   (and a restart; INSTALL PLUGIN would write to a log)",
+                     plugins[i].library);
+        sql_finding(out, plugins[i].fatal, FINDING_PLUGIN, remedy, "the plugin %s is not active: %s",
+                    plugins[i].name, plugins[i].problem);
+    }
+    return code;
+}
+
+/* Told only where it is certain. An account that may not see the server's log is no error here. */
+static enum error_code check_own_events(struct session *session, struct db_findings *out, struct error *err)
+{
+    bool skipped = false;
+    enum error_code code =
+        session_ask_rows(session, STATEMENT_CHECK_OWN_EVENTS, NO_ARGUMENTS, note_row, &skipped, err);
+
+    if (code == ERR_OK && skipped)
+        sql_finding(
+            out, false, FINDING_REPLICATE_SAME_SERVER_ID,
+            "[mysqld] replicate_same_server_id = ON   (and a restart)",
+            "as a replica this server drops what it wrote itself: made anew from a replica that lags, "
+            "it would never get that back");
+    return code == ERR_REFUSED ? ERR_OK : code;
+}
+
+void mysqld_check_version(unsigned long version, struct db_findings *out)
+{
+    if (version < DIALECT_MYSQL_SAMPLE)
+        sql_finding(
+            out, true, FINDING_VERSION, "upgrade to MySQL 8.0.27 or a later 8.0   (replicas first)",
+            "it is 8.0.%lu, whose applier does not start with replica_preserve_commit_order = ON unless "
+            "replica_parallel_type = LOGICAL_CLOCK",
+            version % 100);
+}
+
+/* For a bulk load, and forgotten, over restarts too. */
+static enum error_code check_redo_log(struct session *session, struct db_findings *out, struct error *err)
+{
+    struct semi_sync_status status;
+    enum error_code code = sql_semi_sync_status(&mysqld_status_names, session, &status, err);
+
+    if (code == ERR_OK && status.redo_off)
+        sql_finding(
+            out, true, FINDING_REDO_LOG_OFF, "ALTER INSTANCE ENABLE INNODB REDO_LOG;",
+            "it is OFF: after a crash, or a fence that had to kill it, the server never starts again, "
+            "and all that it holds is lost");
+    return code;
+}
+
+/* How this start was first seen tells both settings, for who boots with read_only alone is not closed. */
+static enum error_code check_start(struct session *session, bool booted_writable, struct db_findings *out,
+                                   struct error *err)
+{
+    enum error_code code;
+
+    if (booted_writable)
+        sql_finding_about(
+            out, true, FINDING_BOOTS_WRITABLE, "super_read_only",
+            "[mysqld] super_read_only = ON and read_only = ON   (they count from the server's next start)",
+            "the server boots writable: between its start and the agent's first look clients can "
+            "write to a node that is not the primary");
+    mysqld_check_version(session->dialect.version, out);
+    code = check_own_events(session, out, err);
+    if (code == ERR_OK)
+        code = check_redo_log(session, out, err);
+    return code == ERR_OK ? check_plugins(session, out, err) : code;
+}
+
+/* ---- rights ---- */
+
+static const struct sql_right rights[] = {
+    {{"PROCESS"}, "to see sessions", FOR_ALL},
+    {{"SHOW DATABASES"}, "to tell an empty server", FOR_ALL},
+    {{"RELOAD"}, "to forget an old source", FOR_ALL},
+    {{"REPLICATION CLIENT"}, "to see replication", FOR_ALL},
+    {{"CREATE USER"}, "to lock the account of a node whose acknowledgements must not count", FOR_ALL},
+    {{"REPLICATION_SLAVE_ADMIN"}, "to start and stop replication", FOR_ALL},
+    {{"SYSTEM_VARIABLES_ADMIN"},
+     "to set read-only and the commit rule, and to write its probe without a log",
+     FOR_ALL},
+    {{"CONNECTION_ADMIN"}, "to end sessions, and to connect when all connections are taken", FOR_ALL},
+    {{"SYSTEM_USER"}, "to end sessions of administrators", FOR_ALL},
+    {{"REPLICATION SLAVE"}, "to read its relay log", FOR_REBUILDS},
+    {{"CLONE_ADMIN"}, "to be rebuilt: CLONE would be refused", FOR_REBUILDS},
+    {{"SHOW VIEW"}, "to see which tables are not InnoDB", FOR_REBUILDS},
+    {{NULL}, NULL, FOR_ALL},
+};
+
+static const struct sql_donor_right donor_rights[] = {
+    {"BACKUP_ADMIN", "no node can be rebuilt from here"},
+    {"SHOW VIEW", "a rebuild from here may not see which tables it would copy without their rows"},
+    {NULL, NULL},
+};
+
+/* ---- before a switchover ---- */
+
+static void name_lock(void *context, MYSQL_ROW row)
+{
+    if (row[0] && row[1] && strncmp(row[0], "Waiting for ", 12) == 0 && strstr(row[0], " lock"))
+        sql_finding(context, false, FINDING_SESSIONS_HELD_UP,
+                    "SELECT DISTINCT sql_kill_blocking_connection FROM sys.schema_table_lock_waits WHERE "
+                    "blocking_pid <> waiting_pid;   (what it prints ends who holds it; or wait)",
+                    "%.20s sessions are held up: %.60s", row[1], row[0]);
+}
+
+/* Whoever else holds writes up holds the switchover up too. */
+static enum error_code check_source(struct adapter *adapter, struct session *session, struct db_findings *out,
+                                    struct error *err)
+{
+    (void)adapter;
+    if (out->count && strcmp(out->items[out->count - 1].subject, "locks") == 0)
+        return ERR_OK; /* they wait for a backup that is named */
+    return session_ask_rows(session, STATEMENT_STATES, NO_ARGUMENTS, name_lock, out, err);
+}
+
+const struct sql_check mysqld_check = {
+    .wanted = wanted,
+    .net_timeout = "replica_net_timeout",
+    .net_timeout_remedy = "SET PERSIST replica_net_timeout = 4;",
+    .log_expiry_remedy = "SET PERSIST binlog_expire_logs_seconds = 864000;",
+    .log_size_remedy = "SET PERSIST max_binlog_size = 134217728;",
+    .variable = check_variable,
+    .start = check_start,
+    .other_engines =
+        "a power cut can take their rows, a restart takes those of MEMORY, and no rebuild copies them",
+    /* which super_read_only refuses, to everybody (tried on 9.7); the agent switches it on again */
+    .for_accounts = "SET GLOBAL super_read_only = 0; SET sql_log_bin = 0;",
+    .unblock_hosts = "TRUNCATE TABLE performance_schema.host_cache;",
+    /* then it has a certificate of its own making */
+    .offer_tls =
+        "take tls_version, ssl_cert and ssl_key out of that server's configuration   (and a restart; "
+        "or replication_tls = false in agent.conf, on all nodes alike)",
+    .rights = rights,
+    .replica_right = "REPLICATION SLAVE",
+    .donor_rights = donor_rights,
+    .replica_grants = "REPLICATION SLAVE, BACKUP_ADMIN, SHOW VIEW",
+    .replica_remedy = "on every server",
+    .writers_rights = {"SUPER", "CONNECTION_ADMIN"},
+    .writers_revoked = "CONNECTION_ADMIN, SUPER",
+    .writers_problem = "can write while only read_only is on, and takes the connection that is kept free for "
+                       "administrators",
+    .source = check_source,
+};

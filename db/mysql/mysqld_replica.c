@@ -1,0 +1,328 @@
+/* The replica's side: freeze and follow.
+ *
+ * Tried on 9.7:
+ * - STOP REPLICA IO_THREAD takes 5 ms though the source is silently gone, as long as the receiver has not
+ * noticed it itself. Once it dials again (replica_net_timeout later), the stop waits for the end of that
+ * attempt, at most replica_net_timeout; KILL of the receiver does not shorten that. Hence NET_TIMEOUT_S.
+ * - CHANGE REPLICATION SOURCE with both threads stopped throws away what was received. With the applier
+ * running it keeps it: so the applier runs, and goes on with the rest of the relay log while the receiver
+ * already has its new source.
+ * - STOP REPLICA waits a minute for the rest of a transaction of which a part was received, as it is when the
+ * source dies while it sends one. Killed, the applier's threads end at once, and roll that part back; but
+ * not once they have been asked to stop (sql_slave_killed of sql/rpl_replica.cc): so all of them are killed,
+ * whatever they wait for, and STOP REPLICA comes when they have ended.
+ * - Whether a receiver acknowledges is settled when it starts.
+ * - With sync_relay_log = 1 each *event* is synced, five for a transaction of one row: a disk with 500 of
+ * that a second receives 100 transactions, and never catches up with a primary that does not wait for it. So
+ * only who acknowledges syncs that often. A receiver that stops syncs and closes its file: with its restart
+ * under sync_relay_log = 1 all that was received before is on disk, too. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "db/mysql/mysqld.h"
+#include "db/password.h"
+
+#define FOLLOW_READ_ONLY_US 5000000
+#define FOLLOW_DRAIN_US 30000000
+#define RECEIVER_STOP_TRIES 3
+#define KILL_APPLIER_US 5000000
+#define THREADS_MAX 1026 /* replica_parallel_workers, at most; their coordinator; the receiver */
+/* Four times the election timeout of the default profile. */
+#define NET_TIMEOUT_S "4"
+#define HEARTBEAT_S "1"
+
+/* SQL_THREAD keeps what was received, in whatever order the threads are started and stopped. */
+static enum error_code start_applier(struct session *session, struct group_status *status, struct error *err)
+{
+    enum error_code code;
+
+    if (status->applying)
+        return ERR_OK;
+    code = session_run(session, STATEMENT_APPLIER_START, NO_ARGUMENTS, err);
+    return code == ERR_OK ? sql_replica_status(session, status, err) : code;
+}
+
+static enum error_code stop_receiver(struct session *session, struct adapter_call *call, struct error *err)
+{
+    struct group_status status;
+    enum error_code code = sql_replica_status(session, &status, err);
+
+    for (int i = 0; code == ERR_OK && (status.receiver_runs || status.other_runs); i++) {
+        if (i == RECEIVER_STOP_TRIES)
+            return error_set(err, ERR_TIMEOUT, "the receiver does not stop (STOP REPLICA IO_THREAD)");
+        code = sql_stopped(call, err);
+        if (code == ERR_OK)
+            code = session_run(session, STATEMENT_RECEIVER_STOP, NO_ARGUMENTS, err);
+        if (code == ERR_OK)
+            code = sql_replica_status(session, &status, err);
+    }
+    return code;
+}
+
+enum error_code mysqld_freeze(struct adapter *adapter, struct adapter_call *call, struct error *err)
+{
+    struct session *session;
+    struct group_status status;
+    enum error_code code = sql_ops(adapter, &session, err);
+
+    if (code == ERR_OK)
+        code = sql_replica_status(session, &status, err);
+    if (code != ERR_OK || (!status.configured && !status.other_runs))
+        return code;
+    if (!status.configured) /* STOP REPLICA IO_THREAD is for all channels */
+        return stop_receiver(session, call, err);
+    /* Restarted with rpl_semi_sync_source_enabled in its option file it would wait at the first transaction
+     * that it applies, for ever (tried on 9.7): nobody replicates from it. */
+    code = mysqld_release_replica(session, err);
+    if (code == ERR_OK)
+        code = start_applier(session, &status, err);
+    return code == ERR_OK ? stop_receiver(session, call, err) : code;
+}
+
+/* ---- follow ---- */
+
+/* Where and how to replicate. */
+struct target {
+    const char *host;
+    unsigned port;
+    bool standing_by, counted_on, tls;
+    char user[DB_TEXT_BYTES];
+};
+
+/* It receives as it is to; whether it applies is another matter. */
+static enum error_code receives_well(struct session *session, const struct group_status *status,
+                                     const struct target *target, bool *out, struct error *err)
+{
+    struct semi_sync_status semi_sync;
+    uint64_t synced;
+    enum error_code code = sql_semi_sync_status(&mysqld_status_names, session, &semi_sync, err);
+
+    if (code == ERR_OK)
+        code = session_ask_number(session, STATEMENT_SYNC_RECEIVED_ASK, NO_ARGUMENTS, &synced, err);
+    *out = code == ERR_OK && status->receiving && strcmp(status->host, target->host) == 0 &&
+           status->port == target->port && strcmp(status->user, target->user) == 0 &&
+           status->tls == target->tls && semi_sync.replica_on == !target->standing_by &&
+           (synced == 1 || target->standing_by);
+    return code;
+}
+
+/* How the receiver is to receive; before it starts. */
+static enum error_code set_receiving(struct session *session, const struct target *target, struct error *err)
+{
+    enum error_code code =
+        session_run(session, target->standing_by ? STATEMENT_ACKNOWLEDGE_OFF : STATEMENT_ACKNOWLEDGE_ON,
+                    NO_ARGUMENTS, err);
+
+    return code == ERR_OK ? session_run(session, STATEMENT_SYNC_RECEIVED,
+                                        ARGUMENTS(target->standing_by ? MYSQLD_SYNC_STANDING_BY : "1"), err)
+                          : code;
+}
+
+static enum error_code change_source(struct adapter *adapter, struct session *session,
+                                     enum statement statement, const struct target *target, struct error *err)
+{
+    const struct db_settings *settings = adapter->settings;
+    char port[16], password[DB_TEXT_BYTES];
+    enum error_code code = set_receiving(session, target, err);
+
+    snprintf(port, sizeof port, "%u", target->port);
+    password_get_replication(settings, password);
+    if (code == ERR_OK)
+        code = session_run(
+            session, statement,
+            ARGUMENTS(target->host, port, target->user, password, HEARTBEAT_S, target->tls ? "1" : "0"), err);
+    return code;
+}
+
+/* The applier runs, the receiver alone gets another source. Should it end meanwhile, a change of the source
+ * drops what it has not applied: there is none where the source stays. */
+static enum error_code change_receiver(struct adapter *adapter, struct session *session,
+                                       const struct group_status *status, const struct target *target,
+                                       struct error *err)
+{
+    bool stays = target->counted_on && status->tls == target->tls &&
+                 strcmp(status->host, target->host) == 0 && status->port == target->port &&
+                 strcmp(status->user, target->user) == 0;
+    enum error_code code = stays ? set_receiving(session, target, err)
+                                 : change_source(adapter, session, STATEMENT_FOLLOW, target, err);
+
+    return code == ERR_OK ? session_run(session, STATEMENT_RECEIVER_START, NO_ARGUMENTS, err) : code;
+}
+
+struct threads {
+    unsigned count;
+    unsigned long ids[THREADS_MAX];
+};
+
+static void note_thread(void *context, MYSQL_ROW row)
+{
+    struct threads *threads = context;
+
+    if (row[0] && threads->count < THREADS_MAX)
+        threads->ids[threads->count++] = strtoul(row[0], NULL, 10);
+}
+
+enum error_code mysqld_kill_threads(struct session *session, enum statement statement,
+                                    const char *const *arguments, struct error *err)
+{
+    struct threads threads = {.count = 0};
+    char id[32];
+    enum error_code code = session_ask_rows(session, statement, arguments, note_thread, &threads, err);
+
+    for (unsigned i = 0; i < threads.count && code == ERR_OK; i++) {
+        snprintf(id, sizeof id, "%lu", threads.ids[i]);
+        code = session_run(session, STATEMENT_KILL, ARGUMENTS(id), err);
+        if (code == ERR_REFUSED)
+            code = ERR_OK; /* it has ended with the others */
+    }
+    return code;
+}
+
+static enum error_code stop_replica(struct session *session, struct error *err)
+{
+    uint64_t until_us = clock_now_us() + KILL_APPLIER_US, pause_us = 500;
+    struct group_status status;
+    enum error_code code = sql_replica_status(session, &status, err);
+
+    while (code == ERR_OK && status.applying && clock_now_us() < until_us) {
+        code = mysqld_kill_threads(session, STATEMENT_REPLICA_THREADS, NO_ARGUMENTS, err);
+        sql_pause_longer(&pause_us);
+        if (code == ERR_OK)
+            code = sql_replica_status(session, &status, err);
+    }
+    return code == ERR_OK ? session_run(session, STATEMENT_REPLICA_STOP, NO_ARGUMENTS, err) : code;
+}
+
+/* offline_mode kept readers away from a replica, for an administrator's work say: a primary's clients are not
+ * meant. */
+enum error_code mysqld_end_replica(struct session *session, struct error *err)
+{
+    enum error_code code = stop_replica(session, err);
+
+    return code == ERR_OK ? session_run(session, STATEMENT_ONLINE, NO_ARGUMENTS, err) : code;
+}
+
+/* A server that follows has no replicas. Those that it had as a primary left silently, and their threads end
+ * a heartbeat later; until then, and a second more, semi-sync is switched off slowly (mysqld_rule.c), which a
+ * promotion here would wait for. */
+static enum error_code end_dump_threads(struct adapter *adapter, struct session *session, struct error *err)
+{
+    char prefix[DB_TEXT_BYTES];
+
+    db_replication_prefix(adapter->settings, prefix, sizeof prefix);
+    return mysqld_kill_threads(session, STATEMENT_DUMP_THREADS, ARGUMENTS(prefix), err);
+}
+
+/* Both threads stopped: for a server that did not replicate, or not by GTID. */
+static enum error_code begin_to_follow(struct adapter *adapter, struct session *session,
+                                       const struct target *target, struct error *err)
+{
+    enum error_code code = stop_replica(session, err);
+
+    if (code == ERR_OK)
+        code = change_source(adapter, session, STATEMENT_FOLLOW_FIRST, target, err);
+    return code == ERR_OK ? session_run(session, STATEMENT_REPLICA_START, NO_ARGUMENTS, err) : code;
+}
+
+static void note_writer(void *context, MYSQL_ROW row)
+{
+    if (row[3])
+        *(uint64_t *)context = strtoull(row[3], NULL, 10);
+}
+
+/* The server got another server_id since it wrote the relay log that its applier is at. If that ends within a
+ * transaction, as it does when the server was stopped under load, the applier takes the end of the file for
+ * an event of the source's, waits for the rest of the transaction before it, and never goes on; and nothing
+ * says so (tried on 9.7). */
+static enum error_code has_old_number(struct session *session, const struct group_status *status, bool *out,
+                                      struct error *err)
+{
+    uint64_t writer = 0, own = 0;
+    enum error_code code;
+
+    *out = false;
+    if (!status->relay_log[0])
+        return ERR_OK;
+    code = session_ask_rows(session, STATEMENT_RELAY_LOG_EVENTS, ARGUMENTS(status->relay_log, "4", "1"),
+                            note_writer, &writer, err);
+    if (code == ERR_REFUSED) /* accounts of the first release lack the right; or the file is gone */
+        return ERR_OK;
+    if (code == ERR_OK)
+        code = session_ask_number(session, STATEMENT_SERVER_ID, NO_ARGUMENTS, &own, err);
+    *out = code == ERR_OK && writer && writer != own;
+    return code;
+}
+
+static enum error_code point_to(struct adapter *adapter, struct session *session, struct adapter_call *call,
+                                struct group_status *status, const struct target *target, struct error *err)
+{
+    enum error_code code = ERR_OK;
+
+    if (!status->configured)
+        return begin_to_follow(adapter, session, target, err);
+    code = start_applier(session, status, err);
+    if (code == ERR_OK)
+        code = stop_receiver(session, call, err);
+    if (code == ERR_OK)
+        code = sql_replica_status(session, status, err);
+    if (code != ERR_OK)
+        return code;
+    if (status->applying && status->by_gtid)
+        return change_receiver(adapter, session, status, target, err);
+    /* An applier that cannot go on makes this fail: what it has not applied would be thrown away. */
+    code = sql_drain_until(adapter, session, call, clock_now_us() + FOLLOW_DRAIN_US, err);
+    return code == ERR_OK ? begin_to_follow(adapter, session, target, err) : code;
+}
+
+enum error_code mysqld_follow(struct adapter *adapter, struct adapter_call *call, struct error *err)
+{
+    const struct db_order *order = call->order;
+    struct target target = {.host = order->host,
+                            .port = order->port,
+                            .standing_by = order->standing_by,
+                            .counted_on = order->counted_on,
+                            .tls = adapter->settings->replication_tls};
+    struct session *session;
+    struct group_status status;
+    bool well = false, renumbered = false;
+    enum error_code code = sql_ops(adapter, &session, err);
+
+    db_replication_user(adapter->settings, order->standing_by ? DB_STANDBY_NAME : adapter->settings->node,
+                        target.user, sizeof target.user);
+    /* bounded well below the agent's patience: a server that is to follow has nothing to commit */
+    if (code == ERR_OK)
+        code = mysqld_read_only(adapter, session, clock_now_us() + FOLLOW_READ_ONLY_US, err);
+    if (code == ERR_OK)
+        code = sql_replica_status(session, &status, err);
+    if (code == ERR_OK)
+        code = receives_well(session, &status, &target, &well, err);
+    /* CHANGE REPLICATION SOURCE asks for a channel's name then, and START REPLICA starts all of them. */
+    if (code == ERR_OK && status.other[0])
+        code = sql_refuse_other(&status, &mysqld_words, err);
+    if (code == ERR_OK && status.configured && !target.counted_on)
+        code = has_old_number(session, &status, &renumbered, err);
+    if (code != ERR_OK)
+        return code;
+    if (well && !renumbered)
+        return start_applier(session, &status, err);
+    /* A replica never waits for acknowledgements of what it applies: its applier would hang without a replica
+     * of its own. */
+    if (status.configured)
+        code = mysqld_release_replica(session, err);
+    if (code == ERR_OK)
+        code = mysqld_suspend_rule(session, err);
+    if (code == ERR_OK)
+        code = end_dump_threads(adapter, session, err);
+    if (code == ERR_OK)
+        code = session_run(session, STATEMENT_NET_TIMEOUT, ARGUMENTS(NET_TIMEOUT_S), err);
+    if (code == ERR_OK)
+        code = sql_stopped(call, err);
+    if (code == ERR_OK && renumbered) { /* what was received and not applied comes again */
+        log_notice("its relay log was written under another server_id: it is received again");
+        return begin_to_follow(adapter, session, &target, err);
+    }
+    return code == ERR_OK ? point_to(adapter, session, call, &status, &target, err) : code;
+}

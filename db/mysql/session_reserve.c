@@ -1,0 +1,127 @@
+/* A connection on a server that has none free.
+ *
+ * Clients use up max_connections just when the agent is needed: while commits wait, and after a fence. The
+ * server keeps one more for whoever has CONNECTION ADMIN, and the worker needs several. So one connection is
+ * kept in reserve, by which max_connections is raised to the number in use for as long as a login takes: that
+ * frees the administrator's one again, and none for a client. MySQL's max_user_connections binds us too, and
+ * is raised with it. */
+#include <mysqld_error.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "common/base/clock.h"
+#include "db/mysql/session.h"
+
+/* Clients that are being turned away take the administrator's connection for a moment. */
+#define TRIES 20
+#define AGAIN_US 10000000
+
+struct limits {
+    unsigned long long connections, per_user; /* per_user 0: none */
+};
+
+static void read_limits(void *context, MYSQL_ROW row)
+{
+    struct limits *limits = context;
+
+    limits->connections = row[0] ? strtoull(row[0], NULL, 10) : 0;
+    limits->per_user = row[1] ? strtoull(row[1], NULL, 10) : 0;
+}
+
+static void read_connected(void *context, MYSQL_ROW row)
+{
+    struct limits *limits = context;
+    unsigned long long connected = row[1] ? strtoull(row[1], NULL, 10) : 0;
+
+    if (connected > limits->connections)
+        limits->connections = connected;
+}
+
+static bool swap_limits(struct session *helper, const struct limits *from, const struct limits *to)
+{
+    const unsigned long long numbers[] = {from->connections, to->connections, from->per_user, to->per_user};
+    char text[4][24];
+    struct error ignored;
+
+    for (size_t i = 0; i < 4; i++)
+        snprintf(text[i], sizeof text[i], "%llu", numbers[i]);
+    return session_run(helper, STATEMENT_LIMITS_SWAP, ARGUMENTS(text[0], text[1], text[2], text[3]),
+                       &ignored) == ERR_OK;
+}
+
+static bool is_full(const struct session *session, enum error_code code)
+{
+    return code == ERR_BUSY &&
+           (session->last_errno == ER_CON_COUNT_ERROR || session->last_errno == ER_TOO_MANY_USER_CONNECTIONS);
+}
+
+/* `session` has just found the server full, as `err` says; `helper` is connected. */
+static enum error_code connect_over_limit(struct session *helper, struct session *session, struct error *err)
+{
+    enum error_code code = ERR_BUSY;
+    struct error ignored;
+
+    for (int i = 0; i < TRIES && is_full(session, code); i++) {
+        struct limits before = {0}, raised;
+
+        if (session_ask_rows(helper, STATEMENT_LIMITS_ASK, NO_ARGUMENTS, read_limits, &before, &ignored) !=
+            ERR_OK)
+            break;
+        raised = before;
+        if (raised.per_user)
+            raised.per_user += LINE_COUNT;
+        if (session_ask_rows(helper, STATEMENT_CONNECTED, NO_ARGUMENTS, read_connected, &raised, &ignored) !=
+                ERR_OK ||
+            !swap_limits(helper, &before, &raised))
+            break;
+        code = session_try_connect(session, err);
+        swap_limits(helper, &raised, &before);
+    }
+    return code;
+}
+
+/* By `helper`, which is connected, and may have got the last connection. */
+static void keep_reserve(struct session *helper)
+{
+    struct sessions *list = helper->list;
+    struct session *reserve = list->reserve;
+    struct error ignored;
+
+    if (pthread_mutex_trylock(&list->reserve_lock) != 0)
+        return;
+    if (session_connected(reserve) && session_answered(reserve, 0))
+        session_close(reserve); /* nothing was asked: the server has ended it */
+    if (clock_now_us() >= list->reserve_again_us) {
+        enum error_code code = session_try_connect(reserve, &ignored);
+
+        if (is_full(reserve, code))
+            code = connect_over_limit(helper, reserve, &ignored);
+        if (code != ERR_OK && code != ERR_IO)
+            list->reserve_again_us = clock_now_us() + AGAIN_US;
+    }
+    pthread_mutex_unlock(&list->reserve_lock);
+}
+
+enum error_code session_connect(struct session *session, struct error *err)
+{
+    struct sessions *list = session->list;
+    bool was_connected = session_connected(session);
+    enum error_code code = session_try_connect(session, err);
+
+    if (!list->reserve)
+        return code;
+    /* each look sees to it, and each new connection but a fence's, which is in a hurry */
+    if (code == ERR_OK && (session->line == LINE_PROBE ||
+                           (!was_connected && session->line != LINE_FENCE && session->line != LINE_SWEEP))) {
+        keep_reserve(session);
+        return session_connected(session) ? ERR_OK
+                                          : error_set(err, ERR_IO, "the connection to the server was lost");
+    }
+    /* what is only done now and then can wait */
+    if (!is_full(session, code) || session->line == LINE_LOGIN || session->line == LINE_TEND)
+        return code;
+    pthread_mutex_lock(&list->reserve_lock);
+    code = connect_over_limit(list->reserve, session, err);
+    pthread_mutex_unlock(&list->reserve_lock);
+    return code;
+}

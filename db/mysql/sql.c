@@ -1,0 +1,179 @@
+/* What the adapters of SQL servers share: the adapter itself, and what all of its files use. Nothing here
+ * needs any of those. */
+#include <mysqld_error.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "common/base/secret.h"
+#include "db/mysql/sql.h"
+
+void sql_pause_us(uint64_t us)
+{
+    struct timespec pause = {.tv_sec = (time_t)(us / 1000000), .tv_nsec = (long)(us % 1000000) * 1000};
+
+    nanosleep(&pause, NULL);
+}
+
+void sql_pause_longer(uint64_t *us)
+{
+    sql_pause_us(*us);
+    if (*us < 16000)
+        *us *= 2;
+}
+
+enum error_code sql_stopped(struct adapter_call *call, struct error *err)
+{
+    switch (atomic_load(&call->stop)) {
+    case STOP_NEWER:
+        return error_set(err, ERR_BUSY, "given up for a newer request");
+    case STOP_FENCE:
+        return error_set(err, ERR_BUSY, "given up for a fence");
+    case STOP_DEADLINE:
+        return error_set(err, ERR_TIMEOUT, "the server has not carried it out in time");
+    default:
+        return ERR_OK;
+    }
+}
+
+struct adapter *sql_create(const struct sql_kind *kind, const struct db_settings *settings)
+{
+    struct adapter *adapter = calloc(1, sizeof *adapter);
+
+    if (!adapter)
+        return NULL;
+    adapter->sql = kind;
+    adapter->settings = settings;
+    sessions_init(&adapter->list);
+    for (int i = 0; i < LINE_COUNT; i++)
+        session_init(&adapter->sessions[i], settings, &adapter->list, (enum adapter_line)i);
+    adapter->sessions[LINE_PROBE].round = &adapter->look;
+    adapter->list.reserve = &adapter->sessions[LINE_RESERVE];
+    return adapter;
+}
+
+void sql_destroy(struct adapter *adapter)
+{
+    for (int i = 0; i < LINE_COUNT; i++)
+        session_close(&adapter->sessions[i]);
+    pthread_mutex_destroy(&adapter->list.lock);
+    pthread_mutex_destroy(&adapter->list.reserve_lock);
+    free(adapter);
+}
+
+void sql_interrupt(struct adapter *adapter, enum adapter_line line)
+{
+    sessions_interrupt(&adapter->list, line);
+}
+
+void sql_refuse(struct adapter *adapter, enum adapter_line line, bool refused)
+{
+    sessions_refuse(&adapter->list, line, refused);
+}
+
+void sql_renew(struct adapter *adapter)
+{
+    sessions_renew(&adapter->list);
+}
+
+bool sql_truth(const char *text)
+{
+    return text && (strcmp(text, "1") == 0 || strcmp(text, "ON") == 0);
+}
+
+bool sql_is_replication_user(const struct db_settings *settings, const char *user)
+{
+    char node[DB_NODE_BYTES];
+
+    return db_accounts_per_node(settings) ? db_replication_node(settings, user, node, sizeof node)
+                                          : strcmp(user, settings->replication_user) == 0;
+}
+
+bool sql_no_such_session(const struct session *session)
+{
+    return session->last_errno == ER_NO_SUCH_THREAD;
+}
+
+bool sql_table_missing(const struct session *session)
+{
+    return session->last_errno == ER_NO_SUCH_TABLE || session->last_errno == ER_BAD_DB_ERROR;
+}
+
+enum error_code sql_ops_unswept(struct adapter *adapter, struct session **out, struct error *err)
+{
+    struct session *session = *out = &adapter->sessions[LINE_OPS];
+
+    if (session_connected(session) && session_answered(session, 0))
+        session_close(session); /* nothing was asked: it has been ended */
+    if (!session_connected(session) || session_is_outdated(session))
+        adapter->swept_session = NULL;
+    return session_connect(session, err);
+}
+
+enum error_code sql_wait_briefly(struct session *session, bool brief, struct error *err)
+{
+    enum error_code code =
+        session_run(session, STATEMENT_LOCK_PATIENCE, ARGUMENTS(brief ? "1" : SQL_LOCK_PATIENCE_S), err);
+
+    if (code != ERR_OK && !brief)
+        session_close(session);
+    return code;
+}
+
+enum error_code sql_write_logged(struct adapter *adapter, struct error *err)
+{
+    struct session *session = &adapter->sessions[LINE_COMMITS];
+    enum error_code code = session_connect(session, err);
+
+    if (code == ERR_OK)
+        code = sql_wait_briefly(session, true, err); /* a close would wait for it */
+    return code == ERR_OK ? session_run(session, STATEMENT_WRITE_LOGGED, NO_ARGUMENTS, err) : code;
+}
+
+enum error_code sql_begin_own_write(struct adapter *adapter, struct session *session, struct error *err)
+{
+    return adapter->sql->admit ? adapter->sql->admit(adapter, session, true, err) : ERR_OK;
+}
+
+enum error_code sql_end_own_write(struct adapter *adapter, struct session *session, struct error *err)
+{
+    return adapter->sql->admit ? adapter->sql->admit(adapter, session, false, err) : ERR_OK;
+}
+
+static void add_finding(struct db_findings *out, bool fatal, enum finding what, const char *subject,
+                        const char *remedy, const char *problem, va_list args)
+{
+    struct db_finding *item;
+
+    if (out->count == FINDINGS_MAX)
+        return;
+    item = &out->items[out->count++];
+    item->fatal = fatal;
+    item->name = finding_name(what);
+    snprintf(item->subject, sizeof item->subject, "%s", subject);
+    snprintf(item->remedy, sizeof item->remedy, "%s", remedy);
+    vsnprintf(item->problem, sizeof item->problem, problem, args);
+    secret_hide(item->problem, strlen(item->problem) == sizeof item->problem - 1);
+}
+
+void sql_finding(struct db_findings *out, bool fatal, enum finding what, const char *remedy,
+                 const char *problem, ...)
+{
+    va_list args;
+
+    va_start(args, problem);
+    add_finding(out, fatal, what, finding_subject(what), remedy, problem, args);
+    va_end(args);
+}
+
+void sql_finding_about(struct db_findings *out, bool fatal, enum finding what, const char *subject,
+                       const char *remedy, const char *problem, ...)
+{
+    va_list args;
+
+    va_start(args, problem);
+    add_finding(out, fatal, what, subject, remedy, problem, args);
+    va_end(args);
+}

@@ -1,0 +1,427 @@
+/* The preflight: what in the server's settings and grants stands in the way of the promise, each with its
+ * remedy. And what stands in the way of a switchover at this moment. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "db/mysql/option_files.h"
+#include "db/mysql/sql.h"
+#include "db/mysql/sql_check_settings.h"
+#include "db/password.h"
+
+#define LOG_SECONDS_LEAST 86400u    /* terabytes are copied for many hours */
+#define LOG_BYTES_MOST (256u << 20) /* read in 0.15 s from memory; from a slow disk in seconds */
+/* A transaction that is open for so long is named before a switchover, which ends it. */
+#define LONG_TRANSACTION_S "5"
+/* A target that is so far behind would hold the writes up for about as long. */
+#define LAG_MOST_S 5
+/* A replica that misses its source only after that is named. */
+#define NET_TIMEOUT_MOST_S 60
+
+/* ---- variables ---- */
+
+static bool same(const char *value, const char *wanted)
+{
+    return strcasecmp(value, wanted) == 0 || (strcmp(wanted, "ON") == 0 && strcmp(value, "1") == 0) ||
+           (strcmp(wanted, "OFF") == 0 && strcmp(value, "0") == 0);
+}
+
+/* On MariaDB expire_logs_days is the same value. */
+static void check_expiry(const char *value, const char *remedy, struct db_findings *out)
+{
+    unsigned long long seconds = strtoull(value, NULL, 10);
+
+    if (seconds == 0)
+        sql_finding(
+            out, false, FINDING_LOG_EXPIRY, remedy,
+            "its binary logs are not purged by age: unless something else does so they fill its disk");
+    else if (seconds < LOG_SECONDS_LEAST)
+        sql_finding(out, false, FINDING_LOG_EXPIRY, remedy,
+                    "its binary logs are purged after %llu s: a rebuild that takes longer gives a copy that "
+                    "lacks what is gone, and must be made anew",
+                    seconds);
+}
+
+/* Nobody tells what the others have: one that follows from the node's name, for them to differ. */
+static unsigned server_id_of(const char *node)
+{
+    unsigned number = 0;
+
+    while (*node)
+        number = number * 31 + (unsigned char)*node++;
+    return 2 + number % 131000;
+}
+
+struct variables {
+    const struct sql_check *kind;
+    enum catalogue_server server;
+    const char *node;
+    struct db_findings *out;
+};
+
+static void check_variable(void *context, MYSQL_ROW row)
+{
+    const struct variables *variables = context;
+    const struct sql_check *kind = variables->kind;
+    struct db_findings *out = variables->out;
+    const char *name = row[0], *value = row[1];
+    char remedy[128];
+
+    if (!name || !value)
+        return;
+    for (const struct sql_wanted *wanted = kind->wanted; wanted->name; wanted++)
+        if (strcasecmp(name, wanted->name) == 0 && !same(value, wanted->value))
+            sql_finding_about(out, wanted->fatal, FINDING_SETTING, wanted->name, wanted->remedy,
+                              "it is %.60s: %s", value, wanted->problem);
+    if (strcasecmp(name, kind->net_timeout) == 0 && strtoul(value, NULL, 10) > NET_TIMEOUT_MOST_S)
+        sql_finding_about(
+            out, false, FINDING_NET_TIMEOUT, name, kind->net_timeout_remedy,
+            "it is %.20s s: a silently lost source is noticed late; the agent sets 4 where it replicates",
+            value);
+    if (strcasecmp(name, "max_binlog_size") == 0 && strtoull(value, NULL, 10) > LOG_BYTES_MOST)
+        sql_finding(out, false, FINDING_MAX_BINLOG_SIZE, kind->log_size_remedy,
+                    "it is %.20s: for each replica that connects the file is read from its beginning, and "
+                    "commits can wait for that",
+                    value);
+    if (strcasecmp(name, "binlog_expire_logs_seconds") == 0)
+        check_expiry(value, kind->log_expiry_remedy, out);
+    /* Tried on MariaDB 10.11: with 60 writers that wait the agent's statements take more than 5 s. */
+    if (strcasecmp(name, "thread_handling") == 0 && strcasecmp(value, "one-thread-per-connection") != 0)
+        sql_finding(
+            out, true, FINDING_THREAD_HANDLING,
+            "[mysqld] thread_handling = one-thread-per-connection   (and a restart)",
+            "it is %.60s: commits that wait for an acknowledgement fill the pool, and the server would "
+            "be taken for one that hangs, and killed",
+            value);
+    if (strcasecmp(name, "init_connect") == 0 && strcasestr(value, "sql_log_bin"))
+        sql_finding(out, false, FINDING_INIT_CONNECT, "take init_connect out of my.cnf   (and a restart)",
+                    "it is %.100s: what clients write without a log is on one node alone", value);
+    kind->variable(name, value, out);
+    sql_check_setting(variables->server, name, value, out);
+    if (strcasecmp(name, "server_id") == 0 && out->server_id <= 1) {
+        snprintf(remedy, sizeof remedy, "[mysqld] server_id = %u   (and a restart)",
+                 server_id_of(variables->node));
+        sql_finding(out, out->server_id == 0, FINDING_SERVER_ID_DEFAULT, remedy,
+                    "it is %.20s, the default: every server needs its own", value);
+    }
+}
+
+static enum error_code check_variables(struct adapter *adapter, struct session *session,
+                                       struct db_findings *out, struct error *err)
+{
+    struct variables variables = {.kind = adapter->sql->check, .node = adapter->settings->node, .out = out};
+    char names[CATALOGUE_NAMES_BYTES];
+
+    variables.server = session->dialect.kind == DIALECT_MARIADB ? CATALOGUE_MARIADB : CATALOGUE_MYSQL;
+    /* Only these: to read some of the others the server takes locks that commits hold. */
+    catalogue_names(variables.server, CATALOGUE_REQUIRED | CATALOGUE_EQUAL | CATALOGUE_LISTENS, names);
+    return session_ask_rows(session, STATEMENT_CHECK_VARIABLES, ARGUMENTS(names), check_variable, &variables,
+                            err);
+}
+
+/* ---- what does not reach a replica ---- */
+
+static void filter_finding(struct db_findings *out, const char *where, const char *what)
+{
+    sql_finding_about(out, true, FINDING_REPLICATION_FILTER, "replication filters",
+                      "take it out of the server's option file   (and a restart)",
+                      "%.60s (%.120s): this node would acknowledge what it does not keep", where, what);
+}
+
+static void name_filter(void *context, MYSQL_ROW row)
+{
+    if (row[0] && row[1])
+        filter_finding(context, row[0], row[1]);
+}
+
+/* binlog_do_db and binlog_ignore_db are options and no variables: only the log's status shows them. */
+static enum error_code check_log_filters(struct session *session, struct db_findings *out, struct error *err)
+{
+    uint64_t waiting = 0;
+    MYSQL_RES *result;
+    MYSQL_ROW row;
+    enum error_code code = session_ask_number(session, STATEMENT_WAITING_ASK, NO_ARGUMENTS, &waiting, err);
+
+    /* commits that wait may hold the log's lock: another time, then */
+    if (code != ERR_OK || waiting)
+        return code;
+    code = session_ask(session, STATEMENT_LOG_STATUS, NO_ARGUMENTS, &result, err);
+    if (code != ERR_OK || !result)
+        return code;
+    row = mysql_fetch_row(result);
+    if (row && ((row[2] && row[2][0]) || (row[3] && row[3][0])))
+        sql_finding_about(
+            out, true, FINDING_BINLOG_FILTER, row[2] && row[2][0] ? "binlog_do_db" : "binlog_ignore_db",
+            "take it out of the server's option file   (and a restart)",
+            "it is %.120s: what is written to the other databases, or to these, is acknowledged and on no "
+            "other node",
+            row[2] && row[2][0] ? row[2] : row[3]);
+    mysql_free_result(result);
+    return ERR_OK;
+}
+
+static enum error_code check_replication(struct adapter *adapter, struct session *session,
+                                         struct db_findings *out, struct error *err)
+{
+    const struct sql_words *words = adapter->sql->words;
+    struct group_status status;
+    char remedy[512];
+    enum error_code code = sql_replica_status(session, &status, err);
+
+    if (code != ERR_OK)
+        return code;
+    if (status.other[0]) {
+        snprintf(
+            remedy, sizeof remedy,
+            "STOP %s%s%s; RESET %s%s%s;   (once it has applied all that it received, and while a primary "
+            "serves: the rest is thrown away)",
+            words->stop_other[0], status.other, words->stop_other[1], words->reset_other[0], status.other,
+            words->reset_other[1]);
+        sql_finding(
+            out, true, FINDING_OTHER_CONNECTION, remedy,
+            "it replicates by another connection, '%.60s': what it holds would change though its receiver "
+            "is stopped",
+            status.other);
+    }
+    if (status.delay_s) {
+        snprintf(
+            remedy, sizeof remedy,
+            "leave it so: when this node is to take over, the agent ends the delay, and all that was "
+            "received is applied. (To end it earlier, as for a switchover, and only while another primary "
+            "serves, for it can throw away what is not applied: %s)",
+            words->end_delay);
+        sql_finding(out, true, FINDING_APPLIER_DELAYED, remedy,
+                    "its applier stays %llu s behind on purpose: a failover to it takes as long as applying "
+                    "all of that",
+                    (unsigned long long)status.delay_s);
+    }
+    if (status.filter[0])
+        filter_finding(out, "a filter", status.filter);
+    else if (dialect_text(STATEMENT_CHECK_FILTERS,
+                          session->dialect)) /* of a server that replicates not yet */
+        code = session_ask_rows(session, STATEMENT_CHECK_FILTERS, NO_ARGUMENTS, name_filter, out, err);
+    if (code == ERR_REFUSED)
+        code = ERR_OK; /* an account that may not see it */
+    return code;
+}
+
+/* ---- before a switchover ---- */
+
+static void name_transaction(void *context, MYSQL_ROW row)
+{
+    char remedy[64];
+
+    if (!row[0] || !row[1] || !row[2] || !row[3] || !row[4] || !row[5])
+        return;
+    snprintf(remedy, sizeof remedy, "KILL %.20s;   or wait for its end", row[0]);
+    if (sql_truth(row[6])) {
+        sql_finding(
+            context, true, FINDING_TRANSACTION_ENDLESS, remedy,
+            "connection %s of %.60s@%.60s has a transaction open for %s s, and runs a statement for whose "
+            "end all writes would wait: %.100s",
+            row[0], row[1], row[2], row[3], row[5]);
+        return;
+    }
+    sql_finding(context, false, FINDING_TRANSACTION_OPEN, remedy,
+                "connection %s of %.60s@%.60s has a transaction open for %s s with %s rows changed, which a "
+                "switchover ends: %.100s",
+                row[0], row[1], row[2], row[3], row[4], row[5][0] ? row[5] : "(idle)");
+}
+
+/* Those that a switchover would end; or wait for, in vain most likely. */
+static enum error_code check_transactions(struct adapter *adapter, struct session *session,
+                                          struct db_findings *out, struct error *err)
+{
+    return session_ask_rows(session, STATEMENT_CHECK_TRANSACTIONS,
+                            ARGUMENTS(adapter->settings->user, LONG_TRANSACTION_S), name_transaction, out,
+                            err);
+}
+
+/* What keeps a replica from taking over. */
+static enum error_code check_target(struct session *session, struct db_findings *out, struct error *err)
+{
+    struct group_status status;
+    enum error_code code = sql_replica_status(session, &status, err);
+
+    if (code != ERR_OK || !status.configured)
+        return code;
+    if (!status.applying)
+        sql_finding(
+            out, true, FINDING_APPLIER_STOPPED,
+            status.receiver_runs
+                ? "START REPLICA SQL_THREAD;   (while its receiver runs)"
+                : "mhactl status   (leave it to the agent: its receiver is stopped, and who starts it by "
+                  "hand may throw away what is not applied)",
+            "its applier is stopped: %.150s (%u)",
+            status.applier_errno ? status.applier_error : "without an error", status.applier_errno);
+    if (!status.receiving)
+        sql_finding(out, true, FINDING_RECEIVER_STOPPED, "look into its error log",
+                    "it does not receive: %.150s (%u)",
+                    status.receiver_errno ? status.receiver_error : "the receiver is stopped",
+                    status.receiver_errno);
+    if (status.has_lag && status.lag_s > LAG_MOST_S)
+        sql_finding(out, false, FINDING_LAG, "wait until it has caught up",
+                    "it is %llu s behind: writes would be held up for about as long",
+                    (unsigned long long)status.lag_s);
+    return ERR_OK;
+}
+
+/* ---- all of it ---- */
+
+static bool names_grants(const struct db_findings *findings)
+{
+    for (unsigned i = 0; i < findings->count; i++)
+        if (findings->items[i].fatal && strcmp(findings->items[i].subject, "grants") == 0)
+            return true;
+    return false;
+}
+
+/* What the agent's account may not see is passed over, and the right that it lacks for that is named. */
+static enum error_code if_allowed(struct adapter *adapter, struct session *session, enum error_code code,
+                                  struct db_findings *out)
+{
+    char refusal[160], remedy[512];
+    struct error err;
+
+    if (code != ERR_REFUSED || !session_lacks_right(session))
+        return code;
+    snprintf(refusal, sizeof refusal, "%s", mysql_error(session->mysql));
+    /* One that is missing is the reason, most likely; if not, the next check tells. */
+    if (names_grants(out) || sql_check_grants(adapter, session, false, out, &err) != ERR_OK ||
+        names_grants(out))
+        return ERR_OK;
+    snprintf(remedy, sizeof remedy, "%s GRANT SELECT ON mysql.* TO `%.100s`@localhost;" SQL_LOGGED_AGAIN,
+             adapter->sql->check->for_accounts, adapter->settings->user);
+    sql_finding(out, true, FINDING_RIGHT_TO_CHECK, remedy,
+                "the agent's account may not see all that is checked: %s", refusal);
+    return ERR_OK;
+}
+
+static enum error_code check_source(struct adapter *adapter, struct session *session, struct db_findings *out,
+                                    struct error *err)
+{
+    enum error_code code = if_allowed(adapter, session, check_transactions(adapter, session, out, err), out);
+
+    if (code == ERR_OK)
+        code = if_allowed(adapter, session, sql_find_backups(adapter, session, false, out, err), out);
+    if (code == ERR_OK)
+        code = if_allowed(adapter, session, adapter->sql->check->source(adapter, session, out, err), out);
+    return code;
+}
+
+static enum error_code check_switchover(struct adapter *adapter, struct session *session, bool *is_source,
+                                        struct db_findings *out, struct error *err)
+{
+    uint64_t closed;
+    enum error_code code = session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err);
+
+    *is_source = code == ERR_OK && !closed;
+    if (*is_source)
+        return check_source(adapter, session, out, err);
+    if (code == ERR_OK)
+        code = sql_check_grants(adapter, session, false, out, err);
+    if (code == ERR_OK)
+        code = if_allowed(adapter, session, check_target(session, out, err), out);
+    if (code == ERR_OK)
+        code = if_allowed(adapter, session, check_replication(adapter, session, out, err), out);
+    if (code == ERR_OK)
+        code = if_allowed(adapter, session, sql_find_backups(adapter, session, true, out, err), out);
+    if (code == ERR_OK)
+        code = if_allowed(adapter, session, sql_check_accounts(adapter, session, false, out, err), out);
+    return code;
+}
+
+static void check_password(const struct db_settings *settings, struct db_findings *out)
+{
+    unsigned most = settings->kind->replication_password_bytes_most;
+    char password[DB_TEXT_BYTES];
+    size_t length;
+
+    password_get_replication(settings, password);
+    length = strlen(password);
+    explicit_bzero(password, sizeof password);
+    if (length > most)
+        sql_finding(
+            out, true, FINDING_REPLICATION_PASSWORD_LONG,
+            "ALTER USER ... IDENTIFIED BY a shorter one for each replication account, on every server; "
+            "then that password in this file on all nodes, and a restart of their agents",
+            "the password has %zu characters, and a replica takes %u: no node can replicate", length, most);
+}
+
+/* The worker remembers the record only for as long as the server runs. */
+static void check_record(const struct sql_check *kind, unsigned long long epoch, struct db_findings *out)
+{
+    char remedy[256];
+
+    if (!epoch)
+        return;
+    snprintf(remedy, sizeof remedy,
+             "%s INSERT IGNORE INTO mha4rdb.epoch (epoch, node) VALUES (%llu, 'restored');" SQL_LOGGED_AGAIN,
+             kind->for_accounts, epoch);
+    sql_finding(out, true, FINDING_RECORD_MISSING, remedy,
+                "the record of epoch %llu is no longer in this table: after its next restart this server "
+                "would need a rebuild",
+                epoch);
+}
+
+/* The grants first: who lacks one sees less of the rest. */
+static enum error_code check_all(struct adapter *adapter, struct session *session,
+                                 const struct check_request *request, struct db_findings *out,
+                                 struct error *err)
+{
+    const struct sql_check *kind = adapter->sql->check;
+    enum error_code code = sql_check_grants(adapter, session, true, out, err);
+
+    check_password(adapter->settings, out);
+    check_record(kind, request->lost_record, out);
+    if (code == ERR_OK)
+        code = check_variables(adapter, session, out, err);
+    if (code == ERR_OK)
+        code = if_allowed(adapter, session, check_replication(adapter, session, out, err), out);
+    if (code == ERR_OK)
+        code = if_allowed(adapter, session, check_log_filters(session, out, err), out);
+    if (code == ERR_OK && !request->regular)
+        code = if_allowed(adapter, session, sql_check_tables(adapter, session, out, err), out);
+    if (code == ERR_OK)
+        code = if_allowed(adapter, session, kind->start(session, request->booted_writable, out, err), out);
+    if (code == ERR_OK && request->copies && kind->copies)
+        code = if_allowed(adapter, session, kind->copies(session, out, err), out);
+    if (code == ERR_OK)
+        code = if_allowed(adapter, session, sql_check_accounts(adapter, session, true, out, err), out);
+    return code;
+}
+
+enum error_code sql_check(struct adapter *adapter, struct adapter_call *call,
+                          const struct check_request *request, struct db_findings *out, struct error *err)
+{
+    struct session *session = &adapter->sessions[LINE_CHECK];
+    const char *file = adapter->settings->password_file;
+    char password[DB_TEXT_BYTES] = "", remedy[512];
+    enum error_code code = file[0] ? password_read(file, password, sizeof password, err) : ERR_OK;
+
+    memset(out, 0, sizeof *out);
+    if (code != ERR_OK) {
+        snprintf(
+            remedy, sizeof remedy,
+            "chown root:mha4rdb %.200s; chmod 0640 %.200s   (with the password of the agent's account in it; "
+            "without that file the agent does not start again)",
+            file, file);
+        sql_finding(out, true, FINDING_PASSWORD_FILE, remedy, "%s", err->text);
+    }
+    code = sql_fresh_login(adapter, session, code == ERR_OK ? password : NULL, out, err);
+    if (code == ERR_OK && session_connected(session)) {
+        bool is_source = false;
+
+        code = request->switchover ? check_switchover(adapter, session, &is_source, out, err)
+                                   : check_all(adapter, session, request, out, err);
+        /* A switchover does not restart its source, and leaving such a server is the safe move. */
+        if (code == ERR_OK)
+            code = option_files_check(session, call, request->server, !is_source, out, err);
+    }
+    session_close(session); /* it is seldom needed: a slot less that is taken */
+    if (sql_stopped(call, err) != ERR_OK)
+        code = err->code;
+    if (code == ERR_OK)
+        sql_check_replication_login(adapter, request, out);
+    return code;
+}

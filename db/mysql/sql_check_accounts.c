@@ -1,0 +1,415 @@
+/* The preflight's look at accounts: the rights of the agent's own, those by which replicas come, and those
+ * that can write on a closed server. */
+#include <mysqld_error.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "db/mysql/connection.h"
+#include "db/mysql/sql.h"
+
+/* ---- the agent's own ---- */
+
+/* `grants` is "GRANT A, B C, D ON *.* TO ..." or "GRANT A,B ON *.* TO ..." */
+static bool granted(const char *grants, const char *name)
+{
+    const char *end = strstr(grants, " ON *.*");
+    size_t length = strlen(name);
+
+    if (!end)
+        return false;
+    for (const char *at = strstr(grants, name); at && at < end; at = strstr(at + 1, name)) {
+        bool begins =
+            at >= grants + 2 &&
+            (at[-1] == ',' || (at[-1] == ' ' && (at[-2] == ',' || at == grants + strlen("GRANT "))));
+        if (begins && (at[length] == ',' || at + length == end))
+            return true;
+    }
+    return false;
+}
+
+#define RIGHTS_MAX 16
+
+struct grants {
+    const struct sql_right *rights;
+    bool held[RIGHTS_MAX];
+    bool all, own_schema;
+};
+
+static void note_grant(void *context, MYSQL_ROW row)
+{
+    struct grants *grants = context;
+    const char *text = row[0] ? row[0] : "";
+
+    grants->all = grants->all || granted(text, "ALL PRIVILEGES");
+    grants->own_schema = grants->own_schema || strstr(text, "GRANT ALL PRIVILEGES ON `mha4rdb`.* ");
+    for (unsigned i = 0; i < RIGHTS_MAX && grants->rights[i].names[0]; i++)
+        for (unsigned j = 0; j < 2 && grants->rights[i].names[j]; j++)
+            grants->held[i] = grants->held[i] || granted(text, grants->rights[i].names[j]);
+}
+
+void sql_check_refused(struct adapter *adapter, const struct session *session, struct db_findings *out)
+{
+    const struct db_settings *settings = adapter->settings;
+    const char *user = settings->user, *file = settings->password_file;
+    char remedy[512];
+
+    if (session->last_errno == ER_USER_LIMIT_REACHED)
+        snprintf(remedy, sizeof remedy,
+                 "%s ALTER USER `%.60s`@localhost WITH MAX_USER_CONNECTIONS 0 MAX_CONNECTIONS_PER_HOUR 0 "
+                 "MAX_QUERIES_PER_HOUR 0 MAX_UPDATES_PER_HOUR 0;" SQL_LOGGED_AGAIN,
+                 adapter->sql->check->for_accounts, user);
+    else
+        snprintf(
+            remedy, sizeof remedy,
+            "%s CREATE USER IF NOT EXISTS `%.60s`@localhost IDENTIFIED BY ...; ALTER USER `%.60s`@localhost "
+            "IDENTIFIED BY ... "
+            "REQUIRE NONE PASSWORD EXPIRE NEVER ACCOUNT UNLOCK;" SQL_LOGGED_AGAIN
+            "   (the password in %.100s; or write the account's there)",
+            adapter->sql->check->for_accounts, user, user, file[0] ? file : "password_file of agent.conf");
+    sql_finding(out, true, FINDING_ACCOUNT_REFUSED, remedy,
+                "the server refuses the agent's account %.60s@localhost (error %u): %s", user,
+                session->last_errno, session->refusal);
+}
+
+static bool is_needed(const struct sql_right *right, const struct db_settings *settings, bool all)
+{
+    return right->needed == FOR_NODES_ACCOUNTS ? db_accounts_per_node(settings)
+                                               : all || right->needed != FOR_REBUILDS;
+}
+
+enum error_code sql_check_grants(struct adapter *adapter, struct session *session, bool all,
+                                 struct db_findings *out, struct error *err)
+{
+    const char *user = adapter->settings->user;
+    const struct sql_check *kind = adapter->sql->check;
+    struct grants grants = {.rights = kind->rights};
+    char remedy[512];
+    enum error_code code =
+        session_ask_rows(session, STATEMENT_CHECK_GRANTS, NO_ARGUMENTS, note_grant, &grants, err);
+
+    if (code != ERR_OK || grants.all)
+        return code;
+    for (unsigned i = 0; i < RIGHTS_MAX && grants.rights[i].names[0]; i++) {
+        const struct sql_right *right = &grants.rights[i];
+        if (grants.held[i] || !is_needed(right, adapter->settings, all))
+            continue;
+        snprintf(remedy, sizeof remedy, "%s GRANT %s ON *.* TO `%.100s`@localhost;" SQL_LOGGED_AGAIN,
+                 kind->for_accounts, right->names[0], user);
+        sql_finding(out, right->needed != FOR_REBUILDS, FINDING_RIGHT_MISSING, remedy,
+                    "the agent's account lacks %s, %s", right->names[0], right->what_for);
+    }
+    if (!grants.own_schema) {
+        snprintf(remedy, sizeof remedy, "%s GRANT ALL ON mha4rdb.* TO `%.100s`@localhost;" SQL_LOGGED_AGAIN,
+                 kind->for_accounts, user);
+        sql_finding(out, true, FINDING_SCHEMA_MISSING, remedy,
+                    "the agent's account has no schema mha4rdb to write its epoch records in");
+    }
+    return ERR_OK;
+}
+
+/* ---- those of others ---- */
+
+/* "'user'@'host'" is of `user`. */
+static bool grantee_is(const char *grantee, const char *user)
+{
+    size_t length = strlen(user);
+
+    return grantee[0] == '\'' && strncmp(grantee + 1, user, length) == 0 &&
+           strncmp(grantee + 1 + length, "'@", 2) == 0;
+}
+
+struct namesake {
+    const char *user;
+    char host[256]; /* "": there is none */
+};
+
+static void note_namesake(void *context, MYSQL_ROW row)
+{
+    struct namesake *namesake = context;
+
+    if (row[0] && row[1] && strcmp(row[0], namesake->user) == 0)
+        snprintf(namesake->host, sizeof namesake->host, "%s", row[1]);
+}
+
+/* The host part of the other replication accounts; rather that of who stands by, which all hosts use. */
+struct sibling {
+    const struct db_settings *settings;
+    char host[256];
+    bool of_standby;
+};
+
+static void note_sibling(void *context, MYSQL_ROW row)
+{
+    struct sibling *sibling = context;
+    char node[DB_NODE_BYTES];
+
+    if (sibling->of_standby || !row[0] || !row[1] ||
+        !db_replication_node(sibling->settings, row[0], node, sizeof node))
+        return;
+    sibling->of_standby = strcmp(node, DB_STANDBY_NAME) == 0;
+    snprintf(sibling->host, sizeof sibling->host, "%s", row[1]);
+}
+
+/* One that is there and lacks the right gets it: replicas would go on logging in as that, and not as another
+ * one for all hosts. IF NOT EXISTS: where the server was closed in between, all of it is pasted again. */
+static enum error_code require_account(struct session *session, const struct db_settings *settings,
+                                       const struct sql_check *kind, const char *user, const char *what_for,
+                                       struct db_findings *out, struct error *err)
+{
+    struct namesake namesake = {.user = user};
+    struct sibling sibling = {.settings = settings, .host = "%"};
+    char remedy[512], prefix[DB_TEXT_BYTES];
+    enum error_code code = session_ask_rows(session, STATEMENT_REPLICATION_ACCOUNTS, ARGUMENTS(user),
+                                            note_namesake, &namesake, err);
+
+    db_replication_prefix(settings, prefix, sizeof prefix);
+    if (code == ERR_OK && db_accounts_per_node(settings))
+        code = session_ask_rows(session, STATEMENT_REPLICATION_ACCOUNTS, ARGUMENTS(prefix), note_sibling,
+                                &sibling, err);
+    if (code != ERR_OK)
+        return code;
+    if (namesake.host[0])
+        snprintf(remedy, sizeof remedy, "%s GRANT %s ON *.* TO `%.80s`@`%.120s`;" SQL_LOGGED_AGAIN "   (%s)",
+                 kind->for_accounts, kind->replica_grants, user, namesake.host, kind->replica_remedy);
+    else
+        snprintf(remedy, sizeof remedy,
+                 "%s CREATE USER IF NOT EXISTS `%.80s`@'%.60s' IDENTIFIED BY ...; GRANT %s ON *.* TO "
+                 "`%.80s`@'%.60s';" SQL_LOGGED_AGAIN "   (%s)",
+                 kind->for_accounts, user, sibling.host, kind->replica_grants, user, sibling.host,
+                 kind->replica_remedy);
+    sql_finding(out, true, FINDING_REPLICATION_ACCOUNT_MISSING, remedy,
+                "no account %.80s with %s is seen: %s", user, kind->replica_right, what_for);
+    return ERR_OK;
+}
+
+/* Whose copy comes from here logs in as who stands by, whatever else it has. */
+static void require_donor_right(const struct sql_check *kind, const struct sql_donor_right *right,
+                                const char *grantee, struct db_findings *out)
+{
+    char remedy[512];
+
+    snprintf(remedy, sizeof remedy, "%s GRANT %s ON *.* TO %.200s;" SQL_LOGGED_AGAIN "   (on every server)",
+             kind->for_accounts, right->name, grantee);
+    sql_finding(out, false, FINDING_DONOR_RIGHT_MISSING, remedy, "%.120s lacks %s: %s", grantee, right->name,
+                right->problem);
+}
+
+static bool holds_any(const char *held, const char *const *rights)
+{
+    while (*rights && !strstr(held, *rights))
+        rights++;
+    return *rights != NULL;
+}
+
+#define DONOR_RIGHTS_MAX 2
+
+struct accounts {
+    const struct sql_check *kind;
+    const struct db_settings *settings;
+    bool all;
+    char own[DB_TEXT_BYTES], standby[DB_TEXT_BYTES];
+    bool own_seen, standby_seen;
+    bool donor_held[DONOR_RIGHTS_MAX];
+    char standby_grantee[256]; /* as the server writes it */
+    char administrator[256];   /* likewise: the first that can give back what is revoked from others; "" */
+    struct db_findings *out;
+};
+
+/* The server's own administrators are named to nobody: they are to have all rights, and nobody could give
+ * them back. Of those that log in from elsewhere one is left, too, where there is no other. */
+static void look_at_writer(struct accounts *accounts, const char *grantee, const char *held,
+                           const char *administrator, bool replicates)
+{
+    const struct sql_check *kind = accounts->kind;
+    char remedy[512];
+
+    if (administrator[0] != '0' && !accounts->administrator[0])
+        snprintf(accounts->administrator, sizeof accounts->administrator, "%s", grantee);
+    if (administrator[0] == '2')
+        return;
+    if (!accounts->administrator[0] || strcmp(accounts->administrator, grantee) == 0)
+        snprintf(
+            remedy, sizeof remedy,
+            "make another account for what is not administration   (and leave this one its rights: nobody "
+            "could give them back)");
+    else
+        snprintf(remedy, sizeof remedy,
+                 "%s REVOKE %s ON *.* FROM %.160s;" SQL_LOGGED_AGAIN
+                 "   (on every server; %.100s can give them back); or use it for administration only",
+                 kind->for_accounts, kind->writers_revoked, grantee, accounts->administrator);
+    sql_finding(accounts->out, replicates, FINDING_ACCOUNT_WRITES, remedy, "%.120s (%.80s) %s", grantee, held,
+                kind->writers_problem);
+}
+
+static void look_at_account(void *context, MYSQL_ROW row)
+{
+    struct accounts *accounts = context;
+    const struct sql_check *kind = accounts->kind;
+    const char *grantee = row[0] ? row[0] : "", *held = row[1] ? row[1] : "";
+    bool own = grantee_is(grantee, accounts->own), standby = grantee_is(grantee, accounts->standby);
+
+    if (strstr(held, kind->replica_right)) {
+        accounts->own_seen = accounts->own_seen || own;
+        accounts->standby_seen = accounts->standby_seen || standby;
+        if (standby)
+            snprintf(accounts->standby_grantee, sizeof accounts->standby_grantee, "%s", grantee);
+        for (unsigned i = 0; standby && i < DONOR_RIGHTS_MAX && kind->donor_rights[i].name; i++)
+            accounts->donor_held[i] = accounts->donor_held[i] || strstr(held, kind->donor_rights[i].name);
+    }
+    if (!accounts->all || !holds_any(held, kind->writers_rights) ||
+        grantee_is(grantee, accounts->settings->user))
+        return;
+    look_at_writer(accounts, grantee, held, row[2] ? row[2] : "0", own || standby);
+}
+
+struct standby_lock {
+    const struct sql_check *kind;
+    const char *user;
+    struct db_findings *out;
+};
+
+static void look_at_lock(void *context, MYSQL_ROW row)
+{
+    const struct standby_lock *lock = context;
+    char remedy[512];
+
+    if (!row[0] || strcmp(row[0], lock->user) != 0 || !sql_truth(row[2]))
+        return;
+    snprintf(remedy, sizeof remedy,
+             "%s ALTER USER `%.100s`@`%.100s` ACCOUNT UNLOCK;" SQL_LOGGED_AGAIN "   (on every server)",
+             lock->kind->for_accounts, lock->user, row[1] ? row[1] : "%");
+    sql_finding(lock->out, true, FINDING_STANDBY_LOCKED, remedy,
+                "the account %.80s is locked: who stands by cannot replicate from here", lock->user);
+}
+
+struct expiring {
+    const struct db_settings *settings;
+    char accounts[320]; /* as many as there is room for: the next look names the others */
+};
+
+static void add_expiring(void *context, MYSQL_ROW row)
+{
+    struct expiring *expiring = context;
+    const struct db_settings *settings = expiring->settings;
+    char node[DB_NODE_BYTES], account[160];
+    size_t used = strlen(expiring->accounts);
+
+    if (!row[0] || !row[1] ||
+        (strcmp(row[0], settings->user) != 0 && strcmp(row[0], settings->replication_user) != 0 &&
+         !db_replication_node(settings, row[0], node, sizeof node)))
+        return;
+    snprintf(account, sizeof account, "%s`%.60s`@`%.80s`", used ? ", " : "", row[0], row[1]);
+    if (used + strlen(account) < sizeof expiring->accounts)
+        strcpy(expiring->accounts + used, account);
+}
+
+/* Sessions that are there go on, so that nothing shows until a server or a receiver starts anew. */
+static enum error_code check_expiry(struct adapter *adapter, struct session *session, struct db_findings *out,
+                                    struct error *err)
+{
+    struct expiring expiring = {.settings = adapter->settings};
+    char remedy[512];
+    enum error_code code =
+        session_ask_rows(session, STATEMENT_CHECK_EXPIRY, NO_ARGUMENTS, add_expiring, &expiring, err);
+
+    if (code != ERR_OK || !expiring.accounts[0])
+        return code;
+    snprintf(remedy, sizeof remedy,
+             "%s ALTER USER %s PASSWORD EXPIRE NEVER;" SQL_LOGGED_AGAIN "   (on every server)",
+             adapter->sql->check->for_accounts, expiring.accounts);
+    sql_finding(out, false, FINDING_PASSWORDS_EXPIRE, remedy,
+                "passwords of the cluster's accounts expire (by their own lifetime, or "
+                "default_password_lifetime), and logins fail on that day");
+    return ERR_OK;
+}
+
+enum error_code sql_check_accounts(struct adapter *adapter, struct session *session, bool all,
+                                   struct db_findings *out, struct error *err)
+{
+    const struct db_settings *settings = adapter->settings;
+    struct accounts accounts = {.kind = adapter->sql->check, .settings = settings, .all = all, .out = out};
+    struct standby_lock lock = {.kind = accounts.kind, .user = accounts.standby, .out = out};
+    enum error_code code;
+
+    db_replication_user(settings, settings->node, accounts.own, sizeof accounts.own);
+    db_replication_user(settings, DB_STANDBY_NAME, accounts.standby, sizeof accounts.standby);
+    /* The agent locks and unlocks the nodes' accounts as it needs to; that of those who stand by never. This
+     * comes first, as it is refused to who may not see accounts: the next question would just say less. */
+    code = session_ask_rows(session, STATEMENT_REPLICATION_ACCOUNTS, ARGUMENTS(accounts.standby),
+                            look_at_lock, &lock, err);
+    if (code == ERR_OK)
+        code = session_ask_rows(session, STATEMENT_CHECK_ACCOUNTS, NO_ARGUMENTS, look_at_account, &accounts,
+                                err);
+    if (code != ERR_OK)
+        return code;
+    if (!accounts.own_seen)
+        code =
+            require_account(session, settings, accounts.kind, accounts.own,
+                            "this node could not replicate from a server with the same accounts", out, err);
+    for (unsigned i = 0; i < DONOR_RIGHTS_MAX && accounts.kind->donor_rights[i].name; i++)
+        if (all && accounts.standby_seen && !accounts.donor_held[i])
+            require_donor_right(accounts.kind, &accounts.kind->donor_rights[i], accounts.standby_grantee,
+                                out);
+    if (code == ERR_OK && db_accounts_per_node(settings) && !accounts.standby_seen)
+        code = require_account(session, settings, accounts.kind, accounts.standby,
+                               "a node whose acknowledgements must not count could not replicate", out, err);
+    return code == ERR_OK && all ? check_expiry(adapter, session, out, err) : code;
+}
+
+/* ---- logging in ---- */
+
+#define LOGIN_TIMEOUT_S 2u
+
+/* false: that server has no TLS, and it is demanded: any other account gets no further. */
+static bool check_login(const struct adapter *adapter, const char *host, unsigned port, const char *user,
+                        const char *remedy, struct db_findings *out)
+{
+    const struct db_settings *settings = adapter->settings;
+    MYSQL *mysql = connection_new(LOGIN_TIMEOUT_S, LOGIN_TIMEOUT_S);
+    struct error err;
+    enum error_code code;
+
+    if (!mysql)
+        return true;
+    code = connection_as_replica(mysql, settings, host, port, user, &err);
+    if (code == ERR_REFUSED)
+        sql_finding(out, true, FINDING_REPLICATION_TLS, adapter->sql->check->offer_tls, "%s", err.text);
+    else if (code != ERR_OK && !connection_is_locked_out(mysql) &&
+             connection_needs_tls(settings, host, port, user, LOGIN_TIMEOUT_S))
+        sql_finding(out, true, FINDING_REPLICATION_NEEDS_TLS,
+                    "in agent.conf, database: replication_tls = true;   (on every node, and a restart of "
+                    "mha4rdb-agent, in mhactl pause)",
+                    "%.60s:%u lets %.60s in by TLS alone, and replication_tls is false here", host, port,
+                    user);
+    else if (code != ERR_OK && !connection_is_locked_out(mysql)) {
+        char both[512];
+
+        snprintf(both, sizeof both, "%s%s", remedy, connection_tls_note(mysql));
+        sql_finding(out, true, FINDING_REPLICATION_LOGIN, both,
+                    "replicas cannot log in to %.60s:%u as %.60s: %.100s", host, port, user, err.text);
+    }
+    mysql_close(mysql);
+    return code != ERR_REFUSED;
+}
+
+void sql_check_replication_login(struct adapter *adapter, const struct check_request *request,
+                                 struct db_findings *out)
+{
+    static const char here[] =
+        "compare replication_user, replication_password_file, host and port in agent.conf "
+        "with the account and bind_address";
+    static const char there[] = "compare the account on that server, its password and its host part, with "
+                                "replication_user and replication_password_file here";
+    const struct db_settings *settings = adapter->settings;
+    char own[DB_TEXT_BYTES], standby[DB_TEXT_BYTES];
+
+    db_replication_user(settings, settings->node, own, sizeof own);
+    db_replication_user(settings, DB_STANDBY_NAME, standby, sizeof standby);
+    if (!request->switchover)
+        check_login(adapter, settings->host, settings->port, own, here, out);
+    if (!request->source_host[0])
+        return;
+    if (check_login(adapter, request->source_host, request->source_port, own, there, out) &&
+        strcmp(own, standby) != 0)
+        check_login(adapter, request->source_host, request->source_port, standby, there, out);
+}

@@ -1,0 +1,118 @@
+/* Applying what was received. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "db/mysql/sql.h"
+
+#define DRAIN_SLICE_S "0.05"
+/* An applier that is not done after that is asked whether a client holds it up. */
+#define HELD_US 500000
+#define END_CLIENTS_US 1000000
+
+/* The receiver must stand still. It may have stopped within a transaction: then the places never meet. */
+bool sql_applied_to_the_end(struct adapter *adapter, const struct group_status *status)
+{
+    return atomic_load(&adapter->numbers_since_us) && !status->receiver_runs && status->applying &&
+           strstr(status->applier_state, "has read all relay log") && status->applied_log_position &&
+           status->applied_log_position == status->log_position &&
+           strcmp(status->applied_log_file, status->log_file) == 0;
+}
+
+/* All that it received is applied. */
+enum error_code sql_is_drained(struct adapter *adapter, struct session *session,
+                               const struct group_status *status, bool *out, struct error *err)
+{
+    struct position executed, received;
+    enum error_code code = adapter->sql->executed(session, &executed, err);
+
+    *out = false;
+    if (code != ERR_OK)
+        return code;
+    if (!position_parse(status->received, &received))
+        return error_set(err, ERR_REFUSED, "what was received is no position: %.200s", status->received);
+    *out = position_contains(&executed, &received) || sql_applied_to_the_end(adapter, status);
+    return ERR_OK;
+}
+
+/* In slices, so that a newer request is not kept waiting. */
+enum error_code sql_drain_until(struct adapter *adapter, struct session *session, struct adapter_call *call,
+                                uint64_t deadline_us, struct error *err)
+{
+    for (;;) {
+        struct group_status status;
+        bool drained = false;
+        char waited[32];
+        enum error_code code = sql_replica_status(session, &status, err);
+
+        if (code == ERR_OK)
+            code = sql_is_drained(adapter, session, &status, &drained, err);
+        if (code != ERR_OK || drained || !status.configured)
+            return code;
+        code = sql_stopped(call, err);
+        if (code != ERR_OK)
+            return code;
+        if (!status.applying)
+            return error_set(err, ERR_REFUSED, "what was received cannot be applied: %s (%u)",
+                             status.applier_errno ? status.applier_error : "the applier is stopped",
+                             status.applier_errno);
+        if (clock_now_us() >= deadline_us)
+            return error_set(err, ERR_TIMEOUT, "what was received is not applied yet (received %.200s)",
+                             status.received);
+        code = session_ask_text(session, STATEMENT_WAIT_APPLIED, ARGUMENTS(status.received, DRAIN_SLICE_S),
+                                waited, sizeof waited, err);
+        if (code != ERR_OK)
+            return code;
+    }
+}
+
+/* Clients of a replica read, and can hold the applier up for hours by it: a backup (FLUSH TABLES WITH READ
+ * LOCK), a dump (LOCK TABLES), an open SELECT ... FOR SHARE. Who is drained is to be the primary, and the
+ * service waits for that: they are ended. */
+static enum error_code free_applier(struct adapter *adapter, struct session *session, struct error *err)
+{
+    uint64_t held;
+    enum error_code code = session_ask_number(session, STATEMENT_APPLIER_HELD, NO_ARGUMENTS, &held, err);
+
+    if (code != ERR_OK || held == 0)
+        return code;
+    log_warning("the applier waits for a lock of a client's: all clients' sessions are ended");
+    code = sql_end_sessions(adapter, session, VICTIMS_CLIENTS, clock_now_us() + END_CLIENTS_US, NULL, err);
+    return code == ERR_TIMEOUT ? ERR_OK : code;
+}
+
+enum error_code sql_end_delay(struct adapter *adapter, struct session *session, struct error *err)
+{
+    struct group_status status;
+    bool drained = false;
+    enum error_code code = sql_replica_status(session, &status, err);
+
+    if (code != ERR_OK || !status.configured || !status.delay_s || status.receiver_runs)
+        return code;
+    code = sql_is_drained(adapter, session, &status, &drained, err);
+    if (code != ERR_OK || drained)
+        return code;
+    log_notice("its applier is to stay %llu s behind: that ends, for what was received is needed now",
+               (unsigned long long)status.delay_s);
+    return sql_apply_relay_log(adapter, session, err);
+}
+
+enum error_code sql_drain(struct adapter *adapter, struct adapter_call *call, struct error *err)
+{
+    struct session *session;
+    enum error_code code = sql_ops(adapter, &session, err);
+
+    if (code == ERR_OK)
+        code = sql_end_delay(adapter, session, err);
+    while (code == ERR_OK) {
+        uint64_t until_us = clock_now_us() + HELD_US;
+        if (until_us > call->deadline_us)
+            until_us = call->deadline_us;
+        code = sql_drain_until(adapter, session, call, until_us, err);
+        if (code != ERR_TIMEOUT || clock_now_us() >= call->deadline_us)
+            return code;
+        code = free_applier(adapter, session, err);
+    }
+    return code;
+}

@@ -1,0 +1,113 @@
+/* A login as a program makes it that starts now: what the sessions that are there already do not show. */
+#include <mysqld_error.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "db/mysql/connection.h"
+#include "db/mysql/sql.h"
+
+#define DIAL_S 2u
+
+/* ---- the agent's own account ---- */
+
+enum error_code sql_fresh_login(struct adapter *adapter, struct session *session, const char *password,
+                                struct db_findings *out, struct error *err)
+{
+    enum error_code code;
+
+    session_close(session);
+    session->password = password;
+    code = session_connect(session, err);
+    session->password = NULL; /* it is the caller's */
+    /* a limit of the account's own does not pass, as a full server does */
+    if ((code != ERR_REFUSED || !session->last_errno) && session->last_errno != ER_USER_LIMIT_REACHED)
+        return code;
+    sql_check_refused(adapter, session, out);
+    return ERR_OK;
+}
+
+enum error_code sql_login(struct adapter *adapter, const char *password, struct error *err)
+{
+    struct session *session = &adapter->sessions[LINE_LOGIN];
+    struct db_findings *findings = &adapter->login_findings;
+    enum error_code code;
+
+    memset(findings, 0, sizeof *findings);
+    code = sql_fresh_login(adapter, session, password, findings, err);
+    if (code == ERR_OK && session_connected(session))
+        code = sql_check_grants(adapter, session, false, findings, err);
+    session_close(session);
+    for (unsigned i = 0; code == ERR_OK && i < findings->count; i++)
+        if (findings->items[i].fatal)
+            code = error_set(err, ERR_REFUSED, "%s; the way out: %s", findings->items[i].problem,
+                             findings->items[i].remedy);
+    return code;
+}
+
+/* ---- the replicas' ---- */
+
+static enum error_code refuse(const struct adapter *adapter, const char *where, const char *user,
+                              MYSQL *mysql, bool needs_tls, struct error *err)
+{
+    unsigned number = mysql_errno(mysql);
+
+    if (number == ER_HOST_IS_BLOCKED)
+        return error_set(
+            err, ERR_REFUSED,
+            "%s refuses this host after too many connect errors (error %u), and replicas with it; "
+            "the way out, there: %s",
+            where, number, adapter->sql->check->unblock_hosts);
+    if (needs_tls)
+        return error_set(err, ERR_REFUSED,
+                         "%s lets the replicas' account %.80s in by TLS alone (error %u), and "
+                         "replication_tls is false here: "
+                         "no replica can make a new connection; the way out: replication_tls = true on "
+                         "all nodes, in the group database of agent.conf, and a restart of their agents",
+                         where, user, number);
+    return error_set(err, ERR_REFUSED,
+                     "%s refuses the replicas' account %.80s (error %u: %.120s); compare that account there "
+                     "(SHOW CREATE USER) with %.200s%s",
+                     where, user, number, mysql_error(mysql), adapter->settings->replication_password_file,
+                     connection_tls_note(mysql));
+}
+
+/* ERR_REFUSED: that server answers, but not to this account. One that is locked is so on purpose: the
+ * acknowledgements of its node do not count there now. */
+static enum error_code try_as(const struct adapter *adapter, const char *host, unsigned port,
+                              const char *user, struct error *err)
+{
+    MYSQL *mysql = connection_new(DIAL_S, DIAL_S);
+    char where[DB_TEXT_BYTES + 16];
+    enum error_code code;
+    unsigned number;
+
+    if (!mysql)
+        return ERR_OK;
+    code = connection_as_replica(mysql, adapter->settings, host, port, user, err);
+    number = mysql_errno(mysql);
+    snprintf(where, sizeof where, "%.200s:%u", host, port);
+    /* ERR_REFUSED stays: no TLS, which is demanded, say */
+    if (code == ERR_IO && (session_answer_to_login(number) != ERR_REFUSED || connection_is_locked_out(mysql)))
+        code = ERR_OK;
+    else if (code == ERR_IO)
+        code = refuse(adapter, where, user, mysql,
+                      connection_needs_tls(adapter->settings, host, port, user, DIAL_S), err);
+    mysql_close(mysql);
+    return code;
+}
+
+enum error_code sql_login_as_replica(struct adapter *adapter, const char *host, unsigned port,
+                                     bool standing_by, struct error *err)
+{
+    const struct db_settings *settings = adapter->settings;
+    char own[DB_TEXT_BYTES], standby[DB_TEXT_BYTES];
+    enum error_code code = ERR_OK;
+
+    db_replication_user(settings, settings->node, own, sizeof own);
+    db_replication_user(settings, DB_STANDBY_NAME, standby, sizeof standby);
+    if (!standing_by)
+        code = try_as(adapter, host, port, own, err);
+    return code == ERR_OK && (standing_by || strcmp(own, standby) != 0)
+               ? try_as(adapter, host, port, standby, err)
+               : code;
+}

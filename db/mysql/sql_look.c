@@ -1,0 +1,194 @@
+/* The parts of a look at the server that both kinds have. */
+#include <mysqld_error.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "db/mysql/sql.h"
+
+/* A dump locks our tables too, for a moment. */
+#define PROBE_LOCKED_US 2000000
+
+/* InnoDB under which the file system has become read-only says "error 168" (1030), until it ends the server
+ * (tried on 10.11). */
+bool sql_judge_refused_write(const struct session *session, struct db_view *view, const struct error *err)
+{
+    switch (session->last_errno) {
+    case 3: /* EE_WRITE, of the server's own files */
+    case ER_GET_ERRNO:
+    case ER_ERROR_ON_WRITE:
+    case ER_OPEN_AS_READONLY:
+        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_READ_ONLY_FILES;
+        break;
+    case SESSION_ERRNO_DISK_FULL:
+    case ER_RECORD_FILE_FULL:
+        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL;
+        break;
+    case ER_OPTION_PREVENTS_STATEMENT: /* closed while we looked */
+        return true;
+    default:
+        return false;
+    }
+    if (strstr(err->text, "No space left") || strstr(err->text, "error 28"))
+        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL;
+    view->write_refused = true;
+    snprintf(view->trouble, sizeof view->trouble, "%s", err->text);
+    return true;
+}
+
+struct semi_sync_reading {
+    const struct sql_status_names *names;
+    struct semi_sync_status *status;
+};
+
+static void read_semi_sync(void *context, MYSQL_ROW row)
+{
+    const struct semi_sync_reading *reading = context;
+    const struct sql_status_names *names = reading->names;
+    struct semi_sync_status *status = reading->status;
+
+    if (!row[0] || !row[1])
+        return;
+    if (strcasecmp(row[0], names->source_on) == 0)
+        status->source_on = sql_truth(row[1]);
+    else if (strcasecmp(row[0], names->replica_on) == 0)
+        status->replica_on = sql_truth(row[1]);
+    else if (strcasecmp(row[0], names->waiting) == 0)
+        status->waiting = (unsigned)strtoul(row[1], NULL, 10);
+    else if (strcasecmp(row[0], names->clients) == 0)
+        status->clients = (unsigned)strtoul(row[1], NULL, 10);
+    else if (names->sent && strcasecmp(row[0], names->sent) == 0)
+        status->sent = strtoull(row[1], NULL, 10);
+    else if (strcasecmp(row[0], names->acknowledged) == 0)
+        status->acknowledged = strtoull(row[1], NULL, 10);
+    else if (names->let_go && strcasecmp(row[0], names->let_go) == 0)
+        status->let_go = strtoull(row[1], NULL, 10);
+    else if (names->redo_log && strcasecmp(row[0], names->redo_log) == 0)
+        status->redo_off = !sql_truth(row[1]);
+    else if (names->resets && strcasecmp(row[0], names->resets) == 0)
+        status->resets = strtoull(row[1], NULL, 10);
+}
+
+enum error_code sql_semi_sync_status(const struct sql_status_names *names, struct session *session,
+                                     struct semi_sync_status *out, struct error *err)
+{
+    struct semi_sync_reading reading = {.names = names, .status = out};
+
+    *out = (struct semi_sync_status){0};
+    return session_ask_rows(session, STATEMENT_SEMI_SYNC_STATUS, NO_ARGUMENTS, read_semi_sync, &reading, err);
+}
+
+enum error_code sql_look_for_schemas(struct session *session, struct db_view *view, struct error *err)
+{
+    uint64_t schemas;
+    enum error_code code = session_ask_number(session, STATEMENT_USER_SCHEMAS, NO_ARGUMENTS, &schemas, err);
+
+    view->empty = code == ERR_OK && schemas == 0;
+    return code;
+}
+
+enum error_code sql_connect_probe(struct adapter *adapter, struct error *err)
+{
+    struct session *session = &adapter->sessions[LINE_PROBE];
+
+    if (!session_connected(session)) /* it may be another start of the server */
+        adapter->tables = (struct sql_tables){.epoch_known = false};
+    return session_connect(session, err);
+}
+
+enum error_code sql_ask_table(struct session *session, enum statement statement, bool known,
+                              session_visit visit, void *context, struct error *err)
+{
+    enum error_code code = session_ask_rows(session, statement, NO_ARGUMENTS, visit, context, err);
+    uint64_t pause_us = 1000;
+
+    for (int again = known ? 1 : 8; again > 0 && code == ERR_TIMEOUT; again--) {
+        sql_pause_longer(&pause_us);
+        code = session_ask_rows(session, statement, NO_ARGUMENTS, visit, context, err);
+    }
+    return code;
+}
+
+enum error_code sql_table_unseen(const char *table, struct db_view *view, struct error *err)
+{
+    view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+    error_prefix(err, "mha4rdb.%s cannot be read", table);
+    return err->code = ERR_BUSY;
+}
+
+static void read_records(void *context, MYSQL_ROW row)
+{
+    struct sql_tables *tables = context;
+
+    tables->written_epoch = row[0] ? strtoull(row[0], NULL, 10) : 0;
+    tables->older_data = sql_truth(row[1]);
+    snprintf(tables->record_author, sizeof tables->record_author, "%s", row[2] ? row[2] : "");
+}
+
+enum error_code sql_look_at_epoch(struct adapter *adapter, struct session *session, struct db_view *view,
+                                  struct error *err)
+{
+    struct sql_tables *tables = &adapter->tables;
+    uint64_t schemas = 0;
+    enum error_code code =
+        sql_ask_table(session, STATEMENT_RECORDS, tables->epoch_known, read_records, tables, err);
+
+    if (code == ERR_TIMEOUT && !tables->epoch_known)
+        return sql_table_unseen("epoch", view, err);
+    if (code == ERR_REFUSED && sql_table_missing(session))
+        tables->written_epoch = 0;
+    else if (code != ERR_OK && code != ERR_TIMEOUT)
+        return code;
+    tables->epoch_known = true;
+    view->written_epoch = tables->written_epoch;
+    view->foreign = view->written_epoch == 0;
+    if (!view->foreign)
+        strcpy(view->record_author, tables->record_author);
+    /* Who follows it is told before the first record is written, which notes it. */
+    code = view->foreign ? session_ask_number(session, STATEMENT_USER_SCHEMAS, NO_ARGUMENTS, &schemas, err)
+                         : ERR_OK;
+    view->older_data = view->foreign ? schemas > 0 : tables->older_data;
+    return code;
+}
+
+enum error_code sql_send_probe(struct adapter *adapter, struct session *session, struct error *err)
+{
+    char now[32], since[32], logged[32];
+
+    snprintf(now, sizeof now, "%llu", (unsigned long long)clock_now_us());
+    snprintf(since, sizeof since, "%llu", (unsigned long long)atomic_load(&adapter->numbers_since_us));
+    snprintf(logged, sizeof logged, "%llu", (unsigned long long)atomic_load(&adapter->noted_logged));
+    return session_send(session, STATEMENT_PROBE_WRITE, ARGUMENTS(now, since, logged), err);
+}
+
+enum error_code sql_finish_probe(struct adapter *adapter, struct session *session, struct db_view *view,
+                                 struct error *err)
+{
+    enum error_code code = session_finish(session, STATEMENT_PROBE_WRITE, err);
+
+    if (code != ERR_TIMEOUT)
+        adapter->probe_locked_us = 0;
+    if (code == ERR_OK || sql_table_missing(session))
+        return ERR_OK;
+    return code == ERR_REFUSED && sql_judge_refused_write(session, view, err) ? ERR_OK : code;
+}
+
+void sql_judge_held_write(struct adapter *adapter, bool server_wide, const char *words, struct db_view *view)
+{
+    if (server_wide) {
+        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD;
+        snprintf(view->trouble, sizeof view->trouble, "writes are held up by a lock on the whole server (%s)",
+                 words);
+        return;
+    }
+    if (!adapter->probe_locked_us)
+        adapter->probe_locked_us = clock_now_us();
+    if (clock_now_us() < adapter->probe_locked_us + PROBE_LOCKED_US)
+        return;
+    view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+    snprintf(view->trouble, sizeof view->trouble,
+             "a session has locked mha4rdb.probe (%s), so the agent cannot test whether the server writes; "
+             "SHOW FULL PROCESSLIST lists the sessions",
+             words);
+}

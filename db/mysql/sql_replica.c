@@ -1,0 +1,251 @@
+/* What SHOW REPLICA STATUS says. */
+#include <mysqld_error.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "db/mysql/sql.h"
+
+/* A column has one name or another, by the server. */
+static void copy_column(MYSQL_RES *result, MYSQL_ROW row, const char *name, const char *other, char *out,
+                        size_t size)
+{
+    MYSQL_FIELD *fields = mysql_fetch_fields(result);
+
+    out[0] = '\0';
+    for (unsigned i = 0; i < mysql_num_fields(result); i++)
+        if ((strcmp(fields[i].name, name) == 0 || (other && strcmp(fields[i].name, other) == 0)) && row[i])
+            snprintf(out, size, "%s", row[i]);
+}
+
+static unsigned long long number_column(MYSQL_RES *result, MYSQL_ROW row, const char *name, const char *other)
+{
+    char text[32];
+
+    copy_column(result, row, name, other, text, sizeof text);
+    return strtoull(text, NULL, 10);
+}
+
+/* The numbers of errors that one of the servers alone has are not in the other's header. */
+Mha__DbTrouble sql_receiver_trouble(unsigned number, const char *text)
+{
+    const char *inner = strstr(text, "(Errno: ");
+
+    static const unsigned refusals[] = {
+        1045, 1698, /* access denied: wrong password, no such account, no password given */
+        1130, 1129, /* not from this host; blocked after many failures */
+        1227, 1142,
+        1597,       /* it lacks REPLICATION SLAVE, as seen when it logs in or when it asks for the log */
+        1820, 1862, /* its password has expired */
+        3118, 4151, /* it is locked: MySQL's number, MariaDB's */
+        3159,       /* not without TLS */
+        1226,       /* its limit of connections is used up */
+    };
+
+    /* MySQL: what the source answered to a command. Without REPLICATION SLAVE that is COM_REGISTER_REPLICA
+     * (tried on 9.7). */
+    if (number == 13120 && inner)
+        number = (unsigned)strtoul(inner + strlen("(Errno: "), NULL, 10);
+    for (size_t i = 0; i < sizeof refusals / sizeof refusals[0]; i++)
+        if (number == refusals[i])
+            return MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED;
+    /* "Got fatal error ... from source when reading data from binary log": the first number is MariaDB's, the
+     * other one MySQL's. Who was turned out by another replica with the same identity gets it, too. */
+    if ((number == 1236 || number == 13114) && !strstr(text, "same server_"))
+        return MHA__DB_TROUBLE__DB_TROUBLE_NOT_IN_LOG;
+    return MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS;
+}
+
+/* Servers with filters hold less than their position says; the columns of all filters begin alike. */
+static void note_filter(MYSQL_RES *result, MYSQL_ROW row, struct group_status *out)
+{
+    MYSQL_FIELD *fields = mysql_fetch_fields(result);
+
+    out->filter[0] = '\0';
+    for (unsigned i = 0; i < mysql_num_fields(result) && out->filter[0] == '\0'; i++)
+        if (strncmp(fields[i].name, "Replicate_", strlen("Replicate_")) == 0 && row[i] && row[i][0])
+            snprintf(out->filter, sizeof out->filter, "%.40s: %.80s", fields[i].name, row[i]);
+}
+
+/* Its name is "" for the one that the agent sets up. */
+static bool is_other(MYSQL_RES *result, MYSQL_ROW row, struct group_status *out)
+{
+    char name[sizeof out->other], running[32];
+
+    copy_column(result, row, "Connection_name", "Channel_Name", name, sizeof name);
+    if (name[0] == '\0')
+        return false;
+    copy_column(result, row, "Slave_IO_Running", "Replica_IO_Running", running, sizeof running);
+    if (!out->other_runs)
+        memcpy(out->other, name, sizeof name);
+    out->other_runs = out->other_runs || strcmp(running, "No") != 0;
+    return true;
+}
+
+/* "Worker 1 failed executing transaction '...' at source log ..., end_log_pos 812; Could not execute ...":
+ * the reason is what people need. */
+static void note_reason(void *context, MYSQL_ROW row)
+{
+    struct group_status *out = context;
+    const char *reason = row[1] ? strstr(row[1], "; ") : NULL;
+
+    if (!row[0] || !row[1] || !row[1][0])
+        return;
+    out->applier_errno = (unsigned)strtoul(row[0], NULL, 10);
+    snprintf(out->applier_error, sizeof out->applier_error, "%s", reason ? reason + 2 : row[1]);
+}
+
+/* MySQL's coordinator says only that a worker failed, and where to look. Whoever may not look there is left
+ * with that. */
+static void find_reason(struct session *session, struct group_status *out)
+{
+    struct error err;
+
+    if (out->applier_errno && dialect_text(STATEMENT_APPLIER_REASON, session->dialect))
+        session_ask_rows(session, STATEMENT_APPLIER_REASON, NO_ARGUMENTS, note_reason, out, &err);
+}
+
+enum error_code sql_replica_status(struct session *session, struct group_status *out, struct error *err)
+{
+    MYSQL_RES *result;
+    MYSQL_ROW row;
+    char text[64];
+    enum error_code code = session_ask(session, STATEMENT_REPLICA_STATUS, NO_ARGUMENTS, &result, err);
+
+    memset(out, 0, sizeof *out);
+    if (code != ERR_OK || !result)
+        return code;
+    while ((row = mysql_fetch_row(result))) {
+        if (is_other(result, row, out))
+            continue;
+        note_filter(result, row, out);
+        out->delay_s = number_column(result, row, "SQL_Delay", NULL);
+        copy_column(result, row, "Master_Host", "Source_Host", out->host, sizeof out->host);
+        out->configured = out->host[0] != '\0';
+        out->port = (unsigned)number_column(result, row, "Master_Port", "Source_Port");
+        copy_column(result, row, "Master_User", "Source_User", out->user, sizeof out->user);
+        copy_column(result, row, "Master_SSL_Allowed", "Source_SSL_Allowed", text, sizeof text);
+        out->tls = strcmp(text, "Yes") == 0;
+        copy_column(result, row, "Auto_Position", "Using_Gtid", text, sizeof text);
+        out->by_gtid = strcmp(text, "0") != 0 && strcmp(text, "No") != 0;
+        copy_column(result, row, "Slave_IO_Running", "Replica_IO_Running", text, sizeof text);
+        out->receiver_runs = strcmp(text, "No") != 0;
+        out->receiving = strcmp(text, "Yes") == 0;
+        copy_column(result, row, "Slave_SQL_Running", "Replica_SQL_Running", text, sizeof text);
+        out->applying = strcmp(text, "Yes") == 0;
+        copy_column(result, row, "Seconds_Behind_Master", "Seconds_Behind_Source", text, sizeof text);
+        out->has_lag = text[0] != '\0';
+        out->lag_s = strtoull(text, NULL, 10);
+        copy_column(result, row, "Gtid_IO_Pos", "Retrieved_Gtid_Set", out->received, sizeof out->received);
+        copy_column(result, row, "Relay_Log_File", NULL, out->relay_log, sizeof out->relay_log);
+        out->relay_log_position = number_column(result, row, "Relay_Log_Pos", NULL);
+        copy_column(result, row, "Master_Log_File", "Source_Log_File", out->log_file, sizeof out->log_file);
+        out->log_position = number_column(result, row, "Read_Master_Log_Pos", "Read_Source_Log_Pos");
+        out->receiver_errno = (unsigned)number_column(result, row, "Last_IO_Errno", NULL);
+        out->applier_errno = (unsigned)number_column(result, row, "Last_SQL_Errno", NULL);
+        copy_column(result, row, "Relay_Source_Log_File", NULL, out->applied_log_file,
+                    sizeof out->applied_log_file);
+        out->applied_log_position = number_column(result, row, "Exec_Source_Log_Pos", NULL);
+        copy_column(result, row, "Slave_IO_State", "Replica_IO_State", out->receiver_state,
+                    sizeof out->receiver_state);
+        copy_column(result, row, "Slave_SQL_Running_State", "Replica_SQL_Running_State", out->applier_state,
+                    sizeof out->applier_state);
+        copy_column(result, row, "Last_IO_Error", NULL, out->receiver_error, sizeof out->receiver_error);
+        copy_column(result, row, "Last_SQL_Error", NULL, out->applier_error, sizeof out->applier_error);
+    }
+    mysql_free_result(result);
+    find_reason(session, out);
+    return ERR_OK;
+}
+
+uint64_t sql_received_log(const struct group_status *replica)
+{
+    const char *number = strrchr(replica->log_file, '.');
+
+    return (number ? strtoull(number + 1, NULL, 10) << 40 : 0) + replica->log_position;
+}
+
+/* MySQL's receiver says it, and goes on to count as running (tried on 9.7); MariaDB's SHOW SLAVE STATUS hangs
+ * then, so that the doubt finds it. */
+static bool waits_for_space(const char *state)
+{
+    return strcmp(state, "Waiting for disk space") == 0;
+}
+
+enum error_code sql_refuse_other(const struct group_status *replica, const struct sql_words *words,
+                                 struct error *err)
+{
+    return error_set(
+        err, ERR_REFUSED,
+        "it replicates by another connection, '%.60s', which is not the agent's; end that once it has "
+        "applied all that it received: STOP %s%.60s%s; RESET %s%.60s%s",
+        replica->other, words->stop_other[0], replica->other, words->stop_other[1], words->reset_other[0],
+        replica->other, words->reset_other[1]);
+}
+
+/* What it stopped over may be over by now: half of an event, of a full disk, that is whole once there is room
+ * ("relay log read failure": MariaDB's number, and MySQL's since 8.0); or rows that stayed locked for longer
+ * than it tries, by a large transaction that was rolled back. */
+static bool may_go_on(unsigned number)
+{
+    return number == 1594 || number == 13121 || number == ER_LOCK_WAIT_TIMEOUT || number == ER_LOCK_DEADLOCK;
+}
+
+void sql_judge_replica(const struct group_status *replica, const struct sql_words *words,
+                       struct db_view *view)
+{
+    struct error text;
+
+    view->filtered = replica->filter[0] != '\0';
+    if (replica->other_runs) {
+        sql_refuse_other(replica, words, &text);
+        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        snprintf(view->trouble, sizeof view->trouble, "%s", text.text);
+    }
+    if (!replica->configured)
+        return;
+    view->applier_delay_s = replica->delay_s;
+    view->applier_failed = !replica->applying && replica->applier_errno;
+    view->applier_may_go_on = !replica->applying && may_go_on(replica->applier_errno);
+    if (replica->applier_errno) {
+        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED;
+        snprintf(view->trouble, sizeof view->trouble, "the applier stopped: %s (%u)", replica->applier_error,
+                 replica->applier_errno);
+    } else if (replica->receiver_errno && !replica->receiving) {
+        view->trouble_kind = sql_receiver_trouble(replica->receiver_errno, replica->receiver_error);
+        snprintf(view->trouble, sizeof view->trouble, "the receiver fails: %s (%u)", replica->receiver_error,
+                 replica->receiver_errno);
+    } else if (waits_for_space(replica->receiver_state) || waits_for_space(replica->applier_state)) {
+        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL;
+        snprintf(view->trouble, sizeof view->trouble, "its disk is full: the %s waits for space",
+                 waits_for_space(replica->receiver_state) ? "receiver" : "applier");
+    } else if (replica->receiver_runs && !replica->applying) {
+        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED;
+        snprintf(view->trouble, sizeof view->trouble, "the applier was stopped; %s", words->start_applier);
+    } else if (view->filtered) {
+        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        snprintf(
+            view->trouble, sizeof view->trouble,
+            "it drops a part of what it replicates (%s): it does not count as holding anything; see `mhactl "
+            "check`",
+            replica->filter);
+    } else if (replica->delay_s) {
+        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        snprintf(view->trouble, sizeof view->trouble,
+                 "its applier stays %llu s behind on purpose: before it could take over, it would apply all "
+                 "of that",
+                 (unsigned long long)replica->delay_s);
+    }
+}
+
+void sql_judge_account(const struct db_settings *settings, const struct group_status *replica,
+                       bool acknowledges, bool gives_none, struct db_view *view)
+{
+    char own[DB_TEXT_BYTES], standby[DB_TEXT_BYTES];
+
+    db_replication_user(settings, settings->node, own, sizeof own);
+    db_replication_user(settings, DB_STANDBY_NAME, standby, sizeof standby);
+    view->acknowledging = replica->receiving && acknowledges && strcmp(replica->user, own) == 0;
+    view->standby_account = replica->configured && strcmp(replica->user, standby) == 0;
+    view->standing_by = replica->receiving && gives_none && view->standby_account;
+}

@@ -1,0 +1,144 @@
+/* What the operations share. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/child.h"
+#include "db/opengauss/gauss.h"
+#include "db/server_process.h"
+
+struct gauss_memory *gauss_memory_enter(struct adapter *adapter, const struct gauss_look *look)
+{
+    pthread_mutex_lock(&adapter->lock);
+    if (strcmp(adapter->memory.started, look->started) != 0) {
+        memset(&adapter->memory, 0, sizeof adapter->memory);
+        memcpy(adapter->memory.started, look->started, sizeof look->started);
+    }
+    return &adapter->memory;
+}
+
+void gauss_memory_leave(struct adapter *adapter)
+{
+    pthread_mutex_unlock(&adapter->lock);
+}
+
+struct gauss_memory gauss_recall(struct adapter *adapter, const struct gauss_look *look)
+{
+    struct gauss_memory memory = *gauss_memory_enter(adapter, look);
+
+    gauss_memory_leave(adapter);
+    return memory;
+}
+
+enum error_code gauss_connect_alone(struct adapter *adapter, struct error *err)
+{
+    struct pg_session *session = &adapter->lines[LINE_OPS];
+    enum error_code code = gauss_connect(session, NULL, err);
+
+    return code == ERR_OK ? pg_end_earlier(session, &adapter->swept, GAUSS_POLL_US, err) : code;
+}
+
+static enum error_code look_alone(struct adapter *adapter, struct gauss_look *look, struct error *err)
+{
+    enum error_code code = gauss_connect_alone(adapter, err);
+
+    return code == ERR_OK ? gauss_look(&adapter->lines[LINE_OPS], look, err) : code;
+}
+
+enum error_code gauss_begin(struct adapter *adapter, struct adapter_call *call, struct gauss_look *look,
+                            struct error *err)
+{
+    bool was_connected = adapter->lines[LINE_OPS].connection != NULL;
+    enum error_code code = pg_lines_begin(adapter->lines, call, err);
+
+    if (code != ERR_OK)
+        return code;
+    code = look_alone(adapter, look, err);
+    if (code == ERR_IO && was_connected && pg_check_stop(call, NULL) == ERR_OK) /* to an earlier start */
+        code = look_alone(adapter, look, err);
+    /* In the role Normal no commit waits (syncrep.cpp, SyncRepWaitForLSN), and a cascade standby's failover
+     * makes only a standby of it (pg_ctl.cpp, do_failover). */
+    if (code == ERR_OK && strcmp(look->role, look->standby ? "Standby" : "Primary") != 0)
+        return error_set(err, ERR_REFUSED,
+                         "the server's role is %s, and only Primary and Standby are supported; stop it, so "
+                         "that the agent starts it",
+                         look->role);
+    return code;
+}
+
+enum error_code gauss_look_again(struct adapter *adapter, struct adapter_call *call, struct gauss_look *look,
+                                 struct error *err)
+{
+    enum error_code code = pg_check_stop(call, err);
+
+    if (code == ERR_OK)
+        code = pg_pause(&adapter->lines[LINE_OPS], GAUSS_POLL_US, err);
+    return code == ERR_OK ? look_alone(adapter, look, err) : code;
+}
+
+/* ---- settings ---- */
+
+/* ALTER SYSTEM works on a standby too, and signals the postmaster itself (guc.cpp, FinishAlterSystemSet). */
+enum error_code gauss_set(struct pg_session *session, const char *name, const char *value, struct error *err)
+{
+    char statement[GAUSS_RULE_BYTES + 128], present[GAUSS_RULE_BYTES];
+    enum error_code code;
+
+    if (strpbrk(value, "'\\"))
+        return error_set(err, ERR_INVALID, "%s cannot be set to a value with a quote in it", name);
+    snprintf(statement, sizeof statement, "ALTER SYSTEM SET %s = '%s'", name, value);
+    code = pg_run(session, statement, NULL, err);
+    snprintf(statement, sizeof statement, "SHOW %s", name);
+    while (code == ERR_OK &&
+           (code = pg_value(session, statement, NULL, present, sizeof present, err)) == ERR_OK &&
+           strcmp(present, value) != 0)
+        code = pg_pause(session, GAUSS_POLL_US, err);
+    if (code == ERR_TIMEOUT)
+        return error_set(err, code,
+                         "%s does not change: postgresql.conf has an error, or the setting comes from "
+                         "another place",
+                         name);
+    /* The postmaster has signalled this session; the others may be next. */
+    return code == ERR_OK ? pg_ping(session, err) : code;
+}
+
+/* ---- commands ---- */
+
+enum error_code gauss_run(struct adapter *adapter, const char *command, struct error *err)
+{
+    const char *const argv[] = {"/bin/sh", "-c", command, NULL};
+    struct child child = CHILD_NONE;
+    enum error_code code = child_start(
+        &child, &(struct child_order){.argv = argv, .in = -1, .out = -1, .err = -1, .third = -1}, err);
+    char how[64];
+    bool well = false;
+
+    if (code != ERR_OK)
+        return code;
+    while (code == ERR_OK && !child_reap(&child, how, sizeof how, &well))
+        code = pg_pause(&adapter->lines[LINE_OPS], GAUSS_POLL_US, err);
+    if (code != ERR_OK) {
+        child_discard(&child);
+        return error_prefix(err, "%.200s", command);
+    }
+    child_leave(&child);
+    return well ? ERR_OK : error_set(err, ERR_REFUSED, "the command (%.200s) %s", command, how);
+}
+
+enum error_code gauss_end_server(struct adapter *adapter, const char *command, struct error *err)
+{
+    struct pg_session *session = &adapter->lines[LINE_OPS];
+    struct server_process server;
+    enum error_code code;
+
+    server_process_init(&server);
+    if (!server_process_attach(&server, pg_session_postmaster(session)))
+        return error_set(err, ERR_IO, "the server's process is not to be seen");
+    pg_session_close(session);
+    code = gauss_run(adapter, command, err);
+    while (code == ERR_OK && !server_process_is_dead(&server))
+        code = pg_pause(session, GAUSS_POLL_US, err);
+    if (server_process_is_dead(&server)) /* whatever became of the command, which may outlast it */
+        code = ERR_OK;
+    server_process_detach(&server);
+    return code;
+}

@@ -1,0 +1,102 @@
+/* A standby: freeze, drain, follow. */
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "db/opengauss/gauss.h"
+
+#define CONNECT_TO_NONE "SELECT disable_conn('prohibit_connection', '', 0)"
+/* Only addresses of replconninfo are ever dialled, and none has this port. */
+#define CONNECT_TO_NOWHERE "SELECT disable_conn('specify_connection', '127.0.0.1', 0)"
+
+static enum error_code start_again(struct adapter *adapter, const char *why, struct error *err)
+{
+    enum error_code code = gauss_end_server(adapter, adapter->settings->kill, err);
+
+    return code != ERR_OK ? code : error_set(err, ERR_BUSY, "the server was ended: %s", why);
+}
+
+/* Were it promoted while it follows, it would write WAL of its own and report that as its source's. */
+static enum error_code rule_out_promotion(struct adapter *adapter, const struct gauss_look *look,
+                                          struct error *err)
+{
+    if (!gauss_recall(adapter, look).promoting && strcmp(look->state, "Promoting") != 0)
+        return ERR_OK;
+    return start_again(adapter, "a promotion that was asked for might still have come about", err);
+}
+
+/* ---- freeze ---- */
+
+/* The server refuses to prohibit connections until it has replayed everything without a receiver
+ * (postmaster.cpp, disable_conn), which never happens while its source lives. But a receiver leaves when
+ * another source is named (walreceiver.cpp, RefuseConnect). */
+enum error_code gauss_stop_receiving(struct adapter *adapter, struct adapter_call *call,
+                                     struct gauss_look *look, struct error *err)
+{
+    struct pg_session *session = &adapter->lines[LINE_OPS];
+    enum error_code code = ERR_OK;
+
+    while (code == ERR_OK && look->standby && !look->frozen) {
+        if (look->connects == CONNECTS_TO_ANY || (look->connects == CONNECTS_TO_ONE && look->port != 0))
+            code = pg_run(session, CONNECT_TO_NOWHERE, NULL, err);
+        else if (look->connects == CONNECTS_TO_ONE && !look->has_receiver &&
+                 (code = pg_run(session, CONNECT_TO_NONE, NULL, err)) == ERR_REFUSED &&
+                 strstr(err->text, "redo all xlog"))
+            code = ERR_OK;
+        if (code == ERR_OK)
+            code = gauss_look_again(adapter, call, look, err);
+    }
+    return code == ERR_TIMEOUT ? error_set(err, code, "the standby has not yet replayed all that it received")
+                               : code;
+}
+
+enum error_code gauss_freeze(struct adapter *adapter, struct adapter_call *call, struct error *err)
+{
+    struct gauss_look look;
+    enum error_code code = gauss_begin(adapter, call, &look, err);
+
+    if (code != ERR_OK || !look.standby || (code = rule_out_promotion(adapter, &look, err)) != ERR_OK)
+        return code;
+    return gauss_stop_receiving(adapter, call, &look, err);
+}
+
+/* ---- drain ---- */
+
+enum error_code gauss_drain(struct adapter *adapter, struct adapter_call *call, struct error *err)
+{
+    struct gauss_look look;
+    enum error_code code = gauss_begin(adapter, call, &look, err);
+
+    while (code == ERR_OK && look.standby && !look.frozen && !(look.streams && look.end >= look.received))
+        code = gauss_look_again(adapter, call, &look, err);
+    return code;
+}
+
+/* ---- follow ---- */
+
+/* The port is compared with remoteport of replconninfo (walreceiverfuncs.cpp, SetWalRcvConninfo). */
+enum error_code gauss_follow(struct adapter *adapter, struct adapter_call *call, struct error *err)
+{
+    struct pg_session *session = &adapter->lines[LINE_OPS];
+    const char *host = call->order->host;
+    char statement[DB_TEXT_BYTES + 64];
+    struct gauss_look look;
+    struct in_addr number;
+    unsigned port = 0;
+    enum error_code code = gauss_begin(adapter, call, &look, err);
+
+    if (code != ERR_OK)
+        return code;
+    if (inet_pton(AF_INET, host, &number) != 1)
+        return error_set(err, ERR_INVALID, "%.100s is no IPv4 address", host);
+    if (!look.standby) /* not by `stop`: its last checkpoint would be WAL that the source lacks */
+        return start_again(adapter, "only a start makes it a standby", err);
+    if ((code = rule_out_promotion(adapter, &look, err)) != ERR_OK ||
+        (code = gauss_require_settings(adapter, err)) != ERR_OK ||
+        (code = gauss_find_channel(session, host, &port, err)) != ERR_OK)
+        return code;
+    if (!pg_rule_is_closed(look.rule))
+        code = gauss_set(session, "synchronous_standby_names", RULE_CLOSED, err);
+    snprintf(statement, sizeof statement, "SELECT disable_conn('specify_connection', '%s', %u)", host, port);
+    return code == ERR_OK ? pg_run(session, statement, NULL, err) : code;
+}

@@ -1,0 +1,73 @@
+/* order.h - what the policy orders of a database, whichever it is. One type all the way: policy_decide fills
+ * it in, dbworker.proto carries it, and an adapter gets it. A value: it owns its texts, and is copied freely.
+ */
+#ifndef MHA_DB_ORDER_H
+#define MHA_DB_ORDER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "db/settings.h"
+#include "dbworker.pb-c.h"
+
+#define DBWORKER_REQUEST_BYTES_MAX 4096 /* of a packed request of the agent to its dbworker */
+
+#define DB_ORDER_NAMES_MAX 7
+
+/* Numbers that a note on disk holds (agent/cluster/received.h): new ones come last. */
+enum db_op {
+    DB_OP_NONE,
+    DB_OP_FENCE,
+    DB_OP_CLOSE,
+    DB_OP_FREEZE,
+    DB_OP_DRAIN,
+    DB_OP_FOLLOW,
+    DB_OP_PROMOTE,
+    DB_OP_OPEN,
+    DB_OP_SET_COMMIT_RULE,
+    DB_OP_SET_ACKNOWLEDGING, /* one node's acknowledgements count in this server, or not */
+};
+#define DB_OPS (DB_OP_SET_ACKNOWLEDGING + 1)
+
+struct db_order {
+    enum db_op op;
+    uint64_t epoch;      /* follow, promote, open, set_commit_rule, set_acknowledging; freeze: the term */
+    uint32_t acks;       /* promote, set_commit_rule */
+    unsigned name_count; /* the same, where a rule names who may acknowledge */
+    char names[DB_ORDER_NAMES_MAX][DB_NODE_BYTES];
+    char node[DB_NODE_BYTES];   /* set_acknowledging: whose; promote: this node */
+    bool allowed;               /* set_acknowledging */
+    uint64_t timeout_us;        /* close */
+    bool spare_backups;         /* close: given up rather than end a session that holds a backup's lock */
+    char target[DB_NODE_BYTES]; /* close, of a server that closes by stopping: the next primary; "": it is not
+                                   stopped */
+    char host[DB_TEXT_BYTES];   /* follow */
+    uint32_t port;
+    bool standing_by;   /* follow: without acknowledging */
+    bool counted_on;    /* follow: what it received is not dropped, even if it cannot be applied */
+    const char *reason; /* fence; static, or as long as what the order was made from */
+};
+
+/* An order as a request, and the parts that the request points to. */
+struct db_order_request {
+    Mha__DbRequest request;
+    union {
+        Mha__DbFence fence;
+        Mha__DbClose close;
+        Mha__DbFreeze freeze;
+        Mha__DbDrain drain;
+        Mha__DbFollow follow;
+        Mha__DbPromote promote;
+        Mha__DbOpen open;
+        Mha__DbSetCommitRule rule;
+        Mha__DbSetAcknowledging acknowledging;
+    } body;
+    char *names[DB_ORDER_NAMES_MAX];
+};
+
+/* `order` must outlive `out`. Of DB_OP_NONE: a request with no body. */
+void db_order_pack(const struct db_order *order, struct db_order_request *out);
+/* false: it is no order, or one that lacks what it needs. */
+bool db_order_unpack(const Mha__DbRequest *request, struct db_order *out);
+
+#endif

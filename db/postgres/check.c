@@ -1,0 +1,335 @@
+/* The preflight's order, what it looks for in the server's contents and sessions, and the look before a
+ * switchover. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "db/postgres/check_parts.h"
+#include "db/postgres/rule.h"
+
+/* ---- the server ---- */
+
+static enum error_code ask_server(struct pg_check *check)
+{
+    PGresult *row;
+    enum error_code code =
+        pg_query(check->session,
+                 "SELECT current_setting('server_version_num'), pg_is_in_recovery(), "
+                 "EXISTS (SELECT FROM pg_settings WHERE name = 'mha4rdb_guard.exempt_role')",
+                 NULL, &row, check->err);
+
+    if (code != ERR_OK)
+        return code;
+    check->version = (unsigned)strtoul(PQgetvalue(row, 0, 0), NULL, 10);
+    check->standby = PQgetvalue(row, 0, 1)[0] == 't';
+    check->guarded = PQgetvalue(row, 0, 2)[0] == 't';
+    PQclear(row);
+    return ERR_OK;
+}
+
+/* false: too old for the other questions. */
+static bool check_version(struct pg_check *check)
+{
+    static const unsigned least[] = {150013, 160009, 170005};
+    unsigned major = check->version / 10000;
+    char remedy[64];
+
+    if (major < 15) {
+        pg_finding(check, true, FINDING_VERSION, NULL,
+                   "upgrade to PostgreSQL 15 or later   (stop mha4rdb-agent everywhere, and all servers but "
+                   "the last primary; if that is a standby now: SELECT pg_promote(); then pg_upgrade, and "
+                   "accounts-postgresql.sql again)",
+                   "it is PostgreSQL %u, where only a superuser could do what the agent does", major);
+        return false;
+    }
+    for (size_t i = 0; i < sizeof least / sizeof least[0]; i++) {
+        if (major != least[i] / 10000 || check->version >= least[i])
+            continue;
+        snprintf(remedy, sizeof remedy, "upgrade to PostgreSQL %u.%u or later", major, least[i] % 10000);
+        pg_finding(check, true, FINDING_VERSION, NULL, remedy,
+                   "it is %u.%u: commits just after its start may not wait for a standby", major,
+                   check->version % 10000);
+    }
+    return true;
+}
+
+/* A server that was taken over while it served was started before there was a cluster. Old rows
+ * that it lacked when we first saw it have come from a dump. */
+static enum error_code check_start(struct pg_check *check)
+{
+    int64_t in_cluster = 0;
+    enum error_code code = ERR_OK;
+
+    if (!check->request->booted_writable)
+        return ERR_OK;
+    if (!check->request->booted_foreign)
+        code = pg_number(check->session,
+                         "SET LOCAL lock_timeout = '100ms'; "
+                         "SELECT EXISTS (SELECT FROM mha4rdb.epoch WHERE at < pg_postmaster_start_time())",
+                         NULL, &in_cluster, check->err);
+    if (code != ERR_OK && code != ERR_REFUSED) /* locked; or missing, which has been named */
+        return code;
+    pg_finding(check, in_cluster, FINDING_BOOTS_WRITABLE, "start",
+               "start it only by its unit, or after /usr/libexec/mha4rdb/postgresql-before-start DATADIR   "
+               "(systemctl cat shows whether the unit runs that; this finding stays until the next start)",
+               "it was started as a primary, without postgresql-before-start: %s",
+               in_cluster ? "such a server acknowledges writes while another node is the primary"
+                          : "no harm before the cluster's first start, but later starts must run it");
+    return ERR_OK;
+}
+
+/* ---- what is in it: the same on all nodes, so the primary tells ---- */
+
+/* A function's own SET clause has ended by the time of the commit, and does no harm. */
+static const char lowered_commits[] =
+    "SELECT format('%s has synchronous_commit = %s: those commits are acknowledged before a standby has "
+    "them',"
+    "   concat_ws(' in ', 'the role ' || quote_ident(rolname), 'the database ' || quote_ident(datname),"
+    "     CASE WHEN setrole = 0 AND setdatabase = 0 THEN 'every role' END), option_value),"
+    " format('ALTER ROLE %s%s RESET synchronous_commit;', coalesce(quote_ident(rolname), 'ALL'),"
+    "   ' IN DATABASE ' || quote_ident(datname))"
+    " FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole"
+    " LEFT JOIN pg_database d ON d.oid = setdatabase, pg_options_to_table(setconfig)"
+    " WHERE option_name = 'synchronous_commit' AND rolname IS DISTINCT FROM session_user"
+    " AND lower(option_value) NOT IN ('on', 'true', 'yes', '1', 'remote_apply') ORDER BY 1";
+
+/* In one transaction, so that a subscriber never finds the publication missing. */
+static const char publications_of_all[] =
+    "SELECT format('the publication %I in the database postgres is FOR ALL TABLES, mha4rdb.epoch included: a "
+    "subscriber that lacks this table stops at the next change of the primary', pubname),"
+    " format('BEGIN; DROP PUBLICATION %1$I; CREATE PUBLICATION %1$I%2$s WITH (publish = %3$L, "
+    "publish_via_partition_root = %4$s); COMMIT;', pubname,"
+    "   (SELECT ' FOR TABLES IN SCHEMA ' || string_agg(quote_ident(nspname), ', ' ORDER BY nspname)"
+    "    FROM pg_namespace WHERE nspname !~ '^(pg_|information_schema$|mha4rdb$)'),"
+    "   concat_ws(', ', CASE WHEN pubinsert THEN 'insert' END, CASE WHEN pubupdate THEN 'update' END,"
+    "     CASE WHEN pubdelete THEN 'delete' END, CASE WHEN pubtruncate THEN 'truncate' END), "
+    "pubviaroot::text)"
+    " FROM pg_publication WHERE puballtables ORDER BY 1";
+
+/* The column `failover` came with version 17. */
+static const char logical_slots[] =
+    "SELECT format('the logical slot %s is on this server alone: after a change of the primary its consumer "
+    "finds no slot, and misses what it had not read', slot_name),"
+    " format('SELECT pg_create_logical_replication_slot(%L, %L);   (in the database %I of the new primary, "
+    "after each change)', slot_name, plugin, database)"
+    " FROM pg_replication_slots s WHERE slot_type = 'logical' AND NOT temporary"
+    " AND to_jsonb(s) ->> 'failover' IS DISTINCT FROM 'true' ORDER BY 1";
+
+/* The agent's accounts may enter no other database, but the file names show it: only an unlogged relation has
+ * an init fork. For the replication account, which may list folders. */
+static const char unlogged_tables[] =
+    "SELECT format('the database %I has unlogged tables or sequences: no standby has their rows, and they "
+    "are "
+    "empty after every change of the primary', datname),"
+    " format('SELECT format(''ALTER TABLE %%s SET LOGGED'', oid::regclass) FROM pg_class WHERE "
+    "relpersistence = "
+    "''u'' AND relkind IN (''r'', ''S'') \\gexec   (in the database %I; it rewrites and locks them)', "
+    "datname)"
+    " FROM pg_database d WHERE EXISTS (SELECT FROM"
+    "  (SELECT 'base' UNION ALL SELECT 'pg_tblspc/' || space || '/' || version"
+    "   FROM pg_ls_dir('pg_tblspc', true, false) space, pg_ls_dir('pg_tblspc/' || space, true, false) version"
+    "   WHERE version LIKE 'PG\\_' || current_setting('server_version_num')::int / 10000 || '\\_%') "
+    "f(folder),"
+    "  pg_ls_dir(folder || '/' || d.oid, true, false) file WHERE file LIKE '%\\_init') ORDER BY 1";
+
+/* Anybody who may replicate can take a node's name. Only the node's slot keeps it from counting twice. */
+static enum error_code check_acknowledgers(struct pg_check *check)
+{
+    PGresult *rows;
+    enum error_code code = pg_query(check->session,
+                                    "SELECT pid, application_name, coalesce(host(client_addr), 'this host'), "
+                                    "slot_name FROM pg_stat_replication LEFT JOIN pg_replication_slots "
+                                    "ON active_pid = pid WHERE sync_priority > 0",
+                                    NULL, &rows, check->err);
+
+    if (code != ERR_OK)
+        return code;
+    for (int i = 0; i < PQntuples(rows); i++) {
+        char slot[DB_NODE_BYTES], remedy[PG_REMEDY_BYTES];
+        pg_slot_name(PQgetvalue(rows, i, 1), slot);
+        if (strcmp(slot, PQgetvalue(rows, i, 3)) == 0)
+            continue;
+        snprintf(remedy, sizeof remedy,
+                 "SELECT pg_terminate_backend(%s);   (once that program has been stopped, or has another "
+                 "application_name)",
+                 PQgetvalue(rows, i, 0));
+        pg_finding(
+            check, true, FINDING_FALSE_STANDBY, NULL, remedy,
+            "a connection from %s is named %s, but does not use that node's slot: its acknowledgements "
+            "count, though no node need have those commits",
+            PQgetvalue(rows, i, 2), PQgetvalue(rows, i, 1));
+    }
+    PQclear(rows);
+    return ERR_OK;
+}
+
+static enum error_code check_contents(struct pg_check *check)
+{
+    enum error_code code = check_acknowledgers(check);
+
+    if (code == ERR_OK && !check->guarded)
+        code = pg_find(check, true, FINDING_COMMITS_LOWERED, lowered_commits, NULL);
+    if (code == ERR_OK)
+        code = pg_check_subscriptions(check);
+    if (code == ERR_OK)
+        code = pg_find(check, false, FINDING_PUBLICATION_OF_ALL, publications_of_all, NULL);
+    if (code == ERR_OK)
+        code = pg_find(check, false, FINDING_LOGICAL_SLOT, logical_slots, NULL);
+    return code;
+}
+
+/* ---- replay ---- */
+
+/* A recovery target has a finding of its own: to resume replay there would end recovery. */
+static const char replay_paused[] =
+    "SELECT 'its replay is paused: it cannot take over before it has replayed all that it received',"
+    " 'SELECT pg_wal_replay_resume();   (unless its log says that a setting is smaller than on the primary)'"
+    " WHERE CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END AND NOT EXISTS (SELECT FROM "
+    "pg_settings"
+    "  WHERE name ~ '^recovery_target(_lsn|_name|_time|_xid)?$' AND setting <> '')";
+
+static const char replay_delayed[] =
+    "SELECT format('its replay stays %s behind on purpose: a failover to it takes as long as replaying all "
+    "of "
+    "that', current_setting('recovery_min_apply_delay')),"
+    " 'ALTER SYSTEM SET recovery_min_apply_delay = 0; SELECT pg_reload_conf();'"
+    " WHERE current_setting('recovery_min_apply_delay') <> '0'";
+
+static const char not_receiving[] =
+    "SELECT 'it does not receive WAL from the primary', 'look into its log'"
+    " WHERE NOT EXISTS (SELECT FROM pg_stat_wal_receiver WHERE coalesce(status, 'streaming') = 'streaming')";
+
+/* The age of the last commit alone says nothing where the primary was idle: there must be much to replay, or
+ * a reader that holds replay up. */
+static const char lagging[] =
+    "SELECT format('it has %s of WAL to replay, and is %s s behind: writes would be held up meanwhile',"
+    "   pg_size_pretty(bytes), round(extract(epoch FROM age))), 'wait until it has caught up'"
+    " FROM (SELECT pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn(), now() - "
+    "pg_last_xact_replay_timestamp())"
+    " behind(bytes, age) WHERE age > '5 s' AND (bytes > 16 * 1024 * 1024"
+    " OR EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'startup'"
+    "  AND (wait_event_type IN ('Lock', 'BufferPin') OR wait_event LIKE 'RecoveryConflict%')))";
+
+static enum error_code check_replay(struct pg_check *check)
+{
+    enum error_code code = pg_find(check, true, FINDING_APPLIER_STOPPED, replay_paused, NULL);
+
+    return code == ERR_OK ? pg_find(check, true, FINDING_APPLIER_DELAYED, replay_delayed, NULL) : code;
+}
+
+/* ---- before a switchover ---- */
+
+#define END_OR_WAIT "format('SELECT pg_terminate_backend(%s);   or wait for its end', pid)"
+
+/* The old primary is shut down; the new one ends all sessions, and a base backup does not survive a
+ * promotion. */
+static const char backups[] =
+    "SELECT format('%s of %s from %s has been running for %s s, and a switchover would cut it off',"
+    "   CASE backend_type WHEN 'walsender' THEN 'a base backup' ELSE 'a dump' END, usename,"
+    "   coalesce(host(client_addr), 'this host'), round(extract(epoch FROM now() - "
+    "backend_start))), " END_OR_WAIT
+    " FROM pg_stat_activity WHERE pid IN (SELECT pid FROM pg_stat_progress_basebackup)"
+    " OR application_name IN ('pg_dump', 'pg_dumpall') ORDER BY backend_start";
+
+/* Without their statements: whoever may ask for a switchover need not be allowed to read those. */
+static const char long_transactions[] =
+    "SELECT format('session %s of %s in the database %s has had a transaction open for %s s, which a "
+    "switchover "
+    "ends', pid, usename, datname, round(extract(epoch FROM now() - xact_start))), " END_OR_WAIT
+    " FROM pg_stat_activity WHERE backend_type = 'client backend' AND usename <> session_user"
+    " AND application_name NOT IN ('pg_dump', 'pg_dumpall') AND xact_start < now() - interval '5 s'"
+    " ORDER BY xact_start";
+
+static enum error_code check_source(struct pg_check *check)
+{
+    enum error_code code = pg_find(check, false, FINDING_TRANSACTION_OPEN, long_transactions, NULL);
+
+    return code == ERR_OK ? pg_find(check, false, FINDING_LOGICAL_SLOT, logical_slots, NULL) : code;
+}
+
+static enum error_code check_target(struct pg_check *check)
+{
+    enum error_code code = pg_check_settings(check, false);
+
+    if (code == ERR_OK)
+        code = check_replay(check);
+    if (code == ERR_OK)
+        code = pg_check_slots(check);
+    if (code == ERR_OK)
+        code = pg_find(check, true, FINDING_RECEIVER_STOPPED, not_receiving, NULL);
+    if (code == ERR_OK)
+        code = pg_find(check, false, FINDING_LAG, lagging, NULL);
+    return code;
+}
+
+static enum error_code check_switchover(struct pg_check *check)
+{
+    enum error_code code = pg_find(check, true, FINDING_BACKUP_RUNS, backups, NULL);
+
+    if (code != ERR_OK)
+        return code;
+    return check->standby ? check_target(check) : check_source(check);
+}
+
+/* ---- all of it ---- */
+
+/* It leaves the agent's own session for one of the replication account. */
+static enum error_code check_as_standby(struct pg_check *check)
+{
+    const struct db_settings *settings = check->session->settings;
+    unsigned before = check->out->count;
+    enum error_code code = pg_check_replication_role(check);
+
+    check->lacks_right = check->out->count > before;
+    if (code != ERR_OK || !pg_check_replication_login(check, settings->host, settings->port))
+        return code;
+    code = pg_run(check->session, "SET search_path = pg_catalog", NULL, check->err);
+    if (code == ERR_OK)
+        code = pg_check_commit_setting(check);
+    if (code == ERR_OK && !check->standby && !check->request->regular)
+        code = pg_find(check, false, FINDING_TABLES_UNLOGGED, unlogged_tables, NULL);
+    return code;
+}
+
+static enum error_code check_all(struct pg_check *check)
+{
+    enum error_code code = pg_check_settings(check, true);
+
+    if (code == ERR_OK)
+        code = check_start(check);
+    if (code == ERR_OK)
+        code = pg_check_slots(check);
+    if (code == ERR_OK)
+        code = check->standby ? check_replay(check) : check_contents(check);
+    return code == ERR_OK ? check_as_standby(check) : code;
+}
+
+static enum error_code check_server(struct pg_check *check)
+{
+    enum error_code code = ask_server(check);
+
+    if (code != ERR_OK || !check_version(check))
+        return code;
+    code = pg_check_own_rights(check);
+    if (code == ERR_OK)
+        code = pg_check_files(check);
+    if (code != ERR_OK)
+        return code;
+    return check->request->switchover ? check_switchover(check) : check_all(check);
+}
+
+enum error_code pg_check(struct pg_session *session, const struct check_request *request,
+                         struct db_findings *out, struct error *err)
+{
+    struct pg_check check = {.session = session, .request = request, .out = out, .err = err};
+    enum error_code code;
+
+    memset(out, 0, sizeof *out);
+    code = pg_check_own_login(&check);
+    if (code == ERR_OK && session->connection)
+        code = check_server(&check);
+    if (code == ERR_OK && request->source_host[0])
+        pg_check_replication_login(&check, request->source_host, request->source_port);
+    pg_session_close(session);
+    return code;
+}

@@ -1,0 +1,51 @@
+/* The preflight: would a reload take effect, and would the server start again with its files as they are now?
+ * The agent does everything by reloads and restarts, and a running server keeps quiet about a mistake in its
+ * files. Nothing is reloaded here: the server parses them on trial, in mha4rdb.file_errors(). */
+#include <stdio.h>
+#include <string.h>
+
+#include "db/postgres/check_parts.h"
+
+#define ERRORS_MAX "4" /* the other findings need room as well */
+
+enum column { FILE_NAME, LINE, ERROR, STOPS_RELOAD };
+
+/* By the catalogues, which take no right. A function that is missing, or powerless, has its own finding. */
+static const char can_ask[] =
+    "SELECT EXISTS (SELECT FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace"
+    " JOIN pg_roles r ON r.oid = proowner WHERE nspname = 'mha4rdb' AND proname = 'file_errors'"
+    " AND rolsuper AND prosecdef AND has_schema_privilege(n.oid, 'USAGE')"
+    " AND has_function_privilege(p.oid, 'EXECUTE'))";
+
+static void report(struct pg_check *check, const PGresult *rows, int row)
+{
+    const char *file = PQgetvalue(rows, row, FILE_NAME), *line = PQgetvalue(rows, row, LINE);
+    bool stops_reload = PQgetvalue(rows, row, STOPS_RELOAD)[0] == 't';
+    char remedy[PG_REMEDY_BYTES];
+
+    snprintf(remedy, sizeof remedy, "correct %s%.10s%s%.400s   (then: SELECT pg_reload_conf();)",
+             line[0] ? "line " : "", line, line[0] ? " of " : "", file);
+    pg_finding(check, true, FINDING_CONFIGURATION_ERROR, NULL, remedy, "%s: %s",
+               stops_reload ? "the server takes no reload, which the agent needs, and would not start again"
+                            : "the server would not start again",
+               PQgetvalue(rows, row, ERROR));
+}
+
+enum error_code pg_check_files(struct pg_check *check)
+{
+    PGresult *rows;
+    int64_t can = 0;
+    enum error_code code = pg_number(check->session, can_ask, NULL, &can, check->err);
+
+    if (code != ERR_OK || !can)
+        return code;
+    code = pg_query(check->session,
+                    "SELECT file, line, error, stops_reload FROM mha4rdb.file_errors() LIMIT " ERRORS_MAX,
+                    NULL, &rows, check->err);
+    if (code != ERR_OK)
+        return code;
+    for (int i = 0; i < PQntuples(rows); i++)
+        report(check, rows, i);
+    PQclear(rows);
+    return ERR_OK;
+}

@@ -1,0 +1,50 @@
+/* check_parts.h - what the files of the preflight share.
+ *
+ * A remedy is for psql as a superuser in the database postgres, unless it says otherwise. What follows three
+ * spaces is for the reader. */
+#ifndef MHA_DB_POSTGRES_CHECK_PARTS_H
+#define MHA_DB_POSTGRES_CHECK_PARTS_H
+
+#include "db/postgres/check.h"
+
+#define PG_REMEDY_BYTES sizeof(((struct db_finding *)NULL)->remedy)
+#define PG_ON_PRIMARY "   (on the primary)"
+
+struct pg_check {
+    struct pg_session *session;
+    const struct check_request *request;
+    struct db_findings *out;
+    struct error *err;
+    unsigned version; /* server_version_num */
+    bool standby;
+    bool guarded;     /* mha4rdb_guard is loaded */
+    bool lacks_right; /* and that has been named: what cannot be seen without it is passed over */
+};
+
+/* check_findings.c. `subject` NULL: that of finding.h. */
+void pg_finding(struct pg_check *check, bool fatal, enum finding what, const char *subject,
+                const char *remedy, const char *problem, ...) __attribute__((format(printf, 6, 7)));
+/* One finding for each of the first few rows of `statement`, which are a problem and its remedy. */
+enum error_code pg_find(struct pg_check *check, bool fatal, enum finding what, const char *statement,
+                        const char *const *parameters);
+
+/* check_settings.c. `all`: else only what a switchover depends on. */
+enum error_code pg_check_settings(struct pg_check *check, bool all);
+/* By a session that does not set synchronous_commit for itself, as the agent's do. */
+enum error_code pg_check_commit_setting(struct pg_check *check);
+
+/* check_files.c. Passed over where the schema lacks its function. */
+enum error_code pg_check_files(struct pg_check *check);
+
+/* check_replication.c. */
+enum error_code pg_check_subscriptions(struct pg_check *check);
+enum error_code pg_check_slots(struct pg_check *check);
+
+/* check_accounts.c. A login that fails is a finding, and leaves the session closed. */
+enum error_code pg_check_own_login(struct pg_check *check);
+enum error_code pg_check_own_rights(struct pg_check *check);
+enum error_code pg_check_replication_role(struct pg_check *check);
+/* true: the session is connected there, for SQL. */
+bool pg_check_replication_login(struct pg_check *check, const char *host, unsigned port);
+
+#endif

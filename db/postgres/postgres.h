@@ -1,0 +1,141 @@
+/* postgres.h - the dbworker's adapter for PostgreSQL 15 and later (db/adapter.h).
+ *
+ * A server is closed while it is a standby, or while its commit rule is RULE_CLOSED. It starts as both
+ * (postgresql-before-start). A promotion leaves it closed; the rule that it is to open with is only
+ * remembered until then. Nothing makes an open server read-only again: a fence and a switchover stop it.
+ *
+ *   postgres.c          the table, looks and logins
+ *   postgres_standby.c  freeze, drain, follow, and why a standby does not receive
+ *   postgres_primary.c  promote, open, close, fence
+ *   postgres_rule.c     a commit rule, set and seen to be in force
+ *   postgres_disk.c     which disks it writes to, and whether one is full
+ *   postgres_housekeeping.c  spare sessions, slots, WAL that is not archived
+ *   postgres_server.c   what they share: settings, stopping */
+#ifndef MHA_DB_POSTGRES_POSTGRES_H
+#define MHA_DB_POSTGRES_POSTGRES_H
+
+#include <pthread.h>
+
+#include "db/adapter.h"
+#include "db/postgres/lines.h"
+#include "db/postgres/look.h"
+#include "db/postgres/record.h"
+#include "db/postgres/rule.h"
+
+#define PG_POLL_US 1000
+#define PG_STOP_STANDBY "SELECT mha4rdb.stop_server('fast') WHERE pg_is_in_recovery()"
+#define PG_WAITING_WRITE PG_EMPTY_WRITE ", set_config('synchronous_commit', 'on', true)"
+
+/* Of one start of the server. */
+struct pg_memory {
+    uint64_t started_us;
+    struct pg_rule opening; /* the rule that a closed server is to open with */
+    bool has_opening;
+    /* This worker has seen to RULE_CLOSED. An earlier one may have ended before that was in force, or between
+     * writing another rule and loading it. */
+    bool closed_here;
+    /* Backends wait for standbys at all. They go by a flag that the checkpointer sets when it comes to read
+     * its configuration, which a checkpoint can delay for as long as it takes. */
+    bool backends_wait;
+    char proven[PG_SETTING_BYTES]; /* the rule that every walsender is known to go by; "": none is */
+    Mha__DbTrouble receiver_trouble;
+    char receiver_text[VIEW_TEXT_BYTES];
+    uint64_t trouble_received;    /* it is over once more than that has been received */
+    bool trouble_while_streaming; /* its receiver streams for a moment at each attempt */
+};
+
+struct adapter {
+    const struct db_settings *settings;
+    struct pg_session lines[LINE_COUNT]; /* sweep and nudge are the ops thread's here */
+    struct pg_known known[LINE_COUNT];
+    struct pg_records records;
+    pthread_mutex_t
+        operating;  /* held by whoever uses the ops thread's lines: the tend thread keeps them connected */
+    uint64_t swept; /* the connection of the ops line that is the only one */
+    uint64_t password_started_us; /* the start of the server that has been given the replication password */
+    unsigned stuck_in_a_row;      /* the tend line's */
+    uint64_t stalled_at;          /* the same: what it had received when only its receiver last failed */
+    struct pg_session source;     /* the tend thread's second one, to a standby's source */
+    /* the same: when the disks were asked for, and of which start */
+    uint64_t disks_asked_us, disks_started_us;
+    pthread_mutex_t lock;
+    struct pg_memory memory;             /* under `lock` */
+    dev_t disks[DB_DISKS_MAX];           /* the same */
+    Mha__DbTrouble housekeeping_trouble; /* the same */
+    char housekeeping_text[VIEW_TEXT_BYTES];
+};
+
+/* ---- postgres_server.c ---- */
+
+/* Locked until pg_memory_leave, and empty if it was of another start than `line` has looked at last. */
+struct pg_memory *pg_memory_enter(struct adapter *adapter, enum adapter_line line);
+void pg_memory_leave(struct adapter *adapter);
+
+/* The ops line is connected, and no session of an earlier connection of it is left. */
+enum error_code pg_connect_alone(struct adapter *adapter, struct error *err);
+/* Begins an operation: that, and a first look. */
+enum error_code pg_begin(struct adapter *adapter, struct adapter_call *call, struct pg_look *look,
+                         struct error *err);
+/* Another look, after a pause. ERR_BUSY: the operation is to give way. */
+enum error_code pg_look_again(struct adapter *adapter, struct adapter_call *call, struct pg_look *look,
+                              struct error *err);
+/* ALTER SYSTEM, without a reload. */
+enum error_code pg_alter(struct pg_session *session, const char *name, const char *value, struct error *err);
+/* Returns once every process has been signalled to read the configuration in which `name` is `value`.
+ * ERR_REFUSED: the server does not load it, and why. */
+enum error_code pg_reload(struct pg_session *session, const char *name, const char *value, struct error *err);
+/* Both. */
+enum error_code pg_set(struct pg_session *session, const char *name, const char *value, struct error *err);
+/* Immediate shutdown; returns once the postmaster has ended, which it does last. If `ending` is given, stores
+ * the postmaster's pid there and returns as soon as no process of the server runs a client's statement any
+ * more. */
+enum error_code pg_stop(struct pg_session *session, pid_t *ending, struct error *err);
+/* Fast shutdown: all that writes WAL ends first, and the walsenders pass on what it wrote. Returns when the
+ * server has ended, or after `wait_us`, with call->ending set to have it killed in its checkpoint. */
+enum error_code pg_stop_fast(struct pg_session *session, uint64_t wait_us, struct adapter_call *call,
+                             struct error *err);
+bool pg_is_closed(const struct pg_look *look);
+
+/* ---- postgres_disk.c ---- */
+
+/* true: the disk of its data is full, which is added to `text`. */
+bool pg_mention_full_disk(const struct pg_known *known, char *text, size_t size);
+/* After a look on the tend line; asks the server once in a long while, and may wait for its disk. */
+void pg_learn_disks(struct adapter *adapter);
+/* Only the disks, as they were learnt last. */
+enum error_code pg_doubt(struct adapter *adapter, struct doubt *out, struct error *err);
+
+/* ---- postgres_housekeeping.c ---- */
+
+/* After a look on the tend line, which has ended with `looked`. What is wrong shows in the next views. */
+void pg_housekeeping(struct adapter *adapter, enum error_code looked, const struct pg_look *look);
+/* The cluster's slots that nobody uses: those that are invalid, which their standbys then create again; or
+ * `all`, as on a former primary, where they would hold WAL for ever. */
+enum error_code pg_drop_slots(struct pg_session *session, bool all, struct error *err);
+
+/* ---- postgres_rule.c ---- */
+
+/* On a server that is no standby: from the rule in `look` to `wanted`, or to RULE_CLOSED with NULL. */
+enum error_code pg_enforce(struct adapter *adapter, const struct pg_look *look, const struct pg_rule *wanted,
+                           struct error *err);
+
+/* ---- postgres_standby.c ---- */
+
+adapter_operation pg_freeze, pg_drain, pg_follow;
+/* Of pg_freeze, after pg_begin. */
+enum error_code pg_stop_receiving(struct adapter *adapter, struct adapter_call *call, struct pg_look *look,
+                                  struct error *err);
+/* Now and then, after a look on the tend line. */
+enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_look *look, struct error *err);
+/* ERR_REFUSED, with the remedy: this standby has a recovery target. Resuming replay there ends recovery,
+ * without what was received since; a promotion before it makes the server crash. */
+enum error_code pg_refuse_recovery_target(const struct pg_known *known, struct error *err);
+/* false: none. */
+bool pg_source_of(const char *conninfo, char host[DB_TEXT_BYTES], unsigned *port);
+
+/* ---- postgres_primary.c ---- */
+
+adapter_operation pg_promote, pg_open, pg_close, pg_set_commit_rule;
+enum error_code pg_fence(struct adapter *adapter, uint64_t deadline_us, struct error *err);
+
+#endif

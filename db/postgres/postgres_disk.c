@@ -1,0 +1,58 @@
+/* The server's disks: which they are, and whether one is full. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "db/postgres/postgres.h"
+#include "db/space.h"
+
+#define DISKS_INTERVAL_US 60000000 /* a tablespace may be made at any time */
+#define DISKS_ANSWER_US 5000000    /* one of them may hang */
+
+bool pg_mention_full_disk(const struct pg_known *known, char *text, size_t size)
+{
+    size_t used = strlen(text);
+
+    if (space_in(known->data_directory) != SPACE_FULL)
+        return false;
+    snprintf(text + used, size - used, "%sthe disk of %.400s is full", used ? "; " : "",
+             known->data_directory);
+    return true;
+}
+
+/* Without an answer they stay as they were. None are known of a server with more than can be watched. */
+void pg_learn_disks(struct adapter *adapter)
+{
+    uint64_t now_us = clock_now_us(), started_us = adapter->known[LINE_TEND].started_us;
+    struct pg_session *session = &adapter->lines[LINE_TEND];
+    enum error_code code;
+    struct error ignored;
+    PGresult *result;
+    int count;
+
+    if (started_us == adapter->disks_started_us && now_us < adapter->disks_asked_us + DISKS_INTERVAL_US)
+        return;
+    adapter->disks_started_us = started_us;
+    adapter->disks_asked_us = now_us;
+    session->deadline_us = now_us + DISKS_ANSWER_US;
+    code = pg_query(session, "SELECT mha4rdb.disks()", NULL, &result, &ignored);
+    session->deadline_us = 0;
+    if (code != ERR_OK)
+        return;
+    count = PQntuples(result) <= DB_DISKS_MAX ? PQntuples(result) : 0;
+    pthread_mutex_lock(&adapter->lock);
+    for (int i = 0; i < DB_DISKS_MAX; i++)
+        adapter->disks[i] = i < count ? (dev_t)strtoull(PQgetvalue(result, i, 0), NULL, 10) : 0;
+    pthread_mutex_unlock(&adapter->lock);
+    PQclear(result);
+}
+
+enum error_code pg_doubt(struct adapter *adapter, struct doubt *out, struct error *err)
+{
+    (void)err;
+    pthread_mutex_lock(&adapter->lock);
+    memcpy(out->disks, adapter->disks, sizeof out->disks);
+    pthread_mutex_unlock(&adapter->lock);
+    return ERR_OK;
+}

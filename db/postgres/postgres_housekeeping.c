@@ -1,0 +1,183 @@
+/* What the tend thread looks after besides the receiver: the sessions of operations, the epoch record's row,
+ * slots, and WAL that a former primary has not archived. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "db/postgres/postgres.h"
+
+/* An operation that begins meanwhile waits no longer than this. */
+#define OPS_LINE_US 2000000
+#define ARCHIVE_CALL_US 5000000
+
+struct report {
+    Mha__DbTrouble kind;
+    char text[VIEW_TEXT_BYTES];
+};
+
+/* ---- the sessions of operations ---- */
+
+/* false: an operation has them. */
+static bool borrow_ops_lines(struct adapter *adapter)
+{
+    struct adapter_call call = {.deadline_us = clock_now_us() + OPS_LINE_US};
+
+    if (pthread_mutex_trylock(&adapter->operating) != 0)
+        return false;
+    pg_lines_begin(adapter->lines, &call, NULL);
+    return true;
+}
+
+/* The agent's role is no superuser: once clients have taken every connection, it gets none either. */
+static void keep_connected(struct adapter *adapter, struct report *report)
+{
+    static const enum adapter_line needed[] = {LINE_OPS, LINE_NUDGE};
+    enum error_code code = ERR_OK;
+    struct error err;
+
+    if (!borrow_ops_lines(adapter))
+        return;
+    for (size_t i = 0; i < sizeof needed / sizeof needed[0] && code == ERR_OK; i++)
+        if (pg_session_settle(&adapter->lines[needed[i]]))
+            code = pg_connect(&adapter->lines[needed[i]], NULL, &err);
+    /* What a session learns at its first look, a restore may have taken away by the time of an operation. */
+    if (code == ERR_OK && adapter->known[LINE_OPS].connection != adapter->lines[LINE_OPS].connections)
+        pg_look(&adapter->lines[LINE_OPS], &adapter->known[LINE_OPS], &(struct pg_look){0}, &err);
+    pthread_mutex_unlock(&adapter->operating);
+    if (code != ERR_BUSY)
+        return;
+    report->kind = MHA__DB_TROUBLE__DB_TROUBLE_NO_CONNECTION_FREE;
+    snprintf(
+        report->text, sizeof report->text,
+        "the agent cannot open the sessions that a failover or a new commit rule needs: %.200s; end some "
+        "idle sessions, and from PostgreSQL 16 on set reserved_connections = 10",
+        err.text);
+}
+
+/* For members that have no record yet. On the ops line, so that no switchover is under way. */
+static void restore_record(struct adapter *adapter, const struct pg_look *look)
+{
+    struct error err;
+
+    if (!pg_record_is_missing(&adapter->lines[LINE_TEND], look) || !borrow_ops_lines(adapter))
+        return;
+    if (pg_record_insert(&adapter->lines[LINE_OPS], look->epoch, look->timeline_base, adapter->settings->node,
+                         &err) == ERR_OK)
+        log_notice("mha4rdb.epoch lacked the row of epoch %" PRIu64 ": it has been added", look->epoch);
+    pthread_mutex_unlock(&adapter->operating);
+}
+
+/* ---- slots ---- */
+
+enum error_code pg_drop_slots(struct pg_session *session, bool all, struct error *err)
+{
+    return pg_run(session,
+                  "SELECT pg_drop_replication_slot(slot_name) FROM pg_get_replication_slots() "
+                  "WHERE slot_type = 'physical' AND NOT active AND NOT temporary "
+                  "AND slot_name LIKE 'mha4rdb\\_%' AND ($1 OR wal_status = 'lost')",
+                  PG_PARAMETERS(all ? "true" : "false"), err);
+}
+
+/* Other programs' slots are not ours to drop. Their consumers have moved on with the primary's address. The
+ * column `synced` came with version 17. */
+static const char slot_left_behind[] =
+    "SELECT format('the replication slot %1$s is unused on this standby, and keeps %2$s of WAL on its disk; "
+    "if its consumer does not read from here, run here: SELECT pg_drop_replication_slot(%1$L);', slot_name,"
+    "   pg_size_pretty(kept))"
+    " FROM pg_get_replication_slots() s, pg_wal_lsn_diff(pg_last_wal_replay_lsn(), restart_lsn) kept"
+    " WHERE NOT active AND wal_status <> 'lost' AND to_jsonb(s) ->> 'synced' IS DISTINCT FROM 'true'"
+    " AND slot_name NOT LIKE 'mha4rdb\\_%' AND kept > "
+    "greatest(pg_size_bytes(current_setting('max_wal_size')),"
+    "   pg_size_bytes(current_setting('wal_keep_size'))) ORDER BY kept DESC LIMIT 1";
+
+static void report_slots(struct pg_session *session, struct report *report)
+{
+    struct error ignored;
+
+    if (!report->kind &&
+        pg_value(session, slot_left_behind, NULL, report->text, sizeof report->text, &ignored) == ERR_OK &&
+        report->text[0])
+        report->kind = MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
+}
+
+/* ---- the WAL archive ---- */
+
+/* With archive_mode = on no standby archives, and the new primary takes all that it received for archived.
+ * Segments of later timelines than $1 are marked only by a copy of another server's files. */
+static const char segments_owed[] =
+    "SELECT count(*), min(segment), (array_agg(segment ORDER BY segment))[1:32]"
+    " FROM (SELECT left(name, 24) COLLATE \"C\" FROM pg_ls_archive_statusdir()"
+    "  WHERE current_setting('archive_mode') = 'on' AND name ~ '^[0-9A-F]{24}\\.ready$') ready(segment)"
+    " WHERE left(segment, 8) <= $1";
+
+/* In a session of its own: the command goes on in the background, and inherits the session's socket. */
+static enum error_code start_archiving(struct pg_session *session, const char *segments, struct error *err)
+{
+    enum error_code code;
+
+    session->deadline_us = clock_now_us() + ARCHIVE_CALL_US;
+    if ((code = pg_connect(session, NULL, err)) == ERR_OK)
+        code = pg_run(session, "SELECT mha4rdb.archive_wal($1)", PG_PARAMETERS(segments), err);
+    pg_session_close(session);
+    return code;
+}
+
+static void archive_owed(struct adapter *adapter, struct report *report)
+{
+    char timeline[16], remedy[VIEW_TEXT_BYTES] = "the agent runs archive_command for them, whose errors are "
+                                                 "in the server's log";
+    struct error err;
+    PGresult *row;
+
+    snprintf(timeline, sizeof timeline, "%08" PRIX32, pg_records_get(&adapter->records).primary_on);
+    if (pg_query(&adapter->lines[LINE_TEND], segments_owed, PG_PARAMETERS(timeline), &row, &err) != ERR_OK)
+        return;
+    if (!PQgetisnull(row, 0, 1)) {
+        if (start_archiving(&adapter->source, PQgetvalue(row, 0, 2), &err) != ERR_OK)
+            snprintf(remedy, sizeof remedy,
+                     "the agent cannot archive them (%.120s): archive each one that has a .ready file in "
+                     "pg_wal/archive_status, then rename that file to .done",
+                     err.text);
+        report->kind = MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
+        snprintf(
+            report->text, sizeof report->text,
+            "the WAL archive lacks %.10s of the segments that it wrote as the primary, from %.24s on; %.300s",
+            PQgetvalue(row, 0, 0), PQgetvalue(row, 0, 1), remedy);
+    }
+    PQclear(row);
+}
+
+/* ---- all of it ---- */
+
+static void keep_house(struct adapter *adapter, const struct pg_look *look, struct report *report)
+{
+    struct pg_session *session = &adapter->lines[LINE_TEND];
+    struct error err;
+
+    pg_records_save(&adapter->records);
+    /* A standby that follows nobody may be the primary again in a moment. */
+    if (pg_drop_slots(session, look->streams, &err) != ERR_OK)
+        log_debug("slots: %s", err.text);
+    if (!pg_is_closed(look))
+        restore_record(adapter, look);
+    if (look->standby) {
+        archive_owed(adapter, report);
+        report_slots(session, report);
+    }
+}
+
+void pg_housekeeping(struct adapter *adapter, enum error_code looked, const struct pg_look *look)
+{
+    struct report report = {0};
+
+    if (looked == ERR_OK || looked == ERR_BUSY)
+        keep_connected(adapter, &report);
+    if (looked == ERR_OK && !look->starting)
+        keep_house(adapter, look, &report);
+    pthread_mutex_lock(&adapter->lock);
+    adapter->housekeeping_trouble = report.kind;
+    memcpy(adapter->housekeeping_text, report.text, sizeof report.text);
+    pthread_mutex_unlock(&adapter->lock);
+}

@@ -1,0 +1,241 @@
+/* A primary: promote, open, close, fence. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/eventfd.h>
+
+#include "common/base/clock.h"
+#include "db/postgres/postgres.h"
+
+/* For the immediate shutdown at the end of a switchover, whatever is left of its time. */
+#define STOP_US 2000000
+/* How long clients wait for a fast one. */
+#define FAST_STOP_US 1000000
+
+/* Autovacuum, the workers of subscriptions and of extensions: the agent's role may not end them. */
+#define OTHERS_WRITE                                                                                \
+    "SELECT count(*) FROM pg_stat_get_activity(NULL) WHERE backend_type NOT IN ('client backend', " \
+    "'walsender', "                                                                                 \
+    "'checkpointer', 'background writer', 'walwriter', 'walsummarizer', 'archiver', 'io worker', "  \
+    "'autovacuum launcher', 'logical replication launcher')"
+
+#define TARGET_HAS_ALL                                                                                  \
+    "SELECT count(*) FROM pg_stat_replication WHERE application_name = $1 AND state = 'streaming' AND " \
+    "flush_lsn >= pg_current_wal_flush_lsn()"
+
+static void remember_opening(struct adapter *adapter, const struct pg_rule *rule)
+{
+    struct pg_memory *memory = pg_memory_enter(adapter, LINE_OPS);
+
+    memory->opening = *rule;
+    memory->has_opening = true;
+    pg_memory_leave(adapter);
+}
+
+static enum error_code set_rule(struct adapter *adapter, const struct db_order *order,
+                                const struct pg_look *look, struct error *err)
+{
+    struct pg_rule rule;
+
+    if (order->acks > order->name_count)
+        return error_set(err, ERR_INVALID, "commits cannot wait for %u of %u standbys", order->acks,
+                         order->name_count);
+    pg_rule_of_order(order, &rule);
+    remember_opening(adapter, &rule);
+    if (look->standby)
+        return ERR_OK;
+    return pg_enforce(adapter, look, pg_is_closed(look) ? NULL : &rule, err);
+}
+
+enum error_code pg_set_commit_rule(struct adapter *adapter, struct adapter_call *call, struct error *err)
+{
+    struct pg_look look;
+    enum error_code code = pg_begin(adapter, call, &look, err);
+
+    return code == ERR_OK ? set_rule(adapter, call->order, &look, err) : code;
+}
+
+/* ---- promote ---- */
+
+static enum error_code skip_timelines(struct adapter *adapter, uint64_t epoch, const struct pg_look *look,
+                                      struct error *err)
+{
+    uint32_t highest = adapter->known[LINE_OPS].highest;
+    uint32_t wanted = timeline_for_epoch(epoch, pg_look_base(look, epoch), highest);
+    char first[16], last[16];
+
+    snprintf(first, sizeof first, "%" PRIu32, highest + 1);
+    snprintf(last, sizeof last, "%" PRIu32, wanted - 1);
+    return wanted == highest + 1 ? ERR_OK
+                                 : pg_run(&adapter->lines[LINE_OPS], "SELECT mha4rdb.skip_timelines($1, $2)",
+                                          PG_PARAMETERS(first, last), err);
+}
+
+static enum error_code end_recovery(struct adapter *adapter, struct adapter_call *call, struct pg_look *look,
+                                    struct error *err)
+{
+    struct pg_session *session = &adapter->lines[LINE_OPS];
+    bool was_closed = pg_rule_is_closed(look->standby_names);
+    enum error_code code =
+        was_closed ? ERR_OK : pg_set(session, "synchronous_standby_names", RULE_CLOSED, err);
+    struct pg_memory *memory;
+
+    if (code == ERR_OK &&
+        (look->conninfo[0] || look->has_receiver)) /* at a first start nobody has frozen it */
+        code = pg_stop_receiving(adapter, call, look, err);
+    if (code == ERR_OK)
+        code = skip_timelines(adapter, call->order->epoch, look, err);
+    if (code != ERR_OK)
+        return code;
+    pg_memory_enter(adapter, LINE_OPS)->closed_here = true;
+    pg_memory_leave(adapter);
+    /* Its own wait looks ten times a second. */
+    code = pg_run(session, "SELECT pg_promote(false) WHERE pg_is_in_recovery()", NULL, err);
+    /* By whole looks: shortly before its end, recovery empties every session's caches, and the next look is
+     * slow. */
+    for (bool replays = true; code == ERR_OK && replays; replays = look->standby)
+        if ((code = pg_pause(session, PG_POLL_US, err)) == ERR_OK)
+            code = pg_look(session, &adapter->known[LINE_OPS], look, err);
+    if (code != ERR_OK)
+        return code;
+    /* It has had that rule since its start, or since it was told to follow. */
+    memory = pg_memory_enter(adapter, LINE_OPS);
+    memory->backends_wait = was_closed;
+    snprintf(memory->proven, sizeof memory->proven, "%s", was_closed ? RULE_CLOSED : "");
+    pg_memory_leave(adapter);
+    return ERR_OK;
+}
+
+static enum error_code write_record(struct adapter *adapter, struct adapter_call *call,
+                                    const struct pg_look *look, struct error *err)
+{
+    uint64_t lsn;
+    char text[24];
+    enum error_code code = pg_record_write(&adapter->lines[LINE_OPS], &adapter->known[LINE_OPS], look,
+                                           call->order->epoch, call->order->node, &lsn, err);
+
+    if (code != ERR_OK)
+        return code;
+    lsn_format(lsn, text, sizeof text);
+    snprintf(call->position, sizeof call->position, "%" PRIu32 "@%s", look->history.timeline, text);
+    return ERR_OK;
+}
+
+enum error_code pg_promote(struct adapter *adapter, struct adapter_call *call, struct error *err)
+{
+    struct pg_look look;
+    enum error_code code = pg_begin(adapter, call, &look, err);
+
+    if (code == ERR_OK && look.epoch > call->order->epoch && !look.epoch_unconfirmed)
+        return error_set(err, ERR_REFUSED,
+                         "the database holds the record of epoch %" PRIu64 ", which is newer than %" PRIu64,
+                         look.epoch, call->order->epoch);
+    if (code == ERR_OK && look.standby &&
+        (code = pg_refuse_recovery_target(&adapter->known[LINE_OPS], err)) == ERR_OK)
+        code = end_recovery(adapter, call, &look, err);
+    if (code == ERR_OK)
+        code = write_record(adapter, call, &look, err);
+    return code == ERR_OK ? set_rule(adapter, call->order, &look, err) : code;
+}
+
+/* ---- open ---- */
+
+enum error_code pg_open(struct adapter *adapter, struct adapter_call *call, struct error *err)
+{
+    struct pg_look look;
+    struct pg_memory memory;
+    enum error_code code = pg_begin(adapter, call, &look, err);
+
+    if (code != ERR_OK)
+        return code;
+    if (look.standby || look.epoch != call->order->epoch)
+        return error_set(err, ERR_REFUSED,
+                         "the newest epoch record is %" PRIu64 ", not %" PRIu64 ": promote first",
+                         look.standby ? 0 : look.epoch, call->order->epoch);
+    if (clock_now_us() >= atomic_load(&call->writable_until_us))
+        return error_set(err, ERR_REFUSED, "the lease has run out meanwhile");
+    if (!pg_is_closed(&look))
+        return ERR_OK;
+    memory = *pg_memory_enter(adapter, LINE_OPS);
+    pg_memory_leave(adapter);
+    if (!memory.has_opening)
+        return error_set(err, ERR_REFUSED, "no commit rule has been set for this start of the server");
+    return pg_enforce(adapter, &look, &memory.opening, err);
+}
+
+/* ---- close ---- */
+
+/* A smart shutdown lets no client in any more, but keeps us and the walsenders. A fast one would make clients
+ * wait for a checkpoint, and for every standby that stands still: it is used only where something else
+ * than clients writes WAL, which the target would lack after an immediate one. */
+static enum error_code hand_over(struct pg_session *session, struct adapter_call *call, struct error *err)
+{
+    const char *target = call->order->target;
+    int64_t count;
+    enum error_code code = pg_number(
+        session,
+        "SELECT count(*) FROM pg_stat_replication WHERE application_name = $1 AND state = 'streaming'",
+        PG_PARAMETERS(target), &count, err);
+
+    if (code != ERR_OK || count == 0)
+        return code != ERR_OK ? code
+                              : error_set(err, ERR_REFUSED, "%s does not receive from this server", target);
+    code = pg_run(session, "SELECT mha4rdb.stop_server('smart')", NULL, err);
+    if (code == ERR_REFUSED)
+        return code;
+    call->needs_fence = true; /* there is no way back from a shutdown */
+    if (code == ERR_OK)       /* whoever was let in before has a process by now */
+        code = pg_ping(session, err);
+    eventfd_write(call->shutdown_fd, 1);
+    while (code == ERR_OK &&
+           (code = pg_number(session, "SELECT mha4rdb.end_sessions()", NULL, &count, err)) == ERR_OK &&
+           count > 0)
+        code = pg_pause(session, PG_POLL_US, err);
+    if (code == ERR_OK) /* flushes what those sessions have left, too */
+        code = pg_run(session, PG_EMPTY_WRITE, NULL, err);
+    while (code == ERR_OK &&
+           (code = pg_number(session, TARGET_HAS_ALL, PG_PARAMETERS(target), &count, err)) == ERR_OK &&
+           count == 0)
+        code = pg_pause(session, PG_POLL_US / 2, err);
+    session->deadline_us = clock_now_us() + STOP_US;
+    if (code != ERR_OK || (code = pg_number(session, OTHERS_WRITE, NULL, &count, err)) != ERR_OK)
+        return code;
+    if (count == 0)
+        return pg_stop(session, &call->ending, err);
+    code = pg_run(session, PG_EMPTY_WRITE, NULL, err); /* only what is flushed is sent */
+    return code == ERR_OK ? pg_stop_fast(session, FAST_STOP_US, call, err) : code;
+}
+
+enum error_code pg_close(struct adapter *adapter, struct adapter_call *call, struct error *err)
+{
+    struct pg_look look;
+    enum error_code code = pg_begin(adapter, call, &look, err);
+
+    if (code != ERR_OK || look.standby)
+        return code;
+    if (call->order->target[0])
+        return hand_over(&adapter->lines[LINE_OPS], call, err);
+    if (!pg_is_closed(&look)) {
+        struct pg_rule rule;
+        pg_rule_parse(look.standby_names, &rule);
+        remember_opening(adapter, &rule);
+    }
+    return pg_enforce(adapter, &look, NULL, err);
+}
+
+/* ---- fence ---- */
+
+/* Only a standby is left running: of any other server an opening may be on its way, whatever it shows. */
+enum error_code pg_fence(struct adapter *adapter, uint64_t deadline_us, struct error *err)
+{
+    struct pg_session *session = &adapter->lines[LINE_FENCE];
+    enum error_code code = ERR_IO;
+    int64_t standby = 0;
+
+    pg_session_resume(session);
+    session->deadline_us = deadline_us;
+    for (unsigned tries = session->connection ? 2 : 1; tries > 0 && code == ERR_IO; tries--)
+        if ((code = pg_connect(session, NULL, err)) == ERR_OK)
+            code = pg_number(session, "SELECT pg_is_in_recovery()", NULL, &standby, err);
+    return code == ERR_OK && !standby ? pg_stop(session, NULL, err) : code;
+}

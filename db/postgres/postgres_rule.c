@@ -1,0 +1,173 @@
+/* A commit rule is not in force when a session shows it.
+ *
+ * Each walsender releases commits by its own copy of synchronous_standby_names, and backends wait at all only
+ * once the checkpointer has read that there are names. Neither a walsender's k nor the checkpointer's flag
+ * can be asked for. What can be seen is that a walsender counts for nothing (sync_priority 0), and that a
+ * commit waits. So the way to a stronger rule leads through one that nobody can answer, for some
+ * milliseconds. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "db/postgres/postgres.h"
+
+#define NAMES "synchronous_standby_names"
+/* Less than the policy waits for a stronger rule. Commits may be standing still meanwhile. */
+#define PROOF_US 1500000
+#define RESTORE_US 1000000
+/* Those that are named take their time only where they are about to change over to a new timeline. */
+#define NAMED_US 20000
+
+#define IS_NAMED "lower(application_name) = ANY (string_to_array(lower($1), ','))"
+#define COUNT_OTHERS "SELECT count(*) FROM pg_stat_replication WHERE sync_priority > 0 AND NOT " IS_NAMED
+#define COUNT_LATE \
+    "SELECT count(*) FROM pg_stat_replication WHERE sync_priority = 0 AND state = 'streaming' AND " IS_NAMED
+#define IS_WAITING "SELECT count(*) FROM pg_stat_get_activity($1) WHERE wait_event = 'SyncRep'"
+
+/* Until `count` is 0, or `until_us` if that is not 0. */
+static enum error_code wait_for_none(struct pg_session *session, const char *count,
+                                     const struct pg_rule *rule, uint64_t until_us, struct error *err)
+{
+    char names[RULE_NAMES_MAX * DB_NODE_BYTES] = "";
+    enum error_code code;
+    int64_t found;
+
+    for (unsigned i = 0; i < rule->count; i++)
+        snprintf(strchr(names, '\0'), DB_NODE_BYTES + 1, "%s%s", i ? "," : "", rule->names[i]);
+    while ((code = pg_number(session, count, PG_PARAMETERS(names), &found, err)) == ERR_OK && found > 0 &&
+           (!until_us || clock_now_us() < until_us) && (code = pg_pause(session, PG_POLL_US, err)) == ERR_OK)
+        ;
+    return code == ERR_TIMEOUT ? error_set(err, code, "a walsender has not read the new commit rule in time")
+                               : code;
+}
+
+/* A commit that waits as a client's would. It is one statement, which has no answer before its end. */
+static enum error_code begin_commit(struct pg_session *nudge, struct error *err)
+{
+    enum error_code code;
+
+    if (!pg_session_settle(nudge))
+        pg_session_close(nudge);
+    code = pg_connect(nudge, NULL, err);
+    return code == ERR_OK ? pg_send(nudge, PG_WAITING_WRITE, NULL, err) : code;
+}
+
+/* Under a rule that nobody can answer. */
+static enum error_code see_commit_wait(struct adapter *adapter, struct error *err)
+{
+    struct pg_session *session = &adapter->lines[LINE_OPS], *nudge = &adapter->lines[LINE_NUDGE];
+    enum error_code code = begin_commit(nudge, err);
+    int64_t waits = 0;
+    char pid[16];
+
+    while (code == ERR_OK && !waits && (code = pg_pause(session, PG_POLL_US, err)) == ERR_OK) {
+        snprintf(pid, sizeof pid, "%d", PQbackendPID(nudge->connection));
+        code = pg_number(session, IS_WAITING, PG_PARAMETERS(pid), &waits, err);
+        if (code == ERR_OK && !waits && pg_has_answered(nudge) &&
+            (code = pg_receive(nudge, NULL, err)) == ERR_OK)
+            code = begin_commit(nudge, err);
+    }
+    /* It stays connected, with its commit waiting: no other connection may be free next time. */
+    return code == ERR_TIMEOUT ? error_set(err, code,
+                                           "commits do not wait yet: the checkpointer, which sees to that, "
+                                           "is busy with a checkpoint")
+                               : code;
+}
+
+/* From no rule at all. The checkpointer may not have read even that yet: a commit that waits would prove
+ * nothing. */
+static enum error_code see_commit_pass(struct adapter *adapter, struct error *err)
+{
+    struct pg_session *nudge = &adapter->lines[LINE_NUDGE];
+    enum error_code code;
+
+    if (!pg_session_settle(nudge)) /* the commit of the last proof is about to be released */
+        pg_receive(nudge, NULL, &(struct error){0});
+    code = begin_commit(nudge, err);
+    return code == ERR_OK ? pg_receive(nudge, NULL, err) : code;
+}
+
+static void remember(struct adapter *adapter, bool backends_wait, const char *proven)
+{
+    struct pg_memory *memory = pg_memory_enter(adapter, LINE_OPS);
+
+    memory->backends_wait = backends_wait;
+    memory->closed_here = memory->closed_here || pg_rule_is_closed(proven);
+    snprintf(memory->proven, sizeof memory->proven, "%s", proven);
+    pg_memory_leave(adapter);
+}
+
+/* `text` is a rule that nobody can answer. */
+static enum error_code hold_commits(struct adapter *adapter, const struct pg_look *look, const char *text,
+                                    bool backends_wait, struct error *err)
+{
+    struct pg_session *session = &adapter->lines[LINE_OPS];
+    enum error_code code = look->standby_names[0] ? ERR_OK : see_commit_pass(adapter, err);
+
+    if (code == ERR_OK) /* whatever it shows: its file may have a rule that was never loaded */
+        code = pg_set(session, NAMES, text, err);
+    if (code == ERR_OK)
+        code = wait_for_none(session, COUNT_OTHERS, &(struct pg_rule){0}, 0, err);
+    return code == ERR_OK && !backends_wait ? see_commit_wait(adapter, err) : code;
+}
+
+/* Within PROOF_US, or the rule is put back. */
+static enum error_code prove(struct adapter *adapter, const struct pg_look *look, const char *text,
+                             bool backends_wait, struct error *err)
+{
+    struct pg_session *session = &adapter->lines[LINE_OPS];
+    uint64_t deadline_us = session->deadline_us, end_us = clock_now_us() + PROOF_US;
+    enum error_code code;
+    struct error ignored;
+
+    session->deadline_us = adapter->lines[LINE_NUDGE].deadline_us =
+        end_us < deadline_us ? end_us : deadline_us;
+    code = hold_commits(adapter, look, text, backends_wait, err);
+    session->deadline_us = clock_now_us() + RESTORE_US;
+    if (code != ERR_OK && pg_connect_alone(adapter, &ignored) == ERR_OK)
+        pg_set(session, NAMES, look->standby_names, &ignored);
+    session->deadline_us = deadline_us;
+    return code;
+}
+
+enum error_code pg_enforce(struct adapter *adapter, const struct pg_look *look, const struct pg_rule *wanted,
+                           struct error *err)
+{
+    struct pg_session *session = &adapter->lines[LINE_OPS];
+    struct pg_memory *memory = pg_memory_enter(adapter, LINE_OPS);
+    bool backends_wait = memory->backends_wait && look->standby_names[0];
+    bool proven = backends_wait && strcmp(memory->proven, look->standby_names) == 0;
+    bool closed = pg_rule_is_closed(look->standby_names);
+    char text[PG_SETTING_BYTES] = RULE_CLOSED;
+    enum error_code code = ERR_OK;
+    struct pg_rule present;
+
+    memory->closed_here = memory->closed_here && closed; /* an earlier closing proves nothing of the next */
+    pg_memory_leave(adapter);
+    pg_rule_parse(look->standby_names, &present);
+    if (wanted)
+        pg_rule_format(wanted, text, sizeof text);
+    if (strcmp(text, look->standby_names) == 0 && (proven || !text[0]))
+        return ERR_OK;
+    remember(adapter, backends_wait && text[0], "");
+    if (!wanted || (closed && !proven && wanted->acks > 0)) {
+        code = prove(adapter, look, RULE_CLOSED, backends_wait, err);
+    } else if (!closed && pg_rule_needs_proof(&present, proven, wanted)) {
+        char unanswerable[PG_SETTING_BYTES];
+        pg_rule_format(&(struct pg_rule){.acks = wanted->acks}, unanswerable, sizeof unanswerable);
+        code = prove(adapter, look, unanswerable, backends_wait, err);
+    }
+    if (code != ERR_OK && proven) /* whichever of the two rules a walsender has, it is no weaker */
+        remember(adapter, true, look->standby_names);
+    if (code == ERR_OK && wanted)
+        code = pg_set(session, NAMES, text, err);
+    if (code != ERR_OK || !text[0])
+        return code;
+    if (wanted && (code = wait_for_none(session, COUNT_OTHERS, wanted, 0, err)) == ERR_OK &&
+        (code = wait_for_none(session, COUNT_LATE, wanted, clock_now_us() + NAMED_US, err)) == ERR_OK)
+        code = pg_run(session, PG_EMPTY_WRITE, NULL,
+                      err); /* what waits is released by a standby's next reply only */
+    if (code == ERR_OK)
+        remember(adapter, true, text);
+    return code;
+}

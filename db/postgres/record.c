@@ -1,0 +1,233 @@
+#include "db/postgres/record.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/base/note.h"
+
+#define WITHOUT_WAITING "SET LOCAL lock_timeout = '20ms'; "
+#define STATE_LOCKED "55P03"
+#define STATE_NO_TABLE "42P01"
+#define STATE_NO_RIGHT "42501"
+#define READ_AGAIN_US 1000000
+#define NOTE(u32, u64, d64) "v1 %" u64 " %" d64 " %" u64 " %" u32 " %" u64 " %" u32
+
+/* ---- what is remembered ---- */
+
+void pg_records_init(struct pg_records *records, const char *lock_path)
+{
+    struct pg_record_state noted = {0};
+    struct pg_record *record = &noted.record;
+
+    *records = (struct pg_records){.lock = PTHREAD_MUTEX_INITIALIZER, .saving = PTHREAD_MUTEX_INITIALIZER};
+    if (!lock_path ||
+        snprintf(records->path, sizeof records->path, "%s.epoch", lock_path) >= (int)sizeof records->path) {
+        records->path[0] = '\0';
+        return;
+    }
+    note_read(records->path, records->saved, sizeof records->saved);
+    if (sscanf(records->saved, NOTE(SCNu32, SCNu64, SCNd64), &record->epoch, &record->base,
+               &record->system_identifier, &record->timeline, &record->lsn, &noted.primary_on) == 6)
+        records->state = noted;
+}
+
+struct pg_record_state pg_records_get(struct pg_records *records)
+{
+    struct pg_record_state state;
+
+    pthread_mutex_lock(&records->lock);
+    state = records->state;
+    pthread_mutex_unlock(&records->lock);
+    return state;
+}
+
+void pg_records_save(struct pg_records *records)
+{
+    struct pg_record_state state;
+    const struct pg_record *record = &state.record;
+    char text[sizeof records->saved];
+
+    if (!records->path[0] || pthread_mutex_trylock(&records->saving) != 0)
+        return;
+    state = pg_records_get(records);
+    snprintf(text, sizeof text, NOTE(PRIu32, PRIu64, PRId64) "\n", record->unconfirmed ? 0 : record->epoch,
+             record->base, record->system_identifier, record->timeline, record->lsn, state.primary_on);
+    if (strcmp(text, records->saved) != 0 && !note_write(records->path, text)) {
+        log_warning("%s cannot be written: %s", records->path, strerror(errno));
+        remove(records->path); /* an old record would hide a later one of the same timeline */
+    }
+    memcpy(records->saved, text, sizeof text);
+    pthread_mutex_unlock(&records->saving);
+}
+
+void pg_records_follow(struct pg_records *records, uint64_t epoch)
+{
+    pthread_mutex_lock(&records->lock);
+    records->state.ordered = epoch;
+    pthread_mutex_unlock(&records->lock);
+}
+
+/* ---- reading ---- */
+
+/* Not after a rewind to before it, nor of files that came from elsewhere. */
+static bool still_holds(const struct pg_record_state *state, const struct pg_known *known,
+                        const struct pg_look *look)
+{
+    const struct pg_record *record = &state->record;
+
+    return record->epoch && record->system_identifier == known->system_identifier &&
+           record->lsn <= look->replayed && timeline_at(&look->history, record->lsn) == record->timeline &&
+           !(record->unconfirmed && state->ordered);
+}
+
+static int64_t smaller(int64_t one, int64_t other)
+{
+    return one < other ? one : other;
+}
+
+/* `record` stays as it is where no row may take its place. Another cluster's row can have the number of one
+ * of our epochs, so its base counts only as far as this server's timelines bear it out. */
+static enum error_code read_later(struct pg_session *session, const struct pg_known *known,
+                                  const struct pg_look *look, uint64_t ordered, struct pg_record *record,
+                                  struct error *err)
+{
+    uint32_t timeline = timeline_at(&look->history, look->replayed);
+    int64_t newest = look->history.timeline, epoch, base;
+    bool any = !record->epoch && !ordered;
+    char statement[512];
+    PGresult *row;
+    enum error_code code;
+
+    snprintf(statement, sizeof statement,
+             WITHOUT_WAITING "SELECT epoch, timeline_base, epoch::numeric + timeline_base = %" PRIu32
+                             " FROM mha4rdb.epoch WHERE epoch > %" PRIu64 " AND (epoch <= %" PRIu64
+                             " OR epoch::numeric + timeline_base = %" PRIu32 " AND timeline_base >= %" PRId64
+                             ") ORDER BY epoch DESC LIMIT 1",
+             timeline, record->epoch, any ? (uint64_t)INT64_MAX : ordered, timeline,
+             record->epoch ? record->base : INT64_MAX);
+    if ((code = pg_query(session, statement, NULL, &row, err)) != ERR_OK)
+        return code;
+    if (PQntuples(row) == 1) {
+        epoch = strtoll(PQgetvalue(row, 0, 0), NULL, 10);
+        base = smaller(strtoll(PQgetvalue(row, 0, 1), NULL, 10), newest - (record->epoch ? epoch : 1));
+        *record = (struct pg_record){.epoch = (uint64_t)epoch,
+                                     .base = record->epoch && record->base > base ? record->base : base,
+                                     .unconfirmed = any && PQgetvalue(row, 0, 2)[0] != 't',
+                                     .system_identifier = known->system_identifier,
+                                     .lsn = look->replayed,
+                                     .timeline = timeline};
+    }
+    PQclear(row);
+    return ERR_OK;
+}
+
+enum error_code pg_record_find(struct pg_session *session, const struct pg_known *known,
+                               const struct pg_record_state *before, struct pg_look *look, bool *unread,
+                               struct error *err)
+{
+    struct pg_record record = still_holds(before, known, look) ? before->record : (struct pg_record){0};
+    uint32_t timeline = timeline_at(&look->history, look->replayed);
+    bool is_newest = record.epoch && !record.unconfirmed && record.epoch >= before->ordered &&
+                     record.base >= (int64_t)timeline - (int64_t)record.epoch;
+    bool paused = clock_now_us() < before->read_after_us;
+    struct pg_records *records = known->records;
+    enum error_code code = ERR_OK;
+    struct error why;
+
+    if (!is_newest && !paused)
+        code = read_later(session, known, look, before->ordered, &record, &why);
+    if (code != ERR_OK &&
+        (code != ERR_REFUSED || (!record.epoch && strcmp(session->state, STATE_LOCKED) != 0)))
+        return error_set(err, code, "%s", why.text);
+    look->epoch = record.epoch;
+    look->timeline_base = record.base;
+    look->epoch_unconfirmed = record.unconfirmed;
+    *unread = !record.epoch && (paused || code != ERR_OK);
+    if (!records)
+        return ERR_OK;
+    pthread_mutex_lock(&records->lock);
+    if (code != ERR_OK)
+        records->state.read_after_us = clock_now_us() + READ_AGAIN_US;
+    if (!look->standby)
+        records->state.primary_on = timeline;
+    if (records->state.changes == before->changes &&
+        (record.epoch != before->record.epoch || record.lsn != before->record.lsn)) {
+        records->state.record = record;
+        records->state.changes++;
+    }
+    pthread_mutex_unlock(&records->lock);
+    return ERR_OK;
+}
+
+/* ---- writing ---- */
+
+bool pg_record_is_missing(struct pg_session *session, const struct pg_look *look)
+{
+    char statement[160];
+    struct error ignored;
+    int64_t count;
+
+    if (!look->epoch || look->epoch_unconfirmed)
+        return false;
+    snprintf(statement, sizeof statement,
+             WITHOUT_WAITING "SELECT count(*) FROM mha4rdb.epoch WHERE epoch = %" PRIu64, look->epoch);
+    return pg_number(session, statement, NULL, &count, &ignored) == ERR_OK && count == 0;
+}
+
+enum error_code pg_record_insert(struct pg_session *session, uint64_t epoch, int64_t base, const char *node,
+                                 struct error *err)
+{
+    char *literal = session->connection ? PQescapeLiteral(session->connection, node, strlen(node)) : NULL;
+    char statement[512 + 2 * DB_NODE_BYTES];
+
+    if (!literal)
+        return error_set(err, ERR_IO, "the connection is lost");
+    snprintf(statement, sizeof statement,
+             WITHOUT_WAITING "INSERT INTO mha4rdb.epoch (epoch, node, timeline_base) VALUES (%" PRIu64
+                             ", %s, %" PRId64 ") ON CONFLICT DO NOTHING",
+             epoch, literal, base);
+    PQfreemem(literal);
+    return pg_run(session, statement, NULL, err);
+}
+
+enum error_code pg_record_write(struct pg_session *session, const struct pg_known *known,
+                                const struct pg_look *look, uint64_t epoch, const char *node, uint64_t *lsn,
+                                struct error *err)
+{
+    struct pg_records *records = known->records;
+    struct pg_record record = {.epoch = epoch,
+                               .base =
+                                   timeline_base(epoch, pg_look_base(look, epoch), look->history.timeline),
+                               .system_identifier = known->system_identifier,
+                               .timeline = look->history.timeline};
+    struct error why;
+    enum error_code code = pg_record_insert(session, epoch, record.base, node, &why);
+    char text[24];
+
+    if (code == ERR_REFUSED &&
+        (strcmp(session->state, STATE_LOCKED) == 0 || strcmp(session->state, STATE_NO_TABLE) == 0 ||
+         (look->epoch && strcmp(session->state, STATE_NO_RIGHT) == 0))) {
+        log_warning("the row of epoch %" PRIu64 " is added to mha4rdb.epoch later: %s", epoch, why.text);
+        code = pg_run(session, PG_EMPTY_WRITE, NULL, &why);
+    }
+    if (code != ERR_OK)
+        return error_set(err, code, "%s", why.text);
+    if ((code = pg_value(session, "SELECT pg_current_wal_flush_lsn()", NULL, text, sizeof text, err)) !=
+        ERR_OK)
+        return code;
+    lsn_parse(text, &record.lsn);
+    *lsn = record.lsn;
+    pthread_mutex_lock(&records->lock);
+    records->state.record = record;
+    records->state.ordered = epoch;
+    records->state.primary_on = record.timeline;
+    records->state.changes++;
+    pthread_mutex_unlock(&records->lock);
+    pg_records_save(records);
+    return ERR_OK;
+}

@@ -1,0 +1,59 @@
+/* timeline.h - timelines and WAL positions as values. Pure.
+ *
+ * PostgreSQL numbers a new timeline one above the newest that it knows. Two standbys that are promoted
+ * without hearing of each other take the same number; pg_rewind then finds nothing to do, and a standby that
+ * changes over has its WAL overwritten. So the number comes from the epoch instead, which no two primaries
+ * share: it is epoch + base, and the base stands in every epoch record. Numbers in between are skipped by a
+ * history file that has only a comment. */
+#ifndef MHA_DB_POSTGRES_TIMELINE_H
+#define MHA_DB_POSTGRES_TIMELINE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* So many timelines that were left are kept; a standby that is further behind is rebuilt. */
+#define TIMELINE_HISTORY_MAX 32
+#define TIMELINE_FILE_BYTES 25
+
+struct timeline_history {
+    uint32_t timeline; /* whose history it is */
+    unsigned count;
+    struct {
+        uint32_t timeline;
+        uint64_t end;             /* the LSN at which it was left */
+    } left[TIMELINE_HISTORY_MAX]; /* the oldest first */
+};
+
+/* "16/B374D848". false: none. */
+bool lsn_parse(const char *text, uint64_t *lsn);
+void lsn_format(uint64_t lsn, char *text, size_t size);
+
+/* Of the text of a history file. false: it names no timeline, as that of a skipped one; or it is damaged. */
+bool timeline_parse_history(uint32_t timeline, const char *text, struct timeline_history *out);
+/* Makes it the history of its parent. false: there is none. */
+bool timeline_leave_last(struct timeline_history *history);
+/* Where its own timeline begins; 0: at the beginning. */
+uint64_t timeline_begin(const struct timeline_history *history);
+/* The timeline that the byte before `lsn` is on. */
+uint32_t timeline_at(const struct timeline_history *history, uint64_t lsn);
+/* A server that has come to `lsn` on that way, as db/position/position.h reads it. */
+void timeline_position(const struct timeline_history *history, uint64_t lsn, char *text, size_t size);
+
+/* The timeline that a promotion for `epoch` is to begin. `newest`: the highest that the server has a history
+ * of; `base`: of the newest epoch record, NULL where there is none: `newest` stands in for it then,
+ * which is the same on all copies of a server. */
+uint32_t timeline_for_epoch(uint64_t epoch, const int64_t *base, uint32_t newest);
+/* For the record of `epoch`, written on `timeline`. It never shrinks, and grows where somebody has promoted a
+ * server by hand. */
+int64_t timeline_base(uint64_t epoch, const int64_t *base, uint32_t timeline);
+
+/* The name of the WAL file with the byte at `lsn`. */
+void timeline_wal_file(uint32_t timeline, uint64_t lsn, uint64_t segment_bytes,
+                       char name[TIMELINE_FILE_BYTES]);
+/* Where the record begins that follows one ending at `lsn`, and where one of `length` bytes that begins at
+ * `begin` ends: both allow for the headers of pages (src/include/access/xlog_internal.h). */
+uint64_t wal_record_begin(uint64_t lsn, uint64_t page_bytes, uint64_t segment_bytes);
+uint64_t wal_record_end(uint64_t begin, uint32_t length, uint64_t page_bytes, uint64_t segment_bytes);
+
+#endif

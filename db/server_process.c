@@ -1,0 +1,267 @@
+#include "db/server_process.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#define GREETING_MS 20 /* the worker's main thread waits for it, and asks again */
+
+void server_process_init(struct server_process *process)
+{
+    *process = (struct server_process){.pidfd = -1};
+}
+
+#define ACCEPTS 0x10000ul /* __SO_ACCEPTCON of the kernel's include/uapi/linux/net.h */
+
+/* proc_pid_net(5): "Num RefCount Protocol Flags Type St Inode Path", numbers in hexadecimal. */
+static bool line_listens(const char *line, const char *socket_path)
+{
+    unsigned long flags;
+    int at = 0;
+
+    return sscanf(line, "%*s %*x %*x %lx %*x %*x %*u %n", &flags, &at) == 1 && at > 0 && (flags & ACCEPTS) &&
+           strcmp(line + at, socket_path) == 0;
+}
+
+static bool bound_by_a_listener(const char *socket_path)
+{
+    FILE *file = fopen("/proc/net/unix", "re");
+    char line[256];
+    bool found = false;
+
+    while (file && !found && fgets(line, sizeof line, file)) {
+        line[strcspn(line, "\n")] = '\0';
+        found = line_listens(line, socket_path);
+    }
+    if (file)
+        fclose(file);
+    return found;
+}
+
+void server_process_explain_unreachable(const char *socket_path, char *out, size_t size)
+{
+    snprintf(
+        out, size,
+        "the server runs, but the file of its socket %.120s was removed or replaced, and nobody can connect; "
+        "restart the server, and see what removes that file",
+        socket_path);
+}
+
+/* The socket was opened by init, and the server got it from there: SO_PEERCRED names who opened it. A server
+ * speaks first, and the kernel adds whose process wrote that (unix(7), SO_PASSCRED). 0: not to be had. */
+static pid_t find_greeter(const struct sockaddr_un *address)
+{
+    union {
+        struct cmsghdr header;
+        char bytes[CMSG_SPACE(sizeof(struct ucred))];
+    } control;
+    char byte;
+    struct iovec greeting = {&byte, 1};
+    struct msghdr message = {
+        .msg_iov = &greeting, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof control};
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), on = 1;
+    struct pollfd answers = {.fd = fd, .events = POLLIN};
+    struct ucred writer = {0};
+
+    if (fd < 0)
+        return 0;
+    if (setsockopt(fd, SOL_SOCKET, SO_PASSCRED, &on, sizeof on) == 0 &&
+        connect(fd, (const struct sockaddr *)address, sizeof *address) == 0 &&
+        poll(&answers, 1, GREETING_MS) == 1 && recvmsg(fd, &message, MSG_CMSG_CLOEXEC) == 1) {
+        const struct cmsghdr *header = CMSG_FIRSTHDR(&message);
+        if (header && header->cmsg_level == SOL_SOCKET && header->cmsg_type == SCM_CREDENTIALS)
+            memcpy(&writer, CMSG_DATA(header), sizeof writer);
+    }
+    close(fd);
+    return writer.pid;
+}
+
+enum server_listening server_process_locate(const char *socket_path, pid_t *pid)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    struct ucred peer;
+    socklen_t size = sizeof peer;
+    enum server_listening listening = SERVER_SILENT;
+    int fd;
+
+    *pid = 0;
+    if (strlen(socket_path) >= sizeof address.sun_path)
+        return SERVER_SILENT;
+    strcpy(address.sun_path, socket_path);
+    fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0)
+        return SERVER_LISTENS; /* our trouble, not the server's */
+    if (connect(fd, (struct sockaddr *)&address, sizeof address) == 0) {
+        listening = SERVER_LISTENS;
+        if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0)
+            *pid = peer.pid == 1 ? find_greeter(&address) : peer.pid;
+    } else if (errno == EAGAIN || errno == EACCES) {
+        listening = SERVER_LISTENS; /* its queue is full; or it is not for us */
+    } else if (bound_by_a_listener(socket_path)) {
+        listening = SERVER_UNREACHABLE;
+    }
+    close(fd);
+    return listening;
+}
+
+static bool read_small_file(const char *path, char *out, size_t size)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t n = fd < 0 ? -1 : read(fd, out, size - 1);
+
+    if (fd >= 0)
+        close(fd);
+    if (n <= 0)
+        return false;
+    out[n] = '\0';
+    return true;
+}
+
+/* proc_pid_status(5). A process gives back its memory before it closes its files, and has no VmSize then;
+ * Threads comes after that. */
+static bool shows_a_dead_process(const char *status)
+{
+    return (strstr(status, "\nThreads:") && !strstr(status, "\nVmSize:")) ||
+           strstr(status, "\nCoreDumping:\t1\n");
+}
+
+/* FNV-1a */
+static uint64_t hash(uint64_t value, const char *text)
+{
+    while (*text)
+        value = (value ^ (uint8_t)*text++) * 1099511628211u;
+    return value;
+}
+
+/* 0: the process is gone. */
+static uint64_t read_incarnation(pid_t pid)
+{
+    char path[64], stat[1024], boot[64], *field, identity[128];
+    uint64_t value;
+
+    snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
+    if (!read_small_file(path, stat, sizeof stat) ||
+        !read_small_file("/proc/sys/kernel/random/boot_id", boot, sizeof boot))
+        return 0;
+    /* proc(5): the command in field 2 may hold anything; field 22 is the start time, field 3 follows the last
+     * ')' */
+    field = strrchr(stat, ')');
+    for (int i = 2; field && i < 22; i++)
+        field = strchr(field + 1, ' ');
+    if (!field)
+        return 0;
+    snprintf(identity, sizeof identity, "%d %llu", (int)pid, strtoull(field, NULL, 10));
+    value = hash(hash(14695981039346656037u, boot), identity);
+    return value ? value : 1;
+}
+
+bool server_process_attach(struct server_process *process, pid_t pid)
+{
+    int pidfd;
+    uint64_t incarnation;
+
+    if (pid <= 1)
+        return false;
+    pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
+    if (pidfd < 0)
+        return false;
+    fcntl(pidfd, F_SETFD, FD_CLOEXEC);
+    incarnation = read_incarnation(pid);
+    if (incarnation == 0) {
+        close(pidfd);
+        return false;
+    }
+    server_process_detach(process);
+    *process = (struct server_process){.pid = pid, .pidfd = pidfd, .incarnation = incarnation};
+    return true;
+}
+
+void server_process_detach(struct server_process *process)
+{
+    if (process->pidfd >= 0)
+        close(process->pidfd);
+    process->pidfd = -1;
+    process->pid = 0;
+}
+
+void server_process_leave(struct server_process *process, struct server_process *remains)
+{
+    server_process_detach(remains);
+    *remains = *process;
+    process->pidfd = -1;
+    process->pid = 0;
+}
+
+bool server_process_lives(const struct server_process *process)
+{
+    struct pollfd poll_fd = {.fd = process->pidfd, .events = POLLIN};
+
+    return process->pidfd >= 0 && poll(&poll_fd, 1, 0) == 0;
+}
+
+bool server_process_is_dead(const struct server_process *process)
+{
+    char path[64], status[4096];
+
+    if (!server_process_lives(process))
+        return true;
+    snprintf(path, sizeof path, "/proc/%d/status", (int)process->pid);
+    return read_small_file(path, status, sizeof status) && shows_a_dead_process(status);
+}
+
+char server_process_state(pid_t pid, const char *thread, uint64_t *faults)
+{
+    char path[64], stat[1024], state = '\0';
+    const char *end;
+
+    snprintf(path, sizeof path, "/proc/%d%s%.16s/stat", (int)pid, thread ? "/task/" : "",
+             thread ? thread : "");
+    /* the command before it may hold anything */
+    end = read_small_file(path, stat, sizeof stat) ? strrchr(stat, ')') : NULL;
+    *faults = 0;
+    if (end)
+        sscanf(end, ") %c %*s %*s %*s %*s %*s %*s %*s %*s %" SCNu64, &state, faults);
+    return state;
+}
+
+pid_t server_process_parent(pid_t pid)
+{
+    char path[64], status[4096];
+    const char *line;
+
+    snprintf(path, sizeof path, "/proc/%d/status", (int)pid);
+    line = read_small_file(path, status, sizeof status) ? strstr(status, "\nPPid:") : NULL;
+    return line ? atoi(line + strlen("\nPPid:")) : 0;
+}
+
+bool server_process_is_stopped(pid_t pid)
+{
+    uint64_t faults;
+    char state = server_process_state(pid, NULL, &faults);
+
+    return state == 'T' || state == 't';
+}
+
+bool server_process_lost_log(const char *socket_path, char *out, size_t size)
+{
+    char path[256], note[256];
+    const char *slash = strrchr(socket_path, '/');
+
+    out[0] = '\0';
+    if (!slash || snprintf(path, sizeof path, "%.*s/" SERVER_LOST_LOG_NOTE, (int)(slash - socket_path),
+                           socket_path) >= (int)sizeof path)
+        return false;
+    if (!read_small_file(path, note, sizeof note))
+        return false;
+    note[strcspn(note, "\n")] = '\0';
+    snprintf(out, size, "%s", note);
+    return out[0] != '\0';
+}

@@ -1,0 +1,142 @@
+#include "db/server_program.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/child.h"
+#include "common/base/clock.h"
+#include "common/base/program_path.h"
+
+#define RUN_US 5000000u
+#define LOOK_MS 20
+#define PRINTED_BYTES_MAX (1u << 20)
+
+static bool read_command_line(pid_t pid, struct server_program *out)
+{
+    char path[64];
+    ssize_t size;
+    size_t at = 0, count = 0;
+    int fd;
+
+    snprintf(path, sizeof path, "/proc/%d/cmdline", (int)pid);
+    fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    size = read(fd, out->line, sizeof out->line - 1);
+    close(fd);
+    while (size > 0 && count < SERVER_ARGUMENTS_MAX && (at += strlen(out->line + at) + 1) < (size_t)size)
+        out->arguments[count++] = out->line + at;
+    return size > 0;
+}
+
+static bool is_one_of(const char *path, const char *const *names)
+{
+    while (*names && strcmp(strrchr(path, '/') + 1, *names) != 0)
+        names++;
+    return *names != NULL;
+}
+
+/* The file and every folder above it. */
+static bool is_trusted(const char *file, struct error *err)
+{
+    char path[PATH_MAX], *slash;
+    struct stat found;
+
+    snprintf(path, sizeof path, "%s", file);
+    for (; (slash = strrchr(path, '/')); *slash = '\0')
+        if (lstat(path, &found) != 0 || (found.st_uid != 0 && found.st_uid != geteuid()) ||
+            ((found.st_mode & 022) && !(S_ISDIR(found.st_mode) && (found.st_mode & S_ISVTX)))) {
+            error_set(err, ERR_REFUSED,
+                      "the server's program is not run, as another user could change %.300s", path);
+            return false;
+        }
+    return true;
+}
+
+bool server_program_find(pid_t pid, const char *const *names, struct server_program *out, struct error *err)
+{
+    char path[PATH_MAX];
+    struct stat found;
+
+    memset(out, 0, sizeof *out);
+    if (!read_command_line(pid, out)) {
+        error_set(err, ERR_IO, "/proc/%d/cmdline cannot be read", (int)pid);
+        return false;
+    }
+    if (!program_path_find(NULL, out->line, path) || !realpath(path, out->path) ||
+        stat(out->path, &found) != 0) {
+        error_set(err, ERR_IO, "the agent's user does not find the server's program %.300s", out->line);
+        return false;
+    }
+    if (!is_one_of(out->path, names)) {
+        error_set(err, ERR_REFUSED, "the server's program %.300s is not run, as it has an unknown name",
+                  out->path);
+        return false;
+    }
+    if (!is_trusted(out->path, err))
+        return false;
+    out->changed_s = (uint64_t)found.st_ctime;
+    return true;
+}
+
+static bool wait_for_end(struct child *child, struct adapter_call *call, bool *well, struct error *err)
+{
+    uint64_t until_us = clock_now_us() + RUN_US;
+    char how[96];
+
+    while (!child_reap(child, how, sizeof how, well)) {
+        if (atomic_load(&call->stop) != STOP_NONE || clock_now_us() >= until_us) {
+            child_discard(child);
+            error_set(err, ERR_TIMEOUT, "the server's program did not end within %u s", RUN_US / 1000000);
+            return false;
+        }
+        poll(&(struct pollfd){.fd = child->pidfd, .events = POLLIN}, 1, LOOK_MS);
+    }
+    child_leave(child);
+    if (!*well)
+        error_set(err, ERR_REFUSED, "the server's program failed: %s", how);
+    return true;
+}
+
+static bool read_all(int fd, struct text *out)
+{
+    char bytes[4096];
+    ssize_t size;
+
+    text_clear(out);
+    text_add(out, "%s", "");
+    while (out->size < PRINTED_BYTES_MAX && (size = pread(fd, bytes, sizeof bytes, (off_t)out->size)) > 0 &&
+           !out->failed)
+        text_add_bytes(out, bytes, (size_t)size);
+    return out->data && !out->failed && out->size < PRINTED_BYTES_MAX;
+}
+
+bool server_program_run(const char *const *argv, int third, bool with_output, struct adapter_call *call,
+                        struct text *printed, bool *well, struct error *err)
+{
+    static const char *const environment[] = {"HOME=/nonexistent", NULL};
+    int nothing = open("/dev/null", O_RDWR | O_CLOEXEC), file = memfd_create("printed", MFD_CLOEXEC);
+    const struct child_order order = {.argv = argv,
+                                      .in = nothing,
+                                      .out = with_output ? file : nothing,
+                                      .err = file,
+                                      .third = third,
+                                      .env = environment};
+    struct child child;
+    bool ran;
+
+    error_set(err, ERR_IO, "what the server's program prints cannot be kept");
+    ran = nothing >= 0 && file >= 0 && child_start(&child, &order, err) == ERR_OK &&
+          wait_for_end(&child, call, well, err) && read_all(file, printed);
+    if (nothing >= 0)
+        close(nothing);
+    if (file >= 0)
+        close(file);
+    return ran;
+}

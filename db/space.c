@@ -1,0 +1,15 @@
+#include "db/space.h"
+
+#include <stdint.h>
+#include <sys/statvfs.h>
+
+#define LEAST_BYTES 1048576u
+
+enum space space_in(const char *folder)
+{
+    struct statvfs status;
+
+    if (statvfs(folder, &status) != 0)
+        return SPACE_UNKNOWN;
+    return (uint64_t)status.f_bavail * status.f_frsize < LEAST_BYTES ? SPACE_FULL : SPACE_ROOM;
+}

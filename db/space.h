@@ -1,0 +1,14 @@
+/* space.h - whether a server has room where it writes. */
+#ifndef MHA_DB_SPACE_H
+#define MHA_DB_SPACE_H
+
+enum space {
+    SPACE_UNKNOWN, /* no folder is named, or it cannot be looked at */
+    SPACE_FULL,    /* less than 1 MB is left for an ordinary user */
+    SPACE_ROOM,
+};
+
+/* Whether it is read-only is not looked at: the agent's unit may see all but its own folders so. */
+enum space space_in(const char *folder);
+
+#endif

@@ -1,0 +1,10 @@
+/* mha4rdb-dbworker */
+#include "dbworker/program.h"
+
+int main(int argc, char **argv)
+{
+    static const struct dbworker_adapter adapters[] = {
+        {"mariadb", &adapter_mariadb}, {"mysql", &adapter_mysql}, {0}};
+
+    return dbworker_main(argc, argv, adapters);
+}

@@ -1,0 +1,158 @@
+#include "dbworker/standstill.h"
+
+#include <dirent.h>
+#include <inttypes.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "db/server_process.h"
+
+/* Between two looks; what is more is this program's own standstill. */
+#define SEEN_US 50000
+/* So few requests in all that time are no work: the kernel has some of its own for a disk where all else
+ * waits. A busy one was seen to complete a hundred and more. */
+#define MOVES_LEAST 8
+/* Of a server with thousands of clients; its own, and those of the agent, are the oldest and come first. */
+#define THREADS_MOST 1000
+
+void standstill_forget(struct standstill *still)
+{
+    *still = (struct standstill){0};
+}
+
+/* Whether a thread of it waits for a disk, and none is held by a debugger, which copies a process's memory or
+ * its stacks and lets it go on. */
+static bool waits_for_disk(pid_t pid)
+{
+    char path[64];
+    struct dirent *entry;
+    bool waits = false;
+    unsigned count = 0;
+    DIR *folder;
+
+    snprintf(path, sizeof path, "/proc/%d/task", (int)pid);
+    folder = opendir(path);
+    while (folder && count < THREADS_MOST && (entry = readdir(folder))) {
+        uint64_t faults;
+        char state;
+        if (entry->d_name[0] == '.')
+            continue;
+        count++;
+        state = server_process_state(pid, entry->d_name, &faults);
+        waits = waits || state == 'D';
+        if (state == 't') {
+            waits = false;
+            break;
+        }
+    }
+    if (folder)
+        closedir(folder);
+    return waits;
+}
+
+/* PostgreSQL works in its first process's children. They are looked for among its owner's processes, as not
+ * every kernel lists them. */
+static bool child_waits_for_disk(pid_t pid)
+{
+    char name[16];
+    struct stat parent, its;
+    const struct dirent *entry;
+    bool waits = false;
+    unsigned count = 0;
+    DIR *all = opendir("/proc");
+
+    if (!all)
+        return false;
+    snprintf(name, sizeof name, "%d", (int)pid);
+    if (fstatat(dirfd(all), name, &parent, 0) == 0)
+        while (!waits && count < THREADS_MOST && (entry = readdir(all))) {
+            pid_t other = atoi(entry->d_name);
+            uint64_t faults;
+            if (other <= 0 || fstatat(dirfd(all), entry->d_name, &its, 0) != 0 || its.st_uid != parent.st_uid)
+                continue;
+            count++;
+            waits = server_process_state(other, NULL, &faults) == 'D' && server_process_parent(other) == pid;
+        }
+    closedir(all);
+    return waits;
+}
+
+/* Requests of all kinds (kernel: Documentation/block/stat.rst; flushes since 5.5). false: a file system
+ * without a device of its own (NFS, btrfs, ZFS), of which nothing is known. */
+static bool add_completed(dev_t disk, uint64_t *sum)
+{
+    char path[64];
+    uint64_t reads, writes, flushes = 0;
+    int found = 0;
+    FILE *file;
+
+    snprintf(path, sizeof path, "/sys/dev/block/%u:%u/stat", major(disk), minor(disk));
+    file = fopen(path, "re");
+    if (file) {
+        found = fscanf(file,
+                       "%" SCNu64 " %*s %*s %*s %" SCNu64 " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %" SCNu64,
+                       &reads, &writes, &flushes);
+        fclose(file);
+    }
+    if (found < 2)
+        return false;
+    *sum += reads + writes + flushes;
+    return true;
+}
+
+static bool disks_completed(const dev_t disks[DB_DISKS_MAX], uint64_t *sum)
+{
+    *sum = 0;
+    for (int i = 0; i < DB_DISKS_MAX && disks[i]; i++)
+        if (!add_completed(disks[i], sum))
+            return false;
+    return disks[0] != 0;
+}
+
+/* By anybody: of a server's children the faults are not counted. proc_vmstat(5) */
+static uint64_t pages_swapped_in(void)
+{
+    FILE *file = fopen("/proc/vmstat", "re");
+    char line[128];
+    uint64_t pages = 0;
+
+    while (file && fgets(line, sizeof line, file) && sscanf(line, "pswpin %" SCNu64, &pages) != 1)
+        ;
+    if (file)
+        fclose(file);
+    return pages;
+}
+
+enum standstill_cause standstill_look(struct standstill *still, pid_t pid, bool has_children,
+                                      const dev_t disks[DB_DISKS_MAX], uint64_t now_us, uint64_t enough_us)
+{
+    uint64_t faults, completed;
+    bool stopped = server_process_state(pid, NULL, &faults) == 'T', first = still->looked_us == 0;
+    uint64_t passed_us = first ? 0 : now_us - still->looked_us;
+    bool known = disks_completed(disks, &completed), moved;
+
+    completed += faults + (has_children ? pages_swapped_in() : 0);
+    moved = !first && known && completed >= still->completed + MOVES_LEAST;
+    still->looked_us = now_us;
+    if (first || (!stopped && (!known || moved)))
+        still->still_us = 0;
+    else
+        still->still_us += passed_us < SEEN_US ? passed_us : SEEN_US;
+    if (moved)
+        still->moved_us = now_us;
+    if (still->still_us == 0)
+        still->completed = completed;
+    if (still->still_us > still->longest_us)
+        still->longest_us = still->still_us;
+    if (still->still_us < enough_us)
+        return STANDSTILL_NONE;
+    if (stopped)
+        return STANDSTILL_STOPPED;
+    if (waits_for_disk(pid) || (has_children && child_waits_for_disk(pid)))
+        return STANDSTILL_DISK;
+    still->still_us = 0;
+    return STANDSTILL_NONE;
+}

@@ -1,0 +1,97 @@
+#include "dbworker/start_note.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/log.h"
+#include "common/base/note.h"
+#include "db/received_note.h"
+
+#define TEXT_BYTES 128
+
+static pthread_mutex_t saving = PTHREAD_MUTEX_INITIALIZER;
+
+/* Whether the server has let in the agent that keeps its notes beside `lock_path`. */
+static bool has_let_the_agent_in(const char *lock_path)
+{
+    static struct received_memory memory;
+    static char text[RECEIVED_TEXT_BYTES];
+    const char *slash = strrchr(lock_path, '/');
+    char path[PATH_MAX];
+
+    if (snprintf(path, sizeof path, "%.*s" RECEIVED_FILE, slash ? (int)(slash - lock_path) + 1 : 0,
+                 lock_path) >= (int)sizeof path)
+        return false;
+    note_read(path, text, sizeof text);
+    received_read(text, &memory);
+    return memory.note.incarnation != 0;
+}
+
+bool start_note_open(struct start_note *note, const char *lock_path)
+{
+    char text[TEXT_BYTES];
+    uint64_t incarnation, epoch;
+    unsigned ours, complete, boots, killed;
+
+    memset(note, 0, sizeof *note);
+    if (!lock_path ||
+        snprintf(note->path, sizeof note->path, "%s.start", lock_path) >= (int)sizeof note->path) {
+        note->path[0] = '\0';
+        return true;
+    }
+    note_read(note->path, text, sizeof text);
+    if (sscanf(text, "v1 %u %u %" SCNx64 " %" SCNu64 " %u %u", &ours, &complete, &incarnation, &epoch, &boots,
+               &killed) != 6 ||
+        boots > BOOTS_OPEN) {
+        note->ours = has_let_the_agent_in(lock_path);
+        return false;
+    }
+    note->ours = ours != 0;
+    note->complete = complete != 0;
+    note->incarnation = incarnation;
+    note->epoch = epoch;
+    note->boots = (enum server_boots)boots;
+    note->killed = killed != 0;
+    return true;
+}
+
+bool start_note_save(const struct start_note *note, bool wait)
+{
+    char text[TEXT_BYTES];
+    bool saved;
+
+    if (!note->path[0])
+        return false;
+    if (!wait && pthread_mutex_trylock(&saving) != 0)
+        return false; /* its disk hangs, say */
+    if (wait)
+        pthread_mutex_lock(&saving);
+    snprintf(text, sizeof text, "v1 %u %u %" PRIx64 " %" PRIu64 " %u %u\n", (unsigned)note->ours,
+             (unsigned)note->complete, note->incarnation, note->epoch, (unsigned)note->boots,
+             (unsigned)note->killed);
+    saved = note_write(note->path, text);
+    if (!saved) {
+        log_warning("%s cannot be written: %s; an agent that restarts will not know whether the database is "
+                    "open, should that let it in no more",
+                    note->path, strerror(errno));
+        unlink(note->path);
+    }
+    pthread_mutex_unlock(&saving);
+    return saved;
+}
+
+enum start_verdict start_note_judge(const struct start_note *note, uint64_t incarnation)
+{
+    if (incarnation == 0)
+        return START_UNKNOWN;
+    if (incarnation == note->incarnation)
+        return note->epoch ? START_OPENED : START_CLOSED;
+    if (!note->complete)
+        return START_UNKNOWN;
+    return note->boots == BOOTS_OPEN ? START_BOOTS_OPEN : START_CLOSED;
+}

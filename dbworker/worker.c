@@ -1,0 +1,236 @@
+#include "dbworker/worker.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+
+/* Exits with 0 if an end is asked for and nothing needs to be enforced any more. */
+static void end_if_done(struct worker *worker)
+{
+    struct right_seen seen = worker_seen(worker);
+    const char *why = right_is_over(&worker->right, &seen, clock_now_us());
+
+    if (!why)
+        return; /* worker_judge waits for the lease's end, or fences */
+    log_notice("ends: %s", why);
+    if (memcmp(&worker->starts, &worker->starts_saved, sizeof worker->starts) != 0)
+        start_note_save(&worker->starts, false);
+    /* threads may hang in the client library for as long as it likes: no orderly end for them */
+    _exit(0);
+}
+
+/* The agent died: keep the lease's deadline (worker_judge), then end. */
+static void agent_gone(struct worker *worker)
+{
+    log_notice("the agent is gone%s", worker->right.writable == WRITABLE_NO
+                                          ? ""
+                                          : "; the database is fenced at the end of its lease");
+    event_free(worker->agent_event);
+    worker->agent_event = NULL;
+    close(worker->agent_fd);
+    worker->agent_fd = -1;
+    worker->pending.id = 0;
+    right_agent_gone(&worker->right);
+    worker_judge(worker);
+    end_if_done(worker);
+}
+
+static void told_to_stop(struct worker *worker, const char *by)
+{
+    log_notice("told to stop by %s", by);
+    right_stop(&worker->right);
+    worker_judge(worker);
+    end_if_done(worker);
+}
+
+static void on_terminate(evutil_socket_t fd, short what, void *arg)
+{
+    (void)fd, (void)what;
+    told_to_stop(arg, "a signal");
+}
+
+static void take_timeouts(struct worker *worker, const Mha__DbTimeouts *timeouts)
+{
+    if (timeouts->standstill_timeout_ms < DB_TIMEOUT_LEAST_MS ||
+        timeouts->standstill_timeout_ms > timeouts->probe_timeout_ms ||
+        timeouts->probe_timeout_ms > DB_TIMEOUT_MOST_MS) {
+        log_error("timeouts of %u and %u ms are refused", timeouts->probe_timeout_ms,
+                  timeouts->standstill_timeout_ms);
+        return;
+    }
+    worker->settings.probe_timeout_ms = timeouts->probe_timeout_ms;
+    worker->settings.standstill_timeout_ms = timeouts->standstill_timeout_ms;
+}
+
+static void handle_request(struct worker *worker, const Mha__DbRequest *request)
+{
+    switch (request->body_case) {
+    case MHA__DB_REQUEST__BODY_LEASE:
+        if (!right_renew(&worker->right, clock_now_us(), request->lease->epoch, request->lease->deadline_us,
+                         request->lease->paused))
+            log_warning("a lease of epoch %llu is refused: epoch %llu was seen",
+                        (unsigned long long)request->lease->epoch,
+                        (unsigned long long)worker->right.lease.epoch_seen);
+        worker_keep_pause_note(worker);
+        break; /* judged once all that waits is read: only the newest counts */
+    case MHA__DB_REQUEST__BODY_WATCH:
+        worker_watch(worker, request->watch->interval_us, request->watch->duration_us);
+        break;
+    case MHA__DB_REQUEST__BODY_TIMEOUTS:
+        take_timeouts(worker, request->timeouts);
+        break;
+    case MHA__DB_REQUEST__BODY_MEMBERS:
+        worker_take_members(worker, request->members);
+        break;
+    case MHA__DB_REQUEST__BODY_FENCE:
+        worker_fence(worker, request->fence->reason, request->id);
+        break;
+    case MHA__DB_REQUEST__BODY_STOP:
+        told_to_stop(worker, "the agent");
+        break;
+    default:
+        worker_request(worker, request);
+    }
+}
+
+/* What waits in the socket, a bounded number; false: the agent is gone. */
+static bool receive(struct worker *worker)
+{
+    uint8_t buffer[DBWORKER_REQUEST_BYTES_MAX];
+
+    for (int i = 0; i < 256; i++) {
+        ssize_t n = recv(worker->agent_fd, buffer, sizeof buffer, MSG_DONTWAIT | MSG_TRUNC);
+        Mha__DbRequest *request;
+
+        if (n < 0 && (errno == EAGAIN || errno == EINTR))
+            return true;
+        /* Said once, and before what waits, if the agent died with reports unread: its last words count. */
+        if (n < 0 && errno == ECONNRESET)
+            continue;
+        if (n <= 0)
+            return false;
+        request = (size_t)n <= sizeof buffer ? mha__db_request__unpack(NULL, (size_t)n, buffer) : NULL;
+        if (!request) {
+            log_error("the agent sent %zd bytes that are no DbRequest: dropped", n);
+            continue;
+        }
+        handle_request(worker, request);
+        mha__db_request__free_unpacked(request, NULL);
+    }
+    return true;
+}
+
+static void take_pause_note(struct worker *worker, const char *lock_path)
+{
+    pause_note_open(&worker->note, lock_path);
+    if (worker->note.epoch)
+        right_renew(&worker->right, clock_now_us(), worker->note.epoch, worker->note.deadline_us, true);
+    if (lease_is_paused(&worker->right.lease, clock_now_us()))
+        log_notice("a pause is in force: the lease of epoch %llu lasts %llu ms more",
+                   (unsigned long long)worker->note.epoch,
+                   (unsigned long long)(worker->note.deadline_us - clock_now_us()) / 1000);
+}
+
+void worker_listen(struct worker *worker)
+{
+    uint64_t now_us = clock_now_us();
+    bool connected = worker->agent_fd < 0 || receive(worker);
+
+    worker->listened_us = now_us;
+    if (connected)
+        worker_judge(worker);
+    else
+        agent_gone(worker);
+}
+
+static void on_agent(evutil_socket_t fd, short what, void *arg)
+{
+    (void)fd, (void)what;
+    worker_listen(arg);
+}
+
+static void on_lease_timer(void *arg)
+{
+    worker_listen(arg);
+}
+
+bool worker_start(struct worker *worker)
+{
+    worker->lease_timer = timer_new(worker->base, on_lease_timer, worker);
+    return worker->lease_timer && worker_fence_start(worker) && worker_request_start(worker) &&
+           worker_observe_start(worker);
+}
+
+/* What follows from the events of one turn of the loop: the end, the next operation, another look. (A fence
+ * does not wait for that: worker_judge.) */
+static void go_on(struct worker *worker)
+{
+    bool looks;
+
+    do {
+        end_if_done(worker);
+        worker_next_operation(worker);
+        looks = worker->look_again && !task_busy(&worker->probe_task);
+        if (looks)
+            worker_look(worker);
+    } while (looks);
+}
+
+bool worker_turn(struct worker *worker)
+{
+    go_on(worker);
+    return event_base_loop(worker->base, EVLOOP_ONCE) == 0;
+}
+
+int worker_run(const struct adapter_kind *kind, const struct db_settings *settings, const char *node,
+               int agent_fd, const char *lock_path)
+{
+    static struct worker worker;
+    struct event_config *config = event_config_new();
+
+    worker.settings = *settings;
+    worker.settings.lock_path = lock_path;
+    worker.agent_fd = agent_fd;
+    strncpy(worker.node, node, sizeof worker.node - 1);
+    server_process_init(&worker.server);
+    server_process_init(&worker.remains);
+    worker.kill_pidfd = -1;
+    worker.kind = kind;
+    if (!worker.kind->open_library()) {
+        log_error("no adapter for a database of the kind %s", settings->kind->name);
+        return 1;
+    }
+    worker.adapter = worker.kind->create(&worker.settings);
+    /* leases are counted in microseconds */
+    if (config)
+        event_config_set_flag(config, EVENT_BASE_FLAG_PRECISE_TIMER);
+    worker.base = config ? event_base_new_with_config(config) : NULL;
+    if (!worker.adapter || !worker.base)
+        goto no_memory;
+    event_config_free(config);
+    worker.agent_event = event_new(worker.base, agent_fd, EV_READ | EV_PERSIST, on_agent, &worker);
+    worker.terminate_event = evsignal_new(worker.base, SIGTERM, on_terminate, &worker);
+    if (!worker.agent_event || !worker.terminate_event || event_add(worker.agent_event, NULL) != 0 ||
+        event_add(worker.terminate_event, NULL) != 0 || !worker_start(&worker))
+        goto no_memory;
+    take_pause_note(&worker, lock_path);
+    if (start_note_open(&worker.starts, lock_path))
+        worker.starts_saved = worker.starts;
+    /* Leases that wait in the socket count before the first look is judged. */
+    worker_listen(&worker);
+    worker_look(&worker);
+    while (worker_turn(&worker))
+        ;
+    log_error("the event loop ended");
+    return 1;
+
+no_memory:
+    log_error("no memory, threads or descriptors to start");
+    return 1;
+}

@@ -1,0 +1,497 @@
+/* worker.h - mha4rdb-dbworker: one database's observer and the enforcer of the right to write to it.
+ *
+ * The main thread runs the loop and never blocks: the agent's socket, the deadlines, the pidfd of the server,
+ * the `kill` command. What blocks runs in threads (task.h), one per line of the adapter.
+ *
+ * Who may write is decided in one place, right.c, which is pure; worker_fence.c carries it out.
+ *
+ * The files, each of which calls only those above it:
+ *   worker_state.c    what they know of each other
+ *   worker_login.c    whether the agent would be let in now, and how open a server is that lets nobody in
+ *   worker_disk.c     whether a closed server's disk writes
+ *   worker_commits.c  how long writes wait for an acknowledgement
+ *   worker_report.c   what the agent is told
+ *   worker_check.c    the agent's checks
+ *   worker_late.c     until when an answer is waited for
+ *   worker_health.c   dead, hung or full
+ *   worker_tend.c     what is looked after now and then
+ *   worker_numbers.c  GTIDs that were reset
+ *   worker_records.c  epoch records that a dump has replaced
+ *   worker_upkeep.c   what is put right without an order
+ *   worker_server.c   the server's process
+ *   worker_fence.c    the lease's end and the ladder
+ *   worker_request.c  the agent's operations
+ *   worker_observe.c  looks at the server
+ *   worker.c          start, the agent's socket, what follows an event, the end
+ */
+#ifndef MHA_DBWORKER_WORKER_H
+#define MHA_DBWORKER_WORKER_H
+
+#include <event2/event.h>
+
+#include "common/base/timer.h"
+#include "db/adapter.h"
+#include "db/server_process.h"
+#include "db/settings.h"
+#include "dbworker.pb-c.h"
+#include "dbworker/pace.h"
+#include "dbworker/pause_note.h"
+#include "dbworker/right.h"
+#include "dbworker/standstill.h"
+#include "dbworker/start_note.h"
+#include "dbworker/task.h"
+#include "dbworker/trouble.h"
+
+#define WORKER_MESSAGE_BYTES 65536
+/* How often a server that is down is asked whether it listens again: one connect(2), refused by the kernel.
+ */
+#define WORKER_DOWN_INTERVAL_US 20000
+/* Who has written to a closed server is ended, with all who could, for so long after. */
+#define INTRUDED_US 10000000
+
+/* An order of the agent's, and the number under which it is answered. */
+struct operation {
+    uint64_t id; /* 0: none */
+    struct db_order order;
+};
+
+/* The same of a check. */
+struct check_order {
+    uint64_t id;
+    bool switchover, copies, regular;
+    /* Of the server, when the check was begun: check_request. */
+    uint64_t lost_record;
+    pid_t server;
+    char host[DB_TEXT_BYTES]; /* "": no login there */
+    unsigned port;
+};
+
+/* What a later look is compared with. */
+struct earlier_look {
+    bool read_only;
+    unsigned acks;
+    uint64_t own_writes, let_go;
+    uint64_t began_us; /* 0: there was none of this incarnation */
+};
+
+/* A login that is made anew, again and again: connections that are there outlive the account's password, its
+ * rights and itself. */
+struct fresh_login {
+    struct task task;
+    struct timer *timer;
+    unsigned refused_in_a_row;
+    char text[VIEW_TEXT_BYTES];          /* why, and the way out; "": nobody is refused */
+    char replicas_text[VIEW_TEXT_BYTES]; /* the same of the accounts by which this node replicates */
+    uint64_t as_replica_us;              /* when those were tried last */
+    /* the job's arguments and results */
+    bool logs_in;             /* else it only saves the note */
+    char host[DB_TEXT_BYTES]; /* where a replica logs in; "": nowhere this time */
+    unsigned port;
+    bool standing_by;
+    uint64_t source_epoch; /* of the worker, when it began */
+    struct start_note starts;
+    enum error_code code, replica_code;
+    struct error error, replica_error;
+};
+
+/* A closed server writes nothing by itself that would show whether its disk does: it is made to
+ * (worker_disk.c). */
+struct disk_look {
+    struct task task;
+    struct timer *timer;
+    uint64_t asked_us; /* when the write under way began, or the last one */
+    uint64_t well_us;  /* it has written since then; 0: not known */
+    enum error_code code;
+    struct error error;
+};
+
+/* How long writes wait for an acknowledgement (worker_commits.c). */
+struct commit_watch {
+    struct task task;
+    struct timer *timer;
+    uint64_t acknowledged;   /* as the last look has shown */
+    uint64_t moved_us;       /* when that was seen to grow, or the server to be closed */
+    uint64_t waits_since_us; /* commits wait, and it has not grown since; 0: they do not */
+    uint64_t asked_us;       /* when the agent's own write began */
+    uint64_t commit_us;      /* how long the last one took */
+    enum error_code code;
+    struct error error;
+};
+
+/* What the fence's thread is busy with. */
+enum fence_job { FENCE_JOB_PREPARE, FENCE_JOB_FENCE, FENCE_JOB_EXPEL };
+
+/* Of the server's own log, as the last look has shown it: worker_numbers.c. */
+struct worker_numbers {
+    bool seen; /* the rest is of this start of the server */
+    uint64_t looked_us, logged, resets;
+    char executed[VIEW_POSITION_BYTES];
+    unsigned empty_looks;       /* so many in a row, the first ones */
+    uint64_t steady, steady_us; /* `logged` at that time */
+    uint64_t noted;             /* some seconds before that */
+    uint64_t doubted_us;        /* somebody may have reset it then; 0: not that is known */
+    uint64_t since_us;          /* the mark of a reset that its table does not have yet; 0: none */
+    uint64_t mark;              /* the one that counts */
+    bool overwritten;           /* its table has notes that this server's workers did not write */
+    bool inherited; /* they came with another cluster's epoch records, before the server was ours */
+};
+
+/* Of the table of epochs, in this start of the server: worker_records.c. */
+struct worker_records {
+    uint64_t newest; /* the newest record of this cluster's that was seen; 0: none */
+    bool older_data;
+    uint64_t logged;
+    uint64_t wrong_since_us; /* the table says otherwise since then; 0: it does not */
+    uint64_t found;          /* what it says then */
+    bool foreign;            /* it is another cluster's, and the server was never this one's */
+};
+
+enum upkeep_job { UPKEEP_RECORD, UPKEEP_NOTES, UPKEEP_ACCOUNT, UPKEEP_JOBS };
+
+struct upkeep_outcome {
+    uint64_t again_us;             /* no look from before that begins the job again */
+    char failure[VIEW_TEXT_BYTES]; /* "": none */
+};
+
+/* worker_upkeep.c */
+struct worker_upkeep {
+    struct task task;
+    unsigned member_count;
+    char members[ACKNOWLEDGERS_MAX][DB_NODE_BYTES]; /* the data nodes */
+    struct upkeep_outcome outcomes[UPKEEP_JOBS];
+    uint64_t began_us;
+    /* the job's arguments and results */
+    enum upkeep_job job;
+    uint64_t epoch;
+    char node[DB_NODE_BYTES];
+    enum error_code code;
+    struct error error;
+};
+
+struct worker {
+    struct event_base *base;
+    struct db_settings settings;
+    const struct adapter_kind *kind;
+    struct adapter *adapter;
+    char node[DB_TEXT_BYTES]; /* this node's name, for the epoch record */
+
+    int agent_fd; /* -1: the agent is gone */
+    struct event *agent_event;
+    struct event *terminate_event;
+
+    /* what the database looked like last */
+    Mha__DbState state;
+    char state_text[VIEW_TEXT_BYTES]; /* why it is not up */
+    struct db_view view;
+    char *acknowledgers[ACKNOWLEDGERS_MAX]; /* into `view`, for an observation */
+    bool has_view;                          /* of this incarnation */
+    bool not_ready;   /* it is down though its process lives: it starts, or shuts down */
+    bool view_is_old; /* the last look found it alive, but could not look */
+    uint64_t view_us; /* when that look began */
+    struct worker_numbers numbers;
+    struct worker_records records;
+    char why_closed[VIEW_TEXT_BYTES]; /* it was closed for records that may be from a dump; "": it was not */
+    struct worker_upkeep upkeep;
+    struct server_process server;
+    struct event *server_event;
+    void (*server_gone)(struct worker *worker); /* told at once */
+    struct server_process remains; /* what is left of a server that is dead, while another cannot start */
+    uint64_t kill_remains_us;      /* it was stopped: when it is killed if it is still there; 0: never */
+    struct timer *death_timer;
+    struct start_note starts, starts_saved;
+    struct start_note opening; /* for the ops thread */
+    bool booted_writable;      /* how this incarnation was first seen */
+    bool booted_foreign;       /* it had no epoch record then */
+
+    /* probing */
+    struct task probe_task;
+    struct timer *probe_timer;
+    uint64_t probe_began_us;            /* of the look under way, or the last */
+    uint64_t unanswered_us;             /* since when the server owes an answer; 0: it does not */
+    struct standstill still;            /* while it does */
+    enum standstill_cause stands_still; /* the same: for standstill_timeout_ms */
+    uint64_t wrote_us;                  /* when the last write probe began */
+    bool look_again;                    /* in the next turn, or as soon as no look is under way */
+    uint64_t refused_until_us;          /* it lets nobody in: not looked at before */
+    unsigned lost_in_a_row;
+    bool probe_write; /* the job's argument and results */
+    enum error_code probe_code;
+    struct db_view probe_view;
+    struct error probe_error;
+    struct pace pace;
+
+    /* health */
+    struct trouble trouble;
+    Mha__DbTrouble hung_kind;        /* while it hangs */
+    uint64_t silent_us;              /* the same: how long it has owed an answer, if that is all */
+    bool answers_again;              /* the same */
+    char hung_text[VIEW_TEXT_BYTES]; /* what it hung in last */
+    uint64_t hung_us;                /* when it was seen to hang last; 0: never */
+    Mha__DbTrouble write_kind;       /* what the last look that wrote was told */
+    char write_text[VIEW_TEXT_BYTES];
+    unsigned writes_refused_in_a_row;
+    struct task log_task;
+    uint64_t log_began_us; /* when the log was asked last */
+    uint64_t log_asked_us; /* since when the log owes an answer; 0: it does not */
+    bool log_tells;        /* what is under way there is no question: it tells its source what it holds */
+    uint64_t waited_us;    /* commits were last seen to wait for an acknowledgement; 0: never */
+    bool told;             /* since the receiver began */
+    uint64_t told_acknowledgements_sent; /* as the last look has shown them */
+    char told_relay_log[128];
+    enum log_answer log_answer;     /* the last one */
+    enum log_answer log_job_answer; /* the job's results */
+    enum error_code log_code;
+    struct error log_error;
+    struct task doubt_task;
+    struct timer *doubt_timer;
+    uint64_t doubt_began_us;
+    uint64_t doubted_us; /* when the last answer of the doubt line was asked for; 0: none */
+    struct doubt doubt;
+    uint64_t log_grew_us;       /* when its disk was last seen at work while the log owed an answer */
+    enum error_code doubt_code; /* the job's results */
+    struct doubt doubt_found;
+    uint64_t let_go_us;   /* a client was told of a commit that no replica had acknowledged; 0: none */
+    uint64_t intruded_us; /* somebody has written to the closed server; 0: nobody */
+    char intruder[VIEW_TEXT_BYTES];
+    char expelled[VIEW_TEXT_BYTES]; /* the job's result */
+
+    struct fresh_login login;
+    struct disk_look disk;
+    struct commit_watch commits;
+    /* what is looked after now and then */
+    struct task tend_task;
+    struct timer *tend_timer;
+    bool tend_down;  /* the job's argument: the server is down */
+    bool tend_again; /* as soon as the running one has ended */
+    struct error tend_error;
+    char lost_log[256];     /* the job's result: why it cannot start; "" */
+    char cannot_start[320]; /* the same, for an operator */
+
+    /* remembered of commands, and reported as such */
+    uint64_t source_epoch;
+    uint64_t frozen_term;
+    uint64_t frozen_us; /* looks that began before this may have missed what was received last */
+    char position[VIEW_POSITION_BYTES]; /* of the epoch record right.record_epoch */
+
+    /* operations */
+    struct task ops_task;
+    struct timer *ops_timer;
+    struct operation running;
+    struct operation pending;
+    uint64_t operation_us; /* when the last one began, or ended */
+    struct adapter_call call;
+    struct event *shutdown_event;
+    uint64_t shutdown_incarnation; /* the server that a switchover has begun to stop; 0: none */
+    enum error_code ops_code;
+    struct error ops_error;
+    struct operation answering; /* done; its answer waits for a look that began after `answering_us` */
+    uint64_t answering_us;
+    bool answering_failed;
+
+    /* checks: beside the operations, which do not wait for them */
+    struct task check_task;
+    struct timer *check_timer;
+    struct check_order checking;
+    struct check_order check_pending;
+    struct adapter_call check_call;
+    enum error_code check_code; /* the job's results */
+    struct error check_error;
+    struct db_findings findings;
+    bool would_not_start; /* by the last check that was completed */
+
+    /* who may write, and the fence */
+    struct right right;
+    uint64_t listened_us; /* all that the agent had sent by then is known */
+    struct pause_note note;
+    struct timer *lease_timer;
+    struct task fence_task;
+    enum fence_job fence_job;
+    uint64_t prepared_us;
+    unsigned fence_job_number; /* of the fence that the job under way, or the last, is for */
+    char fence_reason[128];
+    uint64_t fence_deadline_us; /* when SIGKILL takes over */
+    struct timer *fence_timer;
+    enum error_code fence_code;
+    struct error fence_error;
+    uint64_t fence_asked; /* the request that waits for the end of this fence; 0: none */
+    pid_t kill_pid;
+    int kill_pidfd;
+    struct event *kill_event;
+};
+
+/* ---- worker_state.c ---- */
+
+void worker_set_state(struct worker *worker, Mha__DbState state, const char *trouble);
+/* DB_OP_NONE: no operation runs. */
+enum db_op worker_running(const struct worker *worker);
+/* What right.c is asked with. */
+struct right_seen worker_seen(const struct worker *worker);
+/* The running operation is to end the server: that it goes away is no failure. */
+bool worker_stops_server(const struct worker *worker);
+/* The running operation makes the next look slow: that one is not to be the one that its answer waits for. */
+bool worker_looks_meanwhile(const struct worker *worker);
+/* Ends the running operation early; a pending one waits. */
+void worker_stop_operation(struct worker *worker, enum adapter_stop stop);
+
+/* ---- worker_login.c ---- */
+
+bool worker_login_start(struct worker *worker);
+/* It answers, but not to our account, for the reason `why`. */
+void worker_seen_refused(struct worker *worker, const char *why);
+/* Its first look has come back: how it boots is noted. */
+void worker_note_boot(struct worker *worker);
+/* A look has come back: whether it is the cluster's own is noted. */
+void worker_note_record(struct worker *worker);
+/* It is open under `epoch`; 0: closed again. */
+void worker_note_open(struct worker *worker, uint64_t epoch);
+/* Of a server that lets nobody in, or was ended for that. */
+void worker_report_refusal(const struct worker *worker, Mha__DbObservation *out);
+/* It follows as `epoch` wants it; 0: nobody. What another source said of the replicas' accounts is forgotten.
+ */
+void worker_source_changed(struct worker *worker, uint64_t epoch);
+/* Why the next login would be refused, and the way out; "": it would not. */
+const char *worker_refusal(const struct worker *worker);
+
+/* ---- worker_disk.c ---- */
+
+bool worker_disk_start(struct worker *worker);
+/* disk_well_ms, silent_ms, answers_again. */
+void worker_report_disk(const struct worker *worker, Mha__DbObservation *out);
+
+/* ---- worker_commits.c ---- */
+
+bool worker_commits_start(struct worker *worker);
+/* After every look. */
+void worker_see_commits(struct worker *worker);
+void worker_report_commits(const struct worker *worker, Mha__DbObservation *out);
+
+/* ---- worker_report.c ---- */
+
+/* To the agent. false: it does not read, and there is no room: nothing was sent. */
+bool worker_send(struct worker *worker, Mha__DbReply *reply);
+/* With what is seen now. */
+void worker_answer_error(struct worker *worker, uint64_t id, const char *text);
+/* Sends an observation, inside the answer that waits for it if there is one. */
+void worker_report(struct worker *worker, uint64_t observed_us);
+void worker_fill_observation(struct worker *worker, uint64_t observed_us, Mha__DbObservation *out);
+
+/* ---- worker_tend.c ---- */
+
+bool worker_tend_start(struct worker *worker);
+/* After a server's first answer: until its disks are known, a standstill of theirs cannot be seen. */
+void worker_learn_disks(struct worker *worker);
+
+/* ---- worker_check.c ---- */
+
+bool worker_check_start(struct worker *worker);
+/* Runs beside whatever else is under way. One at a time: a newer one takes the place of one that waits. A
+ * regular one gives way to any other. */
+void worker_check(struct worker *worker, uint64_t id, const Mha__DbCheck *check);
+
+/* ---- worker_late.c ---- */
+
+/* A look or a question to the log has begun, or was answered: sets worker->doubt_timer. */
+void worker_expect_answer(struct worker *worker);
+/* Every 10 ms while the server owes an answer: is it at work? */
+void worker_see_standstill(struct worker *worker);
+
+/* ---- worker_health.c ---- */
+
+bool worker_health_start(struct worker *worker);
+/* Up or hung, and its trouble: after every look that was answered, and when an answer is missing. */
+void worker_judge_health(struct worker *worker);
+/* Be connected, so that a doubt does not depend on a free slot. */
+void worker_prepare_doubt(struct worker *worker);
+/* That timer is due: finds out why an answer is late. false: none is. */
+bool worker_doubt(struct worker *worker);
+/* After a look: ask the log, or let a transaction follow those that wait, where that is due. */
+void worker_ask_log(struct worker *worker);
+/* After a look at a server that was closed before: has somebody written all the same? true: worker_expel. */
+bool worker_see_intruder(struct worker *worker, const struct earlier_look *before);
+/* After a look at a primary whose commits wait: has one been let go without an acknowledgement? */
+void worker_see_let_go(struct worker *worker, const struct earlier_look *before);
+/* The server has ended. */
+void worker_forget_health(struct worker *worker);
+
+/* ---- worker_numbers.c ---- */
+
+/* After every look: has somebody reset the server's GTIDs? The mark of that goes into the view. */
+void worker_see_numbers(struct worker *worker);
+
+/* ---- worker_records.c ---- */
+
+/* After every look, before anything is judged by it: the record that counts goes into the view. `first`: of
+ * this start of the server. */
+void worker_see_records(struct worker *worker, bool first);
+
+/* ---- worker_upkeep.c ---- */
+
+bool worker_upkeep_start(struct worker *worker);
+void worker_take_members(struct worker *worker, const Mha__DbMembers *members);
+/* After every look: begins what is needed. What has failed goes into the view. */
+void worker_keep_up(struct worker *worker);
+/* For an operation. false: the ops line is not free yet, and will be soon. */
+bool worker_reclaim_ops_line(struct worker *worker);
+
+/* ---- worker_server.c ---- */
+
+/* `gone` is called, and calls worker_forget_server, as soon as the server's process is seen to have ended. */
+bool worker_server_start(struct worker *worker, void (*gone)(struct worker *worker));
+/* Finds out who listens on the socket; false: nobody, and no process of it is known to live. */
+bool worker_locate(struct worker *worker);
+/* `pid` listens there. */
+void worker_attach(struct worker *worker, pid_t pid);
+/* It listens, and nobody can connect. */
+void worker_seen_unreachable(struct worker *worker);
+/* It may die any moment: that is looked for until it is, or has answered. */
+void worker_expect_death(struct worker *worker);
+void worker_forget_server(struct worker *worker);
+
+/* ---- worker_fence.c ---- */
+
+bool worker_fence_start(struct worker *worker);
+/* Compare what is with what may be: arm the lease's timer, or fence at once. After every look, lease and
+ * operation. */
+void worker_judge(struct worker *worker);
+/* `id` of the request that is answered at the end, in place of one before it; 0: none. */
+void worker_fence(struct worker *worker, const char *reason, uint64_t id);
+/* Its process has ended, or nothing listens and none is known. */
+void worker_server_gone(struct worker *worker);
+/* It was stopped, and serves nobody any more: it counts as gone, and is killed unless it ends soon. */
+void worker_server_ends(struct worker *worker);
+/* While something is left of it. */
+void worker_hasten_end(struct worker *worker, uint64_t now_us);
+/* The lease of a pause, if one is in force, is written down for the next worker. */
+void worker_keep_pause_note(struct worker *worker);
+void worker_prepare_fence(struct worker *worker);
+/* Ends the sessions of those who can write to a closed server, unless a fence is under way. */
+void worker_expel(struct worker *worker);
+
+/* ---- worker_request.c ---- */
+
+bool worker_request_start(struct worker *worker);
+void worker_request(struct worker *worker, const Mha__DbRequest *request);
+/* Begins what waits, if nothing stands in its way any more. */
+void worker_next_operation(struct worker *worker);
+
+/* ---- worker_observe.c ---- */
+
+bool worker_observe_start(struct worker *worker);
+/* Look now, or again as soon as the look under way ends. */
+void worker_look(struct worker *worker);
+void worker_watch(struct worker *worker, uint64_t interval_us, uint64_t duration_us);
+
+/* ---- worker.c ---- */
+
+/* Runs until the end; the exit status. `lock_path` (NULL: none) is held by this process. */
+int worker_run(const struct adapter_kind *kind, const struct db_settings *settings, const char *node,
+               int agent_fd, const char *lock_path);
+/* All threads and timers. */
+bool worker_start(struct worker *worker);
+/* Takes what the agent has sent, and judges by it. */
+void worker_listen(struct worker *worker);
+/* One turn of the loop: does what follows from the last one, and waits for events. false: the loop has none.
+ */
+bool worker_turn(struct worker *worker);
+
+#endif

@@ -1,0 +1,97 @@
+/* How long writes have waited for an acknowledgement: for the status, and for the policy's last resort
+ * (agent/cluster/stuck_commits.c). Under a rule of 0 too: a server may not have put that in force.
+ *
+ * Clients' own commits show it, as long as there are any: some wait, and the server has counted no
+ * acknowledgement since. On a primary where nobody writes a small logged write is made every ten seconds,
+ * whose commit waits as a client's would; it costs about 2 MB of binary log a day, and nothing where clients
+ * write.
+ *
+ * That write has a thread and a connection of its own. Nobody waits for it, and it is one of those that a
+ * fence finds: so it is begun only under a lease that was renewed a moment ago, for what a fence ends in the
+ * middle of its commit is on this server alone. */
+#include <stdio.h>
+
+#include "common/base/clock.h"
+#include "dbworker/worker.h"
+
+#define IDLE_US 10000000
+#define LOOK_US 1000000
+
+static void write_job(void *context)
+{
+    struct worker *worker = context;
+
+    worker->commits.code = worker->kind->write_logged(worker->adapter, &worker->commits.error);
+}
+
+static void on_written(void *context)
+{
+    struct worker *worker = context;
+    struct commit_watch *commits = &worker->commits;
+
+    if (commits->code == ERR_OK)
+        commits->commit_us = clock_now_us() - commits->asked_us;
+}
+
+/* Of what the lease had left when it was renewed more than three quarters are left. */
+static bool lease_is_fresh(const struct worker *worker, uint64_t now_us)
+{
+    const struct lease *lease = &worker->right.lease;
+
+    return lease->open_until_us > now_us + lease->open_window_us / 4 * 3;
+}
+
+static void on_timer(void *arg)
+{
+    struct worker *worker = arg;
+    struct commit_watch *commits = &worker->commits;
+    const struct db_view *view = &worker->view;
+    uint64_t now_us = clock_now_us();
+
+    timer_set(commits->timer, now_us + LOOK_US);
+    if (task_busy(&commits->task) || worker->state != MHA__DB_STATE__DB_UP || !worker->has_view ||
+        worker->view_is_old || view->read_only || view->acks == 0 || worker->right.fencing ||
+        worker->running.id || worker->pending.id || now_us < commits->moved_us + IDLE_US ||
+        now_us < commits->asked_us + IDLE_US || view->waiting_commits || !lease_is_fresh(worker, now_us))
+        return;
+    commits->asked_us = now_us;
+    task_run(&commits->task, write_job, worker);
+}
+
+void worker_see_commits(struct worker *worker)
+{
+    struct commit_watch *commits = &worker->commits;
+    const struct db_view *view = &worker->view;
+    bool moved = view->acknowledged != commits->acknowledged;
+
+    commits->acknowledged = view->acknowledged;
+    if (moved || view->read_only)
+        commits->moved_us = worker->probe_began_us;
+    if (moved || view->read_only || view->waiting_commits == 0)
+        commits->waits_since_us = 0;
+    if (view->waiting_commits && !view->read_only && commits->waits_since_us == 0)
+        commits->waits_since_us = worker->probe_began_us;
+}
+
+void worker_report_commits(const struct worker *worker, Mha__DbObservation *out)
+{
+    const struct commit_watch *commits = &worker->commits;
+    uint64_t now_us = clock_now_us();
+
+    if (worker->state != MHA__DB_STATE__DB_UP || !worker->has_view || worker->view.read_only)
+        return;
+    out->unacknowledged_us = worker->let_go_us;
+    if (commits->waits_since_us && !worker->view_is_old && now_us > commits->waits_since_us)
+        out->acknowledgement_wait_ms = (now_us - commits->waits_since_us) / 1000;
+    out->commit_us = commits->commit_us;
+}
+
+bool worker_commits_start(struct worker *worker)
+{
+    worker->commits.timer = timer_new(worker->base, on_timer, worker);
+    if (!worker->commits.timer ||
+        !task_start(&worker->commits.task, "dbw-commits", worker->base, on_written, worker))
+        return false;
+    timer_set(worker->commits.timer, clock_now_us() + LOOK_US);
+    return true;
+}

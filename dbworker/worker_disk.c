@@ -1,0 +1,94 @@
+/* Whether the disk of a closed server writes.
+ *
+ * A disk that stalls hangs a primary, and where two hosts share it (a SAN, a hypervisor) another server is no
+ * better, though it answers all questions: a replica that receives nothing writes nothing. Who decides
+ * whether to end a primary that hangs needs to know that. So a closed server is made to write as an open one
+ * is by its probe: by default four syncs of nearly nothing a second. */
+#include "common/base/clock.h"
+#include "dbworker/worker.h"
+
+/* A write that takes longer than this part of a standstill_timeout is a stall, ... */
+#define STALL 4
+/* ... and is begun at least so often in a probe_timeout: so it is known before a primary that the same disk
+ * holds up counts as hung. */
+#define LOOKS 8
+
+static uint64_t stall_us(const struct worker *worker)
+{
+    return MS_TO_US(worker->settings.standstill_timeout_ms) / STALL;
+}
+
+static uint64_t interval_us(const struct worker *worker)
+{
+    uint64_t most_us = MS_TO_US(worker->settings.probe_timeout_ms) / LOOKS;
+
+    return stall_us(worker) < most_us ? stall_us(worker) : most_us;
+}
+
+static void disk_job(void *context)
+{
+    struct worker *worker = context;
+
+    worker->disk.code = worker->kind->write_closed(worker->adapter, &worker->disk.error);
+}
+
+static void on_disk_done(void *context)
+{
+    struct worker *worker = context;
+    struct disk_look *disk = &worker->disk;
+    uint64_t now_us = clock_now_us();
+
+    if (disk->code != ERR_OK || worker->server.pidfd < 0)
+        disk->well_us = 0;
+    else if (disk->well_us == 0)
+        disk->well_us = disk->asked_us;
+    else if (now_us >= disk->asked_us + stall_us(worker))
+        disk->well_us = now_us;
+}
+
+static void on_disk_timer(void *arg)
+{
+    struct worker *worker = arg;
+    struct disk_look *disk = &worker->disk;
+    uint64_t now_us = clock_now_us();
+
+    timer_set(disk->timer, now_us + interval_us(worker));
+    if (task_busy(&disk->task))
+        return;
+    if (worker->state != MHA__DB_STATE__DB_UP || !worker->has_view || !worker->view.read_only ||
+        worker->view.foreign || worker->right.fencing) {
+        disk->well_us = 0;
+        return;
+    }
+    disk->asked_us = now_us;
+    task_run(&disk->task, disk_job, worker);
+}
+
+static uint64_t well_ms(const struct worker *worker, uint64_t now_us)
+{
+    const struct disk_look *disk = &worker->disk;
+
+    if (task_busy(&disk->task) && now_us >= disk->asked_us + stall_us(worker))
+        return 1;
+    return now_us > disk->well_us ? (now_us - disk->well_us) / 1000 + 1 : 1;
+}
+
+void worker_report_disk(const struct worker *worker, Mha__DbObservation *out)
+{
+    if (worker->state == MHA__DB_STATE__DB_UP && worker->disk.well_us)
+        out->disk_well_ms = well_ms(worker, clock_now_us());
+    if (worker->state == MHA__DB_STATE__DB_HUNG && worker->silent_us) {
+        out->silent_ms = worker->silent_us / 1000 + 1;
+        out->answers_again = worker->answers_again;
+    }
+}
+
+bool worker_disk_start(struct worker *worker)
+{
+    worker->disk.timer = timer_new(worker->base, on_disk_timer, worker);
+    if (!worker->disk.timer ||
+        !task_start(&worker->disk.task, "dbw-disk", worker->base, on_disk_done, worker))
+        return false;
+    timer_set(worker->disk.timer, clock_now_us() + interval_us(worker));
+    return true;
+}

@@ -1,0 +1,453 @@
+/* Dead, hung or full: what the looks, the log's answers and the doubts come to.
+ *
+ * A server that accepts commits but cannot carry them out is hung, whatever else it answers. Tried on
+ * MariaDB 10.11:
+ * - A full disk under the binary log: a commit waits for space with the log locked. SELECT goes on working,
+ * and so does a write that is not logged; the process list names the reason. (ENOSPC under InnoDB's files
+ * alone is refused, 1114.)
+ * - A file system that hangs (fsfreeze): an unlogged write hangs too, if InnoDB's log is there.
+ * - One that has become read-only, or fails: under InnoDB's log the server aborts itself; under the binary
+ * log alone every commit is refused, and all else goes on. So beside the looks
+ * the log line asks what waits for whoever writes the log, and the doubt line asks for the reason as soon as
+ * an answer is late. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "dbworker/patience.h"
+#include "dbworker/worker.h"
+
+/* In probe_timeouts. The log owes an answer, while unlogged writes are done: a large transaction is just
+ * copied to it and synced, or its device hangs. While it grows that may last longer. */
+#define PATIENCE 5
+#define PATIENCE_WITH_GROWTH 60
+/* Far more than the probes write, and less than any disk that a database is run on. */
+#define GROWTH_BYTES_PER_S 4000000u
+#define TELL_AGAIN_US 250000
+
+#define LET_GO                                                                                               \
+    "clients were told \"committed\" though no replica had acknowledged it (Rpl_semi_sync_master_no_tx has " \
+    "grown); "                                                                                               \
+    "use no KILL on a commit that waits, for that has this effect"
+
+static uint64_t timeout_us(const struct worker *worker)
+{
+    return MS_TO_US(worker->settings.probe_timeout_ms);
+}
+
+/* For what never passes for work. */
+static uint64_t standstill_timeout_us(const struct worker *worker)
+{
+    return MS_TO_US(worker->settings.standstill_timeout_ms);
+}
+
+/* ---- the state ---- */
+
+static const char *const standstill_words[] = {
+    [STANDSTILL_NONE] = "",
+    [STANDSTILL_STOPPED] = ", and its process is stopped",
+    [STANDSTILL_DISK] = ", and its disk does nothing",
+};
+
+struct hang {
+    Mha__DbTrouble kind;
+    uint64_t silent_us; /* it owes an answer, for no reason that is known */
+    char text[VIEW_TEXT_BYTES];
+};
+
+static bool commits_are_its_work(const struct worker *worker)
+{
+    return worker->has_view && !worker->view.read_only && worker->right.writable != WRITABLE_NO &&
+           !worker->right.fencing;
+}
+
+/* How long the log has owed an answer, and not for the reason that commits wait for an acknowledgement: the
+ * second one that does holds the log (tried). */
+static uint64_t log_late_us(const struct worker *worker, uint64_t now_us)
+{
+    if (worker->log_tells || worker->log_asked_us == 0)
+        return 0;
+    return patience_late_us(
+        worker->waited_us > worker->log_asked_us ? worker->waited_us : worker->log_asked_us, now_us);
+}
+
+/* The reason that the doubt line has found for what is late since `since_us`. Where there is room again and
+ * the server does not look, another node may take over at once; without one, a restart helps: no full disk.
+ */
+static void take_reason(const struct worker *worker, uint64_t since_us, uint64_t now_us, struct hang *out)
+{
+    const struct doubt *doubt = &worker->doubt;
+    size_t used = strlen(out->text);
+
+    out->silent_us = patience_late_us(since_us, now_us);
+    if (worker->doubted_us < since_us || worker->doubted_us == 0)
+        return;
+    if (doubt->has_room || doubt->kind != MHA__DB_TROUBLE__DB_TROUBLE_NONE)
+        out->silent_us = 0;
+    if (!doubt->has_room || patience_late_us(since_us, now_us) < PATIENCE * timeout_us(worker))
+        out->kind = doubt->kind;
+    if (doubt->text[0])
+        snprintf(out->text + used, sizeof out->text - used, ": %s", doubt->text);
+}
+
+/* How long the log has stood still, of the time that it has owed an answer. Once that was a hang, only the
+ * answer ends it. */
+static uint64_t log_still_us(const struct worker *worker, uint64_t log_us, uint64_t now_us)
+{
+    uint64_t still_us = patience_late_us(worker->log_grew_us, now_us);
+
+    if (worker->log_grew_us < worker->log_asked_us || worker->hung_us >= worker->log_asked_us ||
+        log_us >= PATIENCE_WITH_GROWTH * timeout_us(worker))
+        return log_us;
+    return still_us < log_us ? still_us : log_us;
+}
+
+/* What is late since `since_us` waits for room on a full disk, for certain: no patience helps. */
+static bool waits_for_room(const struct worker *worker, uint64_t since_us, uint64_t now_us)
+{
+    return since_us && worker->doubted_us >= since_us &&
+           worker->doubt.kind == MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL && !worker->doubt.has_room &&
+           patience_late_us(since_us, now_us) >= standstill_timeout_us(worker);
+}
+
+/* A disk that others keep busy answers late, but it answers. */
+static uint64_t look_timeout_us(const struct worker *worker, uint64_t now_us)
+{
+    bool at_work = worker->still.moved_us && now_us < worker->still.moved_us + standstill_timeout_us(worker);
+
+    return at_work ? timeout_us(worker) / 2 * 3 : timeout_us(worker);
+}
+
+/* Whether it hangs at this moment. */
+static bool hangs(const struct worker *worker, uint64_t now_us, struct hang *out)
+{
+    uint64_t look_us = patience_late_us(worker->unanswered_us, now_us), log_us = log_late_us(worker, now_us);
+
+    *out = (struct hang){.kind = MHA__DB_TROUBLE__DB_TROUBLE_NONE};
+    if (look_us >= look_timeout_us(worker, now_us) || (look_us && worker->stands_still) ||
+        waits_for_room(worker, worker->unanswered_us, now_us)) {
+        snprintf(out->text, sizeof out->text, "it accepts, but has not answered a %s for %llu ms%s",
+                 worker->probe_write ? "write" : "question", (unsigned long long)look_us / 1000,
+                 standstill_words[worker->stands_still]);
+        take_reason(worker, worker->unanswered_us, now_us, out);
+        return true;
+    }
+    if (!commits_are_its_work(worker))
+        return false;
+    if (log_us >= timeout_us(worker) || (log_us && waits_for_room(worker, worker->log_asked_us, now_us))) {
+        snprintf(out->text, sizeof out->text, "commits wait for its binary log since %llu ms",
+                 (unsigned long long)log_us / 1000);
+        take_reason(worker, worker->log_asked_us, now_us, out);
+        if (out->kind == MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL ||
+            log_still_us(worker, log_us, now_us) >= PATIENCE * timeout_us(worker))
+            return true;
+    }
+    if (worker->log_answer == LOG_IS_OFF) {
+        snprintf(out->text, sizeof out->text,
+                 "its binary log is off until it is restarted, though log_bin is on: no replica can have "
+                 "what clients have "
+                 "committed since; the server's error log has the reason");
+        return true;
+    }
+    if (worker->log_answer == LOG_REFUSES) {
+        out->kind = MHA__DB_TROUBLE__DB_TROUBLE_READ_ONLY_FILES;
+        snprintf(out->text, sizeof out->text,
+                 "its binary log does not hold what the server counts as written: SHOW BINLOG EVENTS fails "
+                 "at the log's end; see the server's error log");
+        return true;
+    }
+    if (worker->writes_refused_in_a_row >= 2) {
+        out->kind = worker->write_kind;
+        snprintf(out->text, sizeof out->text, "writes are refused: %s", worker->write_text);
+        return true;
+    }
+    return false;
+}
+
+static void log_trouble(struct worker *worker, enum trouble_change change, const struct trouble *before,
+                        uint64_t now_us)
+{
+    if (change == TROUBLE_BEGINS)
+        log_warning("trouble: %s (seen since %llu ms)", worker->trouble.text,
+                    (unsigned long long)(now_us - worker->trouble.candidate_us) / 1000);
+    else if (change == TROUBLE_ENDS)
+        log_notice("the trouble is over after %llu ms: %s",
+                   (unsigned long long)(before->seen_us - before->since_us) / 1000, before->text);
+}
+
+static bool intruded_lately(const struct worker *worker, uint64_t now_us)
+{
+    return worker->intruded_us && now_us < worker->intruded_us + INTRUDED_US;
+}
+
+/* What is wrong with a server that does not hang. */
+static void judge_trouble(struct worker *worker, uint64_t now_us, const struct hang *late)
+{
+    struct trouble before = worker->trouble;
+    Mha__DbTrouble kind = worker->view.trouble_kind;
+    const char *text = worker->view.trouble;
+    enum trouble_change change;
+
+    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING) /* all else comes first */
+        kind = MHA__DB_TROUBLE__DB_TROUBLE_NONE;
+    /* The receiver hears "access denied" for a missing TLS as for a wrong password: a login tells which. */
+    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED && worker->login.replicas_text[0])
+        text = worker->login.replicas_text;
+    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE) {
+        kind = worker->write_kind;
+        text = worker->write_text;
+    }
+    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE && late->text[0]) {
+        kind = MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD;
+        text = late->text;
+    }
+    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE && worker_refusal(worker)[0]) {
+        kind = MHA__DB_TROUBLE__DB_TROUBLE_ACCOUNT_REFUSED;
+        text = worker_refusal(worker);
+    }
+    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE && intruded_lately(worker, now_us)) {
+        kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        text = worker->intruder;
+    }
+    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE && worker->let_go_us &&
+        now_us < worker->let_go_us + INTRUDED_US) {
+        kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        text = LET_GO;
+    }
+    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE) {
+        kind = worker->view.trouble_kind;
+        text = worker->view.trouble;
+    }
+    change = trouble_look(&worker->trouble, now_us, kind, text);
+    log_trouble(worker, change, &before, now_us);
+}
+
+void worker_judge_health(struct worker *worker)
+{
+    uint64_t now_us = clock_now_us();
+    enum patience_verdict verdict;
+    struct hang hang;
+
+    worker_expect_answer(worker);
+    if (worker->server.pidfd < 0 || (!worker->has_view && worker->unanswered_us == 0))
+        return;
+    if (hangs(worker, now_us, &hang)) {
+        worker->hung_us = now_us;
+        worker->hung_kind = hang.kind;
+        worker->silent_us = hang.silent_us;
+        worker->answers_again = false;
+        snprintf(worker->hung_text, sizeof worker->hung_text, "%s", hang.text);
+        worker_set_state(worker, MHA__DB_STATE__DB_HUNG, hang.text);
+        return;
+    }
+    verdict =
+        patience_judge(worker->state, worker->unanswered_us, worker->hung_us, now_us, timeout_us(worker));
+    if (verdict == PATIENCE_STAYS)
+        return;
+    if (verdict == PATIENCE_SETTLES) {
+        char text[VIEW_TEXT_BYTES];
+        snprintf(text, sizeof text,
+                 "it hung, and has answered for %llu ms again; it counts as up after %llu ms",
+                 (unsigned long long)(now_us - worker->hung_us) / 1000,
+                 (unsigned long long)patience_again_us(timeout_us(worker)) / 1000);
+        worker->answers_again = true;
+        worker_set_state(worker, MHA__DB_STATE__DB_HUNG, text);
+        return;
+    }
+    worker_set_state(worker, MHA__DB_STATE__DB_UP, "");
+    judge_trouble(worker, now_us, &hang);
+}
+
+/* ---- doubts ---- */
+
+static void doubt_job(void *context)
+{
+    struct worker *worker = context;
+    struct error ignored;
+
+    worker->doubt_found = (struct doubt){.kind = MHA__DB_TROUBLE__DB_TROUBLE_NONE};
+    worker->doubt_code = worker->kind->doubt(worker->adapter, &worker->doubt_found, &ignored);
+}
+
+/* From the last doubt to the one that has just been found. */
+static void note_growth(struct worker *worker)
+{
+    uint64_t before = worker->doubt.log_bytes, bytes = worker->doubt_found.log_bytes;
+    uint64_t passed_us = worker->doubt_began_us - worker->doubted_us;
+
+    if (!worker->log_tells && worker->log_asked_us && worker->doubted_us >= worker->log_asked_us && before &&
+        bytes > before && (bytes - before) * 1000000 >= passed_us * GROWTH_BYTES_PER_S)
+        worker->log_grew_us = worker->doubt_began_us;
+}
+
+static bool owes(const struct worker *worker)
+{
+    return worker->unanswered_us || (worker->log_asked_us && !worker->log_tells);
+}
+
+static void doubt(struct worker *worker)
+{
+    if (!worker->kind->doubt || task_busy(&worker->doubt_task))
+        return;
+    worker->doubt_began_us = clock_now_us();
+    task_run(&worker->doubt_task, doubt_job, worker);
+}
+
+void worker_prepare_doubt(struct worker *worker)
+{
+    doubt(worker);
+}
+
+bool worker_doubt(struct worker *worker)
+{
+    if (!owes(worker))
+        return false;
+    doubt(worker);
+    worker_judge_health(worker);
+    return true;
+}
+
+static void on_doubt_done(void *context)
+{
+    struct worker *worker = context;
+
+    if (worker->doubt_code == ERR_OK) {
+        note_growth(worker);
+        worker->doubted_us = worker->doubt_began_us;
+        worker->doubt = worker->doubt_found;
+    }
+    if (owes(worker))
+        worker_judge_health(worker);
+}
+
+/* ---- the log's end ---- */
+
+static void log_job(void *context)
+{
+    struct worker *worker = context;
+
+    worker->log_code = worker->log_tells ? worker->kind->tell(worker->adapter, &worker->log_error)
+                                         : worker->kind->ask_log(worker->adapter, &worker->log_job_answer,
+                                                                 &worker->log_error);
+}
+
+static void on_log_done(void *context)
+{
+    struct worker *worker = context;
+    bool told = worker->log_tells;
+
+    worker->log_asked_us = 0;
+    worker->log_tells = false;
+    if (told && worker->log_code != ERR_OK) {
+        worker->told = false; /* again, after the next look */
+        if (worker->log_code != ERR_BUSY)
+            log_info("%s", worker->log_error.text);
+    }
+    if (!told && worker->log_code == ERR_OK)
+        worker->log_answer = worker->log_job_answer;
+    worker_expect_answer(worker);
+    if (worker->state == MHA__DB_STATE__DB_HUNG || worker->log_answer != LOG_HOLDS_ALL)
+        worker_judge_health(worker);
+}
+
+static void run_log_job(struct worker *worker, bool tells)
+{
+    worker->log_tells = tells;
+    worker->log_began_us = worker->log_asked_us = clock_now_us();
+    task_run(&worker->log_task, log_job, worker);
+    worker_expect_answer(worker);
+}
+
+/* A receiver that began, or broke off and began again, has told its source nothing of what is held already.
+ */
+static bool wants_to_tell(struct worker *worker, uint64_t now_us)
+{
+    const struct db_view *view = &worker->view;
+
+    if (!view->acknowledging || view->acknowledgements_sent < worker->told_acknowledgements_sent ||
+        strcmp(view->relay_log, worker->told_relay_log) != 0)
+        worker->told = false;
+    worker->told_acknowledgements_sent = view->acknowledgements_sent;
+    memcpy(worker->told_relay_log, view->relay_log, sizeof worker->told_relay_log);
+    return worker->kind->tell && worker->view.acknowledging && !worker->told &&
+           now_us >= worker->log_began_us + TELL_AGAIN_US;
+}
+
+void worker_ask_log(struct worker *worker)
+{
+    uint64_t now_us = clock_now_us();
+
+    if (worker->view.waiting_commits)
+        worker->waited_us = now_us;
+    if (task_busy(&worker->log_task) || worker->right.fencing)
+        return;
+    if (wants_to_tell(worker, now_us)) {
+        /* what was received before this moment is told; what comes later is asked for */
+        worker->told = true;
+        run_log_job(worker, true);
+    } else if (!commits_are_its_work(worker)) {
+        worker->log_answer = LOG_HOLDS_ALL;
+    } else if (worker->kind->ask_log &&
+               now_us >= worker->log_began_us + MS_TO_US(worker->settings.probe_interval_ms)) {
+        run_log_job(worker, false);
+    }
+}
+
+/* ---- who writes all the same ---- */
+
+bool worker_see_intruder(struct worker *worker, const struct earlier_look *before)
+{
+    const struct db_view *view = &worker->view;
+    uint64_t now_us = clock_now_us();
+
+    /* An operation writes too: the looks on both sides of it say nothing. And who fills a server before it is
+     * the cluster's is no intruder. */
+    if (before->read_only && !view->foreign && view->read_only && view->own_writes > before->own_writes &&
+        !view->own_writes_received && worker->running.id == 0 && before->began_us > worker->operation_us &&
+        before->began_us > worker->right.settled_us && !worker->right.fencing) {
+        if (!intruded_lately(worker, now_us)) {
+            log_error("the database is closed, but somebody has written to it");
+            snprintf(worker->intruder, sizeof worker->intruder,
+                     "it is closed, but somebody has written to it: its own log has grown%s%s; %s",
+                     view->own_last[0] ? " to " : "", view->own_last, worker->kind->intruder);
+        }
+        worker->intruded_us = now_us;
+    }
+    return intruded_lately(worker, now_us) && view->read_only;
+}
+
+/* Tried on MariaDB 10.11: commits that came together wait in the session of the first of them. KILL of that
+ * one, and KILL QUERY of any, lets all of them go, and their clients are told "committed". Nothing in the
+ * server prevents it; so it is said. */
+void worker_see_let_go(struct worker *worker, const struct earlier_look *before)
+{
+    const struct db_view *view = &worker->view;
+
+    if (before->acks == 0 || view->acks == 0 || view->let_go <= before->let_go || worker->running.id ||
+        before->began_us <= worker->operation_us || before->began_us <= worker->right.settled_us ||
+        worker->right.fencing)
+        return;
+    log_error("%llu commits: %s", (unsigned long long)(view->let_go - before->let_go), LET_GO);
+    worker->let_go_us = clock_now_us();
+}
+
+/* ---- start, end of a server ---- */
+
+void worker_forget_health(struct worker *worker)
+{
+    trouble_forget(&worker->trouble);
+    worker->login.refused_in_a_row = 0;
+    worker->login.text[0] = '\0';
+    worker->hung_us = worker->doubted_us = worker->intruded_us = worker->let_go_us = 0;
+    worker->told = false;
+    worker->log_answer = LOG_HOLDS_ALL;
+    worker->writes_refused_in_a_row = 0;
+    worker->write_kind = MHA__DB_TROUBLE__DB_TROUBLE_NONE;
+}
+
+bool worker_health_start(struct worker *worker)
+{
+    return task_start(&worker->log_task, "dbw-log", worker->base, on_log_done, worker) &&
+           task_start(&worker->doubt_task, "dbw-doubt", worker->base, on_doubt_done, worker);
+}

@@ -1,0 +1,292 @@
+/* Whether the agent would be let in now, and what a server is that does not let it in.
+ *
+ * All lines keep their connections for as long as the server runs, so that a password that was changed, an
+ * account that expired, was locked or lost its rights, or one that went with a dump that was loaded shows
+ * only at the server's next start: and then a server that is closed and one that is open look alike. So a
+ * login is made anew every few seconds, with the password that stands in its file by then, and what it finds
+ * is a trouble while there is time. How open a server is that lets nobody of ours in tells the note of its
+ * starts: a closed one is left running, for its account can be mended nowhere else. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "db/password.h"
+#include "dbworker/worker.h"
+
+#define LOGIN_INTERVAL_US 5000000
+/* A refusal is confirmed after that, and one of a server that lets nobody in is tried again. */
+#define LOGIN_AGAIN_US 2000000
+/* While the old connections do their work: tries with a wrong password can lock an account. */
+#define LOGIN_REFUSED_US 10000000
+/* The replicas' accounts, on the source, or here where there is none. */
+#define AS_REPLICA_INTERVAL_US 60000000
+/* Somebody may be changing both the password and its file. */
+#define REFUSALS_LEAST 2
+
+#define KEPT_DOWN                                                                                          \
+    "it refuses the agent's account, and its configuration lets it start writable: it was ended, and the " \
+    "agent "                                                                                               \
+    "does not start it again; set read_only = 1 in its configuration, start it, and mend the account: "    \
+    "mhactl "                                                                                              \
+    "check names the statement"
+
+/* ---- the job ---- */
+
+static enum error_code log_in(struct worker *worker)
+{
+    struct db_settings *settings = &worker->settings;
+    char password[DB_TEXT_BYTES] = "";
+    struct error ignored;
+    enum error_code code = ERR_OK;
+
+    if (password_read(settings->replication_password_file, password, sizeof password, &ignored) == ERR_OK)
+        password_renew(settings, NULL, password);
+    password[0] = '\0';
+    if (settings->password_file[0])
+        code = password_read(settings->password_file, password, sizeof password, &worker->login.error);
+    if (code != ERR_OK)
+        return ERR_REFUSED; /* as the next start of the agent would be */
+    code = worker->kind->login(worker->adapter, password, &worker->login.error);
+    if (code == ERR_OK)
+        password_renew(settings, password, NULL);
+    return code;
+}
+
+static void login_job(void *context)
+{
+    struct worker *worker = context;
+    struct fresh_login *login = &worker->login;
+
+    start_note_save(&login->starts, true);
+    login->code = login->replica_code = ERR_BUSY;
+    if (login->logs_in)
+        login->code = log_in(worker);
+    if (login->code == ERR_OK && login->host[0])
+        login->replica_code = worker->kind->login_as_replica(worker->adapter, login->host, login->port,
+                                                             login->standing_by, &login->replica_error);
+}
+
+/* Where a replica of this node would log in: at its source, or here. One that replicated before it came to
+ * the cluster does so by an account of its operator's, and ours may not be there yet. */
+static void choose_source(struct worker *worker, uint64_t now_us)
+{
+    struct fresh_login *login = &worker->login;
+    const char *source = worker->view.source, *colon = strrchr(source, ':');
+
+    login->host[0] = '\0';
+    if (colon && !worker->source_epoch)
+        login->replicas_text[0] = '\0'; /* nobody tries that account now */
+    login->source_epoch = worker->source_epoch;
+    if ((login->replicas_text[0] ||
+         worker->view.trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED) &&
+        now_us >= login->as_replica_us + LOGIN_REFUSED_US)
+        login->as_replica_us = 0;
+    if (worker->state != MHA__DB_STATE__DB_UP || !worker->has_view || (colon && !worker->source_epoch) ||
+        worker->view_us <= worker->operation_us || /* an older look may show the source before */
+        now_us < login->as_replica_us + AS_REPLICA_INTERVAL_US)
+        return;
+    login->as_replica_us = now_us;
+    login->standing_by = colon && worker->view.standby_account;
+    if (colon) {
+        snprintf(login->host, sizeof login->host, "%.*s", (int)(colon - source), source);
+        login->port = (unsigned)strtoul(colon + 1, NULL, 10);
+    } else {
+        snprintf(login->host, sizeof login->host, "%s", worker->settings.host);
+        login->port = worker->settings.port;
+    }
+}
+
+static void on_login_timer(void *arg)
+{
+    struct worker *worker = arg;
+    struct fresh_login *login = &worker->login;
+    uint64_t now_us = clock_now_us();
+
+    timer_set(login->timer, now_us + LOGIN_INTERVAL_US);
+    if (task_busy(&login->task))
+        return;
+    login->logs_in =
+        worker->server.pidfd >= 0 && worker->state != MHA__DB_STATE__DB_DOWN && !worker->right.fencing;
+    if (!login->logs_in && memcmp(&worker->starts, &worker->starts_saved, sizeof worker->starts) == 0)
+        return;
+    login->starts = worker->starts_saved = worker->starts;
+    choose_source(worker, now_us);
+    task_run(&login->task, login_job, worker);
+}
+
+/* ---- what comes of it ---- */
+
+static void was_refused(struct worker *worker, const char *text)
+{
+    struct fresh_login *login = &worker->login;
+    bool shut_out = worker->state == MHA__DB_STATE__DB_REFUSED;
+
+    login->refused_in_a_row++;
+    if (shut_out || login->refused_in_a_row >= REFUSALS_LEAST)
+        snprintf(login->text, sizeof login->text, "%s", text);
+    if (shut_out && strcmp(worker->state_text, login->text) != 0) {
+        log_warning("%s", login->text);
+        worker_set_state(worker, MHA__DB_STATE__DB_REFUSED, login->text);
+    }
+    timer_set(login->timer,
+              clock_now_us() +
+                  (shut_out || login->refused_in_a_row < REFUSALS_LEAST ? LOGIN_AGAIN_US : LOGIN_REFUSED_US));
+}
+
+static void was_let_in(struct worker *worker)
+{
+    struct fresh_login *login = &worker->login;
+    bool mended = login->refused_in_a_row || worker->state == MHA__DB_STATE__DB_REFUSED;
+
+    login->refused_in_a_row = 0;
+    login->text[0] = '\0';
+    worker->starts.killed = false;
+    if (!mended)
+        return;
+    log_notice("the server lets the agent's account in again");
+    worker->kind->renew(worker->adapter);
+    worker->refused_until_us = 0;
+    login->as_replica_us = 0;
+    worker->look_again = true;
+}
+
+static void on_login_done(void *context)
+{
+    struct worker *worker = context;
+    struct fresh_login *login = &worker->login;
+
+    if (!login->logs_in || worker->server.pidfd < 0)
+        return;
+    if (login->code == ERR_REFUSED)
+        was_refused(worker, login->error.text);
+    else if (login->code == ERR_OK)
+        was_let_in(worker);
+    if (login->source_epoch != worker->source_epoch)
+        return; /* it was another source's answer */
+    if (login->replica_code == ERR_REFUSED)
+        snprintf(login->replicas_text, sizeof login->replicas_text, "%s", login->replica_error.text);
+    else if (login->replica_code == ERR_OK)
+        login->replicas_text[0] = '\0';
+}
+
+/* ---- a server that lets nobody in ---- */
+
+static void note_whose(struct worker *worker, bool ours)
+{
+    if (worker->starts.ours == ours)
+        return;
+    worker->starts.ours = ours;
+    timer_set(worker->login.timer, clock_now_us()); /* which saves it */
+}
+
+void worker_note_record(struct worker *worker)
+{
+    /* as right_leaves_alone has it: a record that was just written may be younger than the look */
+    note_whose(worker, !worker->view.foreign || worker->right.lease.open_epoch != 0);
+}
+
+void worker_note_open(struct worker *worker, uint64_t epoch)
+{
+    if (epoch)
+        note_whose(worker, true);
+    worker->starts.incarnation = worker->server.incarnation;
+    worker->starts.epoch = epoch;
+    worker->starts.complete = true;
+}
+
+void worker_note_boot(struct worker *worker)
+{
+    enum start_verdict verdict = start_note_judge(&worker->starts, worker->server.incarnation);
+
+    worker->booted_writable = !worker->view.read_only && verdict != START_OPENED;
+    worker->booted_foreign = worker->view.foreign;
+    /* an earlier worker may have changed it; or it is not ours yet */
+    if (verdict == START_UNKNOWN || worker->starts.incarnation == worker->server.incarnation ||
+        worker->view.foreign)
+        return;
+    worker->starts.boots = worker->view.read_only ? BOOTS_CLOSED : BOOTS_OPEN;
+}
+
+/* By the note: for the server itself shows nothing. */
+static void judge_unseen(struct worker *worker)
+{
+    if (!worker->starts.ours)
+        return; /* somebody else's may be open or closed */
+    switch (start_note_judge(&worker->starts, worker->server.incarnation)) {
+    case START_CLOSED:
+        right_presume(&worker->right, worker->server.incarnation, false);
+        break;
+    case START_OPENED:
+        right_presume(&worker->right, worker->server.incarnation,
+                      true); /* worker_judge looks for its lease */
+        break;
+    case START_BOOTS_OPEN:
+        if (worker->starts.killed)
+            break; /* somebody has started it, to mend the account */
+        worker->starts.killed = true;
+        right_presume(&worker->right, worker->server.incarnation, true);
+        break;
+    default:
+        break;
+    }
+}
+
+void worker_seen_refused(struct worker *worker, const char *why)
+{
+    struct fresh_login *login = &worker->login;
+    bool news = worker->state != MHA__DB_STATE__DB_REFUSED;
+    struct right_seen seen;
+
+    worker_set_state(worker, MHA__DB_STATE__DB_REFUSED, login->text[0] ? login->text : why);
+    worker->view_is_old = true;
+    worker->refused_until_us = clock_now_us() + LOGIN_INTERVAL_US;
+    seen = worker_seen(worker);
+    if (right_is_unseen(&worker->right, &seen))
+        judge_unseen(worker);
+    if (news)
+        timer_set(login->timer, clock_now_us());
+}
+
+void worker_report_refusal(const struct worker *worker, Mha__DbObservation *out)
+{
+    const struct right_seen seen = worker_seen(worker);
+    bool kept_down = worker->starts.killed && worker->state == MHA__DB_STATE__DB_DOWN;
+
+    out->left_alone =
+        kept_down || (worker->starts.killed && worker->state == MHA__DB_STATE__DB_REFUSED) ||
+        ((worker->state == MHA__DB_STATE__DB_REFUSED || worker->state == MHA__DB_STATE__DB_HUNG) &&
+         right_leaves_alone(&worker->right, &seen));
+    if (worker->state == MHA__DB_STATE__DB_REFUSED) {
+        out->trouble_kind = worker->login.text[0] ? MHA__DB_TROUBLE__DB_TROUBLE_ACCOUNT_REFUSED
+                                                  : MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        out->fenced = !worker->right.fencing && right_is_fenced(&worker->right, worker->server.incarnation);
+    } else if (kept_down) {
+        out->trouble = (char *)KEPT_DOWN;
+    }
+}
+
+void worker_source_changed(struct worker *worker, uint64_t epoch)
+{
+    if (worker->source_epoch == epoch)
+        return;
+    worker->source_epoch = epoch;
+    worker->login.replicas_text[0] = '\0';
+    worker->login.as_replica_us = 0;
+}
+
+const char *worker_refusal(const struct worker *worker)
+{
+    return worker->login.text[0] ? worker->login.text : worker->login.replicas_text;
+}
+
+bool worker_login_start(struct worker *worker)
+{
+    worker->login.timer = timer_new(worker->base, on_login_timer, worker);
+    if (!worker->login.timer ||
+        !task_start(&worker->login.task, "dbw-login", worker->base, on_login_done, worker))
+        return false;
+    timer_set(worker->login.timer, clock_now_us() + LOGIN_INTERVAL_US);
+    return true;
+}

@@ -1,0 +1,195 @@
+/* GTIDs that were reset by hand (RESET MASTER, RESET BINARY LOGS AND GTIDS).
+ *
+ * The server gives the same numbers to other transactions then. Positions go on being compared by numbers,
+ * and who holds what was written under them before would seem to hold what came after. So each reset gets a
+ * mark, its time: in the probe's table, where no log sees it. It comes to another server with a copy of the
+ * data, and never by replication: who has another mark than the primary has another history, whatever its
+ * numbers are.
+ *
+ * Signs of a reset, the first of which is enough:
+ *   - the log has fewer transactions than the last look has shown. That cannot be missed where commits wait
+ * for a replica: none of them ends until the agent has seen to it (tried on both servers).
+ *   - between the two looks somebody began a RESET, and all that is in the log may have been written since:
+ * it is in its first file, and short. Some RESETs mean other things (a cache, what was replicated); where
+ * they are not told apart this takes the safe side.
+ *   - after a start, of the server or of this worker: the log has fewer than the table noted some seconds
+ * ago, or none. (What a crash cuts off the end of a log is younger than that.)
+ *
+ * A replica of MariaDB goes on from where it was: its position is kept elsewhere. It holds what it says, so
+ * that is no reset here, unless the log alone knew of other servers' transactions. */
+#include <string.h>
+#include <time.h>
+
+#include "common/base/log.h"
+#include "db/position/position.h"
+#include "dbworker/worker.h"
+
+/* What is noted was so at least this long before. */
+#define NOTE_US 5000000
+/* No server commits more in a millisecond. */
+#define COMMITS_PER_MS 20
+#define EMPTY_LOOKS 3
+/* A doubt that the log does not settle for so long is taken for right. */
+#define DOUBT_US 1000000
+
+/* A domain that has gone as a whole was removed on purpose (FLUSH BINARY LOGS DELETE_DOMAIN_ID). */
+static bool went_back_in_list(const struct position *before, const struct position *now)
+{
+    for (unsigned i = 0; i < before->count; i++) {
+        const struct position_item *item = &before->items[i];
+        bool domain = false, held = false;
+        for (unsigned j = 0; j < now->count; j++)
+            if (now->items[j].domain == item->domain) {
+                domain = true;
+                held |= now->items[j].server == item->server && now->items[j].sequence >= item->sequence;
+            }
+        if (domain && !held)
+            return true;
+    }
+    return before->count > 0 && now->count == 0;
+}
+
+static bool went_back(const struct worker_numbers *before, const struct db_view *now)
+{
+    struct position then, since;
+
+    if (!position_parse(before->executed, &then) || !position_parse(now->executed, &since))
+        return false;
+    if (then.kind == POSITION_GTID_LIST && then.count > 0)
+        return went_back_in_list(&then, &since);
+    return now->logged < before->logged;
+}
+
+/* Somebody began a RESET of some kind, and the new numbers may have passed the old ones meanwhile. (A closed
+ * server gives none; and a replica that was reset lacks all that it had, however much comes after.) */
+static bool is_doubtful(const struct worker *worker, const struct worker_numbers *before)
+{
+    const struct db_view *now = &worker->view;
+    uint64_t most = ((worker->view_us - before->looked_us) / 1000 + 1) * COMMITS_PER_MS;
+
+    return !now->read_only && now->resets > before->resets && now->logged > before->logged &&
+           now->logged <= most && worker->running.id == 0 &&
+           before->looked_us > worker->operation_us; /* some are our own */
+}
+
+/* The log begins with its first file again. It is asked beside the looks, for it may owe its answer for as
+ * long as commits wait. */
+static bool doubt_is_right(struct worker *worker)
+{
+    struct worker_numbers *numbers = &worker->numbers;
+    bool answered = worker->log_asked_us == 0 && worker->log_began_us > numbers->doubted_us &&
+                    worker->log_code == ERR_OK && !worker->log_tells;
+
+    if (!numbers->doubted_us || (!answered && worker->view_us < numbers->doubted_us + DOUBT_US))
+        return false;
+    numbers->doubted_us = 0;
+    return !answered || worker->kind->log_file(worker->adapter) <= 1;
+}
+
+static bool was_reset(struct worker *worker)
+{
+    struct worker_numbers *numbers = &worker->numbers;
+    const struct db_view *view = &worker->view;
+
+    if (!numbers->seen)
+        return view->logged < view->noted_logged || numbers->empty_looks >= EMPTY_LOOKS;
+    if (!numbers->doubted_us && is_doubtful(worker, numbers))
+        numbers->doubted_us = worker->view_us;
+    return went_back(numbers, view) || doubt_is_right(worker);
+}
+
+static uint64_t time_of_day_us(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+}
+
+static void remember(struct worker *worker)
+{
+    struct worker_numbers *numbers = &worker->numbers;
+    const struct db_view *view = &worker->view;
+    /* A transaction that waits for room on the disk has its number already, and a crash takes that back. */
+    bool log_waits = worker->log_asked_us && worker->view_us > worker->log_asked_us + DOUBT_US;
+
+    if (!numbers->seen || (!log_waits && worker->view_us >= numbers->steady_us + NOTE_US)) {
+        numbers->noted = numbers->seen ? numbers->steady : view->noted_logged;
+        numbers->steady = view->waiting_commits ? numbers->noted : view->logged;
+        numbers->steady_us = worker->view_us;
+    }
+    numbers->seen = true;
+    numbers->looked_us = worker->view_us;
+    numbers->logged = view->logged;
+    numbers->resets = view->resets;
+    memcpy(numbers->executed, view->executed, sizeof numbers->executed);
+}
+
+static void tell_mark(struct worker *worker)
+{
+    if (worker->numbers.since_us)
+        worker->view.numbers_since_us = worker->numbers.since_us;
+}
+
+/* A dump that is loaded brings another server's notes. Those that were seen here go on counting. */
+static void keep_notes(struct worker *worker)
+{
+    struct worker_numbers *numbers = &worker->numbers;
+    struct db_view *view = &worker->view;
+
+    numbers->overwritten =
+        numbers->seen && (view->numbers_since_us != numbers->mark || view->noted_logged > view->logged);
+    if (numbers->overwritten)
+        view->numbers_since_us = numbers->mark;
+    numbers->mark = view->numbers_since_us;
+}
+
+/* As if the last look had shown no notes: keep_notes then has those in the table overwritten. */
+static void disown_notes(struct worker *worker)
+{
+    struct worker_numbers *numbers = &worker->numbers;
+
+    remember(worker);
+    numbers->mark = numbers->noted = numbers->steady = 0;
+    numbers->inherited = false;
+}
+
+void worker_see_numbers(struct worker *worker)
+{
+    struct worker_numbers *numbers = &worker->numbers;
+    struct db_view *view = &worker->view;
+
+    if (worker->records.foreign) {
+        numbers->inherited = true;
+        view->numbers_since_us = 0;
+    }
+    if (view->foreign || !view->log_is_on || !worker->kind->note_numbers) {
+        numbers->seen = false; /* not ours yet: whatever its owner does is done before anybody follows it */
+        return;
+    }
+    if (numbers->inherited)
+        disown_notes(worker);
+    /* The record of its epoch was logged: a log without anything was reset. No look is one moment: that
+     * record may have been written, or have come by replication, after the position was read. */
+    numbers->empty_looks = numbers->seen || view->logged ? 0 : numbers->empty_looks + 1;
+    if (numbers->empty_looks && numbers->empty_looks < EMPTY_LOOKS) {
+        tell_mark(worker);
+        return;
+    }
+    if (was_reset(worker)) {
+        log_error("the server's binary log and GTIDs have gone back, as when they are reset: its numbers "
+                  "count as those of other transactions "
+                  "now, and no other server holds what was written since");
+        numbers->since_us = time_of_day_us();
+        numbers->seen = false;
+        numbers->doubted_us = view->noted_logged = 0;
+        numbers->empty_looks = 0;
+    } else if (view->numbers_since_us == numbers->since_us) {
+        numbers->since_us = 0; /* it is noted */
+    }
+    tell_mark(worker);
+    keep_notes(worker);
+    remember(worker);
+    worker->kind->note_numbers(worker->adapter, view->numbers_since_us,
+                               numbers->since_us != 0 || numbers->overwritten, numbers->noted);
+}

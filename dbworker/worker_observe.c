@@ -1,0 +1,356 @@
+/* Looks at the server, and what follows from what they show. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "dbworker/worker.h"
+
+/* The fence's connection is tried so often, so that it is there when it is needed. */
+#define PREPARE_INTERVAL_US 5000000
+/* After a lost connection: some quick tries, since a new one shows what is the matter. */
+#define LOST_TRIES 3
+/* Quicker ones are not worth a line. */
+#define SLOW_ANSWER_US 20000
+#define LOOK_PAUSE_US 3000
+
+/* true: another server cannot be there yet. */
+static bool remains(struct worker *worker, uint64_t now_us)
+{
+    if (worker->remains.pidfd < 0)
+        return false;
+    if (server_process_lives(&worker->remains)) {
+        worker_hasten_end(worker, now_us);
+        return true;
+    }
+    worker->kill_remains_us = 0;
+    log_info("what was left of the server's process is gone");
+    server_process_detach(&worker->remains);
+    worker_report(worker, now_us);
+    return false;
+}
+
+/* ---- probing ---- */
+
+static void probe_job(void *context)
+{
+    struct worker *worker = context;
+
+    worker->probe_code =
+        worker->kind->probe(worker->adapter, worker->probe_write, &worker->probe_view, &worker->probe_error);
+}
+
+/* A primary that closes by stopping sees for itself when its standby has everything. */
+static bool only_follows(const struct worker *worker)
+{
+    return worker->settings.kind->closes_by_stopping && worker->has_view && worker->source_epoch &&
+           worker->view.written_epoch == worker->source_epoch && worker->view.drained;
+}
+
+static uint64_t interval_us(const struct worker *worker, uint64_t now_us)
+{
+    if (worker_looks_meanwhile(worker))
+        return LOOK_PAUSE_US;
+    return pace_interval_us(&worker->pace, now_us, MS_TO_US(worker->settings.probe_interval_ms),
+                            worker->running.id != 0 || only_follows(worker));
+}
+
+/* A server that is busy takes long to answer: looks without a pause would keep it, and this worker, from what
+ * they wait for. */
+static uint64_t next_look_us(const struct worker *worker, uint64_t now_us)
+{
+    uint64_t next_us = worker->probe_began_us + interval_us(worker, now_us);
+
+    return next_us > now_us + LOOK_PAUSE_US ? next_us : now_us + LOOK_PAUSE_US;
+}
+
+/* What cannot be looked at is told all the same, so that the agent sees that we live. */
+static void report_at_pace(struct worker *worker, uint64_t now_us)
+{
+    if (now_us < worker->view_us + interval_us(worker, now_us))
+        return;
+    worker->view_us = now_us;
+    worker_report(worker, now_us);
+}
+
+void worker_look(struct worker *worker)
+{
+    uint64_t now_us = clock_now_us();
+
+    worker->look_again = task_busy(&worker->probe_task);
+    if (remains(worker, now_us)) {
+        timer_set(worker->probe_timer, now_us + WORKER_DOWN_INTERVAL_US);
+        if (worker->answering.id)
+            worker_report(worker, now_us);
+        else
+            report_at_pace(worker, now_us);
+        return;
+    }
+    if (worker->look_again)
+        return;
+    if (!worker_locate(worker)) {
+        timer_set(worker->probe_timer, now_us + WORKER_DOWN_INTERVAL_US);
+        if (worker->state != MHA__DB_STATE__DB_DOWN || worker->answering.id)
+            worker_server_gone(worker);
+        else
+            report_at_pace(worker, now_us);
+        return;
+    }
+    if (worker->server.pidfd < 0 || now_us < worker->refused_until_us) {
+        timer_set(worker->probe_timer, now_us + WORKER_DOWN_INTERVAL_US);
+        if (worker->answering.id)
+            worker_report(worker, now_us);
+        else
+            report_at_pace(worker, now_us);
+        return;
+    }
+    worker->probe_began_us = now_us;
+    if (worker->unanswered_us == 0) {
+        worker->unanswered_us = now_us;
+        worker->stands_still = STANDSTILL_NONE;
+        standstill_forget(&worker->still);
+        worker_expect_answer(worker);
+        worker_expect_death(worker);
+    }
+    /* a row at the normal pace is enough, however quick the watch; not while an operation locks out writes on
+     * purpose */
+    worker->probe_write = worker->has_view && !worker->view.read_only && !worker->records.foreign &&
+                          worker->right.writable == WRITABLE_YES &&
+                          !right_changes_writability(worker_running(worker)) && !worker->right.fencing &&
+                          now_us >= worker->wrote_us + MS_TO_US(worker->settings.probe_interval_ms);
+    if (worker->probe_write)
+        worker->wrote_us = now_us;
+    task_run(&worker->probe_task, probe_job, worker);
+}
+
+void worker_watch(struct worker *worker, uint64_t interval, uint64_t duration_us)
+{
+    pace_watch(&worker->pace, clock_now_us(), interval, duration_us);
+    worker_look(worker);
+}
+
+static void answered(struct worker *worker)
+{
+    uint64_t now_us = clock_now_us();
+
+    if (now_us >= worker->unanswered_us + SLOW_ANSWER_US)
+        log_debug("a %s was answered after %llu us, with a standstill of %llu us",
+                  worker->probe_write ? "write" : "question",
+                  (unsigned long long)(now_us - worker->unanswered_us),
+                  (unsigned long long)worker->still.longest_us);
+    /* it hung until this moment, though no timer was just looking */
+    if (worker->state == MHA__DB_STATE__DB_HUNG &&
+        now_us >= worker->unanswered_us + MS_TO_US(worker->settings.standstill_timeout_ms))
+        worker->hung_us = now_us;
+    worker->unanswered_us = 0;
+    worker->lost_in_a_row = 0;
+    worker_expect_answer(worker);
+}
+
+/* Not every look writes: what the last write was told holds until the next one. */
+static void remember_write(struct worker *worker)
+{
+    if (!worker->probe_write) {
+        if (worker->view.read_only)
+            worker->write_kind = MHA__DB_TROUBLE__DB_TROUBLE_NONE;
+        return;
+    }
+    worker->write_kind = worker->view.trouble_kind;
+    memcpy(worker->write_text, worker->view.trouble, sizeof worker->write_text);
+    worker->writes_refused_in_a_row = worker->view.write_refused ? worker->writes_refused_in_a_row + 1 : 0;
+}
+
+static void seen_up(struct worker *worker)
+{
+    bool first = !worker->has_view;
+    struct right_seen seen;
+    struct earlier_look before = {
+        .read_only = worker->view.read_only,
+        .acks = worker->view.acks,
+        .own_writes = worker->view.own_writes,
+        .let_go = worker->view.let_go,
+        .began_us = first ? 0 : worker->view_us,
+    };
+
+    answered(worker);
+    worker->view = worker->probe_view;
+    worker->view_us = worker->probe_began_us;
+    worker->has_view = true;
+    worker->not_ready = false;
+    worker->view_is_old = false;
+    worker_see_records(worker, first);
+    /* a look that began before a freeze was done may come back after it */
+    if (!worker->view.receiver_stopped && worker->probe_began_us > worker->operation_us)
+        worker->frozen_term = 0;
+    if (worker->probe_began_us > worker->operation_us)
+        pace_seen(&worker->pace, &worker->view, worker->source_epoch);
+    worker_note_record(worker);
+    if (first) {
+        worker_note_boot(worker);
+        worker_learn_disks(worker);
+    }
+    if (first || worker->probe_began_us >= worker->prepared_us + PREPARE_INTERVAL_US) {
+        worker_prepare_fence(worker);
+        worker_prepare_doubt(worker);
+    }
+    seen = worker_seen(worker);
+    if (right_look(&worker->right, &seen, worker->probe_began_us, first, worker->view.read_only) &&
+        worker->starts.epoch)
+        worker_note_open(worker, 0);
+    remember_write(worker);
+    worker_see_numbers(worker);
+    worker_keep_up(worker);
+    if (worker_see_intruder(worker, &before))
+        worker_expel(worker);
+    worker_see_let_go(worker, &before);
+    worker_see_commits(worker);
+    worker_judge_health(worker);
+    worker_ask_log(worker);
+}
+
+/* It lives, and that is all that this look tells. */
+static void seen_busy(struct worker *worker)
+{
+    const struct error *err = &worker->probe_error;
+    Mha__DbTrouble kind = worker->probe_view.trouble_kind;
+
+    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE)
+        kind = MHA__DB_TROUBLE__DB_TROUBLE_NO_CONNECTION_FREE;
+    answered(worker);
+    worker->view_is_old = true;
+    worker_set_state(worker, MHA__DB_STATE__DB_UP, "");
+    if (trouble_look(&worker->trouble, clock_now_us(), kind, err->text) == TROUBLE_BEGINS)
+        log_warning("trouble: %s", err->text);
+}
+
+/* It starts, or shuts down. What is open there is ended, not waited for. */
+static void seen_not_ready(struct worker *worker)
+{
+    const struct right_seen seen = worker_seen(worker);
+    bool news = worker->state != MHA__DB_STATE__DB_DOWN || !worker->not_ready;
+
+    timer_set(worker->probe_timer, clock_now_us() + WORKER_DOWN_INTERVAL_US);
+    if (worker_stops_server(worker))
+        return;
+    if (worker->right.writable != WRITABLE_NO && !right_leaves_alone(&worker->right, &seen) &&
+        (worker->right.writable == WRITABLE_YES || seen.opened_here)) {
+        worker_fence(worker, "the server shuts down", 0);
+        return;
+    }
+    answered(worker);
+    worker->has_view = false;
+    worker->not_ready = true;
+    worker_set_state(worker, MHA__DB_STATE__DB_DOWN, worker->probe_error.text);
+    if (news || worker->answering.id)
+        worker_report(worker, clock_now_us());
+    else
+        report_at_pace(worker, clock_now_us());
+}
+
+/* The connection was lost: what is the matter shows at the next one. */
+static void seen_lost(struct worker *worker)
+{
+    enum server_listening listening;
+    pid_t pid;
+
+    worker->lost_in_a_row++;
+    if (server_process_is_dead(&worker->server)) {
+        worker_server_gone(worker);
+        return;
+    }
+    listening = server_process_locate(worker->settings.socket, &pid);
+    if (listening == SERVER_UNREACHABLE) {
+        answered(worker);
+        worker_seen_unreachable(worker);
+        worker_judge(worker);
+        worker_report(worker, worker->probe_began_us);
+    } else if (listening == SERVER_SILENT && !worker_stops_server(worker)) {
+        /* It is on its way down. What is open there is ended, not waited for. */
+        const struct right_seen seen = worker_seen(worker);
+        bool waits = worker->right.writable == WRITABLE_NO || right_leaves_alone(&worker->right, &seen);
+        if (waits)
+            answered(worker);
+        else
+            worker_fence(worker, "the server does not listen any more", 0);
+        if ((waits || worker->right.writable == WRITABLE_NO) && worker->state != MHA__DB_STATE__DB_DOWN) {
+            worker->has_view = false;
+            worker_set_state(worker, MHA__DB_STATE__DB_DOWN, "nothing listens on its socket");
+            worker_report(worker, clock_now_us());
+        }
+    } else if (pid && pid != worker->server.pid) {
+        worker_attach(worker, pid); /* another server took the socket over */
+    }
+    timer_set(worker->probe_timer,
+              clock_now_us() + (worker->lost_in_a_row < LOST_TRIES && !worker_stops_server(worker)
+                                    ? 1000
+                                    : WORKER_DOWN_INTERVAL_US));
+}
+
+static void on_probe_done(void *context)
+{
+    struct worker *worker = context;
+    uint64_t now_us = clock_now_us();
+
+    if (worker->server.pidfd < 0 || worker->probe_code == ERR_IO || worker->probe_code == ERR_NO_MEMORY) {
+        /* the process ended while we looked, or the connection broke */
+        if (worker->server.pidfd < 0)
+            timer_set(worker->probe_timer, now_us + WORKER_DOWN_INTERVAL_US);
+        else
+            seen_lost(worker);
+        return;
+    }
+    if (worker->probe_view.not_ready) {
+        seen_not_ready(worker);
+        return;
+    }
+    if (worker->probe_code == ERR_OK) {
+        seen_up(worker);
+    } else if (worker->probe_code == ERR_BUSY) {
+        seen_busy(worker);
+    } else {
+        answered(worker);
+        worker_seen_refused(worker, worker->probe_error.text);
+    }
+    worker_judge(worker);
+    worker_report(worker, worker->probe_began_us);
+    if (!worker->look_again)
+        timer_set(worker->probe_timer, next_look_us(worker, now_us));
+}
+
+static void on_probe_timer(void *arg)
+{
+    struct worker *worker = arg;
+    uint64_t now_us = clock_now_us(), due_us = worker->probe_began_us + interval_us(worker, now_us);
+
+    /* An operation has begun since the timer was set. A server that is lost is looked for all the same. */
+    if (worker->running.id && now_us < due_us && worker->state == MHA__DB_STATE__DB_UP &&
+        !worker->lost_in_a_row)
+        timer_set(worker->probe_timer, due_us);
+    else
+        worker_look(worker);
+}
+
+/* An answer is late. */
+static void on_doubt_timer(void *arg)
+{
+    struct worker *worker = arg;
+
+    if (!worker_doubt(worker))
+        return;
+    worker_judge(worker);
+    /* at the normal pace, so that the agent sees that we live */
+    if (worker->state == MHA__DB_STATE__DB_HUNG)
+        worker_report(worker, clock_now_us());
+    worker_expect_answer(worker);
+}
+
+bool worker_observe_start(struct worker *worker)
+{
+    worker->probe_timer = timer_new(worker->base, on_probe_timer, worker);
+    worker->doubt_timer = timer_new(worker->base, on_doubt_timer, worker);
+    return worker->probe_timer && worker->doubt_timer && worker_health_start(worker) &&
+           worker_check_start(worker) && worker_login_start(worker) && worker_disk_start(worker) &&
+           worker_commits_start(worker) && worker_upkeep_start(worker) &&
+           task_start(&worker->probe_task, "dbw-probe", worker->base, on_probe_done, worker);
+}

@@ -1,0 +1,98 @@
+/* The epoch record, when its table is not what this cluster wrote.
+ *
+ * mysqldump --all-databases takes our tables along, and loading such a dump replaces them on every server: by
+ * another cluster's records, by old ones of this one, and for a moment by none. That says nothing about what
+ * the server holds. So the newest record that was seen counts for as long as the server runs and its log does
+ * not go back, and the primary writes it again (worker_upkeep.c). A promotion that comes first removes what
+ * is beyond its epoch.
+ *
+ * A server that was restored from such a dump before any agent of ours saw it is foreign, like one without
+ * records, provided that they name another cluster. In doubt it is ours, and is fenced. */
+#include <stdio.h>
+
+#include "common/base/clock.h"
+#include "dbworker/worker.h"
+
+static bool is_known_as_ours(const struct worker *worker)
+{
+    const struct right_seen seen = worker_seen(worker);
+
+    return seen.ours || seen.opened_here || worker->right.lease.open_epoch;
+}
+
+/* An open server whose commits wait for a replica without a time limit may be our former primary with a dump
+ * loaded, and is the very one that the cluster replaces without asking. */
+static bool has_foreign_records(const struct worker *worker)
+{
+    const struct db_view *view = &worker->view;
+
+    return !view->foreign && db_author_is_foreign(&worker->settings, view->record_author) &&
+           !is_known_as_ours(worker) && (view->read_only || view->acks == 0);
+}
+
+static void make_foreign(struct db_view *view)
+{
+    view->foreign = true;
+    view->written_epoch = 0;
+    view->older_data = !view->empty;
+    view->read_only = view->read_only || view->half_closed;
+    view->half_closed = false;
+}
+
+/* Until it follows or is promoted, the status says why a server was closed that no agent had seen before. */
+static void explain_closing(struct worker *worker)
+{
+    struct db_view *view = &worker->view;
+
+    if (view->foreign || worker->source_epoch || worker->right.record_epoch || worker->right.lease.open_epoch)
+        worker->why_closed[0] = '\0';
+    else if (!view->read_only && !view->half_closed && view->record_author[0] && !is_known_as_ours(worker))
+        snprintf(worker->why_closed, sizeof worker->why_closed,
+                 "closed as a possible former primary: mha4rdb.epoch holds epoch %llu of %.60s. If that came "
+                 "with a dump, stop the agent and run: %s",
+                 (unsigned long long)view->written_epoch, view->record_author,
+                 worker->kind->disown_records ? worker->kind->disown_records : "TRUNCATE mha4rdb.epoch;");
+    if (worker->why_closed[0] && view->read_only && !view->trouble[0]) {
+        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
+        snprintf(view->trouble, sizeof view->trouble, "%s", worker->why_closed);
+    }
+}
+
+void worker_see_records(struct worker *worker, bool first)
+{
+    struct worker_records *records = &worker->records;
+    struct db_view *view = &worker->view;
+    const struct lease *lease = &worker->right.lease;
+    bool ahead = view->written_epoch > lease->epoch_seen;
+
+    if (has_foreign_records(worker)) {
+        /* The start note is saved at once: without one, the next worker would take the server for ours. */
+        if (!records->foreign)
+            timer_set(worker->login.timer, clock_now_us());
+        *records = (struct worker_records){.foreign = true};
+        make_foreign(view);
+    } else {
+        records->foreign = false;
+    }
+    explain_closing(worker);
+    if (!worker->kind->restore_record || records->foreign)
+        return;
+    if (first || view->logged < records->logged)
+        *records = (struct worker_records){.newest = 0};
+    records->logged = view->logged;
+    /* A replica may get a record before its agent tells of that epoch; a primary cannot. */
+    if (view->written_epoch >= records->newest && !(ahead && records->newest && lease->open_epoch)) {
+        if (!ahead) {
+            records->newest = view->written_epoch;
+            records->older_data = view->older_data;
+        }
+        records->wrong_since_us = 0;
+        return;
+    }
+    if (!records->wrong_since_us)
+        records->wrong_since_us = worker->view_us;
+    records->found = view->written_epoch;
+    view->written_epoch = records->newest;
+    view->older_data = view->older_data || records->older_data;
+    view->foreign = false;
+}

@@ -1,0 +1,157 @@
+/* What the agent is told: one observation for each look, operation and fence. */
+#include <errno.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "dbworker/worker.h"
+
+/* Fields that only a server that answers can have. */
+static void fill_from_view(struct worker *worker, Mha__DbObservation *out)
+{
+    struct db_view *view = &worker->view;
+
+    for (unsigned i = 0; i < view->acknowledger_count; i++)
+        worker->acknowledgers[i] = view->acknowledgers[i];
+    out->n_acknowledgers = view->acknowledger_count;
+    out->acknowledgers = worker->acknowledgers;
+    out->acknowledgers_known = view->acknowledgers_known;
+    out->acknowledging_clients = view->acknowledging_clients;
+    out->standing_by = view->standing_by;
+    out->filtered = view->filtered;
+    out->applier_may_go_on = view->applier_may_go_on;
+    out->received_is_durable = view->received_is_durable;
+    out->foreign = view->foreign;
+    out->opened_here = start_note_judge(&worker->starts, worker->server.incarnation) == START_OPENED;
+    out->older_data = view->older_data;
+    out->numbers_since_us = view->numbers_since_us;
+    out->tells_numbers = true;
+    out->would_not_start = worker->would_not_start;
+    out->view_is_old = worker->view_is_old;
+    out->version = view->version;
+    out->read_only = view->read_only;
+    /* Somebody has half closed what is to be open: it is opened again. Anywhere else it is to be closed. */
+    out->open = !view->read_only && !(view->half_closed && lease_open_until_us(&worker->right.lease));
+    out->empty = view->empty;
+    out->started_to_follow = view->started_to_follow;
+    out->written_epoch = view->written_epoch;
+    if (view->written_epoch && view->written_epoch == worker->right.record_epoch)
+        out->written_epoch_position = worker->position;
+    out->acks = view->acks;
+    out->acks_enforced = view->acks_enforced;
+    out->replicas_locked_out = view->replicas_locked_out;
+    out->waiting_commits = view->waiting_commits;
+    out->receiving = view->receiving;
+    out->receiver_stopped = view->has_source && view->receiver_stopped;
+    out->applying = view->applying;
+    out->applier_failed = view->applier_failed;
+    out->receiver_thread = view->receiver_thread;
+    out->applier_thread = view->applier_thread;
+    out->source = view->source;
+    out->source_epoch = view->has_source ? worker->source_epoch : 0;
+    /* A look that could not be had (no connection free) says nothing of the receiver. One that a freeze
+     * overtook may show a receiver that has stopped, and not what it received last: a look is no one moment.
+     */
+    if (view->receiver_stopped && !worker->view_is_old && worker->view_us >= worker->frozen_us)
+        out->frozen_term = worker->frozen_term;
+    out->drained = view->drained;
+    out->lag_ms = view->lag_ms;
+    out->applier_delay_s = view->applier_delay_s;
+    out->received_log = view->received_log;
+    out->standby_account = view->standby_account;
+    out->acknowledging = view->acknowledging;
+    out->executed = view->executed;
+    out->received = view->received;
+    out->fenced = view->read_only && right_is_fenced(&worker->right, worker->server.incarnation);
+}
+
+void worker_fill_observation(struct worker *worker, uint64_t observed_us, Mha__DbObservation *out)
+{
+    mha__db_observation__init(out);
+    out->observed_us = observed_us;
+    out->state = worker->state;
+    out->incarnation = worker->server.incarnation;
+    out->fence_cost_us = lease_fence_cost_us(&worker->right.lease);
+    out->trouble = worker->state_text;
+    out->shuts_down = worker->server.pidfd >= 0 && worker->server.incarnation == worker->shutdown_incarnation;
+    if (worker->has_view)
+        fill_from_view(worker, out);
+    if (worker->state == MHA__DB_STATE__DB_HUNG) {
+        out->trouble_kind = worker->hung_kind;
+    } else if (worker->state == MHA__DB_STATE__DB_UP) {
+        out->trouble_kind = worker->trouble.kind;
+        out->trouble = worker->trouble.text;
+    }
+    if (worker->state == MHA__DB_STATE__DB_DOWN) {
+        out->fenced = !worker->right.fencing;
+        out->ending = worker->remains.pidfd >= 0 || worker->not_ready ||
+                      (worker->settings.kind->has_children && worker->kill_pid > 0);
+        out->log_lost = worker->cannot_start[0] != '\0';
+        if (out->log_lost)
+            out->trouble = worker->cannot_start;
+    }
+    worker_report_refusal(worker, out);
+    worker_report_disk(worker, out);
+    worker_report_commits(worker, out);
+}
+
+bool worker_send(struct worker *worker, Mha__DbReply *reply)
+{
+    static uint8_t packed[WORKER_MESSAGE_BYTES];
+    size_t size;
+
+    if (worker->agent_fd < 0)
+        return true;
+    size = mha__db_reply__get_packed_size(reply);
+    if (size > sizeof packed) {
+        log_error("a reply of %zu bytes to the agent is too long: dropped", size);
+        return true;
+    }
+    mha__db_reply__pack(reply, packed);
+    if (send(worker->agent_fd, packed, size, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0)
+        return true;
+    if (errno == EAGAIN || errno == ENOBUFS)
+        return false;
+    if (errno != EPIPE && errno != ECONNRESET)
+        log_warning("no reply to the agent: %s", strerror(errno));
+    return true;
+}
+
+void worker_answer_error(struct worker *worker, uint64_t id, const char *text)
+{
+    Mha__DbReply reply = MHA__DB_REPLY__INIT;
+    Mha__DbObservation observation;
+
+    if (id == 0)
+        return;
+    worker_fill_observation(worker, worker->view_us, &observation);
+    reply.id = id;
+    reply.error = (char *)text;
+    reply.observation = &observation;
+    worker_send(worker, &reply);
+}
+
+void worker_report(struct worker *worker, uint64_t observed_us)
+{
+    Mha__DbObservation observation;
+    Mha__DbReply reply = MHA__DB_REPLY__INIT;
+
+    worker_fill_observation(worker, observed_us, &observation);
+    reply.observation = &observation;
+    if (worker->fence_asked && !worker->right.fencing) {
+        reply.id = worker->fence_asked;
+    } else if (worker->answering.id &&
+               (observed_us >= worker->answering_us || worker->state != MHA__DB_STATE__DB_UP)) {
+        reply.id = worker->answering.id;
+        if (worker->answering_failed)
+            reply.error = worker->ops_error.text;
+    }
+    if (!worker_send(worker, &reply) || !reply.id)
+        return; /* an answer that was not sent goes with the next observation */
+    if (reply.id == worker->fence_asked) {
+        worker->fence_asked = 0;
+        return;
+    }
+    worker->answering.id = 0;
+}

@@ -1,0 +1,244 @@
+/* The agent's operations: one runs, one waits, a newer one takes the place of the one that waits. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "db/own_address.h"
+#include "dbworker/patience.h"
+#include "dbworker/worker.h"
+
+static const char *const names[DB_OPS] = {
+    [DB_OP_CLOSE] = "close",
+    [DB_OP_FREEZE] = "freeze",
+    [DB_OP_DRAIN] = "drain",
+    [DB_OP_FOLLOW] = "follow",
+    [DB_OP_PROMOTE] = "promote",
+    [DB_OP_OPEN] = "open",
+    [DB_OP_SET_COMMIT_RULE] = "set_commit_rule",
+    [DB_OP_SET_ACKNOWLEDGING] = "set_acknowledging",
+};
+
+/* ---- on the ops thread ---- */
+
+static void ops_job(void *context)
+{
+    struct worker *worker = context;
+    enum db_op op = worker->running.order.op;
+
+    if (op == DB_OP_OPEN)
+        start_note_save(&worker->opening, true); /* before it can be open */
+    worker->ops_code = worker->kind->operations[op](worker->adapter, &worker->call, &worker->ops_error);
+}
+
+/* ---- in the loop ---- */
+
+/* Why it cannot begin, or NULL. */
+static const char *refusal(struct worker *worker, const struct operation *operation, char *text, size_t size)
+{
+    switch (right_refuses(&worker->right, clock_now_us(), operation->order.op, operation->order.epoch,
+                          worker->frozen_term)) {
+    case RIGHT_SAW_NEWER:
+        snprintf(text, size, "refused: epoch %llu is older than %llu, which was seen",
+                 (unsigned long long)operation->order.epoch,
+                 (unsigned long long)worker->right.lease.epoch_seen);
+        return text;
+    case RIGHT_IS_FROZEN:
+        snprintf(text, size, "refused: frozen for term %llu, which is newer than epoch %llu",
+                 (unsigned long long)worker->frozen_term, (unsigned long long)operation->order.epoch);
+        return text;
+    case RIGHT_NO_LEASE:
+        snprintf(text, size, "refused: there is no live lease of epoch %llu",
+                 (unsigned long long)operation->order.epoch);
+        return text;
+    default:
+        break;
+    }
+    if (operation->order.op == DB_OP_FOLLOW && operation->order.port == worker->settings.port &&
+        own_address(operation->order.host)) {
+        snprintf(text, size,
+                 "refused: %s:%u is this server itself; in agent.conf of the primary's node, database: host "
+                 "must be "
+                 "the address of its own host",
+                 operation->order.host, operation->order.port);
+        return text;
+    }
+    if (worker->state == MHA__DB_STATE__DB_DOWN)
+        return "the database is down";
+    return NULL;
+}
+
+static void begin(struct worker *worker)
+{
+    struct operation *operation = &worker->running;
+    uint64_t now_us = clock_now_us();
+
+    worker->ops_error = (struct error){0};
+    worker->operation_us = now_us;
+    worker->call.deadline_us =
+        now_us + patience_operation_us(operation->order.op, operation->order.timeout_us);
+    worker->call.order = &operation->order;
+    worker->call.leased = lease_lives(&worker->right.lease, now_us, operation->order.epoch);
+    worker->call.foreign_records = worker->records.foreign;
+    worker->call.needs_fence = false;
+    worker->call.ending = 0;
+    worker->call.kill_ending = false;
+    atomic_store(&worker->call.stop, STOP_NONE);
+    timer_set(worker->ops_timer, worker->call.deadline_us + PATIENCE_ALLOWANCE_US);
+    if (operation->order.op == DB_OP_FOLLOW)
+        worker->frozen_term = 0;
+    right_operation_begins(&worker->right, now_us, operation->order.op, operation->order.epoch);
+    if (operation->order.op == DB_OP_OPEN) {
+        worker_note_open(worker, operation->order.epoch);
+        worker->opening = worker->starts_saved = worker->starts;
+        worker_judge(worker);
+    }
+    if (worker_looks_meanwhile(worker))
+        worker->look_again = true;
+    task_run(&worker->ops_task, ops_job, worker);
+}
+
+void worker_next_operation(struct worker *worker)
+{
+    char text[256];
+    const char *why;
+
+    if (worker->pending.id == 0 || worker->running.id || worker->answering.id || worker->right.fencing)
+        return;
+    if (!worker_reclaim_ops_line(worker))
+        return;
+    worker->running = worker->pending;
+    worker->pending.id = 0;
+    why = refusal(worker, &worker->running, text, sizeof text);
+    if (why) {
+        uint64_t id = worker->running.id;
+        worker->running.id = 0;
+        worker_answer_error(worker, id, why);
+        return;
+    }
+    begin(worker);
+}
+
+static void on_ops_timer(void *arg)
+{
+    struct worker *worker = arg;
+
+    worker_stop_operation(worker, STOP_DEADLINE);
+}
+
+static void on_shutdown_begun(evutil_socket_t fd, short what, void *arg)
+{
+    struct worker *worker = arg;
+    eventfd_t count;
+
+    (void)what;
+    if (eventfd_read(fd, &count) != 0 || worker->server.pidfd < 0)
+        return;
+    worker->shutdown_incarnation = worker->server.incarnation;
+    worker_report(worker, worker->view_us);
+}
+
+/* What an operation's success means for what is remembered. */
+static void succeeded(struct worker *worker, const struct operation *operation)
+{
+    switch (operation->order.op) {
+    case DB_OP_CLOSE:
+        worker_note_open(worker, 0);
+        break;
+    case DB_OP_FREEZE:
+        worker->frozen_term = operation->order.epoch;
+        worker->frozen_us = worker->operation_us;
+        break;
+    case DB_OP_FOLLOW:
+        worker_source_changed(worker, operation->order.epoch);
+        worker->told = false;
+        break;
+    case DB_OP_PROMOTE:
+        worker_source_changed(worker, 0);
+        snprintf(worker->position, sizeof worker->position, "%s", worker->call.position);
+        break;
+    default:
+        break;
+    }
+}
+
+static void failed(struct worker *worker, const struct operation *operation)
+{
+    const char *name = names[operation->order.op];
+
+    log_warning("%s: %s", name, worker->ops_error.text);
+    /* Its receiver may be stopped, or be the old one: it is to be told again. */
+    if (operation->order.op == DB_OP_FOLLOW)
+        worker->source_epoch = 0;
+    if (worker->ops_error.text[0] == '\0')
+        snprintf(worker->ops_error.text, sizeof worker->ops_error.text, "%s failed", name);
+}
+
+static void on_ops_done(void *context)
+{
+    struct worker *worker = context;
+    struct operation operation = worker->running;
+    uint64_t now_us = clock_now_us();
+
+    worker->running.id = 0;
+    worker->operation_us = now_us;
+    timer_set(worker->ops_timer, 0);
+    pace_operated(&worker->pace, operation.order.op == DB_OP_OPEN && worker->ops_code == ERR_OK);
+    if (worker->ops_code == ERR_OK)
+        succeeded(worker, &operation);
+    else
+        failed(worker, &operation);
+    right_operation_ended(&worker->right, worker->server.incarnation, now_us, operation.order.op,
+                          operation.order.epoch, worker->ops_code == ERR_OK);
+    worker->answering = operation;
+    worker->answering_us = now_us;
+    worker->answering_failed = worker->ops_code != ERR_OK;
+    if (worker->ops_code != ERR_OK && worker->call.needs_fence)
+        worker_fence(worker, "a switchover has begun to shut it down", 0);
+    if (worker->call.ending && worker->call.ending == worker->server.pid) {
+        worker_server_ends(worker);
+        if (worker->call.kill_ending && worker->kill_remains_us && server_process_lives(&worker->remains)) {
+            worker->kill_remains_us = now_us;
+            worker_hasten_end(worker, now_us);
+        }
+    }
+    worker_judge(worker);
+    worker->look_again = true;
+}
+
+void worker_request(struct worker *worker, const Mha__DbRequest *request)
+{
+    struct operation operation = {.id = request->id};
+
+    if (request->id && request->body_case == MHA__DB_REQUEST__BODY_CHECK) {
+        worker_check(worker, request->id, request->check);
+        return;
+    }
+    if (request->id == 0 || !db_order_unpack(request, &operation.order)) {
+        log_error("a request of the agent's that cannot be understood (kind %d, id %llu)",
+                  (int)request->body_case, (unsigned long long)request->id);
+        worker_answer_error(worker, request->id, "this request is not understood");
+        return;
+    }
+    if (operation.order.node[0] == '\0')
+        snprintf(operation.order.node, sizeof operation.order.node, "%s", worker->node);
+    worker_answer_error(worker, worker->pending.id, "given up for a newer request");
+    worker->pending = operation;
+    if (worker->running.id && patience_gives_way(worker->running.order.op))
+        worker_stop_operation(worker, STOP_NEWER);
+    worker_next_operation(worker);
+}
+
+bool worker_request_start(struct worker *worker)
+{
+    worker->ops_timer = timer_new(worker->base, on_ops_timer, worker);
+    worker->call.shutdown_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (worker->call.shutdown_fd < 0)
+        return false;
+    worker->shutdown_event =
+        event_new(worker->base, worker->call.shutdown_fd, EV_READ | EV_PERSIST, on_shutdown_begun, worker);
+    return worker->shutdown_event && event_add(worker->shutdown_event, NULL) == 0 && worker->ops_timer &&
+           task_start(&worker->ops_task, "dbw-ops", worker->base, on_ops_done, worker);
+}

@@ -1,0 +1,158 @@
+/* The server's process: found, watched, and forgotten once it has ended. */
+#include <stdio.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "dbworker/worker.h"
+
+/* How often one that owes an answer, or is killed, is looked at for being dead. */
+#define DEATH_INTERVAL_US 10000
+
+static void forget_incarnation(struct worker *worker)
+{
+    worker->has_view = worker->numbers.seen = false;
+    worker->source_epoch = 0;
+    worker->frozen_term = 0;
+    worker->lost_in_a_row = 0;
+    worker->wrote_us = worker->refused_until_us = 0;
+    worker->starts.complete = true;
+    worker_forget_health(worker);
+    right_server_replaced(&worker->right);
+}
+
+static void on_server_gone(evutil_socket_t fd, short what, void *arg)
+{
+    struct worker *worker = arg;
+
+    (void)fd, (void)what;
+    worker->server_gone(worker);
+}
+
+void worker_attach(struct worker *worker, pid_t pid)
+{
+    uint64_t before = worker->server.incarnation;
+
+    if (pid == worker->server.pid && worker->server.pidfd >= 0)
+        return;
+    if (worker->server_event)
+        event_free(worker->server_event);
+    worker->server_event = NULL;
+    if (!server_process_attach(&worker->server, pid)) {
+        /* a server that ended just now is found gone by the next look */
+        if (pid <= 1)
+            worker_set_state(
+                worker, MHA__DB_STATE__DB_REFUSED,
+                "which process answers on its socket is not to be seen (it hangs, or is in another PID "
+                "namespace)");
+        return;
+    }
+    if (worker->server.incarnation != before) {
+        if (before)
+            forget_incarnation(worker);
+        log_info("the server is process %d, incarnation %016llx", (int)pid,
+                 (unsigned long long)worker->server.incarnation);
+    }
+    worker->server_event = event_new(worker->base, worker->server.pidfd, EV_READ, on_server_gone, worker);
+    if (worker->server_event)
+        event_add(worker->server_event, NULL);
+}
+
+void worker_seen_unreachable(struct worker *worker)
+{
+    char text[VIEW_TEXT_BYTES];
+
+    server_process_explain_unreachable(worker->settings.socket, text, sizeof text);
+    worker_set_state(worker, MHA__DB_STATE__DB_REFUSED, text);
+}
+
+bool worker_locate(struct worker *worker)
+{
+    enum server_listening listening;
+    pid_t pid;
+
+    if (worker->server.pidfd >= 0)
+        return true;
+    if (server_process_lives(&worker->remains))
+        return false; /* its socket may take connections still */
+    listening = server_process_locate(worker->settings.socket, &pid);
+    if (listening == SERVER_LISTENS)
+        worker_attach(worker, pid);
+    else if (listening == SERVER_UNREACHABLE)
+        worker_seen_unreachable(worker);
+    return listening != SERVER_SILENT;
+}
+
+/* Why it is down, as the cluster's history keeps it. One that its fence had to kill is not told from one that
+ * ended by itself but here: what it hung in is no longer to be seen, nor is why it was fenced. */
+static void describe_end(const struct worker *worker, bool known, char *text, size_t size)
+{
+    if (worker->right.killing)
+        snprintf(text, size, "killed: %s",
+                 worker->state == MHA__DB_STATE__DB_HUNG ? worker->hung_text : worker->fence_reason);
+    else if (known && worker->right.fencing && worker->settings.kind->closes_by_stopping)
+        snprintf(text, size, "stopped: %s", worker->fence_reason);
+    else if (known)
+        snprintf(text, size, "its process has ended");
+    else if (worker->state == MHA__DB_STATE__DB_DOWN)
+        snprintf(text, size, "%s", worker->state_text); /* asked again: it is down for what it was */
+    else
+        snprintf(text, size, "nothing listens on its socket");
+}
+
+void worker_forget_server(struct worker *worker)
+{
+    bool known = worker->server.pidfd >= 0;
+    char text[sizeof worker->state_text + 16];
+
+    describe_end(worker, known, text, sizeof text);
+
+    if (worker->server_event)
+        event_free(worker->server_event);
+    worker->server_event = NULL;
+    if (server_process_lives(&worker->server)) {
+        server_process_leave(&worker->server, &worker->remains);
+        if (!worker_stops_server(worker))
+            worker_stop_operation(worker, STOP_FENCE); /* it would wait until the sockets are closed */
+    }
+    server_process_detach(&worker->server);
+    worker->not_ready = false;
+    worker->unanswered_us = worker->refused_until_us = 0;
+    worker->starts.complete = true;
+    worker_expect_answer(worker);
+    worker_forget_health(worker);
+    worker->has_view = worker->numbers.seen = false;
+    worker->source_epoch = 0;
+    worker->frozen_term = 0;
+    right_server_gone(&worker->right);
+    worker_set_state(worker, MHA__DB_STATE__DB_DOWN, text);
+}
+
+static void on_death_timer(void *arg)
+{
+    struct worker *worker = arg;
+    bool owes = worker->unanswered_us != 0 || worker->right.killing;
+
+    /* Of a killed server with many threads the kernel tells only once the last one has ended, 50 ms later on
+     * a busy host. While it serves, nobody waits that long. */
+    if (worker->server.pidfd < 0 || (!owes && worker->right.writable == WRITABLE_NO))
+        return;
+    if (server_process_is_dead(&worker->server)) {
+        worker->server_gone(worker);
+        return;
+    }
+    if (owes)
+        worker_see_standstill(worker);
+    worker_expect_death(worker);
+}
+
+void worker_expect_death(struct worker *worker)
+{
+    timer_set(worker->death_timer, clock_now_us() + DEATH_INTERVAL_US);
+}
+
+bool worker_server_start(struct worker *worker, void (*gone)(struct worker *worker))
+{
+    worker->server_gone = gone;
+    worker->death_timer = timer_new(worker->base, on_death_timer, worker);
+    return worker->death_timer != NULL;
+}

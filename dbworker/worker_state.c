@@ -1,0 +1,60 @@
+/* What the other parts of the worker know of each other. */
+#include <stdio.h>
+
+#include "common/base/log.h"
+#include "dbworker/worker.h"
+
+void worker_set_state(struct worker *worker, Mha__DbState state, const char *trouble)
+{
+    static const char *const names[] = {"unknown", "down", "hung", "up", "refused"};
+
+    if (state != worker->state)
+        log_notice("the database is %s%s%s", names[state], trouble[0] ? ": " : "", trouble);
+    worker->state = state;
+    snprintf(worker->state_text, sizeof worker->state_text, "%s", trouble);
+}
+
+enum db_op worker_running(const struct worker *worker)
+{
+    return worker->running.id ? worker->running.order.op : DB_OP_NONE;
+}
+
+bool worker_stops_server(const struct worker *worker)
+{
+    return worker->settings.kind->closes_by_stopping && worker_running(worker) == DB_OP_CLOSE &&
+           worker->running.order.target[0];
+}
+
+bool worker_looks_meanwhile(const struct worker *worker)
+{
+    return worker->settings.kind->slow_after_promotion && worker_running(worker) == DB_OP_PROMOTE;
+}
+
+struct right_seen worker_seen(const struct worker *worker)
+{
+    return (struct right_seen){
+        .state = worker->state,
+        .attached = worker->server.pidfd >= 0,
+        .incarnation = worker->server.incarnation,
+        .looked = worker->has_view,
+        .foreign = worker->view.foreign,
+        .written_epoch = worker->view.written_epoch,
+        .ours = worker->starts.ours,
+        .opened_here = start_note_judge(&worker->starts, worker->server.incarnation) == START_OPENED,
+        .noted_epoch = worker->starts.epoch,
+        .ended_once = worker->starts.killed,
+        .running = worker_running(worker),
+        .listened_us = worker->listened_us,
+    };
+}
+
+void worker_stop_operation(struct worker *worker, enum adapter_stop stop)
+{
+    if (worker->running.id == 0)
+        return;
+    atomic_store(&worker->call.stop, stop);
+    /* A drain looks at the flag between its slices; a close, and anything under a fence, may sit in one
+     * statement. */
+    if (stop != STOP_NEWER || worker->running.order.op == DB_OP_CLOSE)
+        worker->kind->interrupt(worker->adapter, LINE_OPS);
+}

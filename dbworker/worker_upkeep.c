@@ -1,0 +1,146 @@
+/* What the cluster keeps in a server, put right without an order: the epoch record and the notes on its GTIDs
+ * after a dump has replaced them, and each member's replication account, long before a failure calls for it.
+ *
+ * The record is logged, so it has a connection of its own, and nobody waits for it. The other two are not
+ * logged, and have to get past super_read_only: they borrow the ops line between two operations. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "dbworker/worker.h"
+
+/* A dump that is being loaded is through with our tables by then. */
+#define SETTLE_US 3000000
+#define AGAIN_US 500000
+#define FAILED_AGAIN_US 5000000
+/* How long an operation waits for the ops line of a closed server; a lock is waited for half as long. */
+#define BORROW_US 2000000
+
+void worker_take_members(struct worker *worker, const Mha__DbMembers *members)
+{
+    struct worker_upkeep *upkeep = &worker->upkeep;
+
+    upkeep->member_count = 0;
+    for (size_t i = 0; i < members->n_names && upkeep->member_count < ACKNOWLEDGERS_MAX; i++)
+        if (members->names[i][0] && strlen(members->names[i]) < DB_NODE_BYTES)
+            strcpy(upkeep->members[upkeep->member_count++], members->names[i]);
+}
+
+/* NULL: each has one, or that cannot be told. */
+static const char *member_without_account(const struct worker *worker)
+{
+    const struct db_view *view = &worker->view;
+
+    if (!view->acknowledgers_known || view->account_count == ACKNOWLEDGERS_MAX)
+        return NULL;
+    for (unsigned i = 0; i < worker->upkeep.member_count; i++) {
+        const char *name = worker->upkeep.members[i];
+        unsigned j = 0;
+
+        while (j < view->account_count && strcmp(view->accounts[j], name) != 0)
+            j++;
+        if (j == view->account_count)
+            return name;
+    }
+    return NULL;
+}
+
+static bool is_needed(const struct worker *worker, enum upkeep_job job)
+{
+    const struct worker_records *records = &worker->records;
+
+    switch (job) {
+    case UPKEEP_RECORD:
+        return records->wrong_since_us && worker->view_us >= records->wrong_since_us + SETTLE_US &&
+               !worker->view.read_only && records->newest == worker->right.lease.open_epoch &&
+               lease_lives(&worker->right.lease, clock_now_us(), records->newest);
+    case UPKEEP_NOTES: /* an open server's probe writes them */
+        return worker->kind->write_notes && worker->view.read_only && worker->numbers.overwritten;
+    default:
+        return worker->kind->make_account && member_without_account(worker);
+    }
+}
+
+static void upkeep_job(void *context)
+{
+    struct worker *worker = context;
+    struct worker_upkeep *upkeep = &worker->upkeep;
+
+    if (upkeep->job == UPKEEP_RECORD)
+        upkeep->code =
+            worker->kind->restore_record(worker->adapter, upkeep->epoch, worker->node, &upkeep->error);
+    else if (upkeep->job == UPKEEP_NOTES)
+        upkeep->code = worker->kind->write_notes(worker->adapter, &upkeep->error);
+    else
+        upkeep->code = worker->kind->make_account(worker->adapter, upkeep->node, &upkeep->error);
+}
+
+static void on_upkeep_done(void *context)
+{
+    struct worker *worker = context;
+    struct worker_upkeep *upkeep = &worker->upkeep;
+    struct upkeep_outcome *outcome = &upkeep->outcomes[upkeep->job];
+    const char *failure = upkeep->code == ERR_OK ? "" : upkeep->error.text;
+
+    if (failure[0] && strcmp(failure, outcome->failure) != 0)
+        log_warning("%s", failure);
+    snprintf(outcome->failure, sizeof outcome->failure, "%s", failure);
+    outcome->again_us = clock_now_us() + (failure[0] ? FAILED_AGAIN_US : AGAIN_US);
+}
+
+static void begin(struct worker *worker, enum upkeep_job job)
+{
+    struct worker_upkeep *upkeep = &worker->upkeep;
+
+    upkeep->job = job;
+    upkeep->began_us = clock_now_us();
+    upkeep->epoch = worker->records.newest;
+    if (job == UPKEEP_ACCOUNT)
+        strcpy(upkeep->node, member_without_account(worker));
+    if (job == UPKEEP_RECORD && !upkeep->outcomes[job].failure[0])
+        log_warning("the newest epoch in mha4rdb.epoch is %llu, not %llu: the record is written again",
+                    (unsigned long long)worker->records.found, (unsigned long long)upkeep->epoch);
+    task_run(&upkeep->task, upkeep_job, worker);
+}
+
+void worker_keep_up(struct worker *worker)
+{
+    struct worker_upkeep *upkeep = &worker->upkeep;
+    struct db_view *view = &worker->view;
+    /* super_read_only, when it is switched on again, waits for the applier's statement */
+    bool idle = !worker->running.id && !worker->pending.id && !worker->right.fencing &&
+                worker->view_us > worker->operation_us && (view->drained || view->lag_ms == 0);
+
+    for (enum upkeep_job job = 0; job < UPKEEP_JOBS && !view->foreign; job++) {
+        struct upkeep_outcome *outcome = &upkeep->outcomes[job];
+
+        if (!is_needed(worker, job)) {
+            outcome->failure[0] = '\0';
+            continue;
+        }
+        if (outcome->failure[0] && !view->trouble[0]) {
+            view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+            snprintf(view->trouble, sizeof view->trouble, "%s", outcome->failure);
+        }
+        if (idle && !task_busy(&upkeep->task) && worker->view_us >= outcome->again_us)
+            begin(worker, job);
+    }
+}
+
+bool worker_reclaim_ops_line(struct worker *worker)
+{
+    const struct worker_upkeep *upkeep = &worker->upkeep;
+
+    if (!task_busy(&upkeep->task) || upkeep->job == UPKEEP_RECORD)
+        return true;
+    /* Commits may be waiting for the operation. A closed server would be left half closed. */
+    if (!worker->view.read_only || clock_now_us() >= upkeep->began_us + BORROW_US)
+        worker->kind->interrupt(worker->adapter, LINE_OPS);
+    return false;
+}
+
+bool worker_upkeep_start(struct worker *worker)
+{
+    return task_start(&worker->upkeep.task, "dbw-upkeep", worker->base, on_upkeep_done, worker);
+}

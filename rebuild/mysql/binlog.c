@@ -1,0 +1,199 @@
+/* What this server has alone, as mysqlbinlog or mariadb-binlog reads it from the binary log. */
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "rebuild/mysql/rebuild.h"
+#include "rebuild/process.h"
+
+#define LOOK_US 500000u
+
+/* An option file for mysqlbinlog in memory: a password on a command line is for all to see. -1: none. */
+static int make_options(const struct job *job, bool mariadb)
+{
+    const struct db_settings *settings = &job->settings->database;
+    char user[DB_TEXT_BYTES], password[2 * DB_TEXT_BYTES];
+    size_t used = 0;
+    int fd = memfd_create("options", MFD_CLOEXEC);
+
+    if (fd < 0)
+        return -1;
+    for (const char *at = settings->replication_password; *at && used + 3 < sizeof password; at++) {
+        if (*at == '"' || *at == '\\')
+            password[used++] = '\\';
+        password[used++] = *at;
+    }
+    password[used] = '\0';
+    query_other_user(settings, user, sizeof user);
+    /* one that all may write is not read */
+    if (fchmod(fd, 0600) != 0 ||
+        dprintf(fd, "[client]\nprotocol=tcp\nhost=%s\nport=%u\nuser=\"%s\"\npassword=\"%s\"\n%s%s",
+                settings->host, settings->port, user, password,
+                /* a replica's log may have a number twice (db/mysql/mariadb_own.c) */
+                mariadb ? "loose-skip-gtid-strict-mode\n" : "",
+                mariadb ? settings->replication_tls ? "ssl\nloose-disable-ssl-verify-server-cert\n"
+                                                    : "loose-disable-ssl-verify-server-cert\n"
+                : settings->replication_tls ? "ssl-mode=REQUIRED\n"
+                                            : "ssl-mode=PREFERRED\nget-server-public-key\n") < 0) {
+        close(fd);
+        return -1;
+    }
+    explicit_bzero(password, sizeof password);
+    return fd;
+}
+
+/* The event that ends there is in the file, behind `from`, and the file ends with a whole statement. */
+static bool read_up_to(const struct save_place *place, off_t from, uint64_t end)
+{
+    static const char delimiter[] = "/*!*/;\n";
+    FILE *file = fopen(place->events, "re");
+    char *line = NULL, wanted[64];
+    size_t room = 0;
+    ssize_t length;
+    bool found = false, whole = false;
+
+    snprintf(wanted, sizeof wanted, " end_log_pos %" PRIu32 " ", (uint32_t)end);
+    if (file)
+        fseeko(file, from, SEEK_SET);
+    while (file && (length = getline(&line, &room, file)) > 0) {
+        found = found || (line[0] == '#' && line[1] != '#' && strstr(line, wanted));
+        whole = found && length >= (ssize_t)sizeof delimiter - 1 &&
+                strcmp(line + length - (sizeof delimiter - 1), delimiter) == 0;
+    }
+    free(line);
+    if (file)
+        fclose(file);
+    return whole;
+}
+
+/* Runs it to its end; growth of its file is progress. */
+static enum error_code run_binlog(struct job *job, struct save_place *place, const struct save_part *part,
+                                  const char *const *argv, int options, struct error *err)
+{
+    struct process_order order = {
+        .argv = argv, .third = options, .out_to = place->events_fd, .err_to = place->log_fd};
+    struct process process;
+    char how[128], words[256];
+    off_t from = lseek(place->events_fd, 0, SEEK_END);
+    bool ended = false;
+    enum error_code code = process_start(&process, &order, err);
+
+    while (code == ERR_OK && !ended) {
+        struct stat st;
+        code = job_wait_until(job, process.child.pidfd, POLLIN, clock_now_us() + LOOK_US, &ended, err);
+        if (fstat(place->events_fd, &st) == 0)
+            job_progress(job, (uint64_t)st.st_size, 0);
+    }
+    if (code == ERR_OK)
+        code = process_wait(job, &process, UINT64_MAX, how, sizeof how, err);
+    process_stop(&process);
+    if (code != ERR_OK || !how[0])
+        return code;
+    /* it stops at the first event behind `end`, and there is none */
+    if (part->torn && strcmp(how, "ended with exit status 1") == 0 && read_up_to(place, from, part->end))
+        return ERR_OK;
+    if (strcmp(how, "ended with exit status 127") == 0) /* as of a shell: it could not be executed */
+        return error_set(
+            err, ERR_IO,
+            "what this node has alone cannot be set aside: there is no program %s; install it, or "
+            "name it in rebuild.mysqlbinlog",
+            argv[0]);
+    process_last_words(place->log, words, sizeof words);
+    return error_set(err, ERR_IO, "what this node has alone cannot be set aside: %s %s: %s", argv[0], how,
+                     words);
+}
+
+static enum error_code copy_parts(struct job *job, const struct save_parts *parts, struct save_place *place,
+                                  const struct alone *alone, struct error *err)
+{
+    bool mariadb = alone->kind == POSITION_GTID_LIST;
+    const char *named = job->settings->rebuild.mysqlbinlog;
+    const char *program = named[0] ? named : mariadb ? "mariadb-binlog" : "mysqlbinlog";
+    const char *option = "--defaults-file=/dev/fd/3";
+    char start[64], stop[64], include[ALONE_TEXT_BYTES + 32] = "--include-gtids=";
+    int options = make_options(job, mariadb);
+    enum error_code code = ERR_OK;
+
+    if (options < 0)
+        return error_set(err, ERR_IO, "no option file for mysqlbinlog: %s", strerror(errno));
+    if (!mariadb)
+        alone_format(alone, include + strlen(include), ALONE_TEXT_BYTES);
+    for (unsigned i = 0; code == ERR_OK && i < parts->count; i++) {
+        const struct save_part *part = &parts->list[i];
+        const char *const of_mysql[] = {
+            program,    option, "--read-from-remote-server", "--verbose", "--to-last-log", include,
+            part->file, NULL};
+        const char *const of_mariadb[] = {
+            program, option, "--read-from-remote-server", "--verbose", start, stop, part->file, NULL};
+        snprintf(start, sizeof start, "--start-position=%" PRIu64, part->first);
+        snprintf(stop, sizeof stop, "--stop-position=%" PRIu64, part->end);
+        code = run_binlog(job, place, part, mariadb ? of_mariadb : of_mysql, options, err);
+    }
+    close(options);
+    return code;
+}
+
+/* How many of the wanted transactions the file names. */
+static uint64_t count_transactions(const struct save_place *place, const struct alone *alone)
+{
+    FILE *file = fopen(place->events, "re");
+    char *line = NULL;
+    size_t room = 0;
+    uint64_t count = 0;
+
+    while (file && getline(&line, &room, file) > 0) {
+        uint32_t domain, server;
+        uint64_t sequence;
+        const char *at;
+        if (alone->kind == POSITION_GTID_SET)
+            count += strncmp(line, "SET @@SESSION.GTID_NEXT= '", 26) == 0 && line[26] != 'A';
+        else if (line[0] == '#' && line[1] != '#' && (at = strstr(line, "\tGTID ")) &&
+                 sscanf(at, "\tGTID %" SCNu32 "-%" SCNu32 "-%" SCNu64, &domain, &server, &sequence) == 3)
+            count += alone_has_item(alone, domain, server, sequence);
+    }
+    free(line);
+    if (file)
+        fclose(file);
+    return count;
+}
+
+enum error_code binlog_write(struct job *job, const struct save_parts *parts, struct save_place *place,
+                             const struct alone *alone, uint64_t *written, struct error *err)
+{
+    enum error_code code = copy_parts(job, parts, place, alone, err);
+
+    if (code == ERR_OK)
+        *written = count_transactions(place, alone);
+    return code;
+}
+
+void binlog_explain(struct text *text, const struct save_parts *parts, const struct alone *alone)
+{
+    bool mariadb = alone->kind == POSITION_GTID_LIST;
+
+    text_add(text, "\ntransactions.sql has them as %s read them from the binary log, from\n",
+             mariadb ? "mariadb-binlog" : "mysqlbinlog");
+    for (unsigned i = 0; i < parts->count; i++)
+        if (mariadb)
+            text_add(text, "    %s, position %" PRIu64 " to %" PRIu64 "\n", parts->list[i].file,
+                     parts->list[i].first, parts->list[i].end);
+        else
+            text_add(text, "    %s and the files after it\n", parts->list[i].file);
+    text_add(
+        text,
+        "\nTo look at them: each changed row stands there in comments, lines that begin with \"###\":\n"
+        "    grep '^###' transactions.sql\n"
+        "To run some of them again, on the primary, after you have looked at each:\n"
+        "    %s\n"
+        "They may contradict what was written since; nothing checks that for you. Each keeps its GTID%s.\n",
+        mariadb ? "LC_ALL=C grep -av gtid_seq_no part-of-transactions.sql | mariadb"
+                : "mysql < part-of-transactions.sql",
+        mariadb ? " in the comments only" : "");
+}

@@ -1,0 +1,154 @@
+/* What this server, its donor and the cluster are to each other, as far as positions do not tell. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/log.h"
+#include "db/mysql/mariadb.h"
+#include "rebuild/mysql/rebuild.h"
+#include "rebuild/save.h"
+
+#define BRANCHED "rebuild.branched"
+#define CLONE_WITHIN_SERIES 80037 /* MySQL 8.0 Reference Manual, 7.6.7.14 */
+
+enum error_code compare_donor(struct receive *receive, struct error *err)
+{
+    char mine[64], theirs[64];
+    const char *question =
+        receive->own->mariadb ? "SELECT @@global.server_id" : "SELECT @@global.server_uuid";
+    enum error_code code = query_text(receive->own, mine, sizeof mine, err, "%s", question);
+
+    if (code == ERR_OK)
+        code = query_text(receive->donor, theirs, sizeof theirs, err, "%s", question);
+    if (code == ERR_OK && strcmp(mine, theirs) == 0)
+        code = error_set(err, ERR_REFUSED, "the donor has this server's own identity (%s %s)",
+                         receive->own->mariadb ? "server_id" : "server_uuid", mine);
+    if (code == ERR_OK && receive->own->version / 100 != receive->donor->version / 100)
+        code = error_set(
+            err, ERR_REFUSED,
+            "the donor's server is of another series (%lu.%lu) than this one (%lu.%lu); install the "
+            "same",
+            receive->donor->version / 10000, receive->donor->version / 100 % 100,
+            receive->own->version / 10000, receive->own->version / 100 % 100);
+    if (code == ERR_OK && !receive->own->mariadb && receive->own->version != receive->donor->version &&
+        (receive->own->version < CLONE_WITHIN_SERIES || receive->donor->version < CLONE_WITHIN_SERIES))
+        code = error_set(
+            err, ERR_REFUSED,
+            "the donor's server is 8.0.%lu, this one 8.0.%lu, and before 8.0.37 CLONE wants the very "
+            "same; install that",
+            receive->donor->version % 100, receive->own->version % 100);
+    return code;
+}
+
+/* A replica's receiver drops events that its own server wrote (tried on both; MariaDB's position may go on as
+ * if they were there). MySQL has an option against that, replicate_same_server_id, which nothing shows for
+ * certain: it is not relied on. */
+enum error_code compare_own_part(struct receive *receive, const struct position *known, struct position *out,
+                                 struct error *err)
+{
+    struct query *own = receive->own;
+    char text[64];
+    struct position writer;
+    bool mariadb = own->mariadb;
+    enum error_code code = query_text(own, text, sizeof text, err,
+                                      mariadb ? "SELECT @@global.server_id" : "SELECT @@global.server_uuid");
+
+    if (code != ERR_OK)
+        return code;
+    *out = (struct position){.kind = known->kind};
+    if (!mariadb) {
+        strcat(text, ":1");
+        if (!position_parse(text, &writer))
+            return error_set(err, ERR_INVALID, "this server's server_uuid cannot be read");
+    }
+    for (unsigned i = 0; i < known->count; i++) {
+        if (mariadb && known->items[i].server == mariadb_own_number((uint32_t)strtoul(text, NULL, 10)))
+            out->items[out->count++] = known->items[i];
+        else if (!mariadb &&
+                 memcmp(known->intervals[i].uuid, writer.intervals[0].uuid, POSITION_UUID_BYTES) == 0)
+            out->intervals[out->count++] = known->intervals[i];
+    }
+    return ERR_OK;
+}
+
+static bool is_newest(const struct position *mine, const struct position *one)
+{
+    for (unsigned i = 0; i < mine->count; i++)
+        if (mine->items[i].domain == one->items[0].domain && mine->items[i].sequence > one->items[0].sequence)
+            return false;
+    return true;
+}
+
+/* A server that restarts forgets what its source refused: the transaction that this lacked stands there. What
+ * has received more since, or is a copy, is another matter. */
+static void read_branched(const char *path, const struct position *mine, struct position *lacking)
+{
+    char text[64] = "";
+    FILE *file = fopen(path, "re");
+
+    if (!file)
+        return;
+    if (!fgets(text, sizeof text, file) || !position_parse(text, lacking) || !is_newest(mine, lacking))
+        *lacking = (struct position){.kind = POSITION_GTID_LIST};
+    fclose(file);
+}
+
+/* MariaDB's positions name the newest of each writer. If a writer lost what this server got from it, and has
+ * written more since, its number tells of nothing that is here alone; and its log was left at a place that is
+ * not known. */
+enum error_code compare_branch(struct receive *receive, const struct alone *alone, struct error *err)
+{
+    struct position lacking;
+    char text[64] = "", path[1024];
+    enum error_code code = replica_branched(receive->own, &lacking, err);
+
+    snprintf(path, sizeof path, "%s/" BRANCHED, receive->job->settings->data_dir);
+    if (code == ERR_OK && lacking.count == 0)
+        read_branched(path, &receive->mine, &lacking);
+    if (code != ERR_OK || lacking.count == 0 || !position_contains(&receive->mine, &lacking) ||
+        alone_has_item(alone, lacking.items[0].domain, lacking.items[0].server, lacking.items[0].sequence))
+        return code;
+    position_format(&lacking, text, sizeof text);
+    if (save_file(path, text, err) != ERR_OK)
+        return err->code;
+    return error_set(
+        err, ERR_REFUSED,
+        "this node has %s, which its source lacks though it has later ones of that writer: how much it has "
+        "alone cannot be told, so it cannot be set aside; dump what you need of it, and if the rest may be "
+        "given up, put an empty, newly initialised database in its place and ask again",
+        text);
+}
+
+/* A server that shares nothing with the cluster comes from elsewhere: whether its log has all of its tables,
+ * and all of their rows, cannot be told. The account sees nobody's tables: any database counts, and of
+ * `test`, which MariaDB's packages make, what InnoDB tells of it. (To MariaDB each folder is a database, a
+ * hidden one, too.) */
+enum error_code compare_stranger(struct receive *receive, struct error *err)
+{
+    char databases[640];
+    enum error_code code = query_text(
+        receive->own, databases, sizeof databases, err,
+        "SELECT COALESCE(LEFT(GROUP_CONCAT(SCHEMA_NAME ORDER BY 1 SEPARATOR ', '), 150), '') "
+        "FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN ('information_schema', 'mysql', "
+        "'performance_schema', 'sys', 'mha4rdb', '#mysql50#lost+found') AND SCHEMA_NAME NOT LIKE "
+        "'#mysql50#.%%'%s",
+        receive->own->mariadb ? " AND (SCHEMA_NAME <> 'test' OR EXISTS (SELECT 1 FROM "
+                                "information_schema.INNODB_SYS_TABLES WHERE NAME LIKE 'test/%'))"
+                              : "");
+
+    if (code != ERR_OK || databases[0] == '\0')
+        return code;
+    if (receive->job->order.discard) {
+        log_notice(
+            "as the operator chose, this node's databases are given up: %s; what its binary log has of "
+            "them is set aside",
+            databases);
+        return ERR_OK;
+    }
+    return error_set(
+        err, ERR_REFUSED,
+        "this node was never a replica of this cluster, and has databases of its own: %s; dump what you "
+        "need of them, drop them, and ask again%s",
+        databases,
+        receive->own->mariadb ? " (a folder that is none is named in the server's ignore_db_dirs)" : "");
+}

@@ -1,0 +1,144 @@
+/* MariaDB's copy: a backup's stream (rebuild/stream_copy.h). */
+#include <stdlib.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "rebuild/mysql/rebuild.h"
+#include "rebuild/stream_copy.h"
+
+#define ASK_AGAIN_US 2000000u
+
+/* About what will come: the files of InnoDB. 0: not known. */
+uint64_t copy_mariadb_bytes(const struct db_settings *settings)
+{
+    struct query own;
+    struct error ignored;
+    char text[32] = "";
+
+    if (query_connect_own(&own, settings, 30, &ignored) != ERR_OK)
+        return 0;
+    if (query_text(&own, text, sizeof text, &ignored,
+                   "SELECT COALESCE(SUM(FILE_SIZE), 0) FROM information_schema.INNODB_SYS_TABLESPACES") !=
+        ERR_OK)
+        text[0] = '\0';
+    query_close(&own);
+    return strtoull(text, NULL, 10);
+}
+
+static enum error_code data_folder(struct query *own, char *out, size_t size, struct error *err)
+{
+    return query_text(own, out, size, err, "SELECT @@global.datadir");
+}
+
+/* mariadb-backup takes the GTID position from what the donor's appliers have noted, which they do a moment
+ * after the commit: seen on 10.11, with a replica as the donor, one transaction short of the log and of the
+ * copied data. That one would be applied twice. The log's end is exact, for commits are blocked then. What is
+ * in no log counts by the former alone: a donor that was made anew itself has logged nothing yet. */
+static enum error_code read_logged(struct query *donor, const struct stream_taker *taker, struct position *at,
+                                   struct error *err)
+{
+    struct position logged;
+    char text[QUERY_TEXT_BYTES / 4];
+    enum error_code code;
+
+    if (!taker->log_file[0])
+        return ERR_OK;
+    code = query_text(donor, text, sizeof text, err, "SELECT BINLOG_GTID_POS('%s', %llu)", taker->log_file,
+                      taker->log_offset);
+    if (code != ERR_OK)
+        return error_prefix(err, "the copy's position in the donor's binary log");
+    if (!position_parse(text, &logged) || !alone_take_newer(at, &logged))
+        return error_set(err, ERR_INVALID, "the copy's position cannot be read: %.200s", text);
+    return ERR_OK;
+}
+
+/* `at`: where the copy was made; `after`: what the donor has by now. */
+static enum error_code ask_donor(struct receive *receive, const struct stream_taker *taker,
+                                 struct position *at, struct position *after, struct error *err)
+{
+    struct query donor;
+    enum error_code code =
+        query_connect_other(&donor, &receive->job->settings->database, receive->job->order.host,
+                            receive->job->order.port, "the donor", err);
+
+    if (code != ERR_OK)
+        return code;
+    code = query_position(&donor, after, err);
+    if (code == ERR_OK && !position_parse(taker->position, at))
+        code = error_set(err, ERR_INVALID, "the copy's position cannot be read: %.200s", taker->position);
+    if (code == ERR_OK)
+        code = read_logged(&donor, taker, at, err);
+    query_close(&donor);
+    return code;
+}
+
+/* Hours of copying hang on these answers. A donor that restarts, hangs, or reads a cold log for longer than a
+ * session waits is asked again, for as long as the copy has taken: another one would be there by then. */
+static enum error_code ask_donor_patiently(struct receive *receive, const struct stream_taker *taker,
+                                           struct position *at, struct position *after, struct error *err)
+{
+    struct job *job = receive->job;
+    uint64_t now_us = clock_now_us(), least_us = (uint64_t)job->settings->rebuild.timeout_s * 1000000u;
+    uint64_t taken_us = now_us - taker->began_us;
+    uint64_t until_us = now_us + (taken_us > least_us ? taken_us : least_us);
+    bool told = false;
+
+    for (;;) {
+        enum error_code code = ask_donor(receive, taker, at, after, err);
+        if (code != ERR_IO)
+            return code;
+        if (clock_now_us() >= until_us)
+            return error_prefix(err, "the copy is there, but not what the donor alone can say about it");
+        if (!told)
+            log_warning("the donor is asked again where the copy was made: %s", err->text);
+        told = true;
+        job_lives(job);
+        code = job_pause(job, ASK_AGAIN_US, err);
+        if (code != ERR_OK)
+            return code;
+    }
+}
+
+/* Where the copy was made, for (domain, server) each: what the donor said before and after tells it. */
+static enum error_code set_position(struct receive *receive, const struct stream_taker *taker,
+                                    struct error *err)
+{
+    struct position at, after, state;
+    char text[QUERY_TEXT_BYTES / 4];
+    struct query *own = receive->own;
+    enum error_code code = ask_donor_patiently(receive, taker, &at, &after, err);
+
+    if (code != ERR_OK)
+        return code;
+    if (!alone_state_at(&receive->theirs, &after, &at, &state) || !position_format(&state, text, sizeof text))
+        return error_set(err, ERR_INVALID, "the copy's position cannot be read: %.200s", taker->position);
+    code = query_run(own, err, "RESET MASTER");
+    if (code == ERR_OK)
+        code = query_run(own, err, "SET GLOBAL gtid_binlog_state = '%s'", text);
+    if (code == ERR_OK && !position_format(&at, text, sizeof text))
+        code = error_set(err, ERR_INVALID, "the copy's position is too long");
+    if (code == ERR_OK)
+        code = query_run(own, err, "SET GLOBAL gtid_slave_pos = '%s'", text);
+    return code;
+}
+
+static enum error_code settle(struct receive *receive, const struct stream_taker *taker, struct error *err)
+{
+    enum error_code code = query_run(receive->own, err, "SET GLOBAL read_only = 1");
+
+    if (code == ERR_OK)
+        code = replica_forget_source(receive->own, err);
+    return code == ERR_OK ? set_position(receive, taker, err) : code;
+}
+
+enum error_code copy_mariadb(struct receive *receive, struct error *err)
+{
+    static const struct stream_copy_kind kind = {.data_folder = data_folder, .settle = settle};
+
+    if (!receive->job->settings->rebuild.receive[0])
+        return error_set(
+            err, ERR_INVALID,
+            "rebuild.receive is not set in agent.conf, and MariaDB is not rebuilt without it; see "
+            "mha4rdb.conf(5)");
+    return stream_copy(receive, &kind, err);
+}

@@ -1,0 +1,53 @@
+/* rebuild.h - a rebuild's part for MariaDB and MySQL (rebuild/kind.h): kinds.c (the tables),
+ * query.c (sessions), replica.c (the own server made quiet), compare.c (what positions do not tell),
+ * save_log.c (where in the binary log something lies), binlog.c (that read from it), copy_mariadb.c,
+ * copy_mysql.c. */
+#ifndef MHA_REBUILD_MYSQL_REBUILD_H
+#define MHA_REBUILD_MYSQL_REBUILD_H
+
+#include "rebuild/mysql/query.h"
+#include "rebuild/receive.h"
+
+/* replica.c */
+
+/* MySQL: super_read_only. */
+enum error_code replica_quiet(struct job *job, struct query *own, struct error *err);
+enum error_code replica_received(struct query *own, struct position *out, struct error *err);
+/* MariaDB: the transaction of this server's that its source lacks though it has later ones of the same
+ * writer, as its receiver was told last; an empty position otherwise. */
+enum error_code replica_branched(struct query *own, struct position *out, struct error *err);
+/* "RESET MASTER" or what later versions say. */
+const char *replica_reset_text(const struct query *sql);
+/* No source, nothing of replication left. */
+enum error_code replica_forget_source(struct query *own, struct error *err);
+
+/* compare.c */
+
+enum error_code compare_own_part(struct receive *receive, const struct position *known, struct position *out,
+                                 struct error *err);
+enum error_code compare_donor(struct receive *receive, struct error *err);
+enum error_code compare_branch(struct receive *receive, const struct alone *alone, struct error *err);
+enum error_code compare_stranger(struct receive *receive, struct error *err);
+
+/* save_log.c */
+
+/* MariaDB: bytes first .. end-1 of one file each. MySQL: one part, `file` and all after it, to be filtered.
+ */
+enum error_code save_log_find(struct job *job, struct query *own, const struct alone *alone,
+                              struct save_parts *out, struct error *err);
+
+/* binlog.c */
+
+/* By the replication account, over TCP. */
+enum error_code binlog_write(struct job *job, const struct save_parts *parts, struct save_place *place,
+                             const struct alone *alone, uint64_t *written, struct error *err);
+void binlog_explain(struct text *text, const struct save_parts *parts, const struct alone *alone);
+
+/* copy_mariadb.c */
+enum error_code copy_mariadb(struct receive *receive, struct error *err);
+uint64_t copy_mariadb_bytes(const struct db_settings *settings);
+
+/* copy_mysql.c */
+enum error_code copy_mysql(struct receive *receive, struct error *err);
+
+#endif

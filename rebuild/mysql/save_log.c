@@ -1,0 +1,348 @@
+/* Where in the own binary log the transactions lie that are to be set aside. */
+#include <inttypes.h>
+#include <mysqld_error.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "rebuild/mysql/rebuild.h"
+
+#define FILES_MAX 100000u
+#define ROWS_PER_CHECK 1024u
+#define PARTS_MAX 4096
+
+/* The names of the log's files, the oldest first; each 128 bytes, freed by the caller. */
+static enum error_code list_files(struct query *own, char (**out)[128], unsigned *count, struct error *err)
+{
+    MYSQL_RES *result;
+    MYSQL_ROW row;
+    enum error_code code = query_ask(own, false, &result, err, "SHOW BINARY LOGS");
+    unsigned total;
+
+    if (code != ERR_OK)
+        return code;
+    total = (unsigned)mysql_num_rows(result);
+    *out = total && total <= FILES_MAX ? calloc(total, sizeof **out) : NULL;
+    *count = 0;
+    while (*out && (row = mysql_fetch_row(result)))
+        if (row[0])
+            snprintf((*out)[(*count)++], sizeof **out, "%s", row[0]);
+    mysql_free_result(result);
+    return *out ? ERR_OK : error_set(err, ERR_REFUSED, "this server has no binary log to save from");
+}
+
+/* A server that was killed while it wrote leaves a part of an event, or of a transaction, at the file's end;
+ * MariaDB lets that stand. SHOW BINLOG EVENTS gives all that is whole and then this error. */
+static enum error_code end_of_events(struct query *own, struct error *err)
+{
+    unsigned number = mysql_errno(own->mysql);
+
+    if (number == 0 || number == ER_ERROR_WHEN_EXECUTING_COMMAND)
+        return ERR_OK;
+    return error_set(err, ERR_IO, "%s: %s", own->who, mysql_error(own->mysql));
+}
+
+/* What had been logged before this file, as its second or third event says. `told`: it says so. */
+static enum error_code read_history(struct query *own, const char *file, char *out, size_t size, bool *told,
+                                    struct error *err)
+{
+    MYSQL_RES *result;
+    MYSQL_ROW row;
+    enum error_code code = query_ask(own, true, &result, err, "SHOW BINLOG EVENTS IN '%s' LIMIT 4",
+                                     file); /* names are harmless */
+
+    out[0] = '\0';
+    *told = false;
+    if (code != ERR_OK)
+        return code;
+    while ((row = mysql_fetch_row(result)))
+        if (row[2] && row[5] && (strcmp(row[2], "Gtid_list") == 0 || strcmp(row[2], "Previous_gtids") == 0))
+            *told = (size_t)snprintf(out, size, "%s", row[5]) < size; /* a part of it would tell too little */
+    code = end_of_events(own, err);
+    mysql_free_result(result);
+    return code;
+}
+
+/* "[0-1-5,0-2-7]" */
+static bool parse_history(char *history, struct position *out)
+{
+    if (*history == '[')
+        history++;
+    history[strcspn(history, "]")] = '\0';
+    return position_parse(history, out);
+}
+
+/* Nothing of what is wanted lies before that. */
+static bool begins_before(const struct alone *alone, const struct position *before)
+{
+    for (unsigned i = 0; i < before->count; i++)
+        for (unsigned k = 0; k < alone->count; k++)
+            if (before->items[i].domain == alone->ranges[k].domain &&
+                before->items[i].server == alone->ranges[k].server &&
+                before->items[i].sequence >= alone->ranges[k].first)
+                return false;
+    return true;
+}
+
+static enum error_code purged(struct error *err)
+{
+    return error_set(err, ERR_REFUSED,
+                     "not all of it is in the binary logs any more; "
+                     "dump what you need of it, and if the rest may be given up, put an empty, newly "
+                     "initialised database in its place and ask again");
+}
+
+/* ---- MySQL ---- */
+
+/* `log`: a session of the replication account, for SHOW BINLOG EVENTS wants REPLICATION SLAVE here. */
+static enum error_code find_mysql(struct query *own, struct query *log, const struct alone *alone,
+                                  char (*files)[128], unsigned count, struct save_parts *out,
+                                  struct error *err)
+{
+    char wanted[ALONE_TEXT_BYTES], history[QUERY_TEXT_BYTES / 2], answer[64];
+    enum error_code code;
+    bool told;
+
+    if (!alone_format(alone, wanted, sizeof wanted))
+        return error_set(err, ERR_INVALID, "what this node has alone has too many parts");
+    code = query_text(own, answer, sizeof answer, err,
+                      "SELECT GTID_SUBSET('%s', GTID_SUBTRACT(@@global.gtid_executed, @@global.gtid_purged))",
+                      wanted);
+    if (code == ERR_OK && strcmp(answer, "1") != 0)
+        code = purged(err);
+    for (unsigned i = 0; i < alone->count; i++)
+        out->transactions += alone->ranges[i].last - alone->ranges[i].first + 1;
+    /* from the newest file that begins before all of it */
+    for (unsigned i = count; code == ERR_OK && i-- > 0;) {
+        code = read_history(log, files[i], history, sizeof history, &told, err);
+        if (code == ERR_OK && !told)
+            continue;
+        if (code == ERR_OK)
+            code = query_text(own, answer, sizeof answer, err,
+                              "SELECT GTID_SUBTRACT('%s', '%s') = GTID_SUBTRACT('%s', '')", wanted, history,
+                              wanted);
+        if (code != ERR_OK || strcmp(answer, "1") != 0)
+            continue;
+        out->list = calloc(1, sizeof *out->list);
+        if (!out->list)
+            return error_set(err, ERR_NO_MEMORY, "no memory");
+        out->count = 1;
+        snprintf(out->list[0].file, sizeof out->list[0].file, "%s", files[i]);
+        return ERR_OK;
+    }
+    return code == ERR_OK ? purged(err) : code;
+}
+
+/* ---- MariaDB ---- */
+
+/* What a file's events say while they are read in their order. */
+struct scan {
+    const struct alone *alone;
+    const char *file;
+    struct save_parts *out;
+    struct save_part *part;      /* ends with the last transaction; NULL: that one was not wanted */
+    struct position transaction; /* a wanted one that has begun; count 0: none */
+    uint64_t begin, end;         /* its first byte, and the one behind its last event so far */
+    bool group;                  /* it has an end of its own; else one statement is all */
+    bool whole;                  /* that was read */
+    struct position seen;        /* the newest wanted one of each server in each domain */
+};
+
+/* "GTID 0-1-40", "BEGIN GTID 0-1-41" or "XA START X'61',X'',1 GTID 0-1-45". */
+static void begin_transaction(struct scan *scan, uint64_t begin, const char *info)
+{
+    const char *gtid = strstr(info, "GTID ");
+    struct position one = {.kind = POSITION_GTID_LIST, .count = 1};
+    struct position_item *item = &one.items[0];
+
+    if (gtid &&
+        sscanf(gtid, "GTID %" SCNu32 "-%" SCNu32 "-%" SCNu64, &item->domain, &item->server,
+               &item->sequence) == 3 &&
+        alone_has_item(scan->alone, item->domain, item->server, item->sequence)) {
+        scan->transaction = one;
+        scan->begin = begin;
+        scan->group = gtid != info;
+        scan->whole = false;
+    } else {
+        scan->part = NULL;
+    }
+}
+
+/* Settings of the session may stand before it: "set foreign_key_checks=0; COMMIT". */
+static bool is_statement(const char *info, const char *statement)
+{
+    size_t length = strlen(info), wanted = strlen(statement);
+
+    return length >= wanted && strcmp(info + length - wanted, statement) == 0 &&
+           (length == wanted || (length > wanted + 1 && memcmp(info + length - wanted - 2, "; ", 2) == 0));
+}
+
+static bool ends_transaction(const struct scan *scan, const char *type, const char *info)
+{
+    if (strcmp(type, "Query") == 0 || strcmp(type, "Query_compressed") == 0)
+        return !scan->group || is_statement(info, "COMMIT") || is_statement(info, "ROLLBACK");
+    return strcmp(type, "Xid") == 0 || strcmp(type, "XA_prepare") == 0;
+}
+
+/* It is whole: the log goes on behind it, or its end was read. The last one of a file may have been torn by a
+ * crash, and its number given again. */
+static enum error_code end_transaction(struct scan *scan, struct error *err)
+{
+    struct save_parts *out = scan->out;
+
+    if (!scan->part && out->count == PARTS_MAX)
+        return error_set(err, ERR_REFUSED,
+                         "what this node has alone lies in more than %d pieces in its binary log; save it "
+                         "by hand and put an empty database in its place",
+                         PARTS_MAX);
+    if (!scan->part) {
+        scan->part = &out->list[out->count++];
+        snprintf(scan->part->file, sizeof scan->part->file, "%s", scan->file);
+        scan->part->first = scan->begin;
+    }
+    scan->part->end = scan->end;
+    out->transactions++;
+    position_merge(&scan->seen, &scan->transaction);
+    scan->transaction.count = 0;
+    return ERR_OK;
+}
+
+/* One row of SHOW BINLOG EVENTS. Behind 4 GiB its End_log_pos has the lower half alone. */
+static enum error_code scan_event(struct scan *scan, char **row, struct error *err)
+{
+    const char *type = row[2], *info = row[5];
+    uint64_t begin = strtoull(row[1], NULL, 10);
+    bool between = strcmp(type, "Gtid") == 0 || strcmp(type, "Rotate") == 0 || strcmp(type, "Stop") == 0 ||
+                   strcmp(type, "Binlog_checkpoint") == 0;
+
+    if (scan->transaction.count && between) {
+        enum error_code code = end_transaction(scan, err);
+        if (code != ERR_OK)
+            return code;
+    }
+    if (strcmp(type, "Gtid") == 0)
+        begin_transaction(scan, begin, info);
+    if (scan->transaction.count) {
+        scan->end = begin + (uint32_t)(strtoull(row[4], NULL, 10) - begin);
+        scan->whole = ends_transaction(scan, type, info);
+    }
+    return ERR_OK;
+}
+
+/* The events of one file; runs of transactions that are wanted become parts. */
+static enum error_code scan_file(struct job *job, struct query *own, struct scan *scan, struct error *err)
+{
+    MYSQL_RES *result;
+    MYSQL_ROW row;
+    unsigned rows = 0;
+    enum error_code code = query_ask(own, true, &result, err, "SHOW BINLOG EVENTS IN '%s'", scan->file);
+
+    if (code != ERR_OK)
+        return code;
+    scan->part = NULL;
+    scan->transaction.count = 0;
+    while (code == ERR_OK && (row = mysql_fetch_row(result))) {
+        if (++rows % ROWS_PER_CHECK == 0) {
+            job_lives(job);
+            code = job_check(job, err);
+        }
+        if (code == ERR_OK && row[1] && row[2] && row[4] && row[5])
+            code = scan_event(scan, row, err);
+    }
+    if (code == ERR_OK)
+        code = end_of_events(own, err);
+    if (code == ERR_OK && scan->transaction.count && scan->whole)
+        code = end_transaction(scan, err);
+    if (scan->part)
+        scan->part->torn = mysql_errno(own->mysql) != 0;
+    mysql_free_result(result);
+    return code;
+}
+
+/* Numbers of one server only grow: its newest stands for all before it. */
+static enum error_code check_seen(const struct scan *scan, const struct position_item *item,
+                                  struct error *err)
+{
+    struct position one = {.kind = POSITION_GTID_LIST, .count = 1, .items = {*item}};
+
+    if (alone_has_item(scan->alone, item->domain, item->server, item->sequence) &&
+        !position_contains(&scan->seen, &one))
+        return purged(err);
+    return ERR_OK;
+}
+
+/* A file whose end cannot be read, for another reason than a crash, is found out by the next one's history.
+ */
+static enum error_code check_next(struct query *own, const struct scan *scan, const char *next,
+                                  struct error *err)
+{
+    char history[QUERY_TEXT_BYTES / 2];
+    struct position logged;
+    bool told;
+    enum error_code code = read_history(own, next, history, sizeof history, &told, err);
+
+    if (code != ERR_OK || !told || !parse_history(history, &logged))
+        return code;
+    for (unsigned i = 0; code == ERR_OK && i < logged.count; i++)
+        code = check_seen(scan, &logged.items[i], err);
+    return code;
+}
+
+static enum error_code find_mariadb(struct job *job, struct query *own, const struct alone *alone,
+                                    char (*files)[128], unsigned count, struct save_parts *out,
+                                    struct error *err)
+{
+    char history[QUERY_TEXT_BYTES / 2];
+    struct scan scan = {.alone = alone, .out = out, .seen = {.kind = POSITION_GTID_LIST}};
+    struct position logged;
+    unsigned from = count;
+    bool told;
+    enum error_code code = ERR_OK;
+
+    out->list = calloc(PARTS_MAX, sizeof *out->list);
+    if (!out->list)
+        return error_set(err, ERR_NO_MEMORY, "no memory");
+    do {
+        if (from-- == 0)
+            return purged(err);
+        code = read_history(own, files[from], history, sizeof history, &told, err);
+        if (code != ERR_OK)
+            return code;
+    } while (!told || !parse_history(history, &logged) || !begins_before(alone, &logged));
+    for (unsigned i = from; code == ERR_OK && i < count; i++) {
+        scan.file = files[i];
+        code = scan_file(job, own, &scan, err);
+        if (code == ERR_OK && i + 1 < count)
+            code = check_next(own, &scan, files[i + 1], err);
+    }
+    for (unsigned k = 0; code == ERR_OK && k < alone->count; k++) {
+        const struct alone_range *range = &alone->ranges[k];
+        code = check_seen(&scan, &(struct position_item){range->domain, range->server, range->last}, err);
+    }
+    return code;
+}
+
+enum error_code save_log_find(struct job *job, struct query *own, const struct alone *alone,
+                              struct save_parts *out, struct error *err)
+{
+    const struct db_settings *settings = &job->settings->database;
+    struct query log = {0};
+    char(*files)[128] = NULL;
+    unsigned count = 0;
+    enum error_code code;
+
+    memset(out, 0, sizeof *out);
+    code = list_files(own, &files, &count, err);
+    if (code == ERR_OK && own->mariadb) {
+        code = find_mariadb(job, own, alone, files, count, out, err);
+    } else if (code == ERR_OK) {
+        code = query_connect_other(&log, settings, settings->host, settings->port, "this server", err);
+        if (code == ERR_OK)
+            code = find_mysql(own, &log, alone, files, count, out, err);
+        query_close(&log);
+    }
+    if (code != ERR_OK)
+        error_prefix(err, "what this node has alone cannot be set aside");
+    free(files);
+    return code;
+}

@@ -1,0 +1,22 @@
+#include "rebuild/postgres/rebuild.h"
+
+const struct rebuild_kind rebuild_postgresql = {
+    .name = "postgresql",
+    .positions = POSITION_TIMELINE,
+    .open = pg_query_open,
+    .free = pg_query_free,
+    .connect_own = pg_query_connect_own,
+    .connect_other = pg_query_connect_other,
+    .is_connected = pg_query_is_connected,
+    .close = pg_query_close,
+    .position = pg_query_position,
+    .own_part = pg_compare_own_part,
+    .quiet = pg_compare_quiet,
+    .narrow = pg_compare_narrow,
+    .check_donor = pg_compare_donor,
+    .check_stranger = pg_compare_stranger,
+    .find_alone = save_rows_find,
+    .write_alone = save_rows_write,
+    .explain_alone = save_rows_explain,
+    .copy = copy_postgresql,
+};

@@ -1,0 +1,240 @@
+#include "rebuild/receive.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "common/base/log.h"
+#include "db/position/alone.h"
+#include "rebuild/save.h"
+#include "rebuild/server.h"
+
+#define LOCK_POLL_US 20000u
+#define DONOR_POLL_US 200000u
+#define POSITION_TEXT_BYTES 16384
+
+/* No worker looks at the database meanwhile. flock(2) has no descriptor to wait on. */
+static enum error_code take_lock(struct job *job, const char *path, struct error *err)
+{
+    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+
+    if (fd < 0)
+        return error_set(err, ERR_IO, "%s cannot be opened: %s", path, strerror(errno));
+    while (flock(fd, LOCK_EX | LOCK_NB) != 0) {
+        if (errno != EWOULDBLOCK && errno != EINTR)
+            return error_set(err, ERR_IO, "%s cannot be locked: %s", path, strerror(errno));
+        if (job_pause(job, LOCK_POLL_US, err) != ERR_OK)
+            return err->code == ERR_TIMEOUT
+                       ? error_set(err, ERR_TIMEOUT, "the database worker does not end (%s)", path)
+                       : err->code;
+    }
+    return ERR_OK; /* held until this process ends */
+}
+
+static bool is_connected(const struct receive *receive)
+{
+    return receive->kind->is_connected(receive->own);
+}
+
+/* To copy by itself it must; else the copy takes the place of its files, and what is there need not start. */
+static bool must_run(const struct receive *receive)
+{
+    return receive->job->settings->database.kind->copies_itself;
+}
+
+/* What was received and neither applied here nor known elsewhere cannot be set aside. */
+static enum error_code check_received(struct receive *receive, const struct position *theirs,
+                                      struct error *err)
+{
+    struct position received, all = *theirs;
+    enum error_code code = receive->kind->received(receive->own, &received, err);
+
+    if (code != ERR_OK)
+        return code;
+    if (position_merge(&all, &receive->mine) && position_contains(&all, &received))
+        return ERR_OK;
+    return error_set(
+        err, ERR_REFUSED,
+        "this node has received what it has not applied, and what the donor does not have either: "
+        "it cannot be set aside; mend its replication so that it is applied, or give that up by "
+        "%s",
+        receive->kind->give_up_received);
+}
+
+/* What the cluster has, by the order; empty: not known. */
+static void read_known(struct receive *receive, struct position *known)
+{
+    if (position_parse(receive->job->order.known, known) &&
+        (known->count == 0 || known->kind == receive->kind->positions))
+        return;
+    log_warning("the cluster's position cannot be read; what the donor has counts alone");
+    *known = (struct position){0};
+}
+
+/* What this server wrote as an earlier primary may come with the copy or never: a replica's receiver drops
+ * it. One that does not even start cannot say who it is: then all counts. */
+static enum error_code wait_for_donor(struct receive *receive, const struct position *known,
+                                      struct error *err)
+{
+    struct position needed = *known;
+    bool told = false;
+    enum error_code code =
+        is_connected(receive) ? receive->kind->own_part(receive, known, &needed, err) : ERR_OK;
+
+    while (code == ERR_OK && !position_contains(&receive->theirs, &needed)) {
+        if (!told)
+            log_notice("waits for the donor: it lacks what this server wrote as the primary");
+        told = true;
+        code = job_pause(receive->job, DONOR_POLL_US, err);
+        if (code == ERR_OK)
+            code = receive->kind->position(receive->donor, &receive->theirs, err);
+    }
+    if (code == ERR_TIMEOUT)
+        code = error_set(err, ERR_TIMEOUT,
+                         "the donor lacks what this server wrote as the primary, and does not get it; choose "
+                         "another donor");
+    return code;
+}
+
+/* Compares, and sets aside what this server has alone. */
+static enum error_code save(struct receive *receive, struct error *err)
+{
+    struct job *job = receive->job;
+    struct position theirs, known;
+    struct alone alone;
+    char text[POSITION_TEXT_BYTES];
+    enum error_code code = receive->kind->position(receive->own, &receive->mine, err);
+
+    if (code == ERR_OK)
+        code = receive->kind->position(receive->donor, &receive->theirs, err);
+    if (code != ERR_OK)
+        return code;
+    read_known(receive, &known);
+    code = wait_for_donor(receive, &known, err);
+    if (code != ERR_OK)
+        return code;
+    theirs = receive->theirs;
+    if (known.count && !position_merge(&theirs, &known))
+        log_warning("the cluster's position has too many parts; what the donor has counts alone");
+    if (!position_format(&theirs, text, sizeof text))
+        text[0] = '\0';
+    if (receive->kind->narrow)
+        code = receive->kind->narrow(receive, &theirs, err);
+    if (code == ERR_OK && receive->kind->received)
+        code = check_received(receive, &theirs, err);
+    if (code != ERR_OK)
+        return code;
+    if (!alone_find(&receive->mine, &theirs, &alone))
+        return error_set(err, ERR_INVALID, "this server's position cannot be compared with the donor's");
+    if (receive->kind->check_alone)
+        code = receive->kind->check_alone(receive, &alone, err);
+    if (code != ERR_OK)
+        return code;
+    if (alone_is_all(&alone, &receive->mine))
+        code = receive->kind->check_stranger(receive, err);
+    if (code != ERR_OK)
+        return code;
+    if (alone.count > 0)
+        code = save_alone(job, receive->own, &alone, text, receive->saved, err);
+    if (code == ERR_OK && !receive->saved[0])
+        job_say(&(struct rebuild_line){.verb = REBUILD_SAVED});
+    return code;
+}
+
+/* An earlier rebuild has set aside what there was, and has begun to destroy: nothing here counts any more.
+ * What is to be replaced file by file is half-made, and need not start: nobody waits for that. */
+static enum error_code begin_again(struct receive *receive, struct error *err)
+{
+    struct position known;
+    enum error_code code = must_run(receive) ? server_reach(receive->job, receive->own, err)
+                                             : server_look(receive->job, receive->own, err);
+
+    log_notice("an earlier rebuild has not come to its end; this one begins from the start");
+    if (code != ERR_OK && code != ERR_BUSY && !must_run(receive)) {
+        receive->kind->close(receive->own);
+        code = ERR_OK;
+    }
+    if (code == ERR_OK && is_connected(receive))
+        code = receive->kind->quiet(receive->job, receive->own, err);
+    if (code == ERR_OK && is_connected(receive))
+        code = receive->kind->position(receive->own, &receive->mine, err);
+    if (code == ERR_OK)
+        code = receive->kind->position(receive->donor, &receive->theirs, err);
+    read_known(receive, &known);
+    return code == ERR_OK ? wait_for_donor(receive, &known, err) : code;
+}
+
+/* What this server wrote alone stood in a binary log that somebody has removed, and it does not start without
+ * that: there is nothing to set aside. Only where nobody was told "committed" of it. */
+static bool has_lost_it(const struct receive *receive)
+{
+    char which[256];
+
+    if (must_run(receive) || !receive->job->order.unsaved ||
+        !server_process_lost_log(receive->job->settings->database.socket, which, sizeof which))
+        return false;
+    log_warning(
+        "the server cannot start, for a file of its binary log was removed (%s): what it had alone, which "
+        "no client was told of, is given up",
+        which);
+    return true;
+}
+
+static enum error_code compare_and_save(struct receive *receive, struct error *err)
+{
+    struct position known;
+    enum error_code code = server_reach(receive->job, receive->own, err);
+
+    if (code == ERR_IO && has_lost_it(receive)) {
+        receive->kind->close(receive->own);
+        code = receive->kind->position(receive->donor, &receive->theirs, err);
+        read_known(receive, &known);
+        return code == ERR_OK ? wait_for_donor(receive, &known, err) : code;
+    }
+    if (code == ERR_OK)
+        code = receive->kind->quiet(receive->job, receive->own, err);
+    return code == ERR_OK ? save(receive, err) : code;
+}
+
+static enum error_code run(struct receive *receive, const char *lock_path, struct error *err)
+{
+    struct job *job = receive->job;
+    const struct db_settings *settings = &job->settings->database;
+    enum error_code code = take_lock(job, lock_path, err);
+
+    if (code != ERR_OK)
+        return code;
+    job_phase(job, "saving");
+    code = receive->kind->connect_other(receive->donor, settings, job->order.host, job->order.port,
+                                        "the donor", err);
+    if (code != ERR_OK)
+        return code;
+    receive->unfinished = receive_is_marked(receive);
+    code = receive->unfinished ? begin_again(receive, err) : compare_and_save(receive, err);
+    if (code == ERR_OK && is_connected(receive))
+        code = receive->kind->check_donor(receive, err);
+    if (code == ERR_OK)
+        code = receive->kind->copy(receive, err);
+    if (code == ERR_OK)
+        code = receive_unmark(receive, err);
+    return code;
+}
+
+enum error_code receive_run(struct job *job, const char *lock_path, struct error *err)
+{
+    struct receive receive = {
+        .job = job, .kind = job->kind, .own = job->kind->open(), .donor = job->kind->open()};
+    enum error_code code = receive.own && receive.donor ? run(&receive, lock_path, err)
+                                                        : error_set(err, ERR_NO_MEMORY, "no memory");
+
+    job->kind->free(receive.own);
+    job->kind->free(receive.donor);
+    /* Tried again and again, each time with all that it has alone, it would fill the disk. */
+    if (code != ERR_OK && receive.saved[0] && !receive_is_marked(&receive)) {
+        log_notice("nothing was given up, so %s is removed again", receive.saved);
+        save_remove(receive.saved);
+    }
+    return code;
+}

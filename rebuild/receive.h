@@ -1,0 +1,31 @@
+/* receive.h - the recipient's course: see, save, copy, start (receive.c); and what the kinds' copies share
+ * (receive_mark.c). */
+#ifndef MHA_REBUILD_RECEIVE_H
+#define MHA_REBUILD_RECEIVE_H
+
+#include "rebuild/job.h"
+#include "rebuild/kind.h"
+#include "rebuild/save.h"
+
+struct receive {
+    struct job *job;
+    const struct rebuild_kind *kind;
+    struct query *own;           /* not connected where the server does not even start */
+    struct query *donor;         /* stays connected, so that its end is noticed */
+    struct position mine;        /* what this server held when that was compared, and saved */
+    struct position theirs;      /* what the donor held then */
+    bool unfinished;             /* an earlier one had begun to destroy, and has left what there is */
+    char saved[SAVE_PATH_BYTES]; /* the folder with what this server had alone; "": it had nothing */
+};
+
+/* Takes the dbworker's lock, then all steps to the end. */
+enum error_code receive_run(struct job *job, const char *lock_path, struct error *err);
+
+/* From now on this server may hold less than it says, until receive_unmark. */
+enum error_code receive_mark(const struct receive *receive, struct error *err);
+enum error_code receive_unmark(const struct receive *receive, struct error *err);
+bool receive_is_marked(const struct receive *receive);
+/* This server holds nothing more than what was compared; the last look before it is given up. */
+enum error_code receive_look_again(struct receive *receive, struct error *err);
+
+#endif

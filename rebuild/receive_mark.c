@@ -1,0 +1,62 @@
+/* The point from which this node's old data do not count any more. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "rebuild/receive.h"
+#include "rebuild/save.h"
+
+static void marker_path(const struct receive *receive, char *out, size_t size)
+{
+    snprintf(out, size, "%s/" REBUILD_CHILD_MARKER, receive->job->settings->data_dir);
+}
+
+enum error_code receive_mark(const struct receive *receive, struct error *err)
+{
+    char path[1024], text[512];
+
+    marker_path(receive, path, sizeof path);
+    snprintf(
+        text, sizeof text,
+        "A rebuild from %s has begun to replace this node's database and has not come to its end.\n"
+        "The database may hold less than it says. The agent does not use it; the next rebuild begins from "
+        "the start.\n",
+        receive->job->order.donor);
+    return save_file(path, text, err);
+}
+
+enum error_code receive_unmark(const struct receive *receive, struct error *err)
+{
+    char path[1024];
+
+    marker_path(receive, path, sizeof path);
+    if (unlink(path) != 0 && errno != ENOENT)
+        return error_set(err, ERR_IO, "%s cannot be removed: %s", path, strerror(errno));
+    save_sync_parent(path);
+    return ERR_OK;
+}
+
+bool receive_is_marked(const struct receive *receive)
+{
+    char path[1024];
+
+    marker_path(receive, path, sizeof path);
+    return access(path, F_OK) == 0;
+}
+
+enum error_code receive_look_again(struct receive *receive, struct error *err)
+{
+    struct position now;
+    enum error_code code;
+
+    if (!receive->kind->is_connected(receive->own))
+        return ERR_OK;
+    code = receive->kind->position(receive->own, &now, err);
+    if (code == ERR_OK && !position_contains(&receive->mine, &now))
+        code = error_set(
+            err, ERR_REFUSED,
+            "this server was written to while it was being saved, by an account that read-only does "
+            "not hold; end that and ask again");
+    return code;
+}

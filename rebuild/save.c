@@ -1,0 +1,207 @@
+#include "rebuild/save.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/base/log.h"
+
+#define PATH_BYTES SAVE_PATH_BYTES
+
+void save_sync_parent(const char *path)
+{
+    char parent[PATH_BYTES + 64];
+    char *slash;
+    int fd;
+
+    snprintf(parent, sizeof parent, "%s", path);
+    slash = strrchr(parent, '/');
+    if (!slash)
+        return;
+    *slash = '\0';
+    fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    fsync(fd);
+    close(fd);
+}
+
+enum error_code save_file(const char *path, const char *bytes, struct error *err)
+{
+    size_t size = strlen(bytes);
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+
+    if (fd < 0 || write(fd, bytes, size) != (ssize_t)size || fsync(fd) != 0) {
+        error_set(err, ERR_IO, "%s cannot be written: %s", path, strerror(errno));
+        if (fd >= 0)
+            close(fd);
+        return ERR_IO;
+    }
+    close(fd);
+    save_sync_parent(path);
+    return ERR_OK;
+}
+
+/* A second rebuild within the same second has a number behind its name. */
+static void name_place(struct job *job, struct save_place *place)
+{
+    char name[160], stamp[32];
+    time_t now = time(NULL);
+    struct tm utc;
+
+    gmtime_r(&now, &utc);
+    strftime(stamp, sizeof stamp, "%Y%m%dT%H%M%SZ", &utc);
+    snprintf(name, sizeof name, "%s-%s", stamp, job->settings->group.node);
+    for (unsigned number = 2; number < 1000; number++) {
+        snprintf(place->dir, sizeof place->dir, "%s/.%s", place->top, name);
+        snprintf(place->shown, sizeof place->shown, "%s/%s", place->top, name);
+        if (access(place->shown, F_OK) != 0 && access(place->dir, F_OK) != 0)
+            return;
+        snprintf(name, sizeof name, "%s-%s-%u", stamp, job->settings->group.node, number);
+    }
+}
+
+static void name_files(struct save_place *place)
+{
+    snprintf(place->events, sizeof place->events, "%s/transactions.sql", place->dir);
+    snprintf(place->readme, sizeof place->readme, "%s/README", place->dir);
+}
+
+static enum error_code make_place(struct job *job, struct save_place *place, struct error *err)
+{
+    const char *data_dir = job->settings->data_dir;
+
+    snprintf(place->top, sizeof place->top, "%.400s/set-aside", data_dir);
+    name_place(job, place);
+    name_files(place);
+    snprintf(place->log, sizeof place->log, "%.400s/rebuild.log", data_dir);
+    if ((mkdir(place->top, 0700) != 0 && errno != EEXIST) || mkdir(place->dir, 0700) != 0)
+        return error_set(err, ERR_IO, "%s cannot be made: %s", place->dir, strerror(errno));
+    place->events_fd = open(place->events, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0600);
+    place->log_fd = open(place->log, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (place->events_fd < 0 || place->log_fd < 0)
+        return error_set(err, ERR_IO, "%s cannot be written: %s",
+                         place->events_fd < 0 ? place->events : place->log, strerror(errno));
+    return ERR_OK;
+}
+
+static void remove_folder(const char *path)
+{
+    DIR *folder = opendir(path);
+    const struct dirent *entry;
+
+    while (folder && (entry = readdir(folder)))
+        unlinkat(dirfd(folder), entry->d_name, 0);
+    if (folder)
+        closedir(folder);
+    rmdir(path);
+}
+
+static enum error_code write_readme(struct job *job, const struct save_place *place,
+                                    const struct alone *alone, const struct save_parts *parts,
+                                    const char *theirs, struct error *err)
+{
+    struct text text = {0};
+    char what[ALONE_TEXT_BYTES] = "";
+    enum error_code code;
+
+    alone_format(alone, what, sizeof what);
+    text_add(&text,
+             "The database of node %s (cluster %s) was made anew from %s.\n"
+             "%s%s%s"
+             "These %" PRIu64 " transactions it had alone; the cluster does not have them any more:\n\n"
+             "    %s\n\n"
+             "The donor held then: %s\n",
+             job->settings->group.node, job->settings->group.cluster, job->order.donor,
+             job->order.reason[0] ? "Why: " : "", job->order.reason, job->order.reason[0] ? "\n" : "",
+             parts->transactions, what, theirs[0] ? theirs : "nothing");
+    job->kind->explain_alone(&text, parts, alone);
+    text_add(&text, "This folder may be removed once nobody needs it.\n");
+    code =
+        text.failed ? error_set(err, ERR_NO_MEMORY, "no memory") : save_file(place->readme, text.data, err);
+    text_free(&text);
+    return code;
+}
+
+void save_remove(const char *folder)
+{
+    remove_folder(folder);
+    save_sync_parent(folder);
+}
+
+/* What a rebuild that was cut off had begun to save is still in the server, and is saved now. */
+static void remove_unfinished(const struct job *job)
+{
+    char top[PATH_BYTES / 2], path[PATH_BYTES];
+    struct dirent *entry;
+    DIR *folder;
+
+    snprintf(top, sizeof top, "%.400s/set-aside", job->settings->data_dir);
+    folder = opendir(top);
+    while (folder && (entry = readdir(folder))) {
+        if (fnmatch(".[0-9]*T[0-9]*Z-*", entry->d_name, 0) != 0)
+            continue;
+        snprintf(path, sizeof path, "%s/%s", top, entry->d_name);
+        log_notice("%s is removed: the rebuild that began it was cut off, and it is saved anew", path);
+        save_remove(path);
+    }
+    if (folder)
+        closedir(folder);
+}
+
+enum error_code save_alone(struct job *job, struct query *own, const struct alone *alone, const char *theirs,
+                           char folder[SAVE_PATH_BYTES], struct error *err)
+{
+    struct save_place place = {.events_fd = -1, .log_fd = -1};
+    struct save_parts parts;
+    uint64_t found = 0;
+    struct rebuild_line saved = {.verb = REBUILD_SAVED, .path = place.shown};
+    enum error_code code = job->kind->find_alone(job, own, alone, &parts, err);
+    bool made = false;
+
+    if (code == ERR_OK && parts.nothing) {
+        free(parts.list);
+        return ERR_OK;
+    }
+    if (code == ERR_OK) {
+        remove_unfinished(job);
+        code = make_place(job, &place, err);
+        made = place.events_fd >= 0;
+    }
+    if (code == ERR_OK)
+        code = job->kind->write_alone(job, &parts, &place, alone, &found, err);
+    if (code == ERR_OK && found < parts.transactions)
+        code = error_set(err, ERR_IO,
+                         "what this node has alone cannot be set aside: %" PRIu64 " transactions of %" PRIu64
+                         " were read from its binary log",
+                         found, parts.transactions);
+    if (code == ERR_OK && fsync(place.events_fd) != 0)
+        code = error_set(err, ERR_IO, "%s cannot be synced: %s", place.events, strerror(errno));
+    if (code == ERR_OK)
+        code = write_readme(job, &place, alone, &parts, theirs, err);
+    if (code == ERR_OK && rename(place.dir, place.shown) != 0)
+        code = error_set(err, ERR_IO, "%s cannot be made: %s", place.shown, strerror(errno));
+    if (code == ERR_OK) {
+        save_sync_parent(place.shown);
+        save_sync_parent(place.top);
+        snprintf(folder, SAVE_PATH_BYTES, "%s", place.shown);
+        saved.transactions = parts.transactions;
+        job_say(&saved);
+    } else if (made) {
+        remove_folder(place.dir);
+    }
+    if (place.events_fd >= 0)
+        close(place.events_fd);
+    if (place.log_fd >= 0)
+        close(place.log_fd);
+    free(parts.list);
+    return code;
+}

@@ -1,0 +1,171 @@
+#include "rebuild/server.h"
+
+#include <poll.h>
+#include <stdio.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "rebuild/process.h"
+
+#define POLL_US 50000u
+#define READ_S 120u
+#define LOST_LOG_US 3000000u
+#define STOP_US 5000000u
+
+static uint64_t command_limit_us(const struct job *job)
+{
+    return clock_now_us() + MS_TO_US(job->settings->database.command_timeout_ms);
+}
+
+/* A command of agent.conf to its end; `text`: how, "" for success. ERR_BUSY: cancelled. */
+static enum error_code run_command(struct job *job, const char *line, char *text, size_t size,
+                                   struct error *err)
+{
+    struct process_order order = {.line = line, .third = -1, .out_to = 2, .err_to = -1};
+    struct process process;
+    struct error why;
+    enum error_code code = process_start(&process, &order, &why);
+
+    text[0] = '\0';
+    if (code == ERR_OK)
+        code = process_wait(job, &process, command_limit_us(job), text, size, &why);
+    if (code == ERR_OK)
+        return ERR_OK;
+    /* not killed: a start that is under way is not undone by our end */
+    child_leave(&process.child);
+    snprintf(text, size, "%s", why.text);
+    if (err)
+        *err = why;
+    return code == ERR_BUSY ? code : ERR_OK;
+}
+
+/* One that still listens may have been told to stop a moment ago: it is started once it is gone. With a large
+ * copy it has much to recover, and is given rebuild.timeout_s for that, unless its command has failed, or its
+ * log was removed. */
+enum error_code server_start(struct job *job, struct query *own, struct error *err)
+{
+    const struct db_settings *settings = &job->settings->database;
+    char text[ERROR_TEXT_BYTES] = "";
+    uint64_t until_us = command_limit_us(job), started_us = 0;
+    enum error_code code;
+    pid_t pid;
+
+    for (;;) {
+        job_lives(job);
+        if (!started_us && server_process_locate(settings->socket, &pid) == SERVER_SILENT) {
+            started_us = clock_now_us();
+            code = run_command(job, settings->start, text, sizeof text, err);
+            if (code != ERR_OK)
+                return code;
+            if (!text[0] || clock_now_us() >= until_us)
+                until_us = clock_now_us() + (uint64_t)job->settings->rebuild.timeout_s * 1000000u;
+        }
+        code = job->kind->connect_own(own, settings, READ_S, err);
+        if (code != ERR_IO || clock_now_us() >= until_us)
+            break;
+        if (started_us && clock_now_us() >= started_us + LOST_LOG_US &&
+            server_process_lost_log(settings->socket, text, sizeof text))
+            return error_set(err, ERR_IO, "the server cannot start without its binary log: %s", text);
+        if (job_pause(job, POLL_US, err) != ERR_OK)
+            return err->code;
+    }
+    if (code == ERR_IO && text[0])
+        return error_set(err, ERR_IO, "the server does not come up: its start command %s", text);
+    if (code == ERR_IO)
+        error_prefix(err, "the server does not come up");
+    return code;
+}
+
+enum error_code server_look(struct job *job, struct query *own, struct error *err)
+{
+    return job->kind->connect_own(own, &job->settings->database, READ_S, err);
+}
+
+enum error_code server_reach(struct job *job, struct query *own, struct error *err)
+{
+    enum error_code code = server_look(job, own, err);
+
+    if (code != ERR_IO)
+        return code;
+    log_notice("the server is down; it is started, to see what it has alone");
+    code = server_start(job, own, err);
+    if (code == ERR_IO)
+        error_prefix(err,
+                     "what this node has alone cannot be seen; if it may be given up, put an empty, newly "
+                     "initialised database in its place, start it, and ask again");
+    return code;
+}
+
+enum error_code server_watch(struct job *job, struct server_process *process, struct error *err)
+{
+    const char *socket_path = job->settings->database.socket;
+    enum server_listening listening;
+    char text[ERROR_TEXT_BYTES];
+    pid_t pid;
+
+    server_process_init(process);
+    listening = server_process_locate(socket_path, &pid);
+    if (listening == SERVER_LISTENS && server_process_attach(process, pid))
+        return ERR_OK;
+    if (listening == SERVER_UNREACHABLE) {
+        server_process_explain_unreachable(socket_path, text, sizeof text);
+        return error_set(err, ERR_IO, "%s", text);
+    }
+    return error_set(err, ERR_IO,
+                     "the server's process is not to be seen behind %s; is database.socket its own socket?",
+                     socket_path);
+}
+
+enum error_code server_wait_end(struct job *job, struct server_process *process, struct error *err)
+{
+    enum error_code code;
+
+    job_lives(job);
+    code = job_wait(job, process->pidfd, POLLIN, err);
+    server_process_detach(process);
+    return code == ERR_TIMEOUT ? error_prefix(err, "the server does not end") : code;
+}
+
+/* The rebuild was given up while the server ends. It is started again soon, which some commands do only for
+ * one that is gone. */
+static void wait_gone(struct job *job, const struct server_process *process)
+{
+    struct error ignored;
+    bool gone;
+
+    job_clean_up(job);
+    job_wait_until(job, process->pidfd, POLLIN, clock_now_us() + STOP_US, &gone, &ignored);
+}
+
+enum error_code server_stop(struct job *job, struct query *own, struct error *err)
+{
+    const struct db_settings *settings = &job->settings->database;
+    const char *const lines[] = {settings->stop, settings->kill};
+    char text[ERROR_TEXT_BYTES];
+    enum error_code code = ERR_OK;
+
+    job->kind->close(own);
+    for (int i = 0; i < 2; i++) {
+        struct server_process process;
+        bool ready = true;
+        pid_t pid;
+
+        job_lives(job);
+        if (server_process_locate(settings->socket, &pid) == SERVER_SILENT)
+            return ERR_OK;
+        code = server_watch(job, &process, err);
+        if (code != ERR_OK)
+            return code;
+        code = run_command(job, lines[i], text, sizeof text, err);
+        if (code == ERR_OK)
+            code = job_wait_until(job, process.pidfd, POLLIN, clock_now_us() + STOP_US, &ready, err);
+        if (code != ERR_OK && job->cancelled)
+            wait_gone(job, &process);
+        server_process_detach(&process);
+        if (code != ERR_OK || ready)
+            return code;
+        log_warning("the server still runs after its %s command%s%s", i ? "kill" : "stop",
+                    text[0] ? ", which " : "", text);
+    }
+    return error_set(err, ERR_IO, "the server cannot be stopped; look at database.stop and database.kill");
+}
