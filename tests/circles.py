@@ -15,13 +15,14 @@ def read_symbols(objects: list[pathlib.Path]) -> tuple[dict[str, set[pathlib.Pat
     """Who defines each global symbol, and what each file leaves to others."""
     defined: dict[str, set[pathlib.Path]] = collections.defaultdict(set)
     needed: dict[pathlib.Path, set[str]] = collections.defaultdict(set)
-    for path in objects:
-        for line in subprocess.run(["nm", path], check=True, capture_output=True, text=True).stdout.splitlines():
-            *_, kind, name = line.split()
-            if kind == "U":
-                needed[path].add(name)
-            elif kind.isupper():
-                defined[name].add(path)
+    listing = subprocess.run(["nm", "--portability", "--print-file-name", *objects], check=True, capture_output=True, text=True).stdout
+    for line in listing.splitlines():
+        file, name, kind, *_ = line.split()
+        path = pathlib.Path(file.removesuffix(":"))
+        if kind == "U":
+            needed[path].add(name)
+        elif kind.isupper():
+            defined[name].add(path)
     return defined, needed
 
 

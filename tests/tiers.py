@@ -66,7 +66,6 @@ PATHS = {
     "common/raft/*": "sim group",
     "common/store/*": "sim group",
     "common/group/*": "sim group",
-    "common/replica/*": "sim group",
     "common/status/*": "client gate hooks",
     "db/mysql/*": "mysql",
     "db/postgres/*": "postgres",

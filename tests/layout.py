@@ -1,0 +1,63 @@
+#!/usr/bin/python3
+"""Guards the layout that CONTRIBUTING.md describes: no program includes another, and no symbol is defined twice.
+
+    layout.py BUILD
+
+A symbol that two archives define would be chosen by the order in which they are linked."""
+
+import pathlib
+import re
+import sys
+
+from circles import read_symbols
+
+# Each folder, and the libraries that it may include.
+USES = {
+    "common": (),
+    "db": ("common",),
+    "agent": ("common", "db"),
+    "dbworker": ("common", "db"),
+    "rebuild": ("common", "db"),
+    "arbiter": ("common",),
+    "vipd": ("common",),
+    "gate": ("common",),
+    "hooks": ("common",),
+    "client": ("common",),
+}
+
+
+def sources(pattern: str) -> list[pathlib.Path]:
+    return sorted(path for folder in USES for path in pathlib.Path(folder).rglob(pattern))
+
+
+def wrong_includes() -> list[str]:
+    found = []
+    for path in sources("*.[ch]"):
+        own = path.parts[0]
+        for header in re.findall(r'(?m)^#include "([^"]+)"', path.read_text()):
+            folder = header.split("/")[0]
+            if folder in (*USES, "tests", "..") and folder not in (own, *USES[own]):
+                found.append(f"{path} includes {header}; move what both need to common/ or db/")
+    return found
+
+
+def unknown_folders() -> list[str]:
+    folders = {path.parts[0] for pattern in ("*/*.c", "*/*/*.c") for path in pathlib.Path().glob(pattern)}
+    return [f"{folder}/ is not in USES of tests/layout.py" for folder in sorted(folders - {*USES, "tests", "build"})]
+
+
+def symbols_defined_twice(objects: list[pathlib.Path]) -> list[str]:
+    defined, _ = read_symbols(objects)
+    return [f"{name} is defined in {' and '.join(sorted(map(str, paths)))}"
+            for name, paths in sorted(defined.items()) if len(paths) > 1 and name != "main" and not name.startswith("__odr_asan")]
+
+
+def main(build: str) -> int:
+    objects = [path for path in (build / source.with_suffix(".o") for source in sources("*.c")) if path.exists()]
+    problems = unknown_folders() + wrong_includes() + symbols_defined_twice(objects)
+    print(*problems, f"layout: objects={len(objects)} problems={len(problems)}", sep="\n")
+    return 1 if problems or not objects else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1]))
