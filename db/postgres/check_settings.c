@@ -156,6 +156,26 @@ static void check_dormant_delay(struct pg_check *check, const PGresult *rows)
         check_wanted(check, rows, &delay);
 }
 
+/* A standby takes all that it receives for archived. The agent cannot tell which segments the archive has,
+ * and the usual archive_command fails for good on one that it has: so it must not hand them in on its own. */
+static void check_archive_mode(struct pg_check *check, const PGresult *rows)
+{
+    int row = row_of(rows, "archive_mode");
+    char remedy[PG_REMEDY_BYTES];
+    size_t used;
+
+    if (!is(rows, row, VALUE, "on"))
+        return;
+    word_remedy(rows, row, "always", remedy);
+    used = strlen(remedy);
+    snprintf(remedy + used, sizeof remedy - used,
+             " (on all members; first make sure that archive_command succeeds when the archive already has "
+             "the same file, and can run on several hosts at once)");
+    pg_finding(check, false, FINDING_SETTING, "archive_mode", remedy,
+               "it is on, so only the primary archives: if that is lost or rebuilt while segments wait for "
+               "archive_command, the WAL archive keeps a gap that no restore gets past");
+}
+
 /* ---- what the members compare ---- */
 
 static void tell_limits(const PGresult *rows, struct db_findings *out)
@@ -227,6 +247,7 @@ enum error_code pg_check_settings(struct pg_check *check, bool all)
     tell_limits(rows, check->out);
     if (all) {
         check_dormant_delay(check, rows);
+        check_archive_mode(check, rows);
         report_settings(rows, check->out);
     }
     PQclear(rows);

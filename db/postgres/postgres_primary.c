@@ -12,7 +12,10 @@
 /* How long clients wait for a fast one. */
 #define FAST_STOP_US 1000000
 
-/* Autovacuum, the workers of subscriptions and of extensions: the agent's role may not end them. */
+/* How long the workers below have to end when they are asked to. */
+#define WORKERS_US 1000000
+
+/* Autovacuum, the workers of subscriptions and of extensions. mha4rdb.end_workers has the same list. */
 #define OTHERS_WRITE                                                                                \
     "SELECT count(*) FROM pg_stat_get_activity(NULL) WHERE backend_type NOT IN ('client backend', " \
     "'walsender', "                                                                                 \
@@ -165,9 +168,25 @@ enum error_code pg_open(struct adapter *adapter, struct adapter_call *call, stru
 
 /* ---- close ---- */
 
+/* Some may be left: those that are slow to end, and all of them with the accounts of 0.2.0, which lack the
+ * function. */
+static enum error_code end_workers(struct pg_session *session, struct error *err)
+{
+    uint64_t until_us = clock_now_us() + WORKERS_US;
+    enum error_code code;
+    int64_t count;
+
+    while ((code = pg_number(session, OTHERS_WRITE, NULL, &count, err)) == ERR_OK && count > 0 &&
+           clock_now_us() < until_us &&
+           (code = pg_run(session, "SELECT mha4rdb.end_workers()", NULL, err)) == ERR_OK &&
+           (code = pg_pause(session, PG_POLL_US, err)) == ERR_OK)
+        ;
+    return code == ERR_REFUSED ? ERR_OK : code;
+}
+
 /* A smart shutdown lets no client in any more, but keeps us and the walsenders. A fast one would make clients
- * wait for a checkpoint, and for every standby that stands still: it is used only where something else
- * than clients writes WAL, which the target would lack after an immediate one. */
+ * wait for a checkpoint, and for every standby that stands still: it is used only where a worker is left that
+ * may write WAL, which the target would lack after an immediate one. */
 static enum error_code hand_over(struct pg_session *session, struct adapter_call *call, struct error *err)
 {
     const char *target = call->order->target;
@@ -191,6 +210,8 @@ static enum error_code hand_over(struct pg_session *session, struct adapter_call
            (code = pg_number(session, "SELECT mha4rdb.end_sessions()", NULL, &count, err)) == ERR_OK &&
            count > 0)
         code = pg_pause(session, PG_POLL_US, err);
+    if (code == ERR_OK)
+        code = end_workers(session, err);
     if (code == ERR_OK) /* flushes what those sessions have left, too */
         code = pg_run(session, PG_EMPTY_WRITE, NULL, err);
     while (code == ERR_OK &&

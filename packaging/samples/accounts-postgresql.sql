@@ -58,6 +58,14 @@ LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
     SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE backend_type = 'client backend' AND usename <> session_user
 $$;
 
+-- Ends what writes WAL without a client, before a switchover: autovacuum, and the workers of subscriptions and of extensions.
+CREATE FUNCTION mha4rdb.end_workers() RETURNS void
+LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+    SELECT count(pg_terminate_backend(pid)) FROM pg_stat_get_activity(NULL) WHERE NOT pg_is_in_recovery() AND backend_type NOT IN ('client backend',
+        'walsender', 'checkpointer', 'background writer', 'walwriter', 'walsummarizer', 'archiver', 'io worker', 'autovacuum launcher',
+        'logical replication launcher')
+$$;
+
 -- Ends the WAL receiver, which goes on acknowledging while replay is paused, behind or held up, whatever primary_conninfo says.
 CREATE FUNCTION mha4rdb.end_receiver() RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$

@@ -45,7 +45,7 @@ def test_a_standby_that_differs(make_cluster):
     standby = cluster.other(primary)
     before = look(cluster, primary)
     assert "settings-differ" not in {name for name, _node, _subject in before}
-    different = {"TimeZone": "Asia/Kathmandu", "wal_level": "logical", "archive_mode": "on", "archive_command": "true secret"}
+    different = {"TimeZone": "Asia/Kathmandu", "wal_level": "logical", "archive_mode": "always", "archive_command": "true secret"}
     standby.server.query(*["ALTER SYSTEM SET %s = '%s'" % item for item in {**different, "listen_addresses": standby.host.address}.items()])
     restart(cluster, standby)
     found = new_findings(cluster, primary, before,

@@ -178,29 +178,36 @@ def test_one_standby_that_answers_does_not_hide_commits_that_wait_for_two(pair):
 
 def start_autovacuum(node):  # noqa: F811
     """With so few WAL buffers it writes WAL that nobody has flushed, and which is therefore not sent."""
-    old, new = make_pair(node, "--autovacuum_naptime=1s", "--autovacuum_vacuum_cost_delay=2", "--autovacuum_vacuum_cost_limit=10",
+    old, new = make_pair(node, "--autovacuum_vacuum_cost_delay=2", "--autovacuum_vacuum_cost_limit=10",
                          "--wal_keep_size=200MB", "--wal_buffers=32kB", "--wal_writer_delay=10s")
     old.server.query("CREATE TABLE large WITH (autovacuum_enabled = off) AS SELECT n, repeat('x', 200) FROM generate_series(1, 40000) n;"
                      "DELETE FROM large WHERE n % 2 = 0")
+    old.server.alter("autovacuum_naptime", "1s")
     old.server.query("CHECKPOINT; ALTER TABLE large RESET (autovacuum_enabled)")
     wait_for(lambda: old.server.value("EXISTS (SELECT FROM pg_stat_progress_vacuum WHERE relid = 'large'::regclass AND heap_blks_scanned > 0)"))
+    old.server.alter("autovacuum_naptime", "1h")
+    stop = old.server.value("pg_get_functiondef('mha4rdb.stop_server'::regproc)")
+    old.server.query(stop.replace("BEGIN", "BEGIN PERFORM pg_sleep(0.2);"))  # as on a busy host
     return old, new
 
 
 @pytest.mark.full
-def test_a_switchover_during_autovacuum_leaves_the_old_primary_nothing_of_its_own(node):  # noqa: F811
+@pytest.mark.parametrize("how", ["long checkpoint", "accounts of 0.2.0"])
+def test_a_switchover_during_autovacuum_leaves_the_old_primary_nothing_of_its_own(node, how):  # noqa: F811
     old, new = start_autovacuum(node)
-    stop = old.server.value("pg_get_functiondef('mha4rdb.stop_server'::regproc)")
-    old.server.query(stop.replace("BEGIN", "BEGIN PERFORM pg_sleep(0.2);"))  # as on a busy host
-    seen = switch_over(old, new, 4)
+    if how == "accounts of 0.2.0":
+        old.server.query("DROP FUNCTION IF EXISTS mha4rdb.end_workers")
+    with old.server.stopped("checkpointer") if how == "long checkpoint" else contextlib.nullcontext():
+        seen = switch_over(old, new, 4)
     assert new.fresh()["executed"].startswith(seen["executed"] + ",")
     old.follow(new.server, 4)
 
 
 @pytest.mark.full
-def test_a_switchover_during_autovacuum_does_not_wait_for_a_long_checkpoint(node):  # noqa: F811
+def test_a_switchover_waits_neither_for_a_worker_that_stays_nor_for_a_long_checkpoint(node):  # noqa: F811
     old, new = start_autovacuum(node)
     old.server.query("INSERT INTO orders VALUES (1)", "app")
+    old.server.query("CREATE OR REPLACE FUNCTION mha4rdb.end_workers() RETURNS void LANGUAGE sql AS ''")
     with old.server.stopped("checkpointer"):
         switch_over(old, new, 4)
     assert new.server.orders() == {1}
@@ -230,6 +237,27 @@ def test_an_old_primary_archives_the_segments_that_it_still_owed(node, archive):
     old.wait(lambda o: not o["trouble"], 30)
     for name in owed:
         assert (archive / name).read_bytes() == pathlib.Path(old.server.data, "pg_wal", name).read_bytes()
+
+
+@pytest.mark.full
+def test_the_remedy_for_archive_mode_keeps_the_archive_whole_without_the_old_primary(node, archive):  # noqa: F811
+    old, new = make_pair(node)
+    standby = Node(new)
+    standby.configure(f"archive_mode = on\narchive_command = 'cp %p {archive}/%f'")
+    standby.restart()
+    new.follow(old.server, 3)
+    [finding] = [f for f in standby.look() if f["subject"] == "archive_mode"]
+    assert not finding["fatal"]
+    standby.paste(finding)
+    standby.restart()
+    new.follow(old.server, 3)
+    assert "archive_mode" not in [f["subject"] for f in standby.look()]
+    owed = old.server.value("pg_walfile_name(pg_current_wal_insert_lsn())")
+    write_segments(old.server, 2)
+    old.server.query("INSERT INTO orders VALUES (1)", "app")
+    old.server.kill()
+    take_over(new, 4)
+    wait_for((archive / owed).exists)
 
 
 # ---- slots ----
