@@ -13,7 +13,7 @@ import postgresql_server
 import pytest
 from clients import wait_for
 from postgresql_node import PostgresNode, phases
-from sql_server import BUILD, REPLICATION_PASSWORD, ROOT, SERVER_UID, SINGLE_USER, give
+from sql_server import AGENT_PASSWORD, BUILD, REPLICATION_PASSWORD, ROOT, SERVER_UID, SINGLE_USER, give
 
 full = pytest.mark.full
 mounts = pytest.mark.skipif(SINGLE_USER, reason="needs a file system of its own")
@@ -119,6 +119,26 @@ def test_an_old_primary_is_rewound_under_load(forked):
     assert 777001 not in old.server.orders() >= set(writer.told)
     for log in (job.log, os.path.join(old.dir, "rebuild.log")):
         assert REPLICATION_PASSWORD not in open(log).read()
+
+
+@full
+@pytest.mark.parametrize("how", ["rewinding", "copying"])
+def test_no_statement_log_has_a_password(nodes, how):
+    old, new = nodes(), nodes()
+    serve(old, new)
+    fail_over(old, new, "INSERT INTO orders VALUES (777001)")
+    if how == "copying":
+        new.run(BIG)
+        new.server.alter("wal_keep_size", "0")
+        new.run("SELECT pg_switch_wal()", "CHECKPOINT")
+    for node in old, new:
+        for name, value in {"log_statement": "all", "log_replication_commands": "on", "log_parameter_max_length_on_error": "-1"}.items():
+            node.server.alter(name, value)
+    began = {node: os.path.getsize(node.server.log) for node in (old, new)}  # the test's own primary_conninfo had the password
+    assert how in phases(old.receive(new).done())
+    logs = {node: open(node.server.log).read()[began[node]:] for node in began}
+    assert "pg_filenode_relation" in logs[old] and "pg_read_binary_file" in logs[new]
+    assert not [line for log in logs.values() for line in log.splitlines() if REPLICATION_PASSWORD in line or AGENT_PASSWORD in line]
 
 
 def test_an_empty_server_is_replaced_behind_a_socket(nodes):
