@@ -44,6 +44,8 @@ static struct adapter *create(const struct db_settings *settings)
         destroy(adapter);
         return NULL;
     }
+    pg_session_limit_lock_waits(&adapter->lines[LINE_PROBE], true);
+    pg_session_limit_lock_waits(&adapter->lines[LINE_OPS], false);
     adapter->settings = settings;
     pthread_mutex_init(&adapter->lock, NULL);
     pthread_mutex_init(&adapter->operating, NULL);
@@ -185,7 +187,7 @@ static enum error_code write_probe(struct adapter *adapter, struct db_view *view
     struct pg_session *session = &adapter->lines[LINE_PROBE];
     enum error_code code = pg_run(session, PG_EMPTY_WRITE, NULL, err);
 
-    if (code == ERR_REFUSED) {
+    if (code == ERR_REFUSED && !pg_met_lock(session, code)) {
         view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
         view->write_refused = true;
         memcpy(view->trouble, err->text, sizeof view->trouble);
@@ -208,7 +210,7 @@ static enum error_code stop_paused(struct adapter *adapter, struct error *err)
     return ERR_TIMEOUT;
 }
 
-static enum error_code probe(struct adapter *adapter, bool write, struct db_view *view, struct error *err)
+static enum error_code observe(struct adapter *adapter, bool write, struct db_view *view, struct error *err)
 {
     struct pg_session *session = &adapter->lines[LINE_PROBE];
     enum error_code code = ERR_OK;
@@ -231,6 +233,19 @@ static enum error_code probe(struct adapter *adapter, bool write, struct db_view
                          look.startup_waits[0] ? ", and waits for " : "", look.startup_waits);
     make_view(adapter, &look, view);
     return write && !view->read_only ? write_probe(adapter, view, err) : ERR_OK;
+}
+
+static enum error_code probe(struct adapter *adapter, bool write, struct db_view *view, struct error *err)
+{
+    struct pg_session *session = &adapter->lines[LINE_PROBE];
+    enum error_code code = observe(adapter, write, view, err);
+
+    if (code == ERR_OK)
+        pg_report_lock(adapter, view);
+    else
+        view->trouble_kind = pg_met_lock(session, code) ? MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD
+                                                        : MHA__DB_TROUBLE__DB_TROUBLE_NONE;
+    return pg_explain_lock(session, code, err);
 }
 
 static enum error_code run_on(struct adapter *adapter, enum adapter_line line, const char *statement,
@@ -296,6 +311,7 @@ static enum error_code login(struct adapter *adapter, const char *password, stru
     } else if (code == ERR_OK) {
         code = pg_look(session, &adapter->known[LINE_LOGIN], &look, err);
     }
+    atomic_store(&adapter->login_hangs, code == ERR_TIMEOUT);
     pg_session_close(session);
     return code;
 }
@@ -344,6 +360,7 @@ static enum error_code operate(struct adapter *adapter, struct adapter_call *cal
 
     pthread_mutex_lock(&adapter->operating);
     code = operations[call->order->op](adapter, call, err);
+    code = pg_explain_lock(&adapter->lines[LINE_OPS], code, err);
     pthread_mutex_unlock(&adapter->operating);
     return code;
 }

@@ -9,6 +9,7 @@
  *   postgres_primary.c  promote, open, close, fence
  *   postgres_rule.c     a commit rule, set and seen to be in force
  *   postgres_disk.c     which disks it writes to, and whether one is full
+ *   postgres_locks.c    a lock on a system catalogue
  *   postgres_housekeeping.c  spare sessions, slots, WAL that is not archived
  *   postgres_server.c   what they share: settings, stopping */
 #ifndef MHA_DB_POSTGRES_POSTGRES_H
@@ -58,6 +59,10 @@ struct adapter {
     struct pg_session source;     /* the tend thread's second one, to a standby's source */
     /* the same: when the disks were asked for, and of which start */
     uint64_t disks_asked_us, disks_started_us;
+    atomic_bool login_hangs; /* the login line's last one was not answered */
+    /* the probe's: when it last asked for the cause of that, and what it found */
+    uint64_t lock_asked_us;
+    char lock_text[VIEW_TEXT_BYTES];
     pthread_mutex_t lock;
     struct pg_memory memory;             /* under `lock` */
     dev_t disks[DB_DISKS_MAX];           /* the same */
@@ -104,6 +109,13 @@ bool pg_mention_full_disk(const struct pg_known *known, char *text, size_t size)
 void pg_learn_disks(struct adapter *adapter);
 /* Only the disks, as they were learnt last. */
 enum error_code pg_doubt(struct adapter *adapter, struct doubt *out, struct error *err);
+
+/* ---- postgres_locks.c ---- */
+
+/* ERR_BUSY, with the cause, if the session's last statement gave up on a lock; else `code`. */
+enum error_code pg_explain_lock(const struct pg_session *session, enum error_code code, struct error *err);
+/* On the probe line: names the lock that logins wait for in `view`, unless that has worse trouble. */
+void pg_report_lock(struct adapter *adapter, struct db_view *view);
 
 /* ---- postgres_housekeeping.c ---- */
 

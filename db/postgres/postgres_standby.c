@@ -101,6 +101,8 @@ enum error_code pg_drain(struct adapter *adapter, struct adapter_call *call, str
             moved_us = clock_now_us();
         } else if (clock_now_us() >= moved_us + HELD_UP_US) {
             code = pg_run(session, "SELECT mha4rdb.end_sessions()", NULL, err);
+            if (pg_met_lock(session, code)) /* on a catalogue; replay may get on all the same */
+                code = ERR_OK;
             moved_us = clock_now_us();
         }
         if (code == ERR_OK)

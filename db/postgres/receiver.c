@@ -29,6 +29,8 @@ enum error_code pg_end_receiver(struct pg_session *session, struct pg_look *look
         replayed = look->replayed;
         if (look->has_receiver && clock_now_us() >= end_us) {
             code = pg_run(session, "SELECT mha4rdb.end_receiver()", NULL, err);
+            if (pg_met_lock(session, code)) /* on a catalogue; replay ends the receiver, too */
+                code = ERR_OK;
             end_us = clock_now_us() + 10 * RECEIVER_US;
         }
     }

@@ -11,7 +11,6 @@
 #include "common/base/note.h"
 
 #define WITHOUT_WAITING "SET LOCAL lock_timeout = '20ms'; "
-#define STATE_LOCKED "55P03"
 #define STATE_NO_TABLE "42P01"
 #define STATE_NO_RIGHT "42501"
 #define READ_AGAIN_US 1000000
@@ -141,8 +140,7 @@ enum error_code pg_record_find(struct pg_session *session, const struct pg_known
 
     if (!is_newest && !paused)
         code = read_later(session, known, look, before->ordered, &record, &why);
-    if (code != ERR_OK &&
-        (code != ERR_REFUSED || (!record.epoch && strcmp(session->state, STATE_LOCKED) != 0)))
+    if (code != ERR_OK && (code != ERR_REFUSED || (!record.epoch && !pg_met_lock(session, code))))
         return error_set(err, code, "%s", why.text);
     look->epoch = record.epoch;
     look->timeline_base = record.base;
@@ -209,9 +207,8 @@ enum error_code pg_record_write(struct pg_session *session, const struct pg_know
     enum error_code code = pg_record_insert(session, epoch, record.base, node, &why);
     char text[24];
 
-    if (code == ERR_REFUSED &&
-        (strcmp(session->state, STATE_LOCKED) == 0 || strcmp(session->state, STATE_NO_TABLE) == 0 ||
-         (look->epoch && strcmp(session->state, STATE_NO_RIGHT) == 0))) {
+    if (code == ERR_REFUSED && (pg_met_lock(session, code) || strcmp(session->state, STATE_NO_TABLE) == 0 ||
+                                (look->epoch && strcmp(session->state, STATE_NO_RIGHT) == 0))) {
         log_warning("the row of epoch %" PRIu64 " is added to mha4rdb.epoch later: %s", epoch, why.text);
         code = pg_run(session, PG_EMPTY_WRITE, NULL, &why);
     }

@@ -33,6 +33,7 @@
     SESSION_OPTIONS " -c synchronous_commit=local -c default_transaction_read_only=off -c " \
                     "plan_cache_mode=force_generic_plan"
 #define TRANSACTION_TIMEOUT_VERSION 170000
+#define STATE_LOCKED "55P03"
 #define STATE_SHUTDOWN "57P01"
 #define STATE_NOT_READY "57P03"
 #define STATE_NO_CONNECTION_FREE "53300"
@@ -42,6 +43,16 @@ bool pg_session_init(struct pg_session *session, const struct db_settings *setti
     *session = (struct pg_session){.settings = settings, .name = name, .options = OWN_OPTIONS};
     session->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     return session->wake_fd >= 0;
+}
+
+void pg_session_limit_lock_waits(struct pg_session *session, bool soon)
+{
+    session->options = soon ? OWN_OPTIONS " -c lock_timeout=100ms" : OWN_OPTIONS " -c lock_timeout=1s";
+}
+
+bool pg_met_lock(const struct pg_session *session, enum error_code code)
+{
+    return code == ERR_REFUSED && strcmp(session->state, STATE_LOCKED) == 0;
 }
 
 void pg_session_close(struct pg_session *session)

@@ -39,6 +39,11 @@ struct pg_session {
 
 /* false: no descriptor. `settings` must outlive it. */
 bool pg_session_init(struct pg_session *session, const struct db_settings *settings, const char *name);
+/* Before it connects: its statements give up on a lock, `soon` or after a second. A session that is closed
+ * at its deadline instead cannot be opened again while a system catalogue is locked. */
+void pg_session_limit_lock_waits(struct pg_session *session, bool soon);
+/* The last statement, which ended with `code`, gave up on a lock. */
+bool pg_met_lock(const struct pg_session *session, enum error_code code);
 void pg_session_end(struct pg_session *session);
 void pg_session_close(struct pg_session *session);
 

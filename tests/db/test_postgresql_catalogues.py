@@ -1,0 +1,130 @@
+"""A superuser holds a lock on a system catalogue, as LOCK TABLE, VACUUM FULL and REINDEX do. No new session can start meanwhile, on the
+standbys neither: they replay the lock, and keep it until they learn that its transaction has ended."""
+
+import contextlib
+import os
+import re
+import signal
+
+import pytest
+from clients import wait_for
+from test_postgresql import node, pair, primary, take_over  # noqa: F401
+
+pytestmark = [pytest.mark.kinds("postgresql"), pytest.mark.full]
+each_catalogue = pytest.mark.parametrize("catalogue", ["pg_authid", "pg_class"])
+
+
+@pytest.fixture(autouse=True)
+def no_login_waits_for_ever(monkeypatch):
+    monkeypatch.setenv("PGCONNECT_TIMEOUT", "10")
+
+
+@contextlib.contextmanager
+def locked(first, catalogue, second=None):
+    """Yields the cursor that holds the lock, once `second` has replayed it."""
+    with contextlib.closing(first.server.connect()) as holder, contextlib.closing(first.server.connect()) as flusher:
+        flush = "SET synchronous_commit = local; SELECT pg_logical_emit_message(true, 'test', '')"
+        flusher.cursor().execute(flush)
+        cursor = holder.cursor()
+        cursor.execute(f"BEGIN; LOCK {catalogue}")
+        flusher.cursor().execute(flush)
+        if second:
+            flushed = first.fresh()["executed"]
+            second.wait(lambda o: lsn(o["executed"]) >= lsn(flushed))
+        yield cursor
+
+
+def lsn(position):
+    return [int(half, 16) for half in position.rpartition("@")[2].split("/")]
+
+
+def is_told_to_end(pid):
+    return int(re.search(r"ShdPnd:\s*(\w+)", open(f"/proc/{pid}/status").read())[1], 16) & 1 << signal.SIGTERM - 1
+
+
+def checkpoint(*workers):
+    for worker in workers:
+        worker.server.query("CHECKPOINT")
+
+
+@each_catalogue
+def test_the_lock_is_reported_and_no_server_counts_as_hung(pair, catalogue):  # noqa: F811
+    first, second = pair
+    with locked(first, catalogue, second) as holder:
+        seen = [worker.wait(lambda o: "catalogue" in o["trouble"], 30) for worker in pair]
+        assert all(one["state"] == "DB_UP" for one in seen) and seen[0]["open"]
+        assert f"kill {holder.connection.get_backend_pid()}" in seen[0]["trouble"] and "kill" not in seen[1]["trouble"]
+    for worker in pair:
+        worker.wait(lambda o: not o["trouble"], 30)
+
+
+def test_a_probe_that_needs_the_catalogue_does_not_wait_for_it(primary):  # noqa: F811
+    """As between two tables of a VACUUM FULL: the first has emptied every session's caches."""
+    with contextlib.closing(primary.server.connect()) as holder:
+        with primary.asleep():
+            holder.cursor().execute("VACUUM FULL pg_proc")
+            holder.cursor().execute("BEGIN; LOCK pg_proc")
+        seen = primary.wait(lambda o: o["trouble"], 30)
+        assert seen["state"] == "DB_UP" and "catalogue" in seen["trouble"]
+    assert primary.wait(lambda o: not o["trouble"], 30)["open"]
+
+
+@each_catalogue
+def test_the_fence_does_not_depend_on_the_lock(primary, catalogue):  # noqa: F811
+    with locked(primary, catalogue):
+        primary.ask("fence")
+        wait_for(lambda: not primary.server.alive())
+
+
+@each_catalogue
+def test_a_standby_takes_over_though_its_receiver_is_slow_to_end(pair, catalogue):  # noqa: F811
+    first, second = pair
+    first.server.query("INSERT INTO orders VALUES (1)", "app")
+    receiver = second.server.pid_of("walreceiver")
+    with locked(first, catalogue, second):
+        os.kill(receiver, signal.SIGSTOP)
+        first.server.kill()
+    freeze = second.send("freeze", term=6)
+    wait_for(lambda: "lock timeout" in open(second.server.log).read() or is_told_to_end(receiver))
+    os.kill(receiver, signal.SIGCONT)
+    second.answer(freeze)
+    take_over(second, 6)
+    assert second.server.orders() == {1}
+
+
+@each_catalogue
+def test_a_primary_that_crashed_with_the_lock_serves_again(primary, catalogue):  # noqa: F811
+    primary.server.query("INSERT INTO orders VALUES (1)", "app")
+    checkpoint(primary)
+    with locked(primary, catalogue):
+        primary.server.kill()
+    primary.server.start()
+    assert primary.open(4)["open"] and primary.server.orders() == {1}
+
+
+def test_locks_that_were_released_cost_an_old_primary_nothing(pair):  # noqa: F811
+    first, second = pair
+    checkpoint(first)
+    for statement in ("VACUUM FULL pg_authid", "REINDEX SYSTEM postgres", "BEGIN; LOCK pg_class; ROLLBACK",
+                      "BEGIN; SAVEPOINT s; LOCK pg_class; SAVEPOINT t; LOCK pg_authid; COMMIT", "INSERT INTO orders VALUES (1)"):
+        first.server.query(statement)
+    first.server.kill()
+    take_over(second, 4)
+    first.server.start()
+    assert second.fresh()["executed"].startswith(first.up()["executed"] + ",")
+
+
+@each_catalogue
+def test_a_standby_that_restarts_with_the_lock_comes_back_and_acknowledges_nothing_meanwhile(pair, catalogue):  # noqa: F811
+    first, second = pair
+    checkpoint(first)
+    flushed = first.fresh()["executed"]
+    second.wait(lambda o: lsn(o["executed"]) >= lsn(flushed))
+    checkpoint(second)
+    with locked(first, catalogue, second):
+        second.server.kill()
+    second.server.start()
+    second.up()
+    assert first.server.query("SELECT sync_priority FROM pg_stat_replication") == [{"sync_priority": 0}]
+    second.follow(first.server, 3)
+    first.server.query("INSERT INTO orders VALUES (1)", "app")
