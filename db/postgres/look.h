@@ -49,8 +49,9 @@ struct pg_look {
     uint64_t acknowledged; /* what as many of them as the rule asks for have flushed */
     uint64_t epoch;        /* of the newest record; 0: none */
     int64_t timeline_base;
-    bool epoch_unconfirmed; /* as in struct pg_record */
-    bool empty;             /* no record, and no database or table of anybody's */
+    bool epoch_unconfirmed;             /* as in struct pg_record */
+    char epoch_author[DB_AUTHOR_BYTES]; /* the same */
+    bool empty;                         /* no record, and no database or table of anybody's */
 };
 
 /* Connects if need be. ERR_REFUSED also where the schema mha4rdb or a right is missing, with the remedy,

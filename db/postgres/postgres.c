@@ -157,6 +157,7 @@ static void make_view(struct adapter *adapter, const struct pg_look *look, struc
     view->empty = look->empty;
     view->foreign = look->epoch == 0;
     view->written_epoch = look->epoch;
+    memcpy(view->record_author, look->epoch_author, sizeof view->record_author);
     view->older_data = true; /* no standby begins without a copy */
     view->numbers_since_us = made_us(known->system_identifier);
     view->received_is_durable = look->syncs;
@@ -380,6 +381,8 @@ const struct adapter_kind adapter_postgresql = {
     .tend = tend,
     .tend_learns_disks = true,
     .write_logged = write_logged,
+    .disown_records = "SELECT pg_promote(); ALTER SYSTEM RESET synchronous_standby_names; "
+                      "SELECT pg_reload_conf(); TRUNCATE mha4rdb.epoch;",
     .doubt = pg_doubt,
     .prepare_fence = prepare_fence,
     .fence = pg_fence,

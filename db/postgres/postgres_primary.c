@@ -127,8 +127,11 @@ static enum error_code write_record(struct adapter *adapter, struct adapter_call
 enum error_code pg_promote(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     struct pg_look look;
-    enum error_code code = pg_begin(adapter, call, &look, err);
+    enum error_code code;
 
+    if (call->foreign_records)
+        pg_records_disown(&adapter->records, adapter->settings);
+    code = pg_begin(adapter, call, &look, err);
     if (code == ERR_OK && look.epoch > call->order->epoch && !look.epoch_unconfirmed)
         return error_set(err, ERR_REFUSED,
                          "the database holds the record of epoch %" PRIu64 ", which is newer than %" PRIu64,

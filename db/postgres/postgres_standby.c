@@ -273,6 +273,8 @@ enum error_code pg_follow(struct adapter *adapter, struct adapter_call *call, st
         return code;
     make_conninfo(adapter->settings, call->order, sender_timeout_ms, conninfo);
     pg_slot_name(adapter->settings->node, slot);
+    if (call->foreign_records)
+        pg_records_disown(&adapter->records, adapter->settings);
     pg_records_follow(&adapter->records, call->order->epoch);
     code = resume_replay(adapter, &look, err);
     if (code != ERR_OK ||

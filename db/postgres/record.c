@@ -71,7 +71,24 @@ void pg_records_follow(struct pg_records *records, uint64_t epoch)
     pthread_mutex_unlock(&records->lock);
 }
 
+void pg_records_disown(struct pg_records *records, const struct db_settings *settings)
+{
+    pthread_mutex_lock(&records->lock);
+    if (db_author_is_foreign(settings, records->state.record.author)) {
+        records->state.record = (struct pg_record){0};
+        records->state.disowned = true;
+        records->state.changes++;
+    }
+    pthread_mutex_unlock(&records->lock);
+}
+
 /* ---- reading ---- */
+
+/* For PQfreemem; NULL: the connection is lost. */
+static char *quote(struct pg_session *session, const char *text)
+{
+    return session->connection ? PQescapeLiteral(session->connection, text, strlen(text)) : NULL;
+}
 
 /* Not after a rewind to before it, nor of files that came from elsewhere. */
 static bool still_holds(const struct pg_record_state *state, const struct pg_known *known,
@@ -92,34 +109,42 @@ static int64_t smaller(int64_t one, int64_t other)
 /* `record` stays as it is where no row may take its place. Another cluster's row can have the number of one
  * of our epochs, so its base counts only as far as this server's timelines bear it out. */
 static enum error_code read_later(struct pg_session *session, const struct pg_known *known,
-                                  const struct pg_look *look, uint64_t ordered, struct pg_record *record,
-                                  struct error *err)
+                                  const struct pg_look *look, const struct pg_record_state *state,
+                                  struct pg_record *record, struct error *err)
 {
+    uint64_t ordered = state->ordered;
     uint32_t timeline = timeline_at(&look->history, look->replayed);
     int64_t newest = look->history.timeline, epoch, base;
     bool any = !record->epoch && !ordered;
-    char statement[512];
+    char statement[512 + 2 * DB_NODE_BYTES], *cluster = quote(session, session->settings->cluster);
     PGresult *row;
     enum error_code code;
 
+    if (!cluster)
+        return error_set(err, ERR_IO, "the connection is lost");
     snprintf(statement, sizeof statement,
              WITHOUT_WAITING "SELECT epoch, timeline_base, epoch::numeric + timeline_base = %" PRIu32
-                             " FROM mha4rdb.epoch WHERE epoch > %" PRIu64 " AND (epoch <= %" PRIu64
+                             ", node FROM mha4rdb.epoch WHERE epoch > %" PRIu64 " AND (epoch <= %" PRIu64
                              " OR epoch::numeric + timeline_base = %" PRIu32 " AND timeline_base >= %" PRId64
-                             ") ORDER BY epoch DESC LIMIT 1",
+                             ") AND (%s OR split_part(node, '@', 2) IN ('', %s)) ORDER BY epoch DESC LIMIT 1",
              timeline, record->epoch, any ? (uint64_t)INT64_MAX : ordered, timeline,
-             record->epoch ? record->base : INT64_MAX);
+             record->epoch ? record->base : INT64_MAX, state->disowned ? "false" : "true", cluster);
+    PQfreemem(cluster);
     if ((code = pg_query(session, statement, NULL, &row, err)) != ERR_OK)
         return code;
     if (PQntuples(row) == 1) {
+        const char *author = any ? PQgetvalue(row, 0, 3) : "";
+
         epoch = strtoll(PQgetvalue(row, 0, 0), NULL, 10);
         base = smaller(strtoll(PQgetvalue(row, 0, 1), NULL, 10), newest - (record->epoch ? epoch : 1));
         *record = (struct pg_record){.epoch = (uint64_t)epoch,
                                      .base = record->epoch && record->base > base ? record->base : base,
-                                     .unconfirmed = any && PQgetvalue(row, 0, 2)[0] != 't',
+                                     .unconfirmed = any && (PQgetvalue(row, 0, 2)[0] != 't' ||
+                                                            db_author_is_foreign(session->settings, author)),
                                      .system_identifier = known->system_identifier,
                                      .lsn = look->replayed,
                                      .timeline = timeline};
+        snprintf(record->author, sizeof record->author, "%s", author);
     }
     PQclear(row);
     return ERR_OK;
@@ -139,12 +164,13 @@ enum error_code pg_record_find(struct pg_session *session, const struct pg_known
     struct error why;
 
     if (!is_newest && !paused)
-        code = read_later(session, known, look, before->ordered, &record, &why);
+        code = read_later(session, known, look, before, &record, &why);
     if (code != ERR_OK && (code != ERR_REFUSED || (!record.epoch && !pg_met_lock(session, code))))
         return error_set(err, code, "%s", why.text);
     look->epoch = record.epoch;
     look->timeline_base = record.base;
     look->epoch_unconfirmed = record.unconfirmed;
+    memcpy(look->epoch_author, record.author, sizeof look->epoch_author);
     *unread = !record.epoch && (paused || code != ERR_OK);
     if (!records)
         return ERR_OK;
@@ -156,6 +182,7 @@ enum error_code pg_record_find(struct pg_session *session, const struct pg_known
     if (records->state.changes == before->changes &&
         (record.epoch != before->record.epoch || record.lsn != before->record.lsn)) {
         records->state.record = record;
+        records->state.disowned = records->state.disowned && !record.epoch;
         records->state.changes++;
     }
     pthread_mutex_unlock(&records->lock);
@@ -180,10 +207,10 @@ bool pg_record_is_missing(struct pg_session *session, const struct pg_look *look
 enum error_code pg_record_insert(struct pg_session *session, uint64_t epoch, int64_t base, const char *node,
                                  struct error *err)
 {
-    char *literal = session->connection ? PQescapeLiteral(session->connection, node, strlen(node)) : NULL;
-    char statement[512 + 2 * DB_NODE_BYTES];
+    char statement[512 + 2 * DB_AUTHOR_BYTES], author[DB_AUTHOR_BYTES], *literal;
 
-    if (!literal)
+    db_record_author(session->settings, node, author, sizeof author);
+    if (!(literal = quote(session, author)))
         return error_set(err, ERR_IO, "the connection is lost");
     snprintf(statement, sizeof statement,
              WITHOUT_WAITING "INSERT INTO mha4rdb.epoch (epoch, node, timeline_base) VALUES (%" PRIu64
@@ -204,9 +231,14 @@ enum error_code pg_record_write(struct pg_session *session, const struct pg_know
                                .system_identifier = known->system_identifier,
                                .timeline = look->history.timeline};
     struct error why;
-    enum error_code code = pg_record_insert(session, epoch, record.base, node, &why);
+    enum error_code code;
     char text[24];
 
+    /* One of its rows may have the number of our epoch, and a new copy of this server goes by the highest. */
+    if (pg_records_get(records).disowned &&
+        (code = pg_run(session, "SELECT mha4rdb.forget_epochs()", NULL, err)) != ERR_OK)
+        return error_prefix(err, "cannot remove another cluster's rows from mha4rdb.epoch");
+    code = pg_record_insert(session, epoch, record.base, node, &why);
     if (code == ERR_REFUSED && (pg_met_lock(session, code) || strcmp(session->state, STATE_NO_TABLE) == 0 ||
                                 (look->epoch && strcmp(session->state, STATE_NO_RIGHT) == 0))) {
         log_warning("the row of epoch %" PRIu64 " is added to mha4rdb.epoch later: %s", epoch, why.text);
@@ -221,6 +253,7 @@ enum error_code pg_record_write(struct pg_session *session, const struct pg_know
     *lsn = record.lsn;
     pthread_mutex_lock(&records->lock);
     records->state.record = record;
+    records->state.disowned = false;
     records->state.ordered = epoch;
     records->state.primary_on = record.timeline;
     records->state.changes++;

@@ -19,6 +19,7 @@ struct pg_record {
     bool unconfirmed; /* merely the table's newest row: neither its timeline nor the agent bears it out */
     uint64_t system_identifier, lsn; /* where it was seen */
     uint32_t timeline;
+    char author[DB_AUTHOR_BYTES]; /* of a row that was read before any order of the agent's; else "" */
 };
 
 struct pg_record_state {
@@ -26,6 +27,7 @@ struct pg_record_state {
     uint64_t ordered;       /* the epoch that the server last followed, or was promoted for; 0: none yet */
     uint32_t primary_on;    /* the last timeline on which it was a primary; 0: none */
     uint64_t read_after_us; /* each refusal is a line in the server's log */
+    bool disowned;          /* until there is a record again, rows that name another cluster do not count */
     uint64_t changes;       /* of `record` */
 };
 
@@ -43,6 +45,8 @@ void pg_records_init(struct pg_records *records, const char *lock_path);
 void pg_records_save(struct pg_records *records);
 struct pg_record_state pg_records_get(struct pg_records *records);
 void pg_records_follow(struct pg_records *records, uint64_t epoch);
+/* Forgets a record that names another cluster. The next pg_record_write empties the table first. */
+void pg_records_disown(struct pg_records *records, const struct db_settings *settings);
 
 /* For pg_look: fills in the record of `look`, whose positions were read after `before`. *unread: there is no
  * record, but the table is locked. ERR_REFUSED only where no record is known. */

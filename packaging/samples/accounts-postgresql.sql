@@ -32,6 +32,13 @@ CREATE SCHEMA mha4rdb;
 -- One row for each opening of a primary. A promotion for an epoch begins the timeline epoch + timeline_base.
 CREATE TABLE mha4rdb.epoch (epoch bigint PRIMARY KEY, node text NOT NULL, timeline_base bigint NOT NULL, at timestamptz NOT NULL DEFAULT now());
 
+-- At the first promotion of a server that was restored from another cluster's dump.
+CREATE FUNCTION mha4rdb.forget_epochs() RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+    DELETE FROM mha4rdb.epoch;
+END $$;
+
 -- A part of a file in pg_wal, or NULL: which timeline the server is on, and whether it has received the whole of a record.
 CREATE FUNCTION mha4rdb.read_wal(name text, start bigint, length bigint) RETURNS bytea
 LANGUAGE sql STRICT SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$

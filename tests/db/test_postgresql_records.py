@@ -1,10 +1,13 @@
 """The table mha4rdb.epoch is locked, emptied or restored from a dump: the dbworker goes on knowing its server's epoch."""
 
 import contextlib
+import re
 
 import pytest
 from clients import wait_for
 from dbworker import Refused
+from postgresql_server import REPLICATION_USER
+from sql_server import REPLICATION_PASSWORD
 from test_postgresql import node, pair, primary, promote, rule, take_over, timeline  # noqa: F401
 
 pytestmark = pytest.mark.kinds("postgresql")
@@ -123,3 +126,70 @@ def test_a_primary_works_while_a_restore_has_dropped_the_schema(pair):  # noqa: 
     second.server.kill()
     assert rule(first, 3, 0)["open"]
     first.server.query("INSERT INTO orders VALUES (1)", "app")
+
+
+# ---- a dump's rows, before any agent has seen the server ----
+
+@pytest.fixture
+def watch(make_worker):
+    return lambda server: make_worker(server, kill=server.kill_command, replication_user=REPLICATION_USER, cluster="shop")
+
+
+def restored(make_server, author, *options):
+    server = make_server(1, *options, start=False).start(closed=False)
+    server.query(f"INSERT INTO mha4rdb.epoch SELECT n, '{author}', 40 FROM generate_series(1, 9) n")
+    server.query("CREATE TABLE orders (v int PRIMARY KEY)", "app")
+    return server
+
+
+@pytest.mark.full
+def test_a_server_with_another_clusters_rows_is_left_alone_and_then_taken_over(make_server, watch):
+    server = restored(make_server, "db1@staging")
+    first = watch(server)
+    assert first.up()["foreign"]
+    with pytest.raises(Refused, match="never this cluster's"):
+        first.ask("fence")
+    server.query("INSERT INTO orders VALUES (1)", "app")
+    assert first.open(3)["open"] and is_ours(first, 3)
+    assert server.query("SELECT epoch, node FROM mha4rdb.epoch") == [{"epoch": 3, "node": "test@shop"}]
+    second = watch(make_server(2))
+    second.up()
+    second.follow(server, 3)
+    rule(first, 3, 1, "n2")
+    server.query("INSERT INTO orders VALUES (2)", "app")
+    second.wait(lambda o: o["drained"] and second.server.value("to_regclass('orders') IS NOT NULL") and second.server.orders() == {1, 2})
+    server.kill()
+    take_over(second, 4)
+    assert is_ours(second, 4) and second.server.orders() == {1, 2} and timeline(second.server) < 40
+
+
+@pytest.mark.full
+def test_its_standby_goes_by_our_rows_once_it_follows(make_server, watch):
+    server = restored(make_server, "db1@staging")
+    standby = make_server(2)
+    standby.alter("primary_conninfo", f"host={server.host} port={server.port} user={REPLICATION_USER} password={REPLICATION_PASSWORD}")
+    wait_for(lambda: standby.value("to_regclass('orders') IS NOT NULL"))
+    first, second = watch(server), watch(standby)
+    assert second.up()["foreign"]
+    standby.alter("recovery_min_apply_delay", "1h")
+    first.open(3)
+    assert second.follow(server, 3)["written_epoch"] == 0
+    standby.alter("recovery_min_apply_delay", "0")
+    assert not second.wait(lambda o: o["written_epoch"] == 3)["foreign"]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("author, options", [("db1", ()), ("db1@shop", ()), ("db1@staging", ("-c", "synchronous_commit=local"))])
+def test_a_server_that_may_be_our_former_primary_is_fenced(make_server, watch, author, options):
+    server = restored(make_server, author, *options)
+    if options:
+        server.alter("synchronous_standby_names", 'ANY 1 ("n2")')
+    worker = watch(server)
+    wait_for(lambda: not server.alive())
+    server.start()
+    remedy = worker.wait(lambda o: "dump" in o["trouble"], 30)["trouble"].partition("run: ")[2]
+    worker.end()
+    for statement in re.findall(".*?;", remedy):
+        server.query(statement)
+    assert worker.start().up()["foreign"]
+    server.query("INSERT INTO orders VALUES (1)", "app")
