@@ -5,6 +5,7 @@ import contextlib
 
 from bed import wire
 from bed.host import wait_for
+from bed.postgresql import NOBODY
 from scenario import POSTGRESQL_ONLY, scenario
 from steps import hand_over, kill_database, told
 
@@ -46,6 +47,9 @@ def test_nothing_moves_and_the_status_says_why(cluster):
 
 @scenario("P25", TITLE, without=POSTGRESQL_ONLY, profile="wan")
 def test_the_primary_dies_with_the_lock(cluster):
+    for node in cluster.data:  # the single-user mode asks for its user's name, and the test hosts' users have none
+        as_nobody = 'unshare --user --map-user=%d --map-group=%d /bin/sh "$0" "$1" && shift && exec "$@"' % (NOBODY, NOBODY)
+        node.server.write_service(["/bin/sh", "-c", as_nobody, *node.server.before_start[3:]])
     primary, _standby = begin(cluster)
     with locked(cluster, primary, "pg_class"):
         kill_database(primary)
