@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "db/postgres/postgres.h"
 #include "common/base/clock.h"
+#include "db/postgres/postgres.h"
 
 /* pg_lock_status() stops all locking in the server for a moment. */
 #define ASK_AGAIN_US 1000000
