@@ -3,7 +3,7 @@
  *
  * The first byte picks. An identity finds a group exactly if it is that group's name, byte by byte; what goes
  * into the log is printable and ends. A key file is taken exactly if it is 64 hexadecimal digits, with or
- * without a newline. */
+ * without a byte-order mark before them and white space behind. */
 #include <ctype.h>
 #include <string.h>
 
@@ -13,6 +13,7 @@
 
 static const char *const clusters[] = {"prod", "prod2", "p", "a.b-c_d"};
 #define CLUSTERS (sizeof clusters / sizeof clusters[0])
+#define KEY_FILE_READ_BYTES (2 * NET_KEY_BYTES + 16) /* net_key_read looks no further */
 
 static struct net *served(void)
 {
@@ -62,6 +63,8 @@ static void check_identity(const uint8_t *data, size_t size)
         char why[TLS_WHY_BYTES];
         memset(why, 'x', sizeof why);
         peer.dialled = reason;
+        if (peer.dialled && !peer.group) /* a connection is always dialled for a group */
+            peer.group = net_find_group(net, clusters[0], strlen(clusters[0]));
         tls_explain(&peer, size ? data[0] * 0x1001u : 0, why);
         FUZZ_CHECK(memchr(why, 0, sizeof why), "the explanation ends");
     }
@@ -71,15 +74,15 @@ static void check_key(const uint8_t *data, size_t size)
 {
     uint8_t key[NET_KEY_BYTES];
     struct error err;
-    size_t digits = size > 0 && data[size - 1] == '\n' ? size - 1 : size;
-    bool sound = digits == 2 * NET_KEY_BYTES;
+    size_t mark = size >= 3 && memcmp(data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0, end = mark + 2 * NET_KEY_BYTES;
+    bool sound = size >= end;
 
-    for (size_t i = 0; sound && i < digits; i++)
-        sound = isxdigit(data[i]);
+    for (size_t i = mark; sound && i < size && i < KEY_FILE_READ_BYTES; i++)
+        sound = i < end ? isxdigit(data[i]) != 0 : memchr(" \t\r\n", data[i], 4) != NULL;
     FUZZ_CHECK((net_key_read(fuzz_file(data, size), key, &err) == ERR_OK) == sound,
                "a key file is 64 hexadecimal digits and nothing else");
     for (size_t i = 0; sound && i < NET_KEY_BYTES; i++) {
-        char byte[3] = {(char)data[2 * i], (char)data[2 * i + 1], 0};
+        char byte[3] = {(char)data[mark + 2 * i], (char)data[mark + 2 * i + 1], 0};
         FUZZ_CHECK(strtoul(byte, NULL, 16) == key[i], "and says what the digits say");
     }
 }

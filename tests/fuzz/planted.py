@@ -16,7 +16,7 @@ PLANTED = {
     "config": ("common/base/config.c", "if (strlen(text) >= size) {", "if (strlen(text) > size) {"),
     "dbworker": ("agent/dbworker.c", "    waiting->id = 0;\n", ""),
     "frames": ("common/net/frames.c", "length == 0 || length > frame_max", "length > frame_max"),
-    "gate": ("gate/health.c", "if (view->now_us >= view->status->primary_until_us)", "if (0)"),
+    "gate": ("common/status/view.c", "if (view->now_us >= view->status->primary_until_us)", "if (0)"),
     "join": ("agent/join/admission.c", "if (admission->host[0] && strcmp(admission->host, host) != 0)", "if (0)"),
     "membership": ("common/group/membership.c", "if (group_membership_by_id(membership, member->id))", "if (0)"),
     "peer": ("common/group/wire.c", "if (message->n_entries > RAFT_APPEND_ENTRIES_MAX)", "if (0)"),
