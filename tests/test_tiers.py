@@ -43,8 +43,9 @@ def tracked():
     return listed.splitlines() if listed else [path for path in found if (ROOT / path).is_file()]
 
 
-def test_every_path_has_a_row():
+def test_every_path_has_a_row_and_every_row_a_path():
     assert not [path for path in tracked() if tiers.row_of(path) is None], "add them to PATHS in tests/tiers.py"
+    assert not set(tiers.PATHS) - set(map(tiers.row_of, tracked())), "no path comes to these rows"
     assert set(" ".join(tiers.PATHS.values()).split()) == EVERY_SUITE
 
 
