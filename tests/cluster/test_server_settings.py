@@ -5,7 +5,6 @@ import pytest
 from bed.host import wait_for
 from bed.paste import Operator
 from cures import expect_better, look
-from scenario import PICKED
 from test_remedies_postgresql import restart
 
 pytestmark = pytest.mark.full
@@ -18,7 +17,7 @@ def new_findings(cluster, asked, before, expected):
     return found
 
 
-@pytest.mark.parametrize("kind", [kind for kind in ("mariadb", "mysql") if "%s-2" % kind in PICKED])
+@pytest.mark.parametrize("kind", ["mariadb", "mysql"])
 def test_a_replica_that_differs(make_cluster, kind):
     cluster = make_cluster(kind=kind, profile="wan")
     primary = cluster.begin()
@@ -38,7 +37,6 @@ def test_a_replica_that_differs(make_cluster, kind):
     assert cluster.judge() == []
 
 
-@pytest.mark.skipif("postgresql-2" not in PICKED, reason="for PostgreSQL")
 def test_a_standby_that_differs(make_cluster):
     cluster = make_cluster(kind="postgresql", profile="wan")
     primary = cluster.begin()
@@ -59,7 +57,6 @@ def test_a_standby_that_differs(make_cluster):
     assert cluster.judge() == []
 
 
-@pytest.mark.skipif("postgresql-2" not in PICKED, reason="for PostgreSQL")
 def test_only_our_replication_has_short_timeouts(make_cluster):
     """Both ends of a connection that breaks silently give it up long before the minute that subscribers and backups keep."""
     cluster = make_cluster(kind="postgresql", profile="wan")
