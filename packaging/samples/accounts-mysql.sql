@@ -12,6 +12,8 @@
 SET @closed = @@GLOBAL.super_read_only;
 SET GLOBAL super_read_only = OFF;
 SET SESSION sql_log_bin = 0;
+-- Keeps the passwords out of the general and the slow query log.
+SET SESSION sql_log_off = 1, long_query_time = 31536000;
 
 -- The agent's own, on this host only: the password stands in /etc/mha4rdb/db.password.
 CREATE USER IF NOT EXISTS 'mha4rdb'@'localhost' IDENTIFIED BY 'password one' PASSWORD EXPIRE NEVER;
@@ -36,4 +38,5 @@ CREATE USER IF NOT EXISTS 'mha4rdb_standby'@'192.0.2.%' IDENTIFIED BY 'password 
 GRANT REPLICATION SLAVE, BACKUP_ADMIN, SHOW VIEW ON *.* TO 'mha4rdb_standby'@'192.0.2.%';
 
 SET SESSION sql_log_bin = 1;
+SET SESSION sql_log_off = 0, long_query_time = DEFAULT;
 SET GLOBAL super_read_only = @closed;

@@ -2,6 +2,8 @@
 -- Without logging, so that no server has a transaction that another one lacks.
 -- IF NOT EXISTS: where these statements are logged after all they come to servers that may have the accounts already.
 SET SESSION sql_log_bin = 0;
+-- Keeps the passwords out of the general and the slow query log.
+SET SESSION sql_log_off = 1, long_query_time = 31536000;
 
 -- The agent's own, on this host only: the password stands in /etc/mha4rdb/db.password.
 -- SHOW VIEW is for finding tables that are not InnoDB: it shows how tables are made, not what is in them.
@@ -24,3 +26,4 @@ CREATE USER IF NOT EXISTS 'mha4rdb_standby'@'192.0.2.%' IDENTIFIED BY 'password 
 GRANT REPLICATION SLAVE ON *.* TO 'mha4rdb_standby'@'192.0.2.%';
 
 SET SESSION sql_log_bin = 1;
+SET SESSION sql_log_off = 0, long_query_time = DEFAULT;

@@ -5,6 +5,7 @@ mariadb_server and mysql_server say what is each kind's own."""
 import contextlib
 import itertools
 import os
+import pathlib
 import shutil
 import signal
 import socket
@@ -190,6 +191,16 @@ class Server:
         return list(self.query(f"SELECT {expression} AS v")[0].values())[0]
 
     # ---- what tests ask of servers of either kind ----
+
+    def log_every_statement(self):
+        self.query(f"SET GLOBAL general_log_file = '{self.dir}/general.log', GLOBAL slow_query_log_file = '{self.dir}/slow.log'")
+        self.query("SET GLOBAL general_log = 1, GLOBAL slow_query_log = 1, GLOBAL long_query_time = 0, GLOBAL log_slow_admin_statements = 1")
+
+    def logs_with(self, text):
+        """Which of the general, slow, error and binary logs hold it, after log_every_statement."""
+        logs = [f"{self.dir}/general.log", f"{self.dir}/slow.log", self.log]
+        logs += [os.path.join(self.data, name) for name in os.listdir(self.data) if "bin." in name]
+        return [path for path in logs if text.encode() in pathlib.Path(path).read_bytes()]
 
     def stop_receiver(self):
         self.query(f"STOP {self.WORDS[1]} IO_THREAD")

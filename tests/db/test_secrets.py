@@ -1,8 +1,13 @@
-"""What a server takes as a replica's password, and what it says about one that it does not take."""
+"""What a server takes as a replica's password, what it says about one that it does not take, and what it logs."""
+
+import os
+import subprocess
 
 import pytest
 
 from dbworker import Refused
+from mysql_server import MYSQL
+from sql_server import ROOT
 from test_check import subjects
 
 pytestmark = pytest.mark.kinds("mariadb", "mysql")
@@ -26,3 +31,15 @@ def test_a_password_that_no_replica_takes_is_named_and_not_shown(make_server, ma
     told = str(refused.value) + worker.tail() + str(found)
     assert any(word in str(refused.value) for word in ("too long", "exceeds"))
     assert LONG[:8] not in told, told
+
+
+@pytest.mark.full
+def test_the_accounts_are_made_without_a_password_in_any_log(make_server, kind):
+    """By the statements that `mhactl setup` and `join` run."""
+    server = make_server(1, *(["--log-raw"] if kind == "mysql" else []))
+    client, sample = ("mariadb", "accounts.sql") if kind == "mariadb" else (f"{MYSQL}/bin/mysql", "accounts-mysql.sql")
+    server.log_every_statement()
+    with open(os.path.join(ROOT, "packaging/samples", sample)) as statements:
+        subprocess.run([client, "--no-defaults", f"--socket={server.socket}", "--user=root"], stdin=statements, check=True)
+    assert server.query("SELECT 1 FROM mysql.user WHERE User = 'mha4rdb_db1'")
+    assert server.logs_with("mha4rdb_db1") and server.logs_with("password one") == server.logs_with("password two") == []

@@ -1,0 +1,18 @@
+"""A rebuild leaves no password in a log of either server."""
+
+import pytest
+
+from node import diverge
+from sql_server import AGENT_PASSWORD, REPLICATION_PASSWORD
+
+
+@pytest.mark.full
+def test_no_password_is_logged(pair):
+    primary, replica = pair
+    diverge(replica)
+    for node in pair:
+        node.server.log_every_statement()
+    replica.receive(primary).done()
+    assert replica.server.logs_with("CLONE INSTANCE") if replica.kind == "mysql" else primary.server.logs_with("BACKUP STAGE")
+    for node in pair:
+        assert node.server.logs_with(REPLICATION_PASSWORD) == node.server.logs_with(AGENT_PASSWORD) == []
