@@ -6,6 +6,7 @@
 #include "client/setup/plan.h"
 #include "client/setup/run.h"
 #include "client/setup/server.h"
+#include "client/setup/settings.h"
 
 #define COMMAND_MS 120000 /* a first start of MySQL makes its data directory */
 #define WORDS_MAX 16
@@ -71,6 +72,29 @@ static enum error_code enable_unit(void *context, const char *unit, struct error
     return run(RUN("systemctl", "enable", unit), NULL, RUN_LOOK_MS, NULL, err);
 }
 
+/* Plugins that INSTALL PLUGIN has left stand in no option file: only a running server shows them. One that is
+ * refused is left as it was found: stopped, with its old options. */
+static enum error_code check_started(const struct setup_host *host, const struct kept_visitor *put_back,
+                                     struct error *err)
+{
+    struct server_facts facts = {0};
+    struct error second;
+    enum error_code code;
+
+    if (host->server != SETUP_MYSQL)
+        return ERR_OK;
+    code = server_ask(host, "SHOW GLOBAL VARIABLES;", &facts.variables, err);
+    if (code == ERR_OK && (code = settings_check_plugins(host->server, &facts, err)) != ERR_OK) {
+        if (kept_visit(put_back, &second) == ERR_OK &&
+            run(RUN("systemctl", "stop", host->unit), NULL, COMMAND_MS, NULL, &second) == ERR_OK)
+            error_prefix(err, "the server is stopped again, and has its old options");
+        else
+            error_prefix(err, "the server still runs with the new options (%.100s)", second.text);
+    }
+    server_facts_free(&facts);
+    return code;
+}
+
 /* A server that does not start with the new options gets its old ones, so that the service is back. */
 static enum error_code restart(const struct setup_plan *plan, const struct step *step, struct error *err)
 {
@@ -80,7 +104,7 @@ static enum error_code restart(const struct setup_plan *plan, const struct step 
     enum error_code code = run_words(step->text, err);
 
     if (code == ERR_OK)
-        return ERR_OK;
+        return plan->server_unseen ? check_started(&plan->host, &visitor, err) : ERR_OK;
     name_reason(plan->host.unit, err);
     if (kept_visit(&visitor, &second) != ERR_OK || !options.done ||
         run(RUN("systemctl", "restart", plan->host.unit), NULL, COMMAND_MS, NULL, &second) != ERR_OK)

@@ -29,7 +29,8 @@ struct setup_plan {
     struct setup_host host;
     unsigned count;
     struct step steps[PLAN_STEPS_MAX];
-    bool failed; /* no memory */
+    bool server_unseen; /* it did not run: STEP_RESTART checks its plugins once it does */
+    bool failed;        /* no memory */
 };
 
 /* Takes the text over, and leaves `text` empty. */

@@ -10,6 +10,7 @@
 #include "client/setup/edit.h"
 #include "client/setup/files.h"
 #include "client/setup/find.h"
+#include "client/setup/plan.h"
 #include "client/setup/render.h"
 #include "client/setup/settings.h"
 
@@ -445,6 +446,52 @@ static void test_old_plugins(void)
     text_free(&facts.variables);
 }
 
+/* Carries out a start and one more step, with stand-ins for systemctl and for a client that shows `variable`.
+ * `calls`: what systemctl was asked. */
+static enum error_code start_server_with(const char *variable, struct text *calls, struct error *err)
+{
+    static const char *const names[] = {"systemctl", "mysql", "calls"};
+    char folder[] = "/tmp/mha4rdb-setup.XXXXXX", paths[3][64], *search = strdup(getenv("PATH"));
+    struct setup_plan *plan = calloc(1, sizeof *plan);
+    FILE *files[2];
+    enum error_code code;
+
+    CU_ASSERT_FATAL(plan && search && mkdtemp(folder));
+    for (unsigned i = 0; i < 3; i++)
+        snprintf(paths[i], sizeof paths[i], "%s/%s", folder, names[i]);
+    for (unsigned i = 0; i < 2; i++)
+        CU_ASSERT_FATAL((files[i] = fopen(paths[i], "w")) && chmod(paths[i], 0700) == 0);
+    fprintf(files[0], "#!/bin/sh\necho \"$*\" >>%s\n", paths[2]);
+    fprintf(files[1], "#!/bin/sh\necho '%s\tOFF'\n", variable);
+    fclose(files[0]);
+    fclose(files[1]);
+    *plan = (struct setup_plan){.host = {.server = SETUP_MYSQL, .unit = "db"}, .server_unseen = true};
+    plan_add_command(plan, STEP_RESTART, "", "systemctl start db");
+    plan_add_command(plan, STEP_COMMAND, "", "systemctl start agent");
+    setenv("PATH", folder, 1);
+    code = setup_do(plan, NULL, err);
+    setenv("PATH", search, 1);
+    CU_ASSERT_EQUAL_FATAL(file_read(paths[2], calls, &(struct error){0}), ERR_OK);
+    for (unsigned i = 0; i < 3; i++)
+        unlink(paths[i]);
+    rmdir(folder);
+    setup_plan_free(plan);
+    free(search);
+    return code;
+}
+
+static void test_old_plugins_of_a_stopped_server(void)
+{
+    struct text calls = {0};
+    struct error err = {0};
+
+    CU_ASSERT_EQUAL(start_server_with("rpl_semi_sync_master_enabled", &calls, &err), ERR_REFUSED);
+    CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "UNINSTALL PLUGIN rpl_semi_sync_master;"));
+    check_text(&calls, "start db\nstop db\n");
+    CU_ASSERT_EQUAL(start_server_with("rpl_semi_sync_source_enabled", &calls, &err), ERR_OK);
+    check_text(&calls, "start db\nstart agent\n");
+}
+
 /* ---- what is found ---- */
 
 static void test_versions(void)
@@ -615,6 +662,7 @@ int main(void)
     CU_ADD_TEST(suite, test_a_pair);
     CU_ADD_TEST(suite, test_plugins);
     CU_ADD_TEST(suite, test_old_plugins);
+    CU_ADD_TEST(suite, test_old_plugins_of_a_stopped_server);
     CU_ADD_TEST(suite, test_program_of_a_unit);
     CU_ADD_TEST(suite, test_versions);
     CU_ADD_TEST(suite, test_first_line);
