@@ -59,6 +59,15 @@ struct row {
 #define MARIADB_SELECT_NOWAIT "SET STATEMENT lock_wait_timeout = 0 FOR SELECT "
 #define MYSQL_SELECT_NOWAIT "SELECT /*+ MAX_EXECUTION_TIME(50) */ "
 
+#define MARIADB_ACCOUNTS                                                             \
+    "User, Host, COALESCE(JSON_VALUE(Priv, '$.account_locked'), 0), "                \
+    "COALESCE(JSON_VALUE(Priv, '$.access'), 0) & 524288 != 0 OR "                    \
+    "COALESCE(JSON_VALUE(Priv, '$.default_role'), '') != '' FROM mysql.global_priv " \
+    "WHERE LEFT(User, CHAR_LENGTH(?1)) = ?1 AND COALESCE(JSON_VALUE(Priv, '$.is_role'), 0) = 0"
+#define MYSQL_ACCOUNTS                                                         \
+    "User, Host, account_locked = 'Y', Repl_slave_priv = 'Y' FROM mysql.user " \
+    "WHERE LEFT(User, CHAR_LENGTH(?1)) = ?1"
+
 /* Statements about accounts do not heed lock_wait_timeout (tried on 10.11). */
 #define MARIADB_ON_ACCOUNTS "SET STATEMENT sql_log_bin = 0, max_statement_time = 1 FOR "
 
@@ -226,12 +235,9 @@ static const struct row rows[] = {
     /* 524288 is REPLICATION SLAVE; who has a role at login may have it by that. The table is locked while a
        GRANT waits for its acknowledgement. */
     {STATEMENT_REPLICATION_ACCOUNTS, MARIADB,
-     "SET STATEMENT max_statement_time = 0.25, lock_wait_timeout = 1 FOR SELECT User, Host, "
-     "COALESCE(JSON_VALUE(Priv, "
-     "'$.account_locked'), 0), "
-     "COALESCE(JSON_VALUE(Priv, '$.access'), 0) & 524288 != 0 OR "
-     "COALESCE(JSON_VALUE(Priv, '$.default_role'), '') != '' FROM mysql.global_priv "
-     "WHERE LEFT(User, CHAR_LENGTH(?1)) = ?1 AND COALESCE(JSON_VALUE(Priv, '$.is_role'), 0) = 0"},
+     "SET STATEMENT max_statement_time = 0.25, lock_wait_timeout = 1 FOR SELECT " MARIADB_ACCOUNTS},
+    {STATEMENT_REPLICATION_ACCOUNTS_NOWAIT, MARIADB,
+     "SET STATEMENT max_statement_time = 0.05, lock_wait_timeout = 0 FOR SELECT " MARIADB_ACCOUNTS},
     {STATEMENT_ACCOUNT_LOCK, MARIADB, MARIADB_ON_ACCOUNTS "ALTER USER ?1@?2 ACCOUNT LOCK"},
     {STATEMENT_ACCOUNT_UNLOCK, MARIADB, MARIADB_ON_ACCOUNTS "ALTER USER ?1@?2 ACCOUNT UNLOCK"},
     {STATEMENT_ACCOUNT_MAY_MAKE, MARIADB,
@@ -274,7 +280,8 @@ static const struct row rows[] = {
     /* Unlike SHOW MASTER STATUS it waits for nobody who writes the log. */
     {STATEMENT_LOG_PLACE, MARIADB, "SHOW GLOBAL STATUS LIKE 'Binlog_snapshot%'"},
     {STATEMENT_LOG_EVENTS, MARIADB, "SHOW BINLOG EVENTS IN ?1 FROM $2"},
-    {STATEMENT_UNCHANGED_ASK, MARIADB, "SELECT domain, server, last, kept FROM mha4rdb.unchanged"},
+    {STATEMENT_UNCHANGED_ASK, MARIADB,
+     MARIADB_SELECT_NOWAIT "domain, server, last, kept FROM mha4rdb.unchanged"},
     {STATEMENT_UNCHANGED_CREATE, MARIADB,
      "SET STATEMENT lock_wait_timeout = 0, sql_log_bin = 0 FOR CREATE TABLE IF NOT EXISTS mha4rdb.unchanged "
      "(domain INT UNSIGNED NOT NULL, server INT UNSIGNED NOT NULL, last BIGINT UNSIGNED NOT NULL, kept "
@@ -284,6 +291,9 @@ static const struct row rows[] = {
     {STATEMENT_UNCHANGED_NOTE, MARIADB,
      "SET STATEMENT lock_wait_timeout = 0, innodb_lock_wait_timeout = 0, sql_log_bin = 0 FOR REPLACE INTO "
      "mha4rdb.unchanged (domain, server, last, kept) VALUES ($1, $2, $3, $4)"},
+    {STATEMENT_UNCHANGED_DELETE, MARIADB,
+     "SET STATEMENT lock_wait_timeout = 0, innodb_lock_wait_timeout = 0, sql_log_bin = 0 FOR DELETE FROM "
+     "mha4rdb.unchanged WHERE domain = $1 AND server = $2 AND last = $3 AND kept = $4"},
     {STATEMENT_DIAL_TIMEOUT, MARIADB, "SET GLOBAL rpl_semi_sync_slave_kill_conn_timeout = $1"},
     {STATEMENT_NET_TIMEOUT, MARIADB, "SET GLOBAL slave_net_timeout = $1"},
     {STATEMENT_WAIT_APPLIED, MARIADB, "SELECT MASTER_GTID_WAIT(?1, $2)"},
@@ -501,10 +511,8 @@ static const struct row rows[] = {
     {STATEMENT_RULE_WAIT_ALONE, MYSQL, "SET GLOBAL rpl_semi_sync_source_wait_no_replica = $1"},
     {STATEMENT_RULE_WAIT_POINT, MYSQL, "SET GLOBAL rpl_semi_sync_source_wait_point = 'AFTER_SYNC'"},
 
-    {STATEMENT_REPLICATION_ACCOUNTS, MYSQL,
-     "SELECT /*+ MAX_EXECUTION_TIME(500) */ User, Host, account_locked = 'Y', Repl_slave_priv = 'Y' FROM "
-     "mysql.user "
-     "WHERE LEFT(User, CHAR_LENGTH(?1)) = ?1"},
+    {STATEMENT_REPLICATION_ACCOUNTS, MYSQL, "SELECT /*+ MAX_EXECUTION_TIME(500) */ " MYSQL_ACCOUNTS},
+    {STATEMENT_REPLICATION_ACCOUNTS_NOWAIT, MYSQL, MYSQL_SELECT_NOWAIT MYSQL_ACCOUNTS},
     {STATEMENT_LOG_OFF, MYSQL, "SET SESSION sql_log_bin = 0"},
     {STATEMENT_LOG_ON, MYSQL, "SET SESSION sql_log_bin = 1"},
     {STATEMENT_ACCOUNT_LOCK, MYSQL, "ALTER USER ?1@?2 ACCOUNT LOCK"},

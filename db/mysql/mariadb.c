@@ -196,6 +196,8 @@ static enum error_code probe(struct adapter *adapter, bool write, struct db_view
     memset(&look, 0, sizeof look);
     if (!session_connected(session) || session_is_outdated(session))
         adapter->start.asked_by = 0; /* another start of the server may give the same number again */
+    if (!session_connected(session))
+        mariadb_forget_unchanged(adapter);
     code = sql_connect_probe(adapter, err);
     if (code == ERR_OK)
         session_begin_round(session);
@@ -211,6 +213,8 @@ static enum error_code probe(struct adapter *adapter, bool write, struct db_view
         const struct mariadb_own_look own = {view->read_only, look.server_id, look.place, &look.applied,
                                              &look.replica};
         code = mariadb_sort_own(session, &adapter->own, &own, &look.executed, err);
+        if (code == ERR_TIMEOUT)
+            return sql_table_unseen("unchanged", view, err);
     }
     if (code == ERR_OK && look.replica.configured)
         code = look_at_threads(session, view, err);
@@ -241,6 +245,8 @@ static enum error_code probe(struct adapter *adapter, bool write, struct db_view
     /* the last of the round: its SET STATEMENT holds for all that stands behind it in the same text */
     if (code == ERR_OK)
         code = sql_acknowledgers(adapter, session, view, err);
+    if (code == ERR_OK && !view->foreign && (write || view->read_only))
+        code = mariadb_restore_unchanged(session, &adapter->own, err);
     if (code != ERR_OK)
         return code;
     if (!look.log_bin) {

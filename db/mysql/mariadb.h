@@ -22,9 +22,14 @@ enum error_code mariadb_executed(struct session *session, struct position *out, 
 
 /* A statement as the log shows it: FLUSH, ANALYZE TABLE and the like. */
 bool mariadb_changes_no_data(const char *statement);
-/* What is noted on this server so far. */
+/* What is noted on this server so far, whatever a dump has made of the table. */
 enum error_code mariadb_ask_unchanged(struct session *session, struct mariadb_unchanged *out,
                                       struct error *err);
+/* The probe has no connection: the next one may be to other data, whose table is to be read. */
+void mariadb_forget_unchanged(struct adapter *adapter);
+/* After a look: puts the table right if a dump has replaced it. Fails only with ERR_IO. */
+enum error_code mariadb_restore_unchanged(struct session *session, struct mariadb_own *own,
+                                          struct error *err);
 void mariadb_leave_out(const struct mariadb_unchanged *list, struct position *position);
 /* Where the log ends; before the look that it is for. */
 enum error_code mariadb_log_place(struct session *session, struct mariadb_log_place *out, struct error *err);
@@ -37,7 +42,7 @@ struct mariadb_own_look {
     const struct group_status *replica;
 };
 /* Reads in the log what is new there of a closed server's own, and takes out of `executed` what changed no
- * data. */
+ * data. ERR_TIMEOUT: the table is locked, and has not been read yet. */
 enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *own,
                                  const struct mariadb_own_look *look, struct position *executed,
                                  struct error *err);

@@ -6,9 +6,13 @@
  * something alone. Such a transaction is read in the log in the moment in which it shows. If it changes no
  * data, it is noted in a table of this server's that no log sees, and is part of no position that is told;
  * and once, without gtid_strict_mode, the applier goes on behind it. All else that is written here counts as
- * ever. */
+ * ever.
+ *
+ * A dump of all databases replaces that table. So it is read once, and what is in memory counts from then on.
+ */
 #include <ctype.h>
 #include <mysqld_error.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +22,9 @@
 #include "db/mysql/mariadb.h"
 
 #define PASS_US 2000000
+#define COMPARE_US 1000000
+/* A dump that is being loaded is through with the table by then; its CREATE TABLE would fail over ours. */
+#define SETTLE_US 3000000
 
 /* ---- statements ---- */
 
@@ -89,14 +96,39 @@ static void note_row(void *context, MYSQL_ROW row)
     list->count++;
 }
 
-enum error_code mariadb_ask_unchanged(struct session *session, struct mariadb_unchanged *out,
-                                      struct error *err)
+static enum error_code read_table(struct session *session, bool known, struct mariadb_unchanged *out,
+                                  struct error *err)
 {
     enum error_code code;
 
     out->count = 0;
-    code = session_ask_rows(session, STATEMENT_UNCHANGED_ASK, NO_ARGUMENTS, note_row, out, err);
+    code = sql_ask_table(session, STATEMENT_UNCHANGED_ASK, known, note_row, out, err);
     return code == ERR_REFUSED && sql_table_missing(session) ? ERR_OK : code;
+}
+
+static struct mariadb_own *own_of(const struct session *session)
+{
+    return &((struct adapter *)(void *)((char *)session->list - offsetof(struct adapter, list)))->own;
+}
+
+enum error_code mariadb_ask_unchanged(struct session *session, struct mariadb_unchanged *out,
+                                      struct error *err)
+{
+    const struct mariadb_own *own = own_of(session);
+    bool asked;
+
+    pthread_mutex_lock(&session->list->lock);
+    asked = own->asked;
+    *out = own->unchanged;
+    pthread_mutex_unlock(&session->list->lock);
+    return asked ? ERR_OK : read_table(session, false, out, err);
+}
+
+void mariadb_forget_unchanged(struct adapter *adapter)
+{
+    pthread_mutex_lock(&adapter->list.lock);
+    adapter->own.asked = false;
+    pthread_mutex_unlock(&adapter->list.lock);
 }
 
 static struct mariadb_unchanged_row *find(struct mariadb_unchanged *list, const struct position_item *item)
@@ -122,30 +154,75 @@ void mariadb_leave_out(const struct mariadb_unchanged *list, struct position *po
     position->count = kept;
 }
 
+/* `statement` notes the row, or deletes it. */
+static enum error_code write_row(struct session *session, enum statement statement,
+                                 const struct mariadb_unchanged_row *row, struct error *err)
+{
+    char domain[16], server[16], last[32], kept[32];
+    enum error_code code = session_run(session, STATEMENT_UNCHANGED_CREATE, NO_ARGUMENTS, err);
+
+    snprintf(domain, sizeof domain, "%u", row->domain);
+    snprintf(server, sizeof server, "%u", row->server);
+    snprintf(last, sizeof last, "%llu", (unsigned long long)row->last);
+    snprintf(kept, sizeof kept, "%llu", (unsigned long long)row->kept);
+    return code == ERR_OK ? session_run(session, statement, ARGUMENTS(domain, server, last, kept), err)
+                          : code;
+}
+
 static enum error_code note(struct session *session, struct mariadb_unchanged *list,
                             const struct position_item *item, uint64_t before, struct error *err)
 {
     struct mariadb_unchanged_row *row = find(list, item);
-    uint64_t kept = row && row->last == before ? row->kept : before;
-    char domain[16], server[16], last[32], kept_text[32];
+    const struct mariadb_unchanged_row noted = {item->domain, item->server, item->sequence,
+                                                row && row->last == before ? row->kept : before};
     enum error_code code;
 
     if (!row && list->count == MARIADB_UNCHANGED_MOST)
         return error_set(err, ERR_REFUSED, "too many domains and servers");
-    snprintf(domain, sizeof domain, "%u", item->domain);
-    snprintf(server, sizeof server, "%u", item->server);
-    snprintf(last, sizeof last, "%llu", (unsigned long long)item->sequence);
-    snprintf(kept_text, sizeof kept_text, "%llu", (unsigned long long)kept);
-    code = session_run(session, STATEMENT_UNCHANGED_CREATE, NO_ARGUMENTS, err);
-    if (code == ERR_OK)
-        code =
-            session_run(session, STATEMENT_UNCHANGED_NOTE, ARGUMENTS(domain, server, last, kept_text), err);
+    code = write_row(session, STATEMENT_UNCHANGED_NOTE, &noted, err);
     if (code != ERR_OK)
         return code;
-    if (!row)
-        row = &list->rows[list->count++];
-    *row = (struct mariadb_unchanged_row){item->domain, item->server, item->sequence, kept};
+    pthread_mutex_lock(&session->list->lock);
+    *(row ? row : &list->rows[list->count++]) = noted;
+    pthread_mutex_unlock(&session->list->lock);
     return ERR_OK;
+}
+
+static bool has_row(const struct mariadb_unchanged *list, const struct mariadb_unchanged_row *row)
+{
+    for (unsigned i = 0; i < list->count; i++)
+        if (memcmp(&list->rows[i], row, sizeof *row) == 0)
+            return true;
+    return false;
+}
+
+enum error_code mariadb_restore_unchanged(struct session *session, struct mariadb_own *own, struct error *err)
+{
+    const struct mariadb_unchanged *known = &own->unchanged;
+    struct mariadb_unchanged table;
+    uint64_t now_us = clock_now_us();
+    enum error_code code;
+    bool same;
+
+    if (now_us < own->compared_us + COMPARE_US)
+        return ERR_OK;
+    own->compared_us = now_us;
+    code = read_table(session, true, &table, err);
+    same = table.count == known->count;
+    for (unsigned i = 0; same && i < table.count; i++)
+        same = has_row(known, &table.rows[i]);
+    if (code != ERR_OK || same)
+        own->differs_since_us = 0;
+    else if (!own->differs_since_us)
+        own->differs_since_us = now_us;
+    if (!own->differs_since_us || now_us < own->differs_since_us + SETTLE_US)
+        return code == ERR_IO ? code : ERR_OK;
+    for (unsigned i = 0; code == ERR_OK && i < known->count; i++)
+        code = write_row(session, STATEMENT_UNCHANGED_NOTE, &known->rows[i], err);
+    for (unsigned i = 0; code == ERR_OK && i < table.count; i++)
+        if (!has_row(known, &table.rows[i]))
+            code = write_row(session, STATEMENT_UNCHANGED_DELETE, &table.rows[i], err);
+    return code == ERR_IO ? code : ERR_OK;
 }
 
 /* ---- the log ---- */
@@ -223,6 +300,29 @@ static uint64_t sequence_of(const struct position *position, const struct positi
     return 0;
 }
 
+/* A row about a transaction that the server does not have is a dump's, and would hide a real one later. */
+static enum error_code load_table(struct session *session, struct mariadb_own *own,
+                                  const struct position *executed, struct error *err)
+{
+    struct mariadb_unchanged table;
+    enum error_code code = read_table(session, false, &table, err);
+
+    if (code != ERR_OK)
+        return code;
+    pthread_mutex_lock(&session->list->lock);
+    own->unchanged.count = 0;
+    for (unsigned i = 0; i < table.count; i++) {
+        const struct mariadb_unchanged_row *row = &table.rows[i];
+        const struct position_item item = {row->domain, row->server, row->last};
+
+        if (row->last <= sequence_of(executed, &item))
+            own->unchanged.rows[own->unchanged.count++] = *row;
+    }
+    own->asked = true;
+    pthread_mutex_unlock(&session->list->lock);
+    return ERR_OK;
+}
+
 static enum error_code sort(struct session *session, struct mariadb_own *own,
                             const struct position_item *item, const struct mariadb_log_place *now,
                             struct error *err)
@@ -297,10 +397,9 @@ enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *ow
                                  const struct mariadb_own_look *look, struct position *executed,
                                  struct error *err)
 {
-    enum error_code code = own->asked ? ERR_OK : mariadb_ask_unchanged(session, &own->unchanged, err);
+    enum error_code code = own->asked ? ERR_OK : load_table(session, own, executed, err);
     bool all = true;
 
-    own->asked = code == ERR_OK;
     for (unsigned i = 0; i < executed->count && code == ERR_OK && look->closed && own->place.file[0]; i++) {
         const struct position_item *item = &executed->items[i];
         enum origin origin;

@@ -149,10 +149,12 @@ struct mariadb_log_place {
     uint64_t position;
 };
 struct mariadb_own {
+    /* The probe's thread changes these two under the lock of the list of sessions; others read them so. */
     bool asked;
     struct mariadb_unchanged unchanged;
-    struct mariadb_log_place place; /* before the last look at a closed server, which has ... */
-    struct position seen;           /* ... shown this */
+    uint64_t compared_us, differs_since_us; /* its table with `unchanged`; 0: it does not differ */
+    struct mariadb_log_place place;         /* before the last look at a closed server, which has ... */
+    struct position seen;                   /* ... shown this */
 };
 
 /* How a MariaDB was started. */
@@ -189,6 +191,7 @@ struct adapter {
     bool probe_writing;                         /* MySQL: LINE_PROBE_WRITE has a write under way */
     char probe_waits[128];              /* MySQL: its state, when it was last seen to wait for a lock */
     uint64_t probe_locked_us;           /* since when its table is locked; 0: it is not */
+    uint64_t accounts_locked_us;        /* the same of the table of accounts */
     struct sql_tables tables;           /* the probe's thread */
     atomic_uint_fast64_t probe_rows_us; /* when the probe's table was last seen with rows */
     bool probe_reloads;                 /* the probe's thread: see sql_probe_may_be_written */

@@ -25,7 +25,8 @@
 #define END_SENDERS_US 5000000
 #define END_READERS_US 1000000
 #define STUCK_US 1000000
-#define LOGIN_US 500000 /* by TLS, on a busy machine */
+#define LOCKED_US 2000000 /* any GRANT locks the accounts for a moment */
+#define LOGIN_US 500000   /* by TLS, on a busy machine */
 #define HOST_BYTES 256
 #define HOSTS_MAX 64 /* host parts of one account's name */
 
@@ -62,10 +63,14 @@ static enum error_code visit_accounts(struct adapter *adapter, struct session *s
     char prefix[DB_TEXT_BYTES];
     MYSQL_RES *result;
     MYSQL_ROW row;
+    /* only the first look waits for a lock on their table */
+    bool locked = session == &adapter->sessions[LINE_PROBE] && adapter->accounts_locked_us;
     enum error_code code;
 
     db_replication_prefix(adapter->settings, prefix, sizeof prefix);
-    code = session_ask(session, STATEMENT_REPLICATION_ACCOUNTS, ARGUMENTS(prefix), &result, err);
+    code =
+        session_ask(session, locked ? STATEMENT_REPLICATION_ACCOUNTS_NOWAIT : STATEMENT_REPLICATION_ACCOUNTS,
+                    ARGUMENTS(prefix), &result, err);
     if (code != ERR_OK || !result)
         return code;
     while ((row = mysql_fetch_row(result))) {
@@ -133,6 +138,23 @@ static void add_acknowledger(void *context, const struct account *account)
     strcpy(view->acknowledgers[view->acknowledger_count++], node);
 }
 
+/* `held`: why their table could not be read; NULL: it could. */
+static void judge_lock(struct adapter *adapter, const struct error *held, struct db_view *view)
+{
+    uint64_t now_us = clock_now_us();
+
+    if (!held || !adapter->accounts_locked_us)
+        adapter->accounts_locked_us = held ? now_us : 0;
+    if (!held || now_us < adapter->accounts_locked_us + LOCKED_US || view->trouble[0])
+        return;
+    view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
+    snprintf(
+        view->trouble, sizeof view->trouble,
+        "the agent cannot read the replication accounts (%.300s); SHOW FULL PROCESSLIST lists the sessions "
+        "that may have locked their table",
+        held->text);
+}
+
 enum error_code sql_acknowledgers(struct adapter *adapter, struct session *session, struct db_view *view,
                                   struct error *err)
 {
@@ -143,6 +165,7 @@ enum error_code sql_acknowledgers(struct adapter *adapter, struct session *sessi
         return ERR_OK;
     view->acknowledgers_known = true;
     code = visit_accounts(adapter, session, add_acknowledger, &listing, err);
+    judge_lock(adapter, code == ERR_TIMEOUT ? err : NULL, view);
     /* a list that is full may lack others, and says so by being full */
     for (unsigned i = 0; i < listing.half_made_count && view->account_count < ACKNOWLEDGERS_MAX; i++)
         remove_account(view, listing.half_made[i]);
@@ -201,6 +224,8 @@ static enum error_code change_account(struct adapter *adapter, struct session *s
     if (adapter->sql->unlogged && adapter->sql->unlogged(session, false, &ignored) != ERR_OK)
         session_close(session); /* what it writes next must be logged */
     ended = sql_end_own_write(adapter, session, code == ERR_OK ? err : &ignored);
+    if (code == ERR_TIMEOUT)
+        error_prefix(err, "cannot change the account %.80s", arguments[0]);
     return code == ERR_OK ? ended : code;
 }
 

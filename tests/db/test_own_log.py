@@ -2,8 +2,9 @@
 
 import pytest
 
-from clients import Writer, values
+from clients import Writer, values, wait_for
 from sql_server import NODES
+from test_dumps import load
 
 STATEMENTS = ("ANALYZE TABLE shop.t", "/* cron */ optimize table shop.t", "REPAIR TABLE shop.t", "FLUSH TABLES", "FLUSH STATUS")
 
@@ -79,3 +80,24 @@ def test_data_counts_as_ever(reader):
     Writer(first.server, 1).join(10)
     seen = second.wait(lambda o: not o["applying"])
     assert seen["applier_failed"] and not seen["applier_may_go_on"]
+
+
+@pytest.mark.full
+def test_a_dump_replaces_the_notes(reader):
+    """Its row would hide the primary's third transaction from now, and the replica's own row is gone."""
+    first, second = reader
+    read_only_work(second.server, ("FLUSH TABLES",))
+    wait_for(lambda: second.server.query("SHOW TABLES FROM mha4rdb LIKE 'unchanged'") and second.server.query("SELECT * FROM mha4rdb.unchanged"))
+    own = second.server.query("SELECT * FROM mha4rdb.unchanged")
+    (table,) = second.server.query("SHOW CREATE TABLE mha4rdb.unchanged")
+    first.server.query(table["Create Table"].replace("TABLE ", "TABLE IF NOT EXISTS mha4rdb.", 1))
+    domain, server, sequence = first.server.position().split("-")
+    load(first.server, "unchanged", f"VALUES ({domain}, {server}, {int(sequence) + 6}, 1)")
+    applied(first, second)
+    for i in range(3):
+        Writer(first.server, i).join(10)
+        assert first.fresh()["executed"] == first.server.position()
+        applied(first, second)
+    wait_for(lambda: second.server.query("SELECT * FROM mha4rdb.unchanged") == own and not first.server.query("SELECT * FROM mha4rdb.unchanged"), 30)
+    second.end()
+    assert second.start().up()["executed"] == first.server.position()
