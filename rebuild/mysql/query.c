@@ -68,7 +68,8 @@ static enum error_code set_up(struct query *sql, struct error *err)
     enum error_code code = query_run(
         sql, err,
         "SET SESSION wait_timeout = 31536000, lock_wait_timeout = 10, autocommit = 1, sql_mode = '', "
-        "sql_big_selects = 1, sql_select_limit = 18446744073709551615, %s = 0",
+        "sql_big_selects = 1, sql_select_limit = 18446744073709551615, %s = 0, "
+        "long_query_time = 31536000", /* the slow query log would get the password of CLONE */
         sql->mariadb ? "max_statement_time" : "max_execution_time");
 
     if (code != ERR_OK)
