@@ -78,7 +78,7 @@ static bool refuse_stale(const struct status_view *view, struct gate_answer *out
 {
     if (status_view_is_fresh(view))
         return false;
-    answer_text(out, 503, "the agent does not answer: systemctl status mha4rdb-agent");
+    answer_text(out, 503, "the agent does not respond: systemctl status mha4rdb-agent");
     return true;
 }
 

@@ -59,7 +59,7 @@ static enum error_code load(const struct gate_listener_settings *settings, SSL_C
     if (SSL_CTX_use_certificate_chain_file(context, settings->certificate) != 1)
         return refuse(
             err, settings->certificate,
-            "give a file in PEM, the server's certificate first, that the user mha4rdb-gate may read");
+            "give a PEM file, with the server's certificate first, that the user mha4rdb-gate can read");
     if (SSL_CTX_use_PrivateKey_file(context, settings->key, SSL_FILETYPE_PEM) != 1 ||
         SSL_CTX_check_private_key(context) != 1)
         return refuse(
@@ -69,7 +69,7 @@ static enum error_code load(const struct gate_listener_settings *settings, SSL_C
         return ERR_OK;
     names = SSL_load_client_CA_file(ca);
     if (!names || SSL_CTX_load_verify_locations(context, ca, NULL) != 1)
-        return refuse(err, ca, "give the authorities of the clients' certificates in PEM");
+        return refuse(err, ca, "give the CA certificates for client certificates, in PEM");
     SSL_CTX_set_client_CA_list(context, names);
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
     return ERR_OK;
@@ -137,12 +137,12 @@ void certificate_refresh(struct certificate *certificate)
     code = make_context(certificate->settings, &context, &err);
     memory_give_back();
     if (code != ERR_OK) {
-        log_warning("%s; the certificate from before stays in force", err.text);
+        log_warning("%s; the previous certificate stays in use", err.text);
         return;
     }
     SSL_CTX_free(certificate->context); /* connections that use it keep it */
     certificate->context = context;
-    log_notice("%s: the new certificate is in force", certificate->settings->certificate);
+    log_notice("%s: the new certificate is in use", certificate->settings->certificate);
 }
 
 SSL *certificate_new_connection(const struct certificate *certificate)

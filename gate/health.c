@@ -29,16 +29,16 @@ static const char *read_lag(const char *text, uint64_t *ms)
     unsigned long value;
 
     if (!isdigit((unsigned char)text[0]))
-        return "lag wants a time, such as 5s or 500ms";
+        return "lag must be a time, such as 5s or 500ms";
     value = strtoul(text, &end, 10);
     if (end - text > 9)
-        return "lag is too long a time";
+        return "lag is too large";
     if (strcmp(end, "s") == 0)
         *ms = (uint64_t)value * 1000;
     else if (strcmp(end, "ms") == 0)
         *ms = value;
     else
-        return "lag wants a time, such as 5s or 500ms: how many bytes a replica lacks is not known";
+        return "lag must be a time, such as 5s or 500ms: a replica's lag in bytes is not known";
     return NULL;
 }
 

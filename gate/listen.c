@@ -57,13 +57,13 @@ enum error_code gate_listen_open(const struct gate_listener_settings *settings, 
     if (problem == EADDRINUSE)
         return error_set(
             err, ERR_BUSY,
-            "%s is in use by another program; `ss -ltnp` names it; stop it, or take another port",
+            "%s is in use by another program; `ss -ltnp` shows which; stop it, or use another port",
             settings->listen);
     if (problem == EADDRNOTAVAIL)
-        return error_set(err, ERR_IO, "%s is no address of this host; mend \"listen\"", settings->listen);
-    if (problem == EACCES)
-        return error_set(err, ERR_IO, "%s: ports below 1024 are for root; take a higher one",
+        return error_set(err, ERR_IO, "%s is not an address of this host; correct \"listen\"",
                          settings->listen);
+    if (problem == EACCES)
+        return error_set(err, ERR_IO, "%s: ports below 1024 need root; use a higher one", settings->listen);
     return problem ? error_set(err, ERR_IO, "cannot listen on %s: %s", settings->listen, strerror(problem))
                    : ERR_OK;
 }

@@ -66,13 +66,13 @@ static enum error_code check_use(const struct gate_settings *settings, bool for_
 {
     if (for_remote && !settings->remote.listen[0])
         return error_set(err, ERR_INVALID,
-                         "nobody may ask from other machines; write remote = { listen = \":%d\"; }; into "
-                         "gate.conf, or stop this program: nothing needs it",
+                         "remote access is not configured; add remote = { listen = \":%d\"; }; to gate.conf, "
+                         "or stop this program: nothing needs it",
                          CLIENT_KEY_PORT);
     if (!for_remote && settings->listener_count == 0)
         return error_set(err, ERR_INVALID,
-                         "gate.conf has no listener for HTTP; write listeners = ( { listen = \":8008\"; } ); "
-                         "or stop this program: nothing needs it");
+                         "gate.conf has no HTTP listener; add listeners = ( { listen = \":8008\"; } ); or "
+                         "stop this program: nothing needs it");
     return ERR_OK;
 }
 
@@ -97,7 +97,7 @@ static int run(const struct gate_settings *settings, bool for_remote)
         log_error("%s", err.text);
     } else {
         if (for_remote)
-            log_notice("version %s, listens on %s", MHA_VERSION, settings->remote.listen);
+            log_notice("version %s, listening on %s", MHA_VERSION, settings->remote.listen);
         else
             log_notice("version %s, %u listeners", MHA_VERSION, settings->listener_count);
         notify_manager("READY=1");

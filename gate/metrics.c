@@ -104,8 +104,8 @@ static void write_group(struct writer *writer, const Mha__StatusReply *status, c
     gauge(writer, "build_info", "Always 1; the version of the agent that runs.");
     sample(writer, "version", self->program_version, 1);
     simple(writer, "quorum_margin", quorum_margin(status),
-           "Voters that may still be lost before nobody leads; -1 without a quorum.");
-    gauge(writer, "peer_reachable", "Whether this member hears the peer.");
+           "Voters that can still be lost without losing the quorum; -1 without a quorum.");
+    gauge(writer, "peer_reachable", "Whether the peer is reachable from this member.");
     for (size_t i = 0; i < status->n_nodes; i++)
         if (status->nodes[i] != self)
             sample(writer, "peer", status->nodes[i]->name, status->nodes[i]->reachable);
@@ -117,7 +117,7 @@ static void write_group(struct writer *writer, const Mha__StatusReply *status, c
 static void write_change_times(struct writer *writer, const Mha__ClusterState *state)
 {
     gauge(writer, "last_change_timestamp_seconds",
-          "When the primary changed last in this way, Unix time; 0 if never, or not known.");
+          "Unix time of the last change of primary of this kind; 0 if never or unknown.");
     for (Mha__ChangeKind kind = MHA__CHANGE_KIND__CHANGE_FIRST_START;
          kind <= MHA__CHANGE_KIND__CHANGE_LOSSY_FAILOVER; kind++) {
         uint64_t at_us = 0;
@@ -135,7 +135,7 @@ static void write_last_change(struct writer *writer, const Mha__ClusterState *st
 
     if (change && change->outage_us) {
         gauge(writer, "last_change_outage_seconds",
-              "For how long nobody served during the last change; absent where not known.");
+              "How long writes were unavailable during the last change; absent if unknown.");
         sample_us(writer, NULL, NULL, change->outage_us);
     }
     if (!phases)
@@ -181,9 +181,9 @@ static void write_cluster(struct writer *writer, const Mha__StatusReply *status)
     char why[STATUS_WHY_BYTES];
 
     simple(writer, "serving", status_is_serving(status),
-           "Whether clients can write, by what this member knows.");
+           "Whether clients can write, as far as this member knows.");
     simple(writer, "redundant", status_is_redundant(status, why, sizeof why),
-           "Whether they could still write after the failure of any one member.");
+           "Whether clients could still write after the failure of any one member.");
     write_faults(writer, status);
     simple(writer, "successors", status_count_successors(status),
            "Other members that could take over now, as the configured durability demands.");
@@ -192,7 +192,7 @@ static void write_cluster(struct writer *writer, const Mha__StatusReply *status)
     simple(writer, "acks_required", sync ? sync->acks : 0, "Acknowledgements that each commit waits for.");
     simple(writer, "epoch", (int64_t)status_epoch(status),
            "Epoch of the primary; it grows with each promotion.");
-    simple(writer, "is_paused", status_pause(status) != NULL, "Whether the primary is kept where it is.");
+    simple(writer, "is_paused", status_pause(status) != NULL, "Whether failover is paused.");
     write_change_times(writer, status->state);
     write_last_change(writer, status->state);
 }
@@ -207,32 +207,35 @@ static void write_node(struct writer *writer, const struct status_view *view, co
          replicating = database->receiving && database->applying;
     bool primary = !status_view_not_primary(view);
 
-    simple(writer, "primary", primary, "Whether this member is the primary, open and with the right to be.");
+    simple(writer, "primary", primary,
+           "Whether this member is the primary, is writable and is entitled to be.");
     simple(writer, "replica", strcmp(self->role, "replica") == 0, "Whether this member is a replica.");
     if (view->status->vip[0])
         simple(writer, "vip_held", self->vip && self->vip->held,
-               "Whether this host holds the virtual address; absent where there is none.");
-    simple(writer, "database_up", up, "Whether the database answers.");
-    simple(writer, "database_writable", up && database->open, "Whether the database takes writes.");
+               "Whether this host holds the virtual IP; absent if none is configured.");
+    simple(writer, "database_up", up, "Whether the database responds.");
+    simple(writer, "database_writable", up && database->open, "Whether the database accepts writes.");
     simple(writer, "in_sync", self->in_sync, "Whether this member is in the sync set.");
-    simple(writer, "replicating", up && replicating, "Whether receiver and applier run; 0 on the primary.");
+    simple(writer, "replicating", up && replicating,
+           "Whether the receiver and the applier are running; 0 on the primary.");
     if (primary || (up && replicating)) {
         gauge(writer, "replication_lag_seconds",
-              "How far behind the primary, at most in the last 5 seconds; 0 on it, absent where not known.");
+              "Maximum lag behind the primary in the last 5 seconds; 0 on the primary, absent if unknown.");
         sample_us(writer, NULL, NULL, primary ? 0 : view->lag_most_ms * 1000);
     }
-    simple(writer, "waiting_commits", database->waiting_commits, "Commits that wait for an acknowledgement.");
+    simple(writer, "waiting_commits", database->waiting_commits, "Commits waiting for an acknowledgement.");
     gauge(writer, "acknowledgement_wait_seconds",
-          "For how long commits have waited with none acknowledged; 0: they do not.");
+          "How long commits have waited with none acknowledged; 0 if none are waiting.");
     sample_us(writer, NULL, NULL, database->acknowledgement_wait_ms * 1000);
     simple(writer, "set_aside", self->set_aside[0] != '\0',
-           "Whether this host keeps transactions that the cluster went on without.");
+           "Whether this host holds saved errant transactions.");
 }
 
 static void write_host(struct writer *writer, const Mha__StatusReply *status)
 {
-    counter(writer, "stalls_total",
-            "Times that the agent was late by half an election time, for a busy or paused machine or disk.");
+    counter(
+        writer, "stalls_total",
+        "Times the agent was late by half an election timeout, because of a busy or paused machine or disk.");
     sample(writer, "cause", "machine", (int64_t)status->machine_stalls);
     sample(writer, "cause", "disk", (int64_t)status->disk_stalls);
     simple(writer, "disk_free_bytes", (int64_t)(status->disk_free_mb << 20),
@@ -247,9 +250,9 @@ static void write_events(struct writer *writer, const uint64_t counts[HOOK_KINDS
 
 static void write_hooks(struct writer *writer, const struct hook_counts *hooks)
 {
-    counter(writer, "hook_runs_total", "Programs that mha4rdb-hooks ran; absent where it never has.");
+    counter(writer, "hook_runs_total", "Hook programs run by mha4rdb-hooks; absent if it has never run.");
     write_events(writer, hooks->runs);
-    counter(writer, "hook_failures_total", "... and that failed, or took too long.");
+    counter(writer, "hook_failures_total", "Hook programs that failed or timed out.");
     write_events(writer, hooks->failures);
 }
 

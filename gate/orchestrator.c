@@ -356,7 +356,7 @@ static json_t *answer_query(const struct status_view *view, const struct query *
         return json_string(why ? "Not leader" : "OK");
     }
     if (!status_view_is_fresh(view))
-        return refusal(code, "the agent does not answer");
+        return refusal(code, "the agent does not respond");
     if (strcmp(path, "routed-leader-check") == 0) /* without a leader: could this node answer, too? */
         return json_string("OK");
     if (strcmp(path, "masters") == 0)

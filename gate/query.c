@@ -74,7 +74,7 @@ const char *query_parse(const char *target, struct query *out)
     target = query_skip_host(target);
     length = strlen(target);
     if (length > GATE_TARGET_BYTES_MAX)
-        return "the address is too long";
+        return "the URL is too long";
     if (target[0] != '/')
         return "the path must begin with /";
     memcpy(out->text, target, length + 1);

@@ -146,7 +146,7 @@ static void on_reply(struct bufferevent *bev, void *context)
         return;
     case FRAMES_BAD:
         hang_up(session);
-        refuse(session, "the agent's answer cannot be read; see its log", false);
+        refuse(session, "the agent's response cannot be read; see its log", false);
         return;
     case FRAMES_ONE:
         break;
@@ -169,11 +169,11 @@ static void on_agent_gone(struct bufferevent *bev, short what, void *context)
     (void)what;
     hang_up(session);
     if (asked && session->may_repeat)
-        refuse(session, "the agent of this host ended before it answered", true);
+        refuse(session, "the agent of this host closed the connection before responding", true);
     else if (asked)
         refuse(session,
-               "the agent of this host ended before it answered; what was asked for may have been done: see "
-               "mhactl status",
+               "the agent of this host closed the connection before responding; the request may have been "
+               "carried out: see mhactl status",
                false);
 }
 
@@ -208,8 +208,8 @@ static bool dial(struct session *session)
         return true;
     }
     snprintf(why, sizeof why,
-             "the agent of this host is not heard (%s: %s); ask another one, or see "
-             "`systemctl status mha4rdb-agent` there",
+             "the agent of this host does not respond (%s: %s); try another host, or see `systemctl status "
+             "mha4rdb-agent` there",
              path, strerror(errno));
     hang_up(session);
     if (fd >= 0)
@@ -250,7 +250,7 @@ static void pass_on(struct session *session, Mha__ControlRequest *request)
     session->busy = bytes && frames_send(session->agent, bytes, size, CONTROL_REQUEST_BYTES_MAX * 2);
     free(bytes);
     if (!session->busy)
-        refuse(session, "no memory on this host; ask another one", true);
+        refuse(session, "out of memory on this host; try another one", true);
 }
 
 static void on_frame(void *context, struct net_conn *conn, const uint8_t *data, size_t size)
@@ -262,7 +262,8 @@ static void on_frame(void *context, struct net_conn *conn, const uint8_t *data, 
     if (!session)
         return;
     if (session->busy || !net_conn_sent(conn)) {
-        log_warning("%s@%s asks before it is answered; closed", session->who.name, session->address);
+        log_warning("%s@%s sent a request before the last was answered; connection closed", session->who.name,
+                    session->address);
         drop(session);
         return;
     }
@@ -313,11 +314,10 @@ static void turn_away(struct remote *remote, struct net_conn *conn)
     if (repeat_is_due(&remote->complaint, clock_now_us(), ""))
         log_warning("%s at %s: too many connections are open; the newest is refused", net_conn_identity(conn),
                     net_conn_peer_address(conn));
-    snprintf(
-        why, sizeof why,
-        "too many connections are open on this host, which takes %d with one key, %d of observers and %d "
-        "in all; close some, or ask another host",
-        REMOTE_SESSIONS_OF_KEY_MAX, REMOTE_OBSERVERS_MAX, REMOTE_SESSIONS_MAX);
+    snprintf(why, sizeof why,
+             "too many connections are open on this host, which allows %d per key, %d for observers and %d "
+             "in total; close some, or try another host",
+             REMOTE_SESSIONS_OF_KEY_MAX, REMOTE_OBSERVERS_MAX, REMOTE_SESSIONS_MAX);
     reply.error = why;
     reply.unheard = true;
     net_conn_send(conn, bytes, mha__control_reply__pack(&reply, bytes));

@@ -36,8 +36,8 @@ static void read_address(struct config_file *file, const config_setting_t *group
         out->host[0] = '\0';
     if (!good)
         config_fail(file, setting_of(group, "listen"),
-                    "\"%s\" is nothing to listen on; write \":8008\" for all addresses of this host, or an "
-                    "address of it in numbers, as \"192.0.2.11:8008\" or \"[2001:db8::11]:8008\"",
+                    "\"%s\" is not a listen address; write \":8008\" for all addresses of this host, or a "
+                    "numeric address, such as \"192.0.2.11:8008\" or \"[2001:db8::11]:8008\"",
                     out->listen);
 }
 
@@ -50,8 +50,8 @@ static void read_routes(struct config_file *file, const config_setting_t *group,
     out->codes_only = strcmp(routes, "all") != 0;
     if (!file->failed && out->codes_only && strcmp(routes, "health") != 0)
         config_fail(file, setting_of(group, "routes"),
-                    "\"routes\" is \"%s\"; write \"health\" for codes alone, or \"all\" for information and "
-                    "metrics as well",
+                    "\"routes\" is \"%s\"; write \"health\" for status codes only, or \"all\" for "
+                    "information and metrics as well",
                     routes);
 }
 
@@ -67,7 +67,7 @@ static void read_listener(struct config_file *file, const config_setting_t *grou
     config_get_string(file, group, "client_ca", "", out->client_ca, sizeof out->client_ca);
     config_finish_group(file, group, keys);
     if (!file->failed && (out->certificate[0] == '\0') != (out->key[0] == '\0'))
-        config_fail(file, group, "\"%s\" is there without \"%s\"; HTTPS needs both, and HTTP none",
+        config_fail(file, group, "\"%s\" is set without \"%s\"; HTTPS needs both, HTTP neither",
                     out->key[0] ? "key" : "certificate", out->key[0] ? "certificate" : "key");
     else if (!file->failed && out->client_ca[0] && !out->certificate[0])
         config_fail(
@@ -98,7 +98,7 @@ static void read_agent_check(struct config_file *file, const config_setting_t *g
     config_finish_group(file, group, keys);
     if (!file->failed && !is_health_route(out->agent_check))
         config_fail(file, setting_of(group, "route"),
-                    "\"%s\" is no route; write \"/primary\" or \"/replica\"", out->agent_check);
+                    "\"%s\" is not a route; write \"/primary\" or \"/replica\"", out->agent_check);
 }
 
 static void read_list(struct config_file *file, const config_setting_t *root, const char *name,
@@ -113,7 +113,8 @@ static void read_list(struct config_file *file, const config_setting_t *root, co
         struct gate_listener_settings *listener = &out->listeners[out->listener_count];
 
         if (!config_setting_is_group(group)) {
-            config_fail(file, group, "each entry of \"%s\" is a group; write { listen = \":8008\"; }", name);
+            config_fail(file, group, "each entry of \"%s\" must be a group; write { listen = \":8008\"; }",
+                        name);
             return;
         }
         if (out->listener_count == GATE_LISTENERS_MAX) {
@@ -123,7 +124,7 @@ static void read_list(struct config_file *file, const config_setting_t *root, co
         read(file, group, listener);
         for (unsigned j = 0; j < out->listener_count && !file->failed; j++)
             if (strcmp(out->listeners[j].listen, listener->listen) == 0)
-                config_fail(file, setting_of(group, "listen"), "\"%s\" is there twice; remove one",
+                config_fail(file, setting_of(group, "listen"), "\"%s\" is listed twice; remove one",
                             listener->listen);
         out->listener_count++;
     }
@@ -174,7 +175,7 @@ static void check_socket(struct config_file *file, const config_setting_t *group
 {
     if (!file->failed && (path[0] != '/' || strlen(path) >= sizeof((struct sockaddr_un *)NULL)->sun_path))
         config_fail(file, setting_of(group, key),
-                    "\"%s\" cannot be a socket's name; write the \"%s\" of agent.conf", path,
+                    "\"%s\" is not a valid socket path; use the \"%s\" of agent.conf", path,
                     strcmp(key, "socket") == 0 ? "remote_socket" : key);
 }
 
@@ -203,13 +204,13 @@ static void read_revoked(struct config_file *file, const config_setting_t *root,
         const char *name = config_setting_get_string(entry);
 
         if (!name || !client_name_is_good(name))
-            config_fail(file, entry, "\"revoked\" lists names of keys; write revoked = ( \"jane\" );");
+            config_fail(file, entry,
+                        "\"revoked\" must be a list of key names; write revoked = ( \"jane\" );");
         else if (out->revoked_count == GATE_REVOKED_MAX)
-            config_fail(
-                file, entry,
-                "more than %d keys are revoked; make a new client key, which revokes all, and new keys "
-                "for those who stay",
-                GATE_REVOKED_MAX);
+            config_fail(file, entry,
+                        "more than %d keys are revoked; create a new client key, which revokes them all, and "
+                        "new keys for the remaining users",
+                        GATE_REVOKED_MAX);
         else
             snprintf(out->revoked[out->revoked_count++], CLIENT_NAME_BYTES, "%s", name);
     }

@@ -35,8 +35,8 @@ static void on_signal(evutil_socket_t number, short what, void *context)
 /* Root may read and run anything, so its check says little of the unit's user. */
 static void doubt(const char *path, const char *config)
 {
-    log_warning("%s is not open to every user, and root cannot tell whether the unit's user may use it; say: "
-                "runuser -u mha4rdb-hooks -- mha4rdb-hooks -t -c %s",
+    log_warning("%s is not accessible to every user, and root cannot tell whether the unit's user may use "
+                "it; run: runuser -u mha4rdb-hooks -- mha4rdb-hooks -t -c %s",
                 path, config);
 }
 

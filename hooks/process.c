@@ -110,7 +110,7 @@ static void on_gone(evutil_socket_t fd, short what, void *context)
         rest += more;
     close_output(program);
     if (program->late)
-        snprintf(how, sizeof how, "did not end within %u ms", program->timeout_ms);
+        snprintf(how, sizeof how, "timed out after %u ms", program->timeout_ms);
     snprintf(why, sizeof why, "%s%s%s%s", program->last, program->last[0] ? " (" : "", how,
              program->last[0] ? ")" : "");
     program->ended(program->context, well && !program->late, why);

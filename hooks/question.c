@@ -60,7 +60,7 @@ static void on_deadline(evutil_socket_t fd, short what, void *context)
 
     (void)fd;
     (void)what;
-    snprintf(text, sizeof text, "the hooks did not end within %u ms; see journalctl -u mha4rdb-hooks",
+    snprintf(text, sizeof text, "the hooks did not finish within %u ms; see journalctl -u mha4rdb-hooks",
              hooks_settings_time(question->settings, HOOK_BEFORE_SWITCHOVER));
     question_answer(question, text);
 }
@@ -93,13 +93,13 @@ static void on_request(void *context, struct control_request *request, const uin
     Mha__BeforeSwitchoverRequest *asked = mha__before_switchover_request__unpack(NULL, size, data);
 
     if (!may_ask(question, control_request_uid(request)))
-        reply(request, 0, "only the agent may ask here");
+        reply(request, 0, "only the agent may use this socket");
     else if (!asked)
-        reply(request, 0, "the question cannot be read; is mha4rdb-hooks of the agent's version?");
+        reply(request, 0, "the request cannot be read; is mha4rdb-hooks the same version as the agent?");
     else if (!asked->run)
         reply(request, hooks_settings_time(question->settings, HOOK_BEFORE_SWITCHOVER), "");
     else if (question->request)
-        reply(request, 0, "the hooks for another switchover still run");
+        reply(request, 0, "the hooks for another switchover are still running");
     else
         begin(question, request, asked);
     mha__before_switchover_request__free_unpacked(asked, NULL);
@@ -133,7 +133,7 @@ void question_close(struct question *question)
     if (!question)
         return;
     if (question->request)
-        question_answer(question, "mha4rdb-hooks is being stopped; ask again");
+        question_answer(question, "mha4rdb-hooks is being stopped; try again");
     control_free(question->control);
     if (question->deadline)
         event_free(question->deadline);

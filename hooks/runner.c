@@ -37,8 +37,8 @@ static void save(struct runner *runner)
     if (hook_state_write(path, &runner->state))
         repeat_forget(&runner->complaint);
     else if (repeat_is_due(&runner->complaint, clock_now_us(), strerror(errno)))
-        log_error("%s cannot be written: %s; the next start may tell an event again, or not know of one",
-                  path, strerror(errno));
+        log_error("%s cannot be written: %s; the next start may report an event twice, or miss one", path,
+                  strerror(errno));
 }
 
 static void look_soon(struct runner *runner)
@@ -179,7 +179,7 @@ static void run_next(struct runner *runner)
             return;
         }
         if (standing == OVER) {
-            log_notice("%s: over before %s was run", hook_names[hook->on], hook->run);
+            log_notice("%s: ended before %s was run", hook_names[hook->on], hook->run);
             break;
         }
         if (start(runner, hook, &err) != ERR_OK)
@@ -196,7 +196,7 @@ static void run_next(struct runner *runner)
 static void begin_event(struct runner *runner, bool made)
 {
     if (!made) {
-        log_error("no memory for an event; it is tried again");
+        log_error("no memory for an event; will retry");
         hook_event_free(&runner->event);
         return;
     }

@@ -39,22 +39,23 @@ static void read_hook(struct config_file *file, const config_setting_t *group, s
     out->timeout_ms = (unsigned)timeout_ms;
     if (!out->on)
         config_fail(file, setting_of(group, "on"),
-                    "\"%s\" is no event; write \"before_switchover\", \"failover_begun\", \"promoted\", "
+                    "\"%s\" is not an event; write \"before_switchover\", \"failover_begun\", \"promoted\", "
                     "\"demoted\", \"fenced\" or \"failover_failed\"",
                     on);
     else if (!out->style && style[0])
         config_fail(file, setting_of(group, "style"),
-                    "\"%s\" is no style; write \"patroni\", \"keepalived\", \"mha\", \"mha-stop\" or "
-                    "\"mha-report\", or "
-                    "leave it out: the environment tells everything",
+                    "\"%s\" is not a style; write \"patroni\", \"keepalived\", \"mha\", \"mha-stop\" or "
+                    "\"mha-report\", or leave it out: the environment has all the details",
                     style);
     else if (!hook_event_has_words(out->on, out->style))
-        config_fail(file, setting_of(group, "style"),
-                    "the style \"%s\" has no word for \"%s\"; leave it out: the environment tells everything",
-                    style, on);
+        config_fail(
+            file, setting_of(group, "style"),
+            "the style \"%s\" does not support \"%s\"; leave it out: the environment has all the details",
+            style, on);
     else if (out->run[0] != '/')
         config_fail(file, setting_of(group, "run"),
-                    "\"%s\" is no absolute path; write that of a program, without arguments", out->run);
+                    "\"%s\" is not an absolute path; give a program's full path, without arguments",
+                    out->run);
 }
 
 static void read_hooks(struct config_file *file, const config_setting_t *root, struct hooks_settings *out)
@@ -65,9 +66,9 @@ static void read_hooks(struct config_file *file, const config_setting_t *root, s
         const config_setting_t *group = config_setting_get_elem(list, (unsigned)i);
 
         if (!config_setting_is_group(group))
-            config_fail(
-                file, group,
-                "each entry of \"hooks\" is a group; write { on = \"promoted\"; run = \"/path/to/it\"; }");
+            config_fail(file, group,
+                        "each entry of \"hooks\" must be a group; write { on = \"promoted\"; run = "
+                        "\"/path/to/it\"; }");
         else if (out->count == HOOKS_MAX)
             config_fail(file, group, "there are more than %d hooks; let one program call others", HOOKS_MAX);
         else
@@ -75,8 +76,8 @@ static void read_hooks(struct config_file *file, const config_setting_t *root, s
     }
     if (!file->failed && hooks_settings_time(out, HOOK_BEFORE_SWITCHOVER) > HOOKS_BEFORE_MS_MAX)
         config_fail(file, list,
-                    "the hooks for \"before_switchover\" may take %u ms together, and an operator waits for "
-                    "%u at most; make their \"timeout_ms\" shorter",
+                    "the hooks for \"before_switchover\" may take %u ms in total, but the limit is %u; "
+                    "reduce their \"timeout_ms\"",
                     hooks_settings_time(out, HOOK_BEFORE_SWITCHOVER), HOOKS_BEFORE_MS_MAX);
 }
 
@@ -86,7 +87,7 @@ static void read_socket(struct config_file *file, const config_setting_t *root, 
     config_get_string(file, root, key, fallback, out, HOOKS_PATH_BYTES);
     if (!file->failed && (out[0] != '/' || strlen(out) >= sizeof((struct sockaddr_un *)NULL)->sun_path))
         config_fail(file, setting_of(root, key),
-                    "\"%s\" cannot be a socket's name; write the \"%s\" of agent.conf", out, key);
+                    "\"%s\" is not a valid socket path; use the \"%s\" of agent.conf", out, key);
 }
 
 static void read_all(struct config_file *file, struct hooks_settings *out)

@@ -19,19 +19,21 @@ static enum error_code check(const char *path, struct stat *facts, bool *for_all
 
     if (lstat(path, facts) != 0)
         return error_set(err, ERR_IO, "%s: %s%s", path, strerror(errno),
-                         errno == EACCES ? "; move the program to where the user of mha4rdb-hooks may look"
-                                         : "");
+                         errno == EACCES
+                             ? "; move the program to a folder that the user of mha4rdb-hooks can access"
+                             : "");
     if (facts->st_uid != 0)
-        return error_set(err, ERR_REFUSED,
-                         "%s is not root's, so others could change what is run; say: chown -h root '%s'",
-                         path, path);
+        return error_set(
+            err, ERR_REFUSED,
+            "%s is not owned by root, so others could change what is run; run: chown -h root '%s'", path,
+            path);
     if (S_ISLNK(facts->st_mode))
         return ERR_OK;
     if ((facts->st_mode & (S_IWGRP | S_IWOTH)) && !(S_ISDIR(facts->st_mode) && (facts->st_mode & S_ISVTX)))
         return error_set(
             err, ERR_REFUSED,
-            "%s is writable for others than root, who could change what is run; say: chmod go-w '%s'", path,
-            path);
+            "%s is writable by users other than root, who could change what is run; run: chmod go-w '%s'",
+            path, path);
     needed = S_ISDIR(facts->st_mode) ? S_IXOTH : S_IXOTH | S_IROTH;
     *for_all = *for_all && (facts->st_mode & needed) == needed;
     return ERR_OK;
@@ -78,18 +80,19 @@ static enum error_code check_first_line(const char *path, char *line, struct err
     if (strncmp(line + mark, "#!", 2) != 0)
         return ERR_OK;
     if (mark)
-        return error_set(err, ERR_REFUSED, "%s begins with a byte-order mark; say: sed -i '1s/^[^#]*//' '%s'",
+        return error_set(err, ERR_REFUSED, "%s begins with a byte-order mark; run: sed -i '1s/^[^#]*//' '%s'",
                          path, path);
     line[strcspn(line, "\n")] = '\0';
     if (strchr(line, '\r'))
-        return error_set(err, ERR_REFUSED, "%s has the line ends of Windows; say: sed -i 's/\\r$//' '%s'",
-                         path, path);
+        return error_set(err, ERR_REFUSED, "%s has Windows line endings; run: sed -i 's/\\r$//' '%s'", path,
+                         path);
     interpreter += strspn(interpreter, " \t");
     interpreter[strcspn(interpreter, " \t")] = '\0';
     if (interpreter[0] && access(interpreter, X_OK) != 0)
-        return error_set(err, ERR_REFUSED,
-                         "%s is for %s, which cannot be run: %s; install it, or mend the first line", path,
-                         interpreter, strerror(errno));
+        return error_set(
+            err, ERR_REFUSED,
+            "%s needs the interpreter %s, which cannot be run: %s; install it, or correct the first line",
+            path, interpreter, strerror(errno));
     return ERR_OK;
 }
 
@@ -108,8 +111,8 @@ enum error_code trust_program(const char *path, bool *for_all, struct error *err
     if (stat(path, &facts) != 0 || !S_ISREG(facts.st_mode) || access(path, X_OK) != 0 ||
         (fd = open(path, O_RDONLY | O_CLOEXEC)) < 0)
         return error_set(err, ERR_REFUSED,
-                         "%s cannot be executed by this user; say: chmod 755 '%s', or give the group of "
-                         "mha4rdb-hooks the right to read and execute it",
+                         "%s cannot be executed by this user; run: chmod 755 '%s', or give the group of "
+                         "mha4rdb-hooks permission to read and execute it",
                          path, path);
     size = read(fd, line, sizeof line - 1);
     close(fd);

@@ -15,7 +15,7 @@
 #define STEPS_AT_ONCE 16
 
 #define OWN_TROUBLE \
-    "it is this host's own address, and is left alone; name a free one in vipd.conf and agent.conf"
+    "it is this host's own address and is left alone; set an unused one in vipd.conf and agent.conf"
 
 enum error_code address_open(struct address *address, const struct vipd_settings *all, unsigned number,
                              struct netlink *netlink, struct connections *connections,
@@ -29,7 +29,7 @@ enum error_code address_open(struct address *address, const struct vipd_settings
     address->number = number;
     address->connections = connections;
     address->clients = clients;
-    address->removal_reason = "it was there without a lease";
+    address->removal_reason = "it was present without a lease";
     lease_init(&address->lease);
     code = announce_open(&address->announce, settings->address, err);
     if (code == ERR_OK)
@@ -68,11 +68,10 @@ static void warn_about_secondaries(const struct address *address)
         promoted = promoted || value == '1';
     }
     if (!promoted)
-        log_warning(
-            "net.ipv4.conf.%s.promote_secondaries is 0: should %s/%u become the first address of its subnet "
-            "there, its "
-            "removal would take the others along; set it to 1, or give the address the prefix length 32",
-            address->settings->interface, address->settings->text, address->settings->prefix_length);
+        log_warning("net.ipv4.conf.%s.promote_secondaries is 0: if %s/%u becomes the first address of its "
+                    "subnet there, removing it removes the others too; set it to 1, or give the address the "
+                    "prefix length 32",
+                    address->settings->interface, address->settings->text, address->settings->prefix_length);
 }
 
 static void lose_interface(struct address *address, uint64_t now_us)
@@ -123,7 +122,7 @@ void address_set_present(struct address *address, uint64_t now_us, const struct 
     address->own = address->own && there;
     if (index == address->index) {
         if (!there && address->lease.held && address->lease.deadline_us)
-            log_warning("%s was taken away from %s by someone else", address->settings->text,
+            log_warning("%s was removed from %s by another program", address->settings->text,
                         address->settings->interface);
         lease_set_held(&address->lease, now_us, there);
     } else if (there) {
@@ -149,8 +148,8 @@ static void hear_others(struct address *address, uint64_t now_us)
     lease_see_other(&address->lease, now_us);
     if (address->lease.conflict && !known) {
         const uint8_t *mac = address->other_mac;
-        log_error("another host, %02x:%02x:%02x:%02x:%02x:%02x, answers for %s on %s; find it and take the "
-                  "address from it",
+        log_error("another host, %02x:%02x:%02x:%02x:%02x:%02x, answers for %s on %s; find it and remove the "
+                  "address there",
                   mac[0], mac[1], mac[2], mac[3], mac[4], mac[5], address->settings->text,
                   address->settings->interface);
     }
@@ -165,7 +164,7 @@ static void refuse(const struct address *address, enum lease_verdict verdict, ui
         return;
     case LEASE_EPOCH_TOO_LOW:
         snprintf(trouble, ADDRESS_TROUBLE_BYTES,
-                 "refused: epoch %" PRIu64 " is lower than epoch %" PRIu64 ", which was seen", epoch,
+                 "refused: epoch %" PRIu64 " is lower than epoch %" PRIu64 ", which was already seen", epoch,
                  address->lease.epoch);
         break;
     case LEASE_DEADLINE_PASSED:
@@ -196,7 +195,7 @@ void address_lease(struct address *address, uint64_t now_us, uint64_t epoch, uin
     verdict = lease_grant(&address->lease, now_us, epoch, deadline_us);
 
     if (verdict == LEASE_ACCEPTED)
-        address->removal_reason = "its lease has run out";
+        address->removal_reason = "its lease has expired";
     refuse(address, verdict, now_us, epoch, deadline_us, trouble);
 }
 
@@ -212,7 +211,7 @@ void address_release(struct address *address, uint64_t epoch, char trouble[ADDRE
 void address_stop(struct address *address)
 {
     lease_end(&address->lease);
-    address->removal_reason = "vipd stops";
+    address->removal_reason = "vipd is stopping";
 }
 
 bool address_is_gone(const struct address *address)
@@ -258,8 +257,9 @@ static void note_outcome(struct address *address, enum lease_action action, int 
     if (address->failed_action == action || action == LEASE_ADD)
         address->failed_errno = 0;
     if (action == LEASE_REMOVE) {
-        log_notice("%s is removed from %s: %s", settings->text, settings->interface, address->removal_reason);
-        address->removal_reason = "it was there without a lease";
+        log_notice("%s was removed from %s: %s", settings->text, settings->interface,
+                   address->removal_reason);
+        address->removal_reason = "it was present without a lease";
         address->failed_errno = 0;
     }
 }
@@ -289,10 +289,10 @@ static void remove_stray(struct address *address)
     int problem = netlink_address_remove(address->kernel, address->stray_index);
 
     if (problem)
-        log_error("%s is on another interface (number %d) too and cannot be removed there: %s",
+        log_error("%s is also on another interface (number %d) and cannot be removed there: %s",
                   address->settings->text, address->stray_index, strerror(problem));
     else
-        log_notice("%s is removed from another interface (number %d), where it should not be",
+        log_notice("%s was removed from another interface (number %d), where it should not be",
                    address->settings->text, address->stray_index);
     address->stray_index = 0;
 }
@@ -390,7 +390,7 @@ static bool is_about_kernel(enum lease_action action)
 
 static void describe_failure(const struct address *address, struct address_state *out)
 {
-    snprintf(out->trouble, sizeof out->trouble, "the address cannot be %s %s: %s",
+    snprintf(out->trouble, sizeof out->trouble, "the VIP cannot be %s %s: %s",
              name_action(address->failed_action), address->settings->interface,
              strerror(address->failed_errno));
 }
@@ -427,7 +427,7 @@ void address_describe(const struct address *address, struct address_state *out)
         snprintf(out->trouble, sizeof out->trouble, OWN_TROUBLE);
     else if (lease->conflict)
         snprintf(out->trouble, sizeof out->trouble,
-                 "another host, %02x:%02x:%02x:%02x:%02x:%02x, answers for the address on %s",
+                 "another host, %02x:%02x:%02x:%02x:%02x:%02x, answers for the VIP on %s",
                  address->other_mac[0], address->other_mac[1], address->other_mac[2], address->other_mac[3],
                  address->other_mac[4], address->other_mac[5], interface);
     else if (address->failed_errno && is_about_kernel(address->failed_action))
@@ -458,7 +458,7 @@ void address_clean_up(struct address *address)
     bool left = address->lease.held;
 
     if (left)
-        address->removal_reason = "an earlier run left it";
+        address->removal_reason = "an earlier run left it behind";
     else if (address->index && netlink_address_remove(address->kernel, address->index) == 0)
         lease_done(&address->lease, LEASE_REMOVE, started_us, clock_now_us(), true);
     address_run(address, 0);

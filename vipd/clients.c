@@ -189,7 +189,7 @@ static void run_helper(const struct clients *clients, const struct vipd_settings
     helper.raw = socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
     if (helper.raw < 0)
         log_warning(
-            "clients of a host that is gone are not told so: no raw socket: %s; the unit must allow AF_INET",
+            "cannot notify the clients of a lost host: no raw socket: %s; the unit must allow AF_INET",
             strerror(errno));
     privileges_take_precedence();
     if (privileges_drop(settings, &err) == ERR_OK)
@@ -238,9 +238,8 @@ void clients_open(struct clients *clients, const struct vipd_settings *settings)
     clients->helper = ends[0];
     if (problem == 0)
         return;
-    log_warning(
-        "clients that connect while an address is on its way are not refused: %s; they wait for a second",
-        strerror(problem));
+    log_warning("cannot refuse clients that connect while a VIP is moving: %s; they will wait for a second",
+                strerror(problem));
     clients_close(clients);
 }
 
@@ -270,7 +269,7 @@ static void give_order(struct clients *clients, const struct order *order, unsig
 
     if (clients->helper >= 0 && send(clients->helper, order, size, MSG_DONTWAIT | MSG_NOSIGNAL) < 0 &&
         errno == EPIPE) {
-        log_warning("the helper that tells clients is gone; restart vipd to have it back");
+        log_warning("the helper that notifies clients has exited; restart vipd");
         clients_close(clients);
     }
 }
@@ -300,7 +299,7 @@ size_t clients_read(struct clients *clients, unsigned *address, uint8_t out[CLIE
     ssize_t size = clients->helper < 0 ? -1 : recv(clients->helper, &part, sizeof part, MSG_DONTWAIT);
 
     if (size == 0) {
-        log_warning("the helper that tells clients is gone; restart vipd to have it back");
+        log_warning("the helper that notifies clients has exited; restart vipd");
         clients_close(clients);
     }
     if (size <= (ssize_t)offsetof(struct part, clients))

@@ -143,9 +143,9 @@ static bool is_able(void)
         problem = try_to_destroy(channels.destroy);
     close_channels(&channels);
     if (problem)
-        log_warning("the connections to an address that goes cannot be ended: %s; clients of a hung server "
-                    "then wait for their own timeouts; it needs a kernel with CONFIG_INET_DIAG_DESTROY and "
-                    "its module tcp_diag",
+        log_warning("cannot close connections to a VIP that is being removed: %s; clients of a hung server "
+                    "will wait for their own timeouts; this needs a kernel with CONFIG_INET_DIAG_DESTROY and "
+                    "the tcp_diag module",
                     strerror(problem));
     return problem == 0;
 }
@@ -156,10 +156,10 @@ static void log_outcome(struct in_addr address, unsigned ended, int problem)
 
     inet_ntop(AF_INET, &address, text, sizeof text);
     if (ended)
-        log_notice("%s goes: %u connection%s to it %s ended", text, ended, ended == 1 ? "" : "s",
-                   ended == 1 ? "is" : "are");
+        log_notice("removing %s: %u connection%s to it %s closed", text, ended, ended == 1 ? "" : "s",
+                   ended == 1 ? "was" : "were");
     if (problem)
-        log_warning("%s goes, and not all connections to it could be ended: %s; their clients may wait for "
+        log_warning("removing %s: not all connections to it could be closed: %s; their clients may wait for "
                     "their own timeouts",
                     text, problem == ETIME ? "there was no time left" : strerror(problem));
 }
@@ -210,7 +210,7 @@ void connections_open(struct connections *connections, const struct vipd_setting
 
     *connections = (struct connections){.helper = -1};
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0) {
-        log_warning("no socket for the helper that ends connections: %s", strerror(errno));
+        log_warning("no socket for the helper that closes connections: %s", strerror(errno));
         return;
     }
     connections->helper = ends[0];
@@ -220,7 +220,8 @@ void connections_open(struct connections *connections, const struct vipd_setting
         run_helper(ends[1], settings);
     }
     if (child < 0)
-        log_warning("no helper that ends connections: %s; raise the limit of processes", strerror(errno));
+        log_warning("cannot start the helper that closes connections: %s; raise the process limit",
+                    strerror(errno));
     close(ends[1]);
 }
 
@@ -239,7 +240,7 @@ static void read_answers(struct connections *connections)
         size = recv(connections->helper, &connections->answered, sizeof connections->answered, MSG_DONTWAIT);
     } while (size > 0);
     if (size == 0) {
-        log_warning("the helper that ends connections is gone; restart vipd to have it back");
+        log_warning("the helper that closes connections has exited; restart vipd");
         connections_close(connections);
     }
 }
@@ -259,8 +260,8 @@ void connections_end(struct connections *connections, struct in_addr address, ui
         return;
     read_answers(connections);
     if (is_busy(connections))
-        log_warning("the helper that ends connections still waits for one whose server hangs: clients may "
-                    "wait for their own timeouts");
+        log_warning("the helper that closes connections is still blocked on one whose server is hung: "
+                    "clients may wait for their own timeouts");
     if (connections->helper < 0 || is_busy(connections) ||
         send(connections->helper, &question, sizeof question, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
         return;
@@ -274,7 +275,6 @@ void connections_end(struct connections *connections, struct in_addr address, ui
             read_answers(connections);
     }
     if (is_busy(connections))
-        log_warning(
-            "connections are still being ended as their address goes: some clients may wait for their "
-            "own timeouts");
+        log_warning("connections are still being closed as their VIP is removed: some clients may wait for "
+                    "their own timeouts");
 }

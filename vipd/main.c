@@ -50,11 +50,11 @@ static const char usage[] =
     "Usage: mha4rdb-vipd [-c FILE] [-t | -T] [-V] [-h]\n"
     "Holds the virtual IPs named in its configuration while the agent's leases last.\n\n"
     "  -c FILE  read FILE instead of " DEFAULT_CONFIG "\n"
-    "  -t       check the configuration and exit: 0 it is good, 2 it is not\n"
+    "  -t       check the configuration and exit: 0 if it is valid, 2 if not\n"
     "  -T       the same, and print the settings in force, defaults included\n"
     "  -V       print the version and exit\n"
     "  -h       print this and exit\n\n"
-    "SIGTERM removes the addresses and ends. See mha4rdb-vipd(8).\n";
+    "SIGTERM removes the addresses and exits. See mha4rdb-vipd(8).\n";
 
 static void on_link(void *context, const struct netlink_link *link)
 {
@@ -141,14 +141,14 @@ static enum error_code clean_up(struct error *err)
     int problem = look_at_everything();
 
     if (problem)
-        return error_set(err, ERR_IO, "the kernel does not tell its links and addresses: %s",
+        return error_set(err, ERR_IO, "cannot get links and addresses from the kernel: %s",
                          strerror(problem));
     for (unsigned i = 0; i < vipd.settings.address_count; i++) {
         struct address *address = &vipd.addresses[i];
         const char *interface = address->settings->interface;
 
         if (address->index == 0)
-            log_warning("%s: there is no interface %s yet; vipd waits for it", address->settings->text,
+            log_warning("%s: there is no interface %s yet; vipd is waiting for it", address->settings->text,
                         interface);
         address_clean_up(address);
     }
@@ -204,17 +204,16 @@ static void read_events(const struct pollfd *polls)
     uint64_t expirations;
 
     if ((polls[POLL_TIMER].revents & POLLIN) && read(vipd.timer, &expirations, sizeof expirations) < 0)
-        log_debug("the timer was armed anew meanwhile");
+        log_debug("the timer was re-armed in the meantime");
     if (polls[POLL_NETLINK].revents && vipd.look_again_ms < 0)
         netlink_read(vipd.netlink);
     if (vipd.look_again_ms >= 0 && netlink_discard(vipd.netlink)) {
         int problem;
 
-        log_warning("events of the kernel were lost: looking at all links and addresses again");
+        log_warning("kernel events were lost: rereading all links and addresses");
         problem = look_at_everything();
         if (problem)
-            log_error("the kernel does not tell its links and addresses: %s; trying again",
-                      strerror(problem));
+            log_error("cannot get links and addresses from the kernel: %s; retrying", strerror(problem));
         vipd.look_again_ms = problem ? 100 : -1;
     }
 }
@@ -275,7 +274,7 @@ static int stop(void)
         address_close(&vipd.addresses[i]);
     netlink_close(vipd.netlink);
     log_notice("ends%s",
-               held ? ", with an address still there: the kernel removes it at the end of its lifetime" : "");
+               held ? ", with an address still present: the kernel removes it when its lifetime ends" : "");
     return held ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 

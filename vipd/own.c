@@ -88,9 +88,8 @@ enum error_code own_check(const struct vipd_settings *settings, const char *conf
         name_interface(own, interface);
         return error_set(
             err, ERR_INVALID,
-            "%s:%u: %s is this host's own address (%s/%u on %s), and vipd would take it away; give a "
-            "free address, which no host has. If it is none by which this host is reached, remove it "
-            "first: ip address del %s/%u dev %s",
+            "%s:%u: %s is this host's own address (%s/%u on %s), and vipd would remove it; choose an unused "
+            "address. If this host is not reached through it, remove it first: ip address del %s/%u dev %s",
             config, address->line, address->text, address->text, own->prefix_length, interface, address->text,
             own->prefix_length, interface);
     }

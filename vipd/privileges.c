@@ -33,8 +33,8 @@ enum error_code privileges_drop(const struct vipd_settings *settings, struct err
     if (capng_get_caps_process() < 0 || !capng_have_capability(CAPNG_EFFECTIVE, CAP_NET_ADMIN) ||
         !capng_have_capability(CAPNG_EFFECTIVE, CAP_NET_RAW))
         return error_set(err, ERR_REFUSED,
-                         "CAP_NET_ADMIN and CAP_NET_RAW are needed and not there; start vipd as root, or "
-                         "with AmbientCapabilities=CAP_NET_ADMIN CAP_NET_RAW in its unit");
+                         "CAP_NET_ADMIN and CAP_NET_RAW are missing; start vipd as root, or with "
+                         "AmbientCapabilities=CAP_NET_ADMIN CAP_NET_RAW in its unit");
     capng_clear(CAPNG_SELECT_ALL);
     if (capng_updatev(CAPNG_ADD, CAPNG_EFFECTIVE | CAPNG_PERMITTED, CAP_NET_ADMIN, CAP_NET_RAW, -1) < 0)
         return error_set(err, ERR_INTERNAL, "libcap-ng refuses CAP_NET_ADMIN and CAP_NET_RAW; this is a bug");

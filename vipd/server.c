@@ -29,7 +29,7 @@ static bool is_served(const struct sockaddr_un *where)
 static enum error_code fail(struct server *server, const char *what, struct error *err)
 {
     enum error_code code =
-        error_set(err, ERR_IO, "%s: %s: %s; its directory must exist and root may write there", server->path,
+        error_set(err, ERR_IO, "%s: %s: %s; its directory must exist and be writable by root", server->path,
                   what, strerror(errno));
     server_close(server);
     return code;
@@ -53,10 +53,10 @@ enum error_code server_open(struct server *server, const struct vipd_settings *s
     snprintf(server->path, sizeof server->path, "%s", settings->socket);
     if (is_served(&where))
         return error_set(err, ERR_BUSY,
-                         "%s: another mha4rdb-vipd listens there; stop it first, or name another socket",
+                         "%s: another mha4rdb-vipd is listening there; stop it first, or name another socket",
                          server->path);
     if (unlink(where.sun_path) < 0 && errno != ENOENT)
-        return fail(server, "cannot replace what an earlier run left", err);
+        return fail(server, "cannot replace the socket left by an earlier run", err);
     server->listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (server->listener < 0)
         return fail(server, "no socket", err);
@@ -105,7 +105,7 @@ static void complain(struct server *server, const char *what, long who)
     if (server->complaint_us != 0 && now_us < server->complaint_us + COMPLAINT_US)
         return;
     log_warning(
-        "%s: %s (user %ld, %u such events since the last line); only the agent of peer_user may ask here",
+        "%s: %s (user %ld, %u such events since the last line); only the agent of peer_user may connect",
         server->path, what, who, server->complaints);
     server->complaint_us = now_us;
     server->complaints = 0;
@@ -135,7 +135,7 @@ static void accept_one(struct server *server)
     if (fd < 0)
         return; /* gone again */
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) < 0 || peer.uid != server->peer_uid) {
-        complain(server, "a stranger was turned away", (long)peer.uid);
+        complain(server, "an unauthorised connection was refused", (long)peer.uid);
         close(fd);
         return;
     }
@@ -232,12 +232,13 @@ static void receive(struct server *server, struct server_connection *connection)
     if (size < 0 && (errno == EAGAIN || errno == EINTR))
         return;
     if (size <= 0) {
-        log_debug("%s: a connection ended", server->path);
+        log_debug("%s: a connection was closed", server->path);
         close_connection(connection);
         return;
     }
     if (!packet_parse(packet, (size_t)size, &request)) {
-        complain(server, "a packet was no request; its connection is closed", (long)server->peer_uid);
+        complain(server, "a packet was not a valid request; its connection was closed",
+                 (long)server->peer_uid);
         close_connection(connection);
         return;
     }

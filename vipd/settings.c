@@ -25,11 +25,11 @@ static enum error_code check_owner(const char *path, struct error *err)
     if (stat(path, &status) < 0)
         return ERR_OK; /* reading it tells the same with its remedy */
     if (status.st_uid != 0 && status.st_uid != geteuid())
-        return error_set(err, ERR_INVALID, "%s: belongs to user %u; chown root %s", path,
+        return error_set(err, ERR_INVALID, "%s: belongs to user %u; run: chown root %s", path,
                          (unsigned)status.st_uid, path);
     if (status.st_mode & (S_IWGRP | S_IWOTH))
-        return error_set(err, ERR_INVALID, "%s: may be written by others than its owner; chmod go-w %s", path,
-                         path);
+        return error_set(err, ERR_INVALID,
+                         "%s: is writable by users other than its owner; run: chmod go-w %s", path, path);
     return ERR_OK;
 }
 
@@ -95,10 +95,9 @@ static void read_address(struct config_file *file, const config_setting_t *group
     unsigned long prefix;
 
     if (!config_setting_is_group(group)) {
-        config_fail(
-            file, group,
-            "each entry of \"addresses\" is a group; write { address = \"192.0.2.10/24\"; interface = "
-            "\"eth0\"; }");
+        config_fail(file, group,
+                    "each entry of \"addresses\" must be a group; write { address = \"192.0.2.10/24\"; "
+                    "interface = \"eth0\"; }");
         return;
     }
     config_get_string(file, group, "address", NULL, text, sizeof text);
@@ -137,7 +136,7 @@ static void read_address(struct config_file *file, const config_setting_t *group
     inet_ntop(AF_INET, &address->address, address->text, sizeof address->text);
     for (unsigned i = 0; i < out->address_count; i++)
         if (out->addresses[i].address.s_addr == address->address.s_addr) {
-            config_fail(file, at, "%s is there twice; remove one", text);
+            config_fail(file, at, "%s is listed twice; remove one", text);
             return;
         }
     out->address_count++;
@@ -157,7 +156,7 @@ static void read_all(struct config_file *file, struct vipd_settings *out)
         return;
     if (out->socket[0] != '/')
         config_fail(file, setting_of(root, "socket"),
-                    "\"socket\" must be a path from the root; write for example %s", DEFAULT_SOCKET);
+                    "\"socket\" must be an absolute path; write for example %s", DEFAULT_SOCKET);
     if (config_setting_length(list) < 1 || config_setting_length(list) > VIPD_ADDRESSES_MAX) {
         config_fail(file, list, "\"addresses\" has %d entries; it must have 1 to %d",
                     config_setting_length(list), VIPD_ADDRESSES_MAX);

@@ -35,24 +35,21 @@ static enum error_code connect_failed(const char *path, int number, struct error
 {
     switch (number) {
     case ENOENT:
-        return error_set(
-            err, ERR_IO,
-            "%s: there is no such socket: is the agent running? See `systemctl status mha4rdb-agent`, or "
-            "name another socket with -s",
-            path);
+        return error_set(err, ERR_IO,
+                         "%s: no such socket. Is the agent running? See `systemctl status mha4rdb-agent`, or "
+                         "name another socket with -s",
+                         path);
     case ECONNREFUSED:
-        return error_set(
-            err, ERR_IO,
-            "%s: nobody listens on this socket: the agent was stopped or has crashed; see `systemctl "
-            "status mha4rdb-agent` and `journalctl -u mha4rdb-agent`",
-            path);
+        return error_set(err, ERR_IO,
+                         "%s: nothing is listening on this socket: the agent was stopped or has crashed; see "
+                         "`systemctl status mha4rdb-agent` and `journalctl -u mha4rdb-agent`",
+                         path);
     case EACCES:
     case EPERM:
-        return error_set(
-            err, ERR_IO,
-            "%s: permission denied; join the group mha4rdb (`usermod -aG mha4rdb USER`, then log in "
-            "again) or become root",
-            path);
+        return error_set(err, ERR_IO,
+                         "%s: permission denied; join the group mha4rdb (`usermod -aG mha4rdb USER`, then "
+                         "log in again) or run this as root",
+                         path);
     case EAGAIN:
         return error_set(
             err, ERR_TIMEOUT,
@@ -61,7 +58,8 @@ static enum error_code connect_failed(const char *path, int number, struct error
             path);
     case ENOTSOCK:
     case EPROTOTYPE:
-        return error_set(err, ERR_IO, "%s: this is not a control socket; name the agent's with -s", path);
+        return error_set(err, ERR_IO, "%s: this is not a control socket; name the agent's socket with -s",
+                         path);
     default:
         return error_set(err, ERR_IO, "%s: cannot connect: %s; name the agent's control socket with -s", path,
                          strerror(number));
@@ -80,7 +78,7 @@ enum error_code control_client_connect(const char *socket_path, uint32_t timeout
     *out = NULL;
     if (length == 0 || length >= sizeof address.sun_path)
         return error_set(err, ERR_INVALID,
-                         "\"%s\" cannot be a socket's name: give a path of 1 to %zu characters", socket_path,
+                         "\"%s\" is not a valid socket path: give a path of 1 to %zu characters", socket_path,
                          sizeof address.sun_path - 1);
     memcpy(address.sun_path, socket_path, length + 1);
     connection = calloc(1, sizeof *connection);
@@ -91,7 +89,7 @@ enum error_code control_client_connect(const char *socket_path, uint32_t timeout
     if (connection->fd < 0) {
         result = errno;
         free(connection);
-        return error_set(err, ERR_IO, "cannot make a socket: %s", strerror(result));
+        return error_set(err, ERR_IO, "cannot create a socket: %s", strerror(result));
     }
     do {
         /* unix(7) sockets wait in connect for room in the listener's queue, for as long as SO_SNDTIMEO says.
@@ -129,24 +127,22 @@ static enum error_code wait_for(const struct control_client *connection, short e
         if (count > 0)
             return ERR_OK;
         if (count == 0 && ms == 0)
-            return error_set(
-                err, ERR_TIMEOUT,
-                "%s: no answer in time: the agent hangs or the request takes longer; see `systemctl status "
-                "mha4rdb-agent`, or wait longer with --timeout",
-                connection->path);
+            return error_set(err, ERR_TIMEOUT,
+                             "%s: timeout: the agent is hung or the request needs more time; see `systemctl "
+                             "status mha4rdb-agent`, or wait longer with --timeout",
+                             connection->path);
         if (count < 0 && errno != EINTR)
-            return error_set(err, ERR_IO, "%s: cannot wait for the answer: %s", connection->path,
+            return error_set(err, ERR_IO, "%s: cannot wait for the response: %s", connection->path,
                              strerror(errno));
     }
 }
 
 static enum error_code broken(const struct control_client *connection, const char *why, struct error *err)
 {
-    return error_set(
-        err, ERR_IO,
-        "%s: the connection ended before the answer (%s): the agent was stopped or refused the request; "
-        "see `journalctl -u mha4rdb-agent`",
-        connection->path, why);
+    return error_set(err, ERR_IO,
+                     "%s: the connection closed without a response (%s): the agent was stopped or refused "
+                     "the request; see `journalctl -u mha4rdb-agent`",
+                     connection->path, why);
 }
 
 static enum error_code send_all(const struct control_client *connection, const uint8_t *data, size_t size,
@@ -198,7 +194,7 @@ static enum error_code send_request(const struct control_client *connection,
     uint8_t *frame;
 
     if (size == 0 || size > CONTROL_FRAME_BYTES_MAX)
-        return error_set(err, ERR_INVALID, "a request of %zu bytes cannot be sent; it must have 1 to %d",
+        return error_set(err, ERR_INVALID, "cannot send a request of %zu bytes: the size must be 1 to %d",
                          size, CONTROL_FRAME_BYTES_MAX);
     frame = malloc(LENGTH_BYTES + size);
     if (!frame)
@@ -226,8 +222,8 @@ static enum error_code receive_reply(const struct control_client *connection, ui
     /* An empty frame is an empty message: done, nothing to say. */
     if (size > CONTROL_FRAME_BYTES_MAX)
         return error_set(err, ERR_INVALID,
-                         "%s: the answer claims %zu bytes, more than %d: this is not a control socket "
-                         "of mha4rdb; name the agent's with -s",
+                         "%s: the response claims %zu bytes, more than %d: this is not an mha4rdb control "
+                         "socket; name the agent's socket with -s",
                          connection->path, size, CONTROL_FRAME_BYTES_MAX);
     data = malloc(size ? size : 1);
     if (!data)
@@ -236,11 +232,10 @@ static enum error_code receive_reply(const struct control_client *connection, ui
     if (code == ERR_OK) {
         *reply = mha__control_reply__unpack(NULL, size, data);
         if (!*reply)
-            code =
-                error_set(err, ERR_INVALID,
-                          "%s: the answer is not one of mha4rdb's: is the agent of another version (`mhactl "
-                          "version`), or the socket another program's?",
-                          connection->path);
+            code = error_set(err, ERR_INVALID,
+                             "%s: the response is not from mha4rdb: is the agent a different version "
+                             "(`mhactl version`), or is this another program's socket?",
+                             connection->path);
     }
     free(data);
     return code;

@@ -11,37 +11,37 @@
 
 const struct ctl_verb ctl_verbs[] = {
     {"setup", "--cluster NAME --vip ADDRESS [--node NAME] [--interface NAME] [--dry-run]",
-     "make this host the first of a cluster", ctl_setup},
+     "start a new cluster on this host", ctl_setup},
     {"leave", "[--dry-run] [--removed]", "take this host out of its cluster", ctl_leave},
     {"status", "[--cluster NAME] [--confirmed] [--redundant] [--watch]", "show the state of the cluster",
      ctl_status},
     {"switchover", "[--to|--candidate NODE] [--timeout MS] [--check] [--force]",
-     "move the primary, losing nothing", ctl_switchover},
+     "move the primary without losing data", ctl_switchover},
     {"failover", "--to|--candidate NODE --accept-data-loss [--old-primary-is-off] [--yes|--force]",
-     "make NODE the primary though it may lack writes", ctl_failover},
-    {"pause", "[--length MS]", "no failover while programs are restarted", ctl_pause},
+     "promote NODE even though it may lack writes", ctl_failover},
+    {"pause", "[--length MS]", "suspend failover while programs are restarted", ctl_pause},
     {"resume", "", "end the pause", ctl_resume},
-    {"maintenance", "NODE on | off", "keep NODE out while its host is worked on", ctl_maintenance},
+    {"maintenance", "NODE on | off", "take NODE out of service while you work on its host", ctl_maintenance},
     {"config", "[show] | set NAME=VALUE... [--accept-data-loss] | unset NAME...",
-     "the settings that can be changed while the cluster runs", ctl_config},
-    {"check", "", "what stands in the way, on all nodes", ctl_check},
+     "show or change the settings of the running cluster", ctl_config},
+    {"check", "", "check all nodes for problems", ctl_check},
     {"init", "--primary NODE [--discard-others]", "choose the first primary", ctl_init},
     {"rebuild", "--node NODE [--donor NODE] [--rate MB] [--watch] [--cancel] [--force]",
      "rebuild NODE's database", ctl_rebuild},
     {"reinit", "NODE", "the same as rebuild --node NODE", ctl_reinit},
-    {"history", "", "the changes of primary and how long they took", ctl_history},
+    {"history", "", "list the changes of primary and how long they took", ctl_history},
     {"member", "list [--cluster NAME] | add NODE | remove NODE [--drain] | replace NODE [--drain] | save",
-     "the members, and changing them", ctl_member},
-    {"list", "", "the members, as member list", ctl_list},
-    {"invite", "[--arbiter]", "a code with which one new host may join", ctl_invite},
+     "list or change the members", ctl_member},
+    {"list", "", "the same as member list", ctl_list},
+    {"invite", "[--arbiter]", "create a code that lets one new host join", ctl_invite},
     {"join", "HOST --code CODE [--arbiter] [--node NAME] [--address ADDRESS] [--interface NAME] [--dry-run]",
-     "make this host a member of the cluster of HOST", ctl_join},
+     "add this host to the cluster of HOST", ctl_join},
     {"key",
      "generate [--client] [-o FILE] | derive --role ROLE --name NAME [--cluster NAME] [--from FILE] | "
      "status | rotate | add [FILE] [--force] | finish [--force] | cancel [--force]",
-     "make a cluster's key or a person's; replace the cluster's", ctl_key},
-    {"completion", "bash | zsh | fish", "what a shell needs to complete all this", ctl_completion},
-    {"version", "", "the versions of mhactl and the agent", ctl_version},
+     "create a cluster key or a personal key; rotate the cluster key", ctl_key},
+    {"completion", "bash | zsh | fish", "print a shell completion script", ctl_completion},
+    {"version", "", "show the versions of mhactl and the agent", ctl_version},
     {0},
 };
 
@@ -65,7 +65,7 @@ bool ctl_read_ms(struct ctl *ctl, const char *option, const char *text, uint32_t
 bool ctl_read_output(struct ctl *ctl, const char *text)
 {
     if (strcmp(text, "table") != 0 && strcmp(text, "json") != 0) {
-        fprintf(ctl->err, "mhactl: -o %s: the output is \"table\" or \"json\"\n", text);
+        fprintf(ctl->err, "mhactl: -o %s: the output format must be \"table\" or \"json\"\n", text);
         return false;
     }
     ctl->json = text[0] == 'j';
@@ -144,7 +144,7 @@ bool ctl_read_options(struct ctl *ctl, int argc, char **argv, const struct ctl_o
             *option->value = value;
     }
     if (ctl->local && ctl->endpoints) {
-        fprintf(ctl->err, "mhactl %s: this is about the host where it is typed; leave --endpoints out\n",
+        fprintf(ctl->err, "mhactl %s: this command works only on the local host; omit --endpoints\n",
                 argv[0]);
         return false;
     }
@@ -236,9 +236,8 @@ enum ctl_exit ctl_ask_whole(struct ctl *ctl, const Mha__ControlRequest *request,
     if (ctl->reason)
         signed_request.reason = (char *)ctl->reason;
     if (asks_others(ctl) && !ctl->key) {
-        fprintf(ctl->err,
-                "mhactl: another machine wants a key: --key FILE, or MHACTL_KEY; `mhactl key derive` "
-                "on a database host makes one\n");
+        fprintf(ctl->err, "mhactl: remote access needs a key: --key FILE, or MHACTL_KEY; to create one, run "
+                          "`mhactl key derive` on a database host\n");
         return CTL_USAGE;
     }
     code = asks_others(ctl)
@@ -302,17 +301,17 @@ enum ctl_exit ctl_ask_status(struct ctl *ctl, const char *cluster, bool confirme
     request.status = &status;
     result = ctl_ask(ctl, &request, CTL_TIMEOUT_MS, reply);
     if (result == CTL_OK && !(*reply)->status) {
-        fprintf(
-            ctl->err,
-            "mhactl: %s: the answer has no status: is the agent of another version? See `mhactl version`\n",
-            ctl->socket);
+        fprintf(ctl->err,
+                "mhactl: %s: the response has no status: is the agent a different version? See `mhactl "
+                "version`\n",
+                ctl->socket);
         control_client_reply_free(*reply);
         *reply = NULL;
         return CTL_UNREACHABLE;
     }
     /* An agent has one cluster, and tells of that whatever it is asked for. */
     if (result == CTL_OK && cluster[0] && strcmp((*reply)->status->cluster, cluster) != 0) {
-        fprintf(ctl->err, "mhactl: there is no cluster \"%s\" here; there is \"%s\"\n", cluster,
+        fprintf(ctl->err, "mhactl: there is no cluster \"%s\" here, only \"%s\"\n", cluster,
                 (*reply)->status->cluster);
         control_client_reply_free(*reply);
         *reply = NULL;
@@ -343,7 +342,7 @@ enum ctl_exit ctl_print_json(struct ctl *ctl, json_t *json)
     json_decref(json);
     if (result != 0) {
         fprintf(ctl->err,
-                "mhactl: the answer cannot be written as JSON: out of memory, or it holds invalid text\n");
+                "mhactl: cannot write the response as JSON: out of memory, or it contains invalid text\n");
         return CTL_REFUSED;
     }
     fputc('\n', ctl->out);

@@ -47,9 +47,11 @@ void check_print(const struct ctl *ctl, const Mha__ControlReply *reply)
         fatal += reply->findings[i]->fatal;
     check_print_findings(ctl, reply);
     if (reply->n_findings == 0)
-        fprintf(ctl->out, "%s\n", reply->message[0] ? reply->message : "Nothing stands in the way.");
+        fprintf(ctl->out, "%s\n", reply->message[0] ? reply->message : "No problems found.");
     else if (fatal > 0)
-        fprintf(ctl->out, "\n%zu of %zu findings %s fatal: without a remedy the promise does not hold.\n",
+        fprintf(ctl->out,
+                "\n"
+                "%zu of %zu findings %s fatal: until corrected, a failover can fail or lose writes.\n",
                 fatal, reply->n_findings, fatal == 1 ? "is" : "are");
     else
         fprintf(ctl->out, "\n%zu finding%s, none fatal.\n", reply->n_findings,

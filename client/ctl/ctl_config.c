@@ -40,7 +40,7 @@ static enum ctl_exit show(struct ctl *ctl, int argc, char **argv)
     if (reply->status->n_settings == 0) {
         fprintf(ctl->err, "mhactl config: %s\n",
                 status_is_arbiters(reply->status) ? "an arbiter has no such settings; ask a database host"
-                                                  : "the agent is of an older version; restart it");
+                                                  : "the agent is running an older version; restart it");
         result = CTL_REFUSED;
     } else if (ctl->json) {
         result = ctl_print_json(ctl, settings_to_json(reply->status));
@@ -91,9 +91,9 @@ static enum ctl_exit change(struct ctl *ctl, int argc, char **argv)
         used = read_change(argv + at, argc - at, one);
     }
     if (config.n_changes == 0 || used == 0) {
-        fprintf(ctl->err, "mhactl config: write `mhactl config %s`%s; `mhactl config` lists the names\n",
+        fprintf(ctl->err, "mhactl config: use `mhactl config %s`%s; `mhactl config` lists the names\n",
                 unset ? "unset NAME" : "set NAME=VALUE",
-                used > 0 && at < argc ? ", and the options last" : "");
+                used > 0 && at < argc ? ", with the options last" : "");
         return CTL_USAGE;
     }
     argv[at - 1] = (char *)"config";

@@ -43,42 +43,44 @@ void failover_explain(const struct ctl *ctl, const Mha__StatusReply *status, con
         return;
     }
     if (target == primary) {
-        fprintf(ctl->err, "%s is the primary already.\n", to);
+        fprintf(ctl->err, "%s is already the primary.\n", to);
         return;
     }
     if (in_sync_set(status, target) && target->promotable) {
         fprintf(ctl->err,
-                "%s is in the sync set and holds every acknowledged write: nothing need be risked. ", to);
+                "%s is in the sync set and has every acknowledged write: there is no need to risk data. ",
+                to);
         if (status->leader[0])
             fprintf(ctl->err, "Use `mhactl switchover --to %s`.\n", to);
         else
-            fprintf(ctl->err, "It can take over by itself once a majority of the members is there.\n");
+            fprintf(ctl->err,
+                    "It can take over automatically once a majority of the members is reachable.\n");
         return;
     }
     fprintf(ctl->err,
-            "A failover by hand to %s may lose acknowledged writes: those that %s has not received are gone "
-            "from the "
-            "cluster for good, and a node that has them must then be cut back or rebuilt.\n",
+            "A manual failover to %s may lose acknowledged writes: those that %s has not received are lost "
+            "to the cluster for good, and any node that has them must then be rewound or rebuilt.\n",
             to, to);
     if (!in_sync_set(status, target))
         fprintf(ctl->err, "- %s is not in the sync set: commits were acknowledged without it.\n", to);
     if (target->waiting_for[0])
-        fprintf(ctl->err, "- %s is not promoted by itself: %s.\n", to, target->waiting_for);
+        fprintf(ctl->err, "- %s is not promoted automatically: %s.\n", to, target->waiting_for);
     if (lacks[0])
         fprintf(ctl->err, "%s%s", lacks, lacks[strlen(lacks) - 1] == '\n' ? "" : "\n");
     else
         print_positions(ctl, target, primary);
     if (is_unheard(primary))
-        fprintf(ctl->err,
-                "- %s is not heard from, so its fence cannot be confirmed. If you know that it is powered "
-                "off, add "
-                "--old-primary-is-off; if it still runs, clients may be reading and writing there.\n",
-                primary->name);
-    fprintf(ctl->err, "Bringing %s back is better where it can be done.\n",
-            primary ? primary->name : "the last primary");
+        fprintf(
+            ctl->err,
+            "- %s is unreachable, so its fence cannot be confirmed. If you know that it is powered off, add "
+            "--old-primary-is-off; if it is still running, clients may be reading and writing there.\n",
+            primary->name);
+    fprintf(ctl->err, "If possible, bring %s back instead.\n", primary ? primary->name : "the last primary");
     if (!accepted)
-        fprintf(ctl->err, "To go on all the same:\n  mhactl failover --to %s --accept-data-loss%s\n", to,
-                is_unheard(primary) ? " [--old-primary-is-off]" : "");
+        fprintf(ctl->err,
+                "To continue anyway, run:\n"
+                "  mhactl failover --to %s --accept-data-loss%s\n",
+                to, is_unheard(primary) ? " [--old-primary-is-off]" : "");
 }
 
 static void fill_request(Mha__ControlRequest *request, Mha__FailoverRequest *failover)
@@ -108,11 +110,10 @@ static enum ctl_exit explain(struct ctl *ctl, const Mha__FailoverRequest *asked)
         result = CTL_UNREACHABLE;
     }
     if (result == CTL_REFUSED)
-        fprintf(ctl->err, "mhactl failover: it is refused now: %s\n",
-                leaderless
-                    ? "a majority of the members has to decide it, and is not there; see mhactl status "
-                      "for who is missing"
-                    : answer->error);
+        fprintf(ctl->err, "mhactl failover: currently refused: %s\n",
+                leaderless ? "this needs a majority of the members, and there is none; mhactl status shows "
+                             "which are missing"
+                           : answer->error);
     control_client_reply_free(answer);
     return result;
 }
@@ -122,8 +123,8 @@ bool failover_confirm(struct ctl *ctl, const char *to)
     char line[256] = "";
 
     if (!ctl->terminal) {
-        fprintf(ctl->err,
-                "mhactl failover: nobody can be asked here, so nothing was done; a script says --yes\n");
+        fprintf(ctl->err, "mhactl failover: cannot ask for confirmation here, so nothing was done; in a "
+                          "script, add --yes\n");
         return false;
     }
     fprintf(ctl->err, "\nType the name of the node, %s, to make it the primary: ", to);
@@ -165,7 +166,7 @@ enum ctl_exit ctl_failover(struct ctl *ctl, int argc, char **argv)
     failover.old_primary_is_off = off;
     result = explain(ctl, &failover);
     if (!accepted)
-        fprintf(ctl->err, "mhactl failover: nothing was done: it goes nowhere without --accept-data-loss\n");
+        fprintf(ctl->err, "mhactl failover: nothing was done: --accept-data-loss is required\n");
     if (result != CTL_OK || !accepted)
         return result == CTL_OK ? CTL_REFUSED : result;
     if (!yes && !failover_confirm(ctl, to))

@@ -49,7 +49,8 @@ void history_print(const struct ctl *ctl, const Mha__StatusReply *status)
         table_set(&table, 14, CTL_PLAIN, "%s", change->reason);
     }
     table_print(&table, ctl);
-    fprintf(ctl->out, "\nDurations in milliseconds, \"-\": not known; the newest change is the last one.\n");
+    fprintf(ctl->out, "\n"
+                      "Durations are in milliseconds (\"-\": unknown); the newest change is last.\n");
 }
 
 enum ctl_exit ctl_history(struct ctl *ctl, int argc, char **argv)

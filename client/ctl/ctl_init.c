@@ -12,7 +12,7 @@ enum ctl_exit ctl_init(struct ctl *ctl, int argc, char **argv)
     if (!ctl_read_options(ctl, argc, argv, options))
         return CTL_USAGE;
     if (primary[0] == '\0') {
-        fprintf(ctl->err, "mhactl init: name the node whose data is the cluster's: --primary NODE\n");
+        fprintf(ctl->err, "mhactl init: name the node whose data the cluster starts from: --primary NODE\n");
         return CTL_USAGE;
     }
     init.primary = (char *)primary;

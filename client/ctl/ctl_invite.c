@@ -17,7 +17,7 @@ enum ctl_exit invitation_ask(struct ctl *ctl, bool arbiter, char command[INVITE_
         return result;
     if (!(*reply)->invitation) {
         fprintf(ctl->err,
-                "mhactl: the agent makes no codes: is it of another version? See `mhactl version`\n");
+                "mhactl: the agent returned no code: is it a different version? See `mhactl version`\n");
         control_client_reply_free(*reply);
         *reply = NULL;
         return CTL_REFUSED;
@@ -54,7 +54,7 @@ enum ctl_exit invitation_print_missing(struct ctl *ctl, const Mha__StatusReply *
             data++;
     if (data >= 2 && (arbiters || data > 2))
         return CTL_OK;
-    fprintf(ctl->out, "Nothing fails over yet. Within 15 minutes, as root:\n\n");
+    fprintf(ctl->out, "Failover is not possible yet. Within 15 minutes, run as root:\n\n");
     if (data < 2)
         result = print_missing(ctl, false);
     if (result == CTL_OK && !arbiters)

@@ -122,10 +122,9 @@ static enum ctl_exit get_settings(struct joining *joining)
         fprintf(joining->ctl->err, "mhactl join: %s: %s\n", joining->door.address, reply->error);
         result = CTL_REFUSED;
     } else if (!fill_wish(joining, reply)) {
-        fprintf(
-            joining->ctl->err,
-            "mhactl join: the settings of %s do not fit in here; set this host up by hand, see mha4rdb(7)\n",
-            joining->door.address);
+        fprintf(joining->ctl->err,
+                "mhactl join: the settings of %s are too large; set this host up by hand, see mha4rdb(7)\n",
+                joining->door.address);
         result = CTL_REFUSED;
     }
     mha__join_reply__free_unpacked(reply, NULL);
@@ -187,11 +186,10 @@ static enum ctl_exit enter(struct joining *joining)
         if (member)
             return CTL_OK;
         if (!again || clock_now_us() >= deadline_us) {
-            fprintf(
-                joining->ctl->err,
-                "mhactl join: this host is set up and runs, but is not let in: %s. The same command tries "
-                "again\n",
-                err.text);
+            fprintf(joining->ctl->err,
+                    "mhactl join: this host is set up and running, but was not admitted: %s. Run the same "
+                    "command to retry\n",
+                    err.text);
             return CTL_REFUSED;
         }
         wait_a_moment();
@@ -230,7 +228,7 @@ enum join_progress join_progress(const Mha__StatusReply *status, char *text, siz
     bool waits_for_third = node && !node->voter && status->n_nodes == 2;
 
     if (!status->formed || !node || status->removed[0] || !status->leader[0]) {
-        snprintf(text, size, "%s waits for the members", status->self);
+        snprintf(text, size, "%s is waiting for the members", status->self);
         return JOIN_GOES_ON;
     }
     if (node->kind == MHA__MEMBER_KIND__MEMBER_ARBITER) {
@@ -238,7 +236,7 @@ enum join_progress join_progress(const Mha__StatusReply *status, char *text, siz
         snprintf(text, size, "%s %s", status->self,
                  votes             ? "votes"
                  : waits_for_third ? "is a member"
-                                   : "is a member, and catches up");
+                                   : "is a member and is catching up");
         return waits_for_third || votes ? JOIN_DONE : JOIN_GOES_ON;
     }
     rebuild_describe(node, text, size);
@@ -248,22 +246,22 @@ enum join_progress join_progress(const Mha__StatusReply *status, char *text, siz
         snprintf(text, size, "%s votes, and its server %s", status->self,
                  status_primary(status) == node ? "is the primary"
                  : node->in_sync                ? "is in sync"
-                                                : "stands by");
+                                                : "is a standby");
         return JOIN_DONE;
     }
     /* Not as it did before it came: by its agent's word. */
     if (waits_for_third && db && db->source_epoch && db->receiving && db->applying) {
-        snprintf(text, size, "%s is a member, and its server replicates", status->self);
+        snprintf(text, size, "%s is a member, and its server is replicating", status->self);
         return JOIN_DONE;
     }
     if (wants_copy(status, db)) {
-        snprintf(text, size, "the server of %s gets a copy of the primary's data", status->self);
+        snprintf(text, size, "the server of %s is receiving a copy of the primary's data", status->self);
         return JOIN_WANTS_COPY;
     }
     snprintf(text, size, "%s: %s", status->self,
              node->waiting_for[0] ? node->waiting_for
              : node->health[0]    ? node->health
-                                  : "its server does not replicate yet");
+                                  : "its server is not replicating yet");
     return JOIN_GOES_ON;
 }
 
@@ -369,7 +367,8 @@ static enum ctl_exit wait_until_done(struct ctl *ctl, const char *cluster, bool 
         }
         control_client_reply_free(reply);
         if (late && progress != JOIN_DONE) {
-            fprintf(ctl->err, "mhactl join: this host is a member, and not ready yet; see mhactl status\n");
+            fprintf(ctl->err,
+                    "mhactl join: this host is a member, but is not ready yet; see mhactl status\n");
             return CTL_REFUSED;
         }
         if (progress != JOIN_DONE)
@@ -401,7 +400,7 @@ static bool read_arguments(struct joining *joining, int argc, char **argv)
 
     if (argc < 2 || argv[1][0] == '-') {
         fprintf(ctl->err,
-                "mhactl join: name the host that made the code first: mhactl join HOST --code CODE\n");
+                "mhactl join: first name the host that created the code: mhactl join HOST --code CODE\n");
         return false;
     }
     joining->host = argv[1];
@@ -414,7 +413,7 @@ static bool read_arguments(struct joining *joining, int argc, char **argv)
     }
     fprintf(
         ctl->err,
-        "mhactl join: --code is missing; `mhactl invite%s` on %s makes one, and prints the whole command\n",
+        "mhactl join: --code is missing; `mhactl invite%s` on %s creates one and prints the whole command\n",
         joining->arbiter ? " --arbiter" : "", joining->host);
     return false;
 }

@@ -20,7 +20,7 @@ enum error_code key_random(uint8_t key[NET_KEY_BYTES], struct error *err)
     /* getrandom(2): up to 256 bytes are never cut short once the kernel's pool is ready, and it waits for
      * that. */
     if (getrandom(key, NET_KEY_BYTES, 0) != NET_KEY_BYTES)
-        return error_set(err, ERR_IO, "the kernel gives no random bytes: %s", strerror(errno));
+        return error_set(err, ERR_IO, "cannot get random bytes from the kernel: %s", strerror(errno));
     return ERR_OK;
 }
 
@@ -66,15 +66,14 @@ enum error_code key_write_for(const char *path, const char *text, unsigned mode,
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
     if (fd < 0 && errno == EEXIST)
-        return error_set(
-            err, ERR_REFUSED,
-            "%s: exists already and is not overwritten: members with the old key would be cut off; "
-            "remove it first if that is meant",
-            path);
+        return error_set(err, ERR_REFUSED,
+                         "%s: already exists and was not overwritten: members with the old key would be cut "
+                         "off; to replace it, remove it first",
+                         path);
     if (fd < 0)
         return error_set(
             err, ERR_IO,
-            "%s: cannot be made: %s; name a file in a folder that exists and that you may write to", path,
+            "%s: cannot be created: %s; name a file in a folder that exists and that you may write to", path,
             strerror(errno));
     give_to_group(fd, group);
     errno = 0;
@@ -86,7 +85,7 @@ enum error_code key_write_for(const char *path, const char *text, unsigned mode,
     close(fd);
     unlink(path);
     return error_set(err, ERR_IO,
-                     "%s: cannot be written: %s; make room there, or name a file on another disk", path,
+                     "%s: cannot be written: %s; free some space there, or name a file on another disk", path,
                      strerror(number));
 }
 
@@ -106,11 +105,10 @@ static enum ctl_exit generate(struct ctl *ctl, const char *path, bool client)
         return CTL_USAGE;
     }
     if (path)
-        fprintf(
-            ctl->err,
-            "%s: written, mode 0640. Copy it to every %s of the cluster; group %s must be able to read it, "
-            "nobody else.\n",
-            path, client ? "database host" : "member", group);
+        fprintf(ctl->err,
+                "%s: written, mode 0640. Copy it to every %s of the cluster; group %s must be able to read "
+                "it, but no one else.\n",
+                path, client ? "database host" : "member", group);
     else
         fputs(text, ctl->out);
     explicit_bzero(text, sizeof text);
@@ -127,9 +125,9 @@ static bool find_cluster(struct ctl *ctl, const char *given, char *cluster)
     snprintf(cluster, NET_CLUSTER_BYTES, "%s", given ? given : reply ? reply->status->cluster : "");
     control_client_reply_free(reply);
     if (!cluster[0])
-        fprintf(ctl->err,
-                "mhactl key derive: no agent runs here that could say whose key it is; add --cluster "
-                "NAME\n");
+        fprintf(
+            ctl->err,
+            "mhactl key derive: no agent is running here to supply the cluster's name; add --cluster NAME\n");
     return cluster[0] != '\0';
 }
 
@@ -144,14 +142,13 @@ static enum ctl_exit derive(struct ctl *ctl, const char *path, const char *clien
 
     if (!role ||
         (strcmp(role, "observer") != 0 && strcmp(role, "operator") != 0 && strcmp(role, "admin") != 0)) {
-        fprintf(ctl->err,
-                "mhactl key derive: say what its owner may do: --role observer, operator or admin\n");
+        fprintf(ctl->err, "mhactl key derive: give the key's role: --role observer, operator or admin\n");
         return CTL_USAGE;
     }
     if (!name || !client_name_is_good(name)) {
         fprintf(ctl->err,
-                "mhactl key derive: say whose key it is: --name NAME, with up to %d letters, digits "
-                "and any of \"._@-\"\n",
+                "mhactl key derive: name the key's owner: --name NAME, with up to %d letters, digits and any "
+                "of \"._@-\"\n",
                 CLIENT_NAME_BYTES - 1);
         return CTL_USAGE;
     }
@@ -194,14 +191,16 @@ enum ctl_exit ctl_key(struct ctl *ctl, int argc, char **argv)
     if (argc >= 2 && ctl_key_is_rotation(argv[1]))
         return ctl_key_rotation(ctl, argc - 1, argv + 1);
     if (argc < 2 || (!derives && strcmp(argv[1], "generate") != 0)) {
-        fprintf(ctl->err, "mhactl key: say what: `mhactl key generate` makes a cluster's key, `mhactl key "
-                          "derive` a person's, and `mhactl key rotate` begins to replace the cluster's\n");
+        fprintf(ctl->err,
+                "mhactl key: name an action: `mhactl key generate` creates a cluster key, `mhactl key "
+                "derive` creates a personal key, and `mhactl key rotate` starts replacing the cluster key\n");
         return CTL_USAGE;
     }
     if (!ctl_read_options(ctl, argc - 1, argv + 1, options))
         return CTL_USAGE;
     if (derives ? client : role || name || cluster || client_key) {
-        fprintf(ctl->err, "mhactl key: --client goes with generate, and the others with derive\n");
+        fprintf(ctl->err,
+                "mhactl key: --client is only for generate, and the other options only for derive\n");
         return CTL_USAGE;
     }
     return derives ? derive(ctl, path, client_key, cluster, role, name) : generate(ctl, path, client);

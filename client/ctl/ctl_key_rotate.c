@@ -43,7 +43,7 @@ static enum ctl_exit ask(const struct rotation *rotation, bool reload, Mha__Cont
     result = ctl_ask(rotation->ctl, &request, CTL_TIMEOUT_MS, reply);
     if (result != CTL_OK || ((*reply)->keys && key_state_self((*reply)->keys)))
         return result;
-    fprintf(rotation->ctl->err, "mhactl: the answer names no keys; see `mhactl version`\n");
+    fprintf(rotation->ctl->err, "mhactl: the response lists no keys; see `mhactl version`\n");
     control_client_reply_free(*reply);
     *reply = NULL;
     return CTL_UNREACHABLE;
@@ -57,22 +57,20 @@ static enum error_code read_files(struct rotation *rotation)
 
     rotation->key_file = state->key_file;
     if (state->shared_with[0])
-        return error_set(
-            &rotation->err, ERR_REFUSED,
-            "%s is the key file of cluster \"%s\" as well, whose members would be cut off; give each "
-            "cluster a copy of its own in arbiter.conf, and restart the arbiter",
-            state->key_file, state->shared_with);
+        return error_set(&rotation->err, ERR_REFUSED,
+                         "%s is also the key file of cluster \"%s\", whose members would be cut off; give "
+                         "each cluster its own copy in arbiter.conf, and restart the arbiter",
+                         state->key_file, state->shared_with);
     snprintf(rotation->next_file, sizeof rotation->next_file, "%s" KEYRING_NEXT_SUFFIX, state->key_file);
     code = keyring_read(state->key_file, &rotation->files, &rotation->err);
     if (rotation->files.count == 0)
         return code;
     rotation->next_unreadable = code != ERR_OK;
     if (!key_state_member_has(key_state_self(state), key_fingerprint(rotation->files.keys[0])))
-        return error_set(
-            &rotation->err, ERR_REFUSED,
-            "%s does not hold the key that the program here runs with; put the old file back, or "
-            "restart the program if the file is right",
-            state->key_file);
+        return error_set(&rotation->err, ERR_REFUSED,
+                         "%s does not contain the key that the running program uses; restore the old file, "
+                         "or restart the program if the file is right",
+                         state->key_file);
     return ERR_OK;
 }
 
@@ -118,7 +116,7 @@ static enum error_code write_next(struct rotation *rotation, const uint8_t key[N
     code = key_write_for(draft, text, model.st_mode & 0770, NULL, &rotation->err);
     explicit_bzero(text, sizeof text);
     if (code == ERR_OK && lchown(draft, model.st_uid, model.st_gid) != 0)
-        code = error_set(&rotation->err, ERR_IO, "%s cannot be given the owner of %s: %s; do this as root",
+        code = error_set(&rotation->err, ERR_IO, "%s cannot be given the owner of %s: %s; run this as root",
                          rotation->next_file, rotation->key_file, strerror(errno));
     if (code == ERR_OK)
         code = put_in_place(rotation, draft, rotation->next_file);
@@ -151,8 +149,8 @@ static enum error_code take_next(struct rotation *rotation, const uint8_t key[NE
     if (keyring_find(files, key_fingerprint(key)) == 0)
         return error_set(
             &rotation->err, ERR_REFUSED,
-            "that is the key in force here; the new one is in the file that ends in " KEYRING_NEXT_SUFFIX
-            ", on the host where `mhactl key rotate` made it");
+            "that key is already in use here; the new one is in the file ending in " KEYRING_NEXT_SUFFIX
+            ", on the host where `mhactl key rotate` created it");
     files->count = 2;
     memcpy(files->keys[1], key, NET_KEY_BYTES);
     code = cuts_nobody_off(rotation, files);
@@ -172,14 +170,13 @@ static enum error_code rotate(struct rotation *rotation, const char *argument)
         return ERR_OK;
     if (behind)
         return error_set(&rotation->err, ERR_REFUSED,
-                         "%s still accepts the key before this one; run `mhactl key finish` there first",
+                         "%s still accepts the previous key; run `mhactl key finish` there first",
                          behind->name);
     if (ahead)
-        return error_set(
-            &rotation->err, ERR_REFUSED,
-            "%s has a new key already; take that one with `mhactl key add`, or drop it there with "
-            "`mhactl key cancel`",
-            ahead->name);
+        return error_set(&rotation->err, ERR_REFUSED,
+                         "%s already has a new key; install that one with `mhactl key add`, or drop it there "
+                         "with `mhactl key cancel`",
+                         ahead->name);
     code = key_random(key, &rotation->err);
     if (code == ERR_OK)
         code = take_next(rotation, key);
@@ -195,9 +192,8 @@ static enum error_code read_key(struct rotation *rotation, const char *path, uin
     bool sound;
 
     if (!file && !piped && key_parse(path, strlen(path), key))
-        return error_set(
-            &rotation->err, ERR_INVALID,
-            "give the key in a file or on the standard input: every user can read a command line");
+        return error_set(&rotation->err, ERR_INVALID,
+                         "give the key in a file or on standard input: every user can read a command line");
     if (!file)
         return error_set(&rotation->err, ERR_IO, "%s: %s", path, strerror(errno));
     if (piped && rotation->ctl->terminal)
@@ -206,12 +202,12 @@ static enum error_code read_key(struct rotation *rotation, const char *path, uin
     explicit_bzero(line, sizeof line);
     if (!piped)
         fclose(file);
-    return sound ? ERR_OK
-                 : error_set(
-                       &rotation->err, ERR_INVALID,
-                       "%s holds no key of 64 hexadecimal digits; give it the file that `mhactl key rotate` "
-                       "has named",
-                       piped ? "the input" : path);
+    return sound
+               ? ERR_OK
+               : error_set(
+                     &rotation->err, ERR_INVALID,
+                     "%s contains no key of 64 hexadecimal digits; use the file named by `mhactl key rotate`",
+                     piped ? "the input" : path);
 }
 
 static enum error_code add(struct rotation *rotation, const char *path)
@@ -234,11 +230,11 @@ static enum error_code check_next_file(struct rotation *rotation)
 
     if (files->count == 2 && !key_state_member_has(self, key_fingerprint(files->keys[1])))
         return error_set(&rotation->err, ERR_REFUSED,
-                         "the program here has not taken up the new key; run `mhactl key add %s` first",
+                         "the program here has not loaded the new key; run `mhactl key add %s` first",
                          rotation->next_file);
     if (files->count == 1 && self->n_fingerprints > 1 && keyring_find(files, self->fingerprints[1]) < 0)
         return error_set(&rotation->err, ERR_REFUSED,
-                         "%s is gone; give this host the new key again with `mhactl key add`",
+                         "%s is missing; install the new key on this host again with `mhactl key add`",
                          rotation->next_file);
     return ERR_OK;
 }
@@ -257,7 +253,7 @@ static enum error_code finish(struct rotation *rotation, const char *argument)
         return code;
     if (rotation->files.count == 1 && ahead)
         return error_set(&rotation->err, ERR_REFUSED,
-                         "this host lacks the new key, which %s has; give it with `mhactl key add` first",
+                         "this host lacks the new key, which %s has; install it with `mhactl key add` first",
                          ahead->name);
     if (rotation->files.count == 1)
         return ERR_OK;

@@ -54,9 +54,8 @@ static enum ctl_exit leave_group(struct ctl *ctl, const Mha__StatusReply *status
     if (status->removed[0] || !status->formed || status->n_nodes < 2)
         return CTL_OK; /* it is let go already, or there is nobody else */
     if (!has_other_data(status))
-        return refuse(ctl,
-                      "the arbiter would be left alone: say `mhactl member remove` with its name first, then "
-                      "`mhactl leave` there");
+        return refuse(ctl, "the arbiter would be the only member left: first run `mhactl member remove` with "
+                           "its name, then `mhactl leave` on its host");
     if (dry_run) {
         fprintf(ctl->out, "%smhactl member remove %s --drain\n\n", is_primary ? "mhactl switchover\n" : "",
                 status->self);
@@ -72,11 +71,10 @@ static enum ctl_exit leave_as_arbiter(struct ctl *ctl, const Mha__StatusReply *s
 {
     if (status->removed[0] || status->n_nodes < 2)
         return CTL_OK;
-    fprintf(
-        ctl->err,
-        "mhactl leave: %s votes for \"%s\", as far as it knows: say `mhactl member remove %s` on a database "
-        "host first, then `mhactl leave --removed` here\n",
-        status->self, status->cluster, status->self);
+    fprintf(ctl->err,
+            "mhactl leave: as far as it knows, %s still votes in \"%s\": run `mhactl member remove %s` on a "
+            "database host first, then `mhactl leave --removed` here\n",
+            status->self, status->cluster, status->self);
     return CTL_REFUSED;
 }
 
@@ -90,9 +88,9 @@ static enum ctl_exit ask_group(const struct ctl *ctl, bool arbiter, bool dry_run
         asked.socket = CONTROL_ARBITER_SOCKET;
     result = ctl_ask_status(&asked, "", false, &reply);
     if (result != CTL_OK) {
-        fprintf(ctl->err, "mhactl leave: so the others cannot be asked to let this host go. Start its "
-                          "program; or, if they have "
-                          "removed it already or are gone, say `mhactl leave --removed`\n");
+        fprintf(ctl->err,
+                "mhactl leave: cannot ask the other members to remove this host. Start its agent or arbiter; "
+                "or, if they have already removed it or are gone, run `mhactl leave --removed`\n");
         return result;
     }
     result = arbiter ? leave_as_arbiter(&asked, reply->status) : leave_group(&asked, reply->status, dry_run);
@@ -121,10 +119,11 @@ static void name_what_runs_on(FILE *out)
         if (unit_is_in_use(*unit))
             used += (size_t)snprintf(list + used, sizeof list - used, " %s", *unit);
     if (used)
-        fprintf(out,
-                "What was enabled here beside the agent keeps running. Unless this host is to join again, "
-                "stop it:\n    systemctl disable --now%s\n",
-                list);
+        fprintf(
+            out,
+            "Other mha4rdb services are still enabled here. Unless this host will join again, stop them:\n"
+            "    systemctl disable --now%s\n",
+            list);
 }
 
 enum ctl_exit ctl_leave(struct ctl *ctl, int argc, char **argv)
@@ -138,12 +137,13 @@ enum ctl_exit ctl_leave(struct ctl *ctl, int argc, char **argv)
     if (!ctl_read_options(ctl, argc, argv, options))
         return CTL_USAGE;
     if (geteuid() != 0)
-        return refuse(ctl, "files and services of this host are root's: run this as root");
+        return refuse(ctl, "this changes the host's files and services: run this as root");
     if (serves_several())
-        return refuse(ctl,
-                      "the arbiter here votes for several clusters, and all of them would lose it. To leave "
-                      "one, say `mhactl member remove` on a database host of it, take it out of `clusters` "
-                      "in " FILES_ARBITER ", and say `systemctl restart mha4rdb-arbiter`");
+        return refuse(
+            ctl,
+            "the arbiter here votes for several clusters, and all of them would lose it. To leave one, run "
+            "`mhactl member remove` on one of its database hosts, delete it from `clusters` in " FILES_ARBITER
+            ", and run `systemctl restart mha4rdb-arbiter`");
     /* A host that is removed and cannot undo its setup is left with a closed server. */
     if (setup_undo(true, NULL, &err) != ERR_OK)
         return refuse(ctl, err.text);
@@ -156,8 +156,7 @@ enum ctl_exit ctl_leave(struct ctl *ctl, int argc, char **argv)
     if (setup_undo(dry_run, ctl->out, &err) != ERR_OK) {
         refuse(ctl, err.text);
         if (!dry_run)
-            fprintf(ctl->err,
-                    "The cluster has let this host go; `mhactl leave --removed` does what is left.\n");
+            fprintf(ctl->err, "The cluster has removed this host; run `mhactl leave --removed` to finish.\n");
         return CTL_REFUSED;
     }
     if (!dry_run) {

@@ -9,9 +9,8 @@ enum ctl_exit ctl_maintenance(struct ctl *ctl, int argc, char **argv)
     const struct ctl_option options[] = {{0}};
 
     if (argc < 3 || argv[1][0] == '-' || (strcmp(argv[2], "on") != 0 && strcmp(argv[2], "off") != 0)) {
-        fprintf(ctl->err,
-                "mhactl maintenance: say of which node, and whether it begins or ends: mhactl maintenance "
-                "NODE on, mhactl maintenance NODE off\n");
+        fprintf(ctl->err, "mhactl maintenance: name the node, then on or off: mhactl maintenance NODE on, "
+                          "mhactl maintenance NODE off\n");
         return CTL_USAGE;
     }
     maintenance.node = argv[1];

@@ -22,7 +22,7 @@ static void show_member(struct table *table, const Mha__NodeStatus *node)
     table_set(table, 5, node->self || node->reachable ? CTL_PLAIN : CTL_RED, "%s",
               node->self        ? "this one"
               : node->reachable ? "heard"
-                                : "not heard");
+                                : "unreachable");
 }
 
 static void print_strangers(const struct ctl *ctl, const Mha__StatusReply *status)
@@ -31,9 +31,9 @@ static void print_strangers(const struct ctl *ctl, const Mha__StatusReply *statu
         const Mha__Stranger *stranger = status->strangers[i];
         fprintf(ctl->out,
                 "%s (%016" PRIx64
-                ", %s) presents itself and is no member%s; to let it in: mhactl member %s %s\n",
-                stranger->name, stranger->id, stranger->address[0] ? stranger->address : "at no address",
-                stranger->replaces ? ", for its data directory is not the one that it had" : "",
+                ", %s) is trying to connect but is not a member%s; to admit it: mhactl member %s %s\n",
+                stranger->name, stranger->id, stranger->address[0] ? stranger->address : "address unknown",
+                stranger->replaces ? ", because its data directory has changed" : "",
                 stranger->replaces ? "replace" : "add", stranger->name);
     }
 }
@@ -163,16 +163,15 @@ enum ctl_exit ctl_member(struct ctl *ctl, int argc, char **argv)
         if (strcmp(argv[1], changes[i].name) == 0)
             member.change = changes[i].change;
     if (member.change == MHA__MEMBER_CHANGE__MEMBER_CHANGE_NONE || argc < 3 || argv[2][0] == '-') {
-        fprintf(ctl->err,
-                "mhactl member: say what: member list, or member add NODE, member remove NODE, member "
-                "replace NODE\n");
+        fprintf(ctl->err, "mhactl member: name an action: member list, or member add NODE, member remove "
+                          "NODE, member replace NODE\n");
         return CTL_USAGE;
     }
     member.name = argv[2];
     if (!ctl_read_options(ctl, argc - 2, argv + 2, options))
         return CTL_USAGE;
     if (drain && member.change == MHA__MEMBER_CHANGE__MEMBER_CHANGE_ADD) {
-        fprintf(ctl->err, "mhactl member add: --drain is for a node that leaves\n");
+        fprintf(ctl->err, "mhactl member add: --drain is only for remove and replace\n");
         return CTL_USAGE;
     }
     member.drain = drain;

@@ -17,7 +17,7 @@ static bool read_rate(struct ctl *ctl, const char *text, uint32_t *rate)
     errno = 0;
     value = strtoul(text, &end, 10);
     if (errno != 0 || *text < '0' || *text > '9' || *end != '\0' || value < 1 || value > RATE_MOST_MB) {
-        fprintf(ctl->err, "mhactl rebuild: --rate %s: give megabytes a second, from 1 to %d\n", text,
+        fprintf(ctl->err, "mhactl rebuild: --rate %s: give megabytes per second, from 1 to %d\n", text,
                 RATE_MOST_MB);
         return false;
     }
@@ -31,7 +31,7 @@ enum rebuild_progress rebuild_progress(const Mha__StatusReply *status, const cha
     const Mha__NodeStatus *node = status_find_name(status, name);
     const Mha__Aside *aside = NULL;
 
-    snprintf(text, size, "%s is no member", name);
+    snprintf(text, size, "%s is not a member", name);
     if (!node)
         return REBUILD_FAILED;
     for (size_t i = 0; status->state && i < status->state->n_asides; i++)
@@ -43,8 +43,8 @@ enum rebuild_progress rebuild_progress(const Mha__StatusReply *status, const cha
         return REBUILD_GOES_ON;
     if (aside) {
         snprintf(text, size, "%s",
-                 !node->self && !node->reachable ? "its agent is not heard"
-                 : node->in_sync                 ? "waits until it has left the sync set"
+                 !node->self && !node->reachable ? "its agent is unreachable"
+                 : node->in_sync                 ? "waiting for it to leave the sync set"
                                                  : "between two steps");
         return REBUILD_GOES_ON;
     }
@@ -98,11 +98,11 @@ enum ctl_exit ctl_rebuild(struct ctl *ctl, int argc, char **argv)
     if (!ctl_read_options(ctl, argc, argv, options) || (rate && !read_rate(ctl, rate, &rebuild.rate_mb)))
         return CTL_USAGE;
     if (node[0] == '\0') {
-        fprintf(ctl->err, "mhactl rebuild: name the node whose database is made anew: --node NODE\n");
+        fprintf(ctl->err, "mhactl rebuild: name the node to rebuild: --node NODE\n");
         return CTL_USAGE;
     }
     if (cancel && (donor[0] || rate || watched)) {
-        fprintf(ctl->err, "mhactl rebuild: --cancel goes with --node alone\n");
+        fprintf(ctl->err, "mhactl rebuild: --cancel can only be combined with --node\n");
         return CTL_USAGE;
     }
     rebuild.node = (char *)node;

@@ -41,12 +41,12 @@ static enum ctl_exit wait_until_it_serves(struct ctl *ctl)
         Mha__ControlReply *reply = ctl_look(ctl, "");
         bool serves = reply && status_is_serving(reply->status), late = clock_now_us() >= deadline_us;
         if (serves) {
-            fprintf(ctl->out, "%s serves on %s.\n", reply->status->self, reply->status->vip);
+            fprintf(ctl->out, "%s is serving on %s.\n", reply->status->self, reply->status->vip);
             invitation_print_missing(ctl, reply->status);
         } else if (late) {
-            fprintf(ctl->err, "mhactl setup: all is set up, but the cluster does not serve yet%s\n",
-                    reply ? "; `mhactl status` says:\n"
-                          : ": its agent gives no answer; see journalctl -u mha4rdb-agent");
+            fprintf(ctl->err, "mhactl setup: setup is complete, but the cluster is not serving yet%s\n",
+                    reply ? "; `mhactl status` reports:\n"
+                          : ": its agent does not respond; see journalctl -u mha4rdb-agent");
             if (reply)
                 status_print(ctl, reply->status);
         }
@@ -75,7 +75,7 @@ static enum ctl_exit set_up(struct ctl *ctl, struct setup_wish *wish, bool dry_r
     if (code != ERR_OK)
         return fail(ctl, &err);
     if (setup_plan_steps(plan) == 0)
-        fprintf(ctl->out, "This host is set up already: nothing is changed.\n");
+        fprintf(ctl->out, "This host is already set up: nothing was changed.\n");
     else if (dry_run)
         setup_print(plan, ctl->out);
     else
@@ -98,9 +98,8 @@ enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv)
     if (!ctl_read_options(ctl, argc, argv, options))
         return CTL_USAGE;
     if (!cluster[0] || !vip[0]) {
-        fprintf(ctl->err,
-                "mhactl setup: say how the cluster is called, and give it an address that no host has: "
-                "mhactl setup --cluster shop --vip 192.0.2.10\n");
+        fprintf(ctl->err, "mhactl setup: give the cluster's name and an unused address as its virtual IP: "
+                          "mhactl setup --cluster shop --vip 192.0.2.10\n");
         return CTL_USAGE;
     }
     snprintf(wish.cluster, sizeof wish.cluster, "%s", cluster);

@@ -17,7 +17,7 @@ enum ctl_exit ctl_status(struct ctl *ctl, int argc, char **argv)
     if (!ctl_read_options(ctl, argc, argv, options))
         return CTL_USAGE;
     if (watched && (confirmed || redundant || cluster[0])) {
-        fprintf(ctl->err, "mhactl status: --watch goes alone\n");
+        fprintf(ctl->err, "mhactl status: --watch cannot be combined with other options\n");
         return CTL_USAGE;
     }
     if (watched)

@@ -75,7 +75,7 @@ static enum error_code wait_until(void *context, int fd, short events, struct er
         if (count > 0)
             return ERR_OK;
         if (count == 0)
-            return error_set(err, ERR_TIMEOUT, "%s does not answer; does a firewall let TCP port %s pass?",
+            return error_set(err, ERR_TIMEOUT, "%s does not respond; is a firewall blocking TCP port %s?",
                              host->endpoint, strrchr(host->endpoint, ':') + 1);
         if (errno != EINTR)
             return error_set(err, ERR_IO, "waiting for %s: %s", host->endpoint, strerror(errno));
@@ -92,10 +92,11 @@ static enum error_code receive(struct net_stream *stream, Mha__ControlReply **re
         return code;
     *reply = mha__control_reply__unpack(NULL, size, data);
     free(data);
-    return *reply ? ERR_OK
-                  : error_set(err, ERR_INVALID,
-                              "the answer of %s cannot be read; is it of another version? (`mhactl version`)",
-                              net_stream_peer(stream));
+    return *reply
+               ? ERR_OK
+               : error_set(err, ERR_INVALID,
+                           "the response of %s cannot be read; is it a different version? (`mhactl version`)",
+                           net_stream_peer(stream));
 }
 
 /* *reply, which may hold an error, only with ERR_OK. *unheard: no agent has got the request. */
@@ -115,7 +116,7 @@ static enum error_code exchange(struct host *host, const Mha__ControlRequest *re
     if (code == ERR_OK)
         code = receive(host->stream, reply, err);
     if (code == ERR_TIMEOUT)
-        return error_set(err, code, "%s: its agent does not answer; see `journalctl -u mha4rdb-agent` there",
+        return error_set(err, code, "%s: its agent does not respond; see `journalctl -u mha4rdb-agent` there",
                          host->endpoint);
     if (code != ERR_OK || !(*reply)->unheard)
         return code;
@@ -146,8 +147,8 @@ static enum error_code greet(struct host *host, const struct question *question,
 
     if (code == ERR_IO && strstr(err->text, strerror(ECONNREFUSED)))
         error_set(err, code,
-                  "%s: nobody listens there; is `remote` set in gate.conf of that host, and does "
-                  "mha4rdb-remote run?",
+                  "%s: nothing is listening there; is `remote` set in gate.conf on that host, and is "
+                  "mha4rdb-remote running?",
                   host->endpoint);
     if (code != ERR_OK)
         return code;
@@ -201,7 +202,7 @@ static void ask_host(struct host *host, struct question *question, bool last)
     if (code != ERR_OK)
         note_trouble(question, code, err.text);
     if (code != ERR_OK && question->over)
-        note_trouble(question, code, "it may have been done all the same: see mhactl status");
+        note_trouble(question, code, "it may still have been carried out: see mhactl status");
 }
 
 static void try_host(const char *endpoint, unsigned position, bool last, struct question *question)
@@ -273,7 +274,8 @@ enum error_code endpoints_ask(const char *list, const char *key_path, const Mha_
     if (question.troubles[0])
         return error_set(err, question.code, "%s", question.troubles);
     if (clock_now_us() >= question.deadline_us)
-        return error_set(err, ERR_TIMEOUT, "no host was asked in that time; give a longer --timeout");
-    return error_set(err, ERR_INVALID, "no endpoint is given; write --endpoints db1:%d,db2:%d",
-                     CLIENT_KEY_PORT, CLIENT_KEY_PORT);
+        return error_set(err, ERR_TIMEOUT,
+                         "timed out before any host was contacted; give a longer --timeout");
+    return error_set(err, ERR_INVALID, "no endpoint given; use --endpoints db1:%d,db2:%d", CLIENT_KEY_PORT,
+                     CLIENT_KEY_PORT);
 }

@@ -53,8 +53,8 @@ enum error_code join_find_door(const char *host, const char *code, struct join_d
         snprintf(out->address, sizeof out->address, "%s:%d", host, JOIN_PORT);
     if (strlen(host) >= sizeof name || !config_parse_address(out->address, name, sizeof name, &port) ||
         port == 0)
-        return error_set(err, ERR_INVALID, "\"%.200s\" is no host; write a name or an address, or host:port",
-                         host);
+        return error_set(err, ERR_INVALID,
+                         "\"%.200s\" is not a valid host; give a name, an address or host:port", host);
     return resolve(out, name, err);
 }
 
@@ -75,7 +75,7 @@ static enum error_code wait_until(void *context, int fd, short events, struct er
         if (count == 0)
             return error_set(
                 err, ERR_TIMEOUT,
-                "%s does not answer; is its agent running, and does a firewall let TCP port %s pass?",
+                "%s does not respond; is its agent running, or is a firewall blocking TCP port %s?",
                 patience->address, strrchr(patience->address, ':') + 1);
         if (errno != EINTR)
             return error_set(err, ERR_IO, "waiting for %s: %s", patience->address, strerror(errno));
@@ -108,7 +108,7 @@ static enum error_code receive_reply(struct net_stream *stream, Mha__JoinReply *
     *reply = mha__join_reply__unpack(NULL, size, data);
     if (!*reply)
         failed = error_set(err, ERR_INVALID,
-                           "the answer of %s cannot be read; install the same version on both hosts",
+                           "the response of %s cannot be read; install the same version on both hosts",
                            net_stream_peer(stream));
     OPENSSL_cleanse(data, size);
     free(data);

@@ -70,16 +70,16 @@ static bool one_may_have_finished(const Mha__KeyState *state)
 static enum error_code explain_cut_off(const Mha__MemberKeys *member, enum key_drop drop, struct error *err)
 {
     if (drop != KEY_DROP_OLD)
-        return error_set(err, ERR_REFUSED,
-                         "%s has dropped the old key already, and would be cut off; go on with `mhactl key "
-                         "finish`",
-                         member->name);
+        return error_set(
+            err, ERR_REFUSED,
+            "%s has already dropped the old key and would be cut off; continue with `mhactl key finish`",
+            member->name);
     if (member->n_fingerprints > 0)
         return error_set(err, ERR_REFUSED,
-                         "%s lacks the new key, and would be cut off; give it with `mhactl key add` there",
+                         "%s lacks the new key and would be cut off; install it there with `mhactl key add`",
                          member->name);
     return error_set(err, ERR_REFUSED,
-                     "%s runs a version that knows one key only, and would be cut off; upgrade it first",
+                     "%s runs a version that supports only one key and would be cut off; upgrade it first",
                      member->name);
 }
 
@@ -133,7 +133,7 @@ enum error_code key_state_keeps_quorum(const Mha__KeyState *state, const struct 
     if (!lost || 2 * before <= state->n_members || 2 * after > state->n_members)
         return ERR_OK;
     explain_cut_off(lost, drop, &why);
-    return error_set(err, ERR_REFUSED, "--force does not leave this member without a quorum: %.300s",
+    return error_set(err, ERR_REFUSED, "--force is refused, as this member would lose its quorum: %.300s",
                      why.text);
 }
 
@@ -173,7 +173,9 @@ static void print_next_steps(const struct ctl *ctl, const Mha__KeyState *state)
         const Mha__MemberKeys *member = state->members[i];
 
         if (member->n_fingerprints > 1 && member->fingerprints[0] == newest) {
-            fprintf(ctl->out, "\n%s has a new key, which this host lacks. For the commands that remain:\n",
+            fprintf(ctl->out,
+                    "\n"
+                    "%s has a new key, which this host lacks. To see the remaining commands, run:\n",
                     member->name);
             print_command(ctl, state, member, "status");
             break;
@@ -183,7 +185,8 @@ static void print_next_steps(const struct ctl *ctl, const Mha__KeyState *state)
         if (self->n_fingerprints < 2 || key_state_member_has(state->members[i], newest))
             continue;
         if (lacking++ == 0)
-            fprintf(ctl->out, "\nGive the new key to the others:\n");
+            fprintf(ctl->out, "\n"
+                              "Install the new key on the other members:\n");
         print_command(ctl, state, state->members[i], "add");
     }
     for (size_t i = 0; i < state->n_members; i++) {

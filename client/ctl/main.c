@@ -18,15 +18,15 @@ static void usage(FILE *out)
     fprintf(out,
             "\n"
             "  -s, --socket SOCKET      the control socket of the agent (or arbiter) to ask;\n"
-            "                           default the widest that you may open (mhactl(1))\n"
-            "  -o, --output table|json  how to print; default table\n"
-            "      --timeout MS         how long to wait for the answer\n"
+            "                           default: the most privileged one you may open (mhactl(1))\n"
+            "  -o, --output table|json  output format; default: table\n"
+            "      --timeout MS         how long to wait for a response\n"
             "      --reason TEXT        why, for the journal and the history\n"
             "      --endpoints LIST     ask these database hosts, \"db1:7422,db2:7422\", from any machine;\n"
-            "                           default $MHACTL_ENDPOINTS\n"
-            "      --key FILE           the personal key for that; default $MHACTL_KEY\n"
+            "                           default: $MHACTL_ENDPOINTS\n"
+            "      --key FILE           the personal key for --endpoints; default: $MHACTL_KEY\n"
             "  -h, --help               this text\n"
-            "  -V, --version            the version of mhactl alone\n\n"
+            "  -V, --version            the version of mhactl only\n\n"
             "Exit status: 0 done; 1 refused, or the cluster cannot serve writes, or a finding is fatal;\n"
             "2 wrong usage; 3 the agent cannot be reached. See mhactl(1).\n");
 }
@@ -132,7 +132,7 @@ int main(int argc, char **argv)
         ctl.key = from_environment("MHACTL_KEY");
     result = verb->run(&ctl, argc - optind, argv + optind);
     if (fflush(stdout) != 0 || ferror(stdout)) {
-        fprintf(stderr, "mhactl: the answer could not be written out\n");
+        fprintf(stderr, "mhactl: cannot write the output\n");
         return CTL_REFUSED;
     }
     return (int)result;

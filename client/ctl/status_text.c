@@ -23,7 +23,7 @@ static void show_primary(struct table *facts, const Mha__StatusReply *status)
     if (!primary)
         table_set(facts, 1, CTL_RED, "none yet");
     else if (!status_primary_open(status))
-        table_set(facts, 1, CTL_RED, "%s, epoch %" PRIu64 ", not open for writes yet", primary->name,
+        table_set(facts, 1, CTL_RED, "%s, epoch %" PRIu64 ", not writable yet", primary->name,
                   status_epoch(status));
     else if (!primary->self && !primary->reachable)
         table_set(facts, 1, CTL_RED, "%s, epoch %" PRIu64 ", not reachable from here", primary->name,
@@ -41,7 +41,7 @@ static void show_vip(struct table *facts, const Mha__StatusReply *status)
     if (status->vip[0] == '\0')
         table_set(facts, 1, CTL_PLAIN, "none configured");
     else if (status->vip_holder[0] == '\0')
-        table_set(facts, 1, CTL_RED, "%s, held by nobody", status->vip);
+        table_set(facts, 1, CTL_RED, "%s, not held by any node", status->vip);
     else
         table_set(facts, 1, right ? CTL_PLAIN : CTL_RED, "%s, held by %s", status->vip, status->vip_holder);
 }
@@ -61,9 +61,9 @@ static void show_sync(struct table *facts, const Mha__StatusReply *status)
         used += (size_t)snprintf(names + used, sizeof names - used, "%s%s", i ? ", " : "",
                                  status_node_name(status, sync->members[i]->node));
     if (sync->acks == 0)
-        table_set(facts, 1, CTL_YELLOW, "{%s}, 0 acknowledgements: a commit is on one node only", names);
+        table_set(facts, 1, CTL_YELLOW, "{%s}, 0 acknowledgements: each commit is on one node only", names);
     else
-        table_set(facts, 1, CTL_PLAIN, "{%s}, %u acknowledgement%s to each commit", names, sync->acks,
+        table_set(facts, 1, CTL_PLAIN, "{%s}, %u acknowledgement%s per commit", names, sync->acks,
                   sync->acks == 1 ? "" : "s");
 }
 
@@ -81,7 +81,7 @@ static void show_standing_by(struct table *facts, const Mha__StatusReply *status
     if (names[0] == '\0')
         return;
     heading(facts, "standing by");
-    table_set(facts, 1, CTL_PLAIN, "%s: receives all, and commits do not wait for it", names);
+    table_set(facts, 1, CTL_PLAIN, "%s: receives everything, but commits do not wait for it", names);
 }
 
 static void show_durability(struct table *facts, const Mha__StatusReply *status)
@@ -90,7 +90,7 @@ static void show_durability(struct table *facts, const Mha__StatusReply *status)
         return;
     heading(facts, "durability");
     table_set(facts, 1, CTL_YELLOW,
-              "available: commits wait for nobody, and a failover may lose %" PRIu64 ".%" PRIu64
+              "available: commits wait for no replica, and a failover may lose %" PRIu64 ".%" PRIu64
               " s of acknowledged writes",
               status->lag_most_ms / 1000, status->lag_most_ms % 1000 / 100);
 }
@@ -129,7 +129,7 @@ static void show_asides(struct table *facts, const Mha__StatusReply *status)
         table_set(facts, 1, CTL_YELLOW, "%s%s: %s%s%s%s", status_node_name(status, aside->node),
                   aside->cancelled ? ", being cancelled" : "",
                   progress[0]             ? progress
-                  : node && node->in_sync ? "waits until it has left the sync set"
+                  : node && node->in_sync ? "waiting for it to leave the sync set"
                                           : "about to begin",
                   aside->reason[0] ? " (" : "", aside->reason, aside->reason[0] ? ")" : "");
     }
@@ -157,7 +157,7 @@ static void show_under_way(struct table *facts, const Mha__StatusReply *status)
         heading(facts, "first start");
         table_set(facts, 1, CTL_YELLOW, "an operator chose %s%s",
                   status_node_name(status, status->state->init->node),
-                  status->state->init->discard_others ? "; what the others have that it lacks is set aside"
+                  status->state->init->discard_others ? "; errant transactions of the other nodes are saved"
                                                       : "");
     }
     show_asides(facts, status);
@@ -165,7 +165,7 @@ static void show_under_way(struct table *facts, const Mha__StatusReply *status)
         heading(facts, "failover");
         table_set(facts, 1, CTL_YELLOW, "an operator accepted the loss of data for %s%s",
                   status_node_name(status, force->node),
-                  force->old_primary_is_off ? " and said that the old primary is off" : "");
+                  force->old_primary_is_off ? " and declared the old primary powered off" : "");
     }
 }
 
@@ -186,10 +186,10 @@ static void show_members(struct table *facts, const Mha__StatusReply *status)
     }
     for (size_t i = 0; i < status->n_strangers; i++) {
         const Mha__Stranger *stranger = status->strangers[i];
-        heading(facts, "stranger");
+        heading(facts, "non-member");
         table_set(facts, 1, CTL_YELLOW,
-                  "%s presents itself and is no member; to let it in: mhactl member %s %s", stranger->name,
-                  stranger->replaces ? "replace" : "add", stranger->name);
+                  "%s is trying to connect but is not a member; to admit it: mhactl member %s %s",
+                  stranger->name, stranger->replaces ? "replace" : "add", stranger->name);
     }
 }
 
@@ -205,7 +205,7 @@ static void show_agent(struct table *nodes, unsigned column, const Mha__NodeStat
     else if (node->reachable)
         table_set(nodes, column, CTL_PLAIN, "heard");
     else if (node->heard_ms_ago == 0)
-        table_set(nodes, column, CTL_RED, "not heard");
+        table_set(nodes, column, CTL_RED, "unreachable");
     else if (node->heard_ms_ago < 100000)
         table_set(nodes, column, CTL_RED, "silent %" PRIu64 ".%" PRIu64 " s", node->heard_ms_ago / 1000,
                   node->heard_ms_ago % 1000 / 100);
@@ -347,12 +347,12 @@ static void note_receiver(const struct ctl *ctl, bool *any, const Mha__StatusRep
         !status_has_open_primary(status) || is_aside(status, node))
         return;
     if (!database->applying)
-        show_note(ctl, any, node->name, "its receiver is stopped, and its applier too");
+        show_note(ctl, any, node->name, "its receiver and its applier are stopped");
     else if (database->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED ||
              database->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS ||
              database->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_NOT_IN_LOG)
         show_note(ctl, any, node->name,
-                  "its receiver has given up; the agent starts it again, at growing intervals");
+                  "its receiver has given up; the agent restarts it at increasing intervals");
     else
         show_note(ctl, any, node->name,
                   "its receiver is stopped without an error, as by STOP REPLICA; to start it: START REPLICA "
@@ -375,14 +375,15 @@ static void note_rebuild(const struct ctl *ctl, bool *any, const Mha__StatusRepl
     if (progress[0] && !shown_above)
         show_note(ctl, any, node->name, "rebuild: %s", progress);
     if (node->rebuild && node->rebuild->reason[0] && node->rebuild->phase[0])
-        show_note(ctl, any, node->name, "why it is rebuilt: %s", node->rebuild->reason);
+        show_note(ctl, any, node->name, "reason for the rebuild: %s", node->rebuild->reason);
     else if (node->rebuild && node->rebuild->done_ms_ago && node->rebuild->done_ms_ago < SHOWN_MS)
         show_note(ctl, any, node->name, "it was rebuilt %llu s ago: %s",
                   (unsigned long long)node->rebuild->done_ms_ago / 1000, node->rebuild->reason);
     if (node->rebuild && node->rebuild->failed[0])
         show_note(ctl, any, node->name, "its last rebuild failed: %s", node->rebuild->failed);
     if (node->set_aside[0])
-        show_note(ctl, any, node->name, "what it had alone was saved there in %s", node->set_aside);
+        show_note(ctl, any, node->name, "its errant transactions were saved on that host in %s",
+                  node->set_aside);
 }
 
 /* Without the database's trouble at its end, which may be cut there, and stands whole above. */
@@ -467,7 +468,7 @@ void status_print(const struct ctl *ctl, const Mha__StatusReply *status)
     show_upgrade(&table, status);
     if (status->confirmed) {
         heading(&table, "confirmed");
-        table_set(&table, 1, CTL_GREEN, "by a majority, since the question was asked");
+        table_set(&table, 1, CTL_GREEN, "by a majority, after this request was made");
     }
     table_print(&table, ctl);
 

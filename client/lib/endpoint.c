@@ -21,8 +21,8 @@ static int add_socket(const char *text, struct endpoints *out, struct why *why)
     item->name = text + strlen(UNIX);
     if (item->name[0] != '/' || strlen(item->name) >= sizeof address.sun_path)
         return why_set(why, MHA4RDB_EINVAL,
-                       "the endpoint \"%s\" has no path that begins with / and has %zu characters at most",
-                       text, sizeof address.sun_path - 1);
+                       "the endpoint \"%s\" needs an absolute path of at most %zu characters", text,
+                       sizeof address.sun_path - 1);
     memcpy(address.sun_path, item->name, strlen(item->name));
     memcpy(&item->address, &address, sizeof address);
     item->address_size = sizeof address;
@@ -61,7 +61,7 @@ static void add_addresses(const char *text, const char *host, unsigned long port
     snprintf(service, sizeof service, "%lu", port);
     failed = getaddrinfo(host, service, &hints, &found);
     if (failed) {
-        why_set(why, MHA4RDB_EIO, "%s is not found: %s; mend the name, or write the host's address", host,
+        why_set(why, MHA4RDB_EIO, "cannot resolve %s: %s; correct the name, or use the host's address", host,
                 gai_strerror(failed));
         out->items[out->count++] = (struct endpoint){.name = text, .key = out->key};
         return;
@@ -83,15 +83,14 @@ static int add_host(const char *text, const char *key_file, struct endpoints *ou
 
     if (!split(text, host, &port))
         return why_set(why, MHA4RDB_EINVAL,
-                       "\"%s\" is no endpoint; write a database host, as in \"db1\" or \"192.0.2.11:%d\", or "
-                       "an agent's socket, as in \"" MHA4RDB_LOCAL "\"",
+                       "\"%s\" is not an endpoint; give a database host, as in \"db1\" or \"192.0.2.11:%d\", "
+                       "or an agent's socket, as in \"" MHA4RDB_LOCAL "\"",
                        text, CLIENT_KEY_PORT);
     if (!key_file)
-        return why_set(
-            why, MHA4RDB_EINVAL,
-            "%s: another machine needs a key; `mhactl key derive --role observer --name NAME` on a "
-            "database host makes one",
-            text);
+        return why_set(why, MHA4RDB_EINVAL,
+                       "%s: remote access needs a key; `mhactl key derive --role observer --name NAME` on a "
+                       "database host creates one",
+                       text);
     code = out->key ? 0 : key_read(key_file, &out->key, why);
     if (code == 0)
         add_addresses(text, host, port, out, why);
@@ -127,7 +126,7 @@ int endpoints_read(const char *text, const char *key_file, struct endpoints *out
             return code;
     }
     if (key_file && !out->key)
-        return why_set(why, MHA4RDB_EINVAL, "%s: a unix socket needs no key: give NULL", key_file);
+        return why_set(why, MHA4RDB_EINVAL, "%s: a unix socket needs no key: pass NULL", key_file);
     for (unsigned i = 0; i < out->count; i++)
         if (out->items[i].address_size)
             return 0;

@@ -82,7 +82,7 @@ static void take(struct mha4rdb *h, Mha__ControlReply *reply, uint64_t now_us)
     if (!reply->status || !reply->status->snapshot) {
         why_set(&h->why, reply->denied ? MHA4RDB_EAUTH : MHA4RDB_EIO, "%s: %s",
                 h->endpoints.items[h->at].name,
-                reply->error[0] ? reply->error : "it tells no status; is it an agent's socket?");
+                reply->error[0] ? reply->error : "it returned no status; is it an agent's socket?");
         mha__control_reply__free_unpacked(reply, NULL);
         go_on(h, now_us);
         return;
@@ -128,8 +128,8 @@ static void say_silence(struct mha4rdb *h)
     why_set(
         &h->why, MHA4RDB_ETIMEOUT, "%s%s", h->endpoints.items[h->at].name,
         h->link.remote
-            ? " does not answer: its host is down, a firewall is in the way, or its agent hangs"
-            : ": the agent does not answer: it hangs, or is overloaded; see `journalctl -u mha4rdb-agent`");
+            ? " does not respond: its host is down, a firewall is blocking it, or its agent is hung"
+            : ": the agent does not respond: it is hung or overloaded; see `journalctl -u mha4rdb-agent`");
 }
 
 /* One try; false: there is nothing to do before something happens. */

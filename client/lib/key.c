@@ -66,12 +66,12 @@ static int read_file(const char *path, struct key *key, struct why *why)
 
     if (fd < 0)
         return why_set(why, MHA4RDB_EINVAL, "key %s cannot be read: %s; %s", path, strerror(errno),
-                       errno == EACCES ? "give it to the user of this program"
-                                       : "`mhactl key derive` on a database host makes one");
+                       errno == EACCES ? "make it readable by the user of this program"
+                                       : "`mhactl key derive` on a database host creates one");
     if (fstat(fd, &facts) == 0 && facts.st_mode & S_IRWXO) {
         close(fd);
-        return why_set(why, MHA4RDB_EINVAL, "key %s may be used by everybody on this machine; chmod 0600 %s",
-                       path, path);
+        return why_set(why, MHA4RDB_EINVAL,
+                       "key %s is accessible to every user on this machine; run: chmod 0600 %s", path, path);
     }
     got = read(fd, text, sizeof text - 1);
     close(fd);
@@ -80,9 +80,10 @@ static int read_file(const char *path, struct key *key, struct why *why)
     OPENSSL_cleanse(text, sizeof text);
     if (sound)
         return 0;
-    return why_set(
-        why, MHA4RDB_EINVAL,
-        "%s is no personal key; that is one line, which `mhactl key derive` on a database host prints", path);
+    return why_set(why, MHA4RDB_EINVAL,
+                   "%s is not a personal key, which is the single line that `mhactl key derive` prints on a "
+                   "database host",
+                   path);
 }
 
 int key_read(const char *path, struct key **out, struct why *why)

@@ -73,7 +73,7 @@ static int make_room(struct link *link, size_t wanted, struct why *why)
 
     if (wanted > LENGTH_BYTES + ANSWER_BYTES_MAX)
         return why_set(why, MHA4RDB_EINVAL,
-                       "the answer claims %zu bytes: this is no agent of mha4rdb; name another endpoint",
+                       "the response claims %zu bytes: this is not an mha4rdb agent; name another endpoint",
                        wanted - LENGTH_BYTES);
     if (wanted <= link->room)
         return 0;
@@ -143,8 +143,8 @@ int link_step(struct link *link, Mha__ControlReply **reply, struct why *why)
     link->came = 0;
     if (!*reply)
         return why_set(why, MHA4RDB_EINVAL,
-                       "the answer is not one of mha4rdb's, or there is no memory for it: is the endpoint's "
-                       "program of another version?");
+                       "the response is not from mha4rdb, or there is no memory for it: does the endpoint "
+                       "run a different version?");
     if (link->remote && (*reply)->status)
         translate_lease(link, *reply);
     return 0;

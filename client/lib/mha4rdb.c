@@ -19,7 +19,7 @@ static int start(struct mha4rdb *h)
     h->loop = epoll_create1(EPOLL_CLOEXEC);
     h->timer = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
     if (h->loop < 0 || h->timer < 0 || epoll_ctl(h->loop, EPOLL_CTL_ADD, h->timer, &event) != 0)
-        return why_set(&h->why, MHA4RDB_EIO, "cannot make the handle's descriptor: %s", strerror(errno));
+        return why_set(&h->why, MHA4RDB_EIO, "cannot create the handle's descriptor: %s", strerror(errno));
     /* The program's loop is to call mha4rdb_dispatch at once. */
     timerfd_settime(h->timer, 0, &(struct itimerspec){.it_value = {.tv_nsec = 1}}, NULL);
     return 0;
@@ -101,8 +101,9 @@ static bool report(struct mha4rdb *h)
 
 static int refuse_inside(struct mha4rdb *h)
 {
-    return why_set(&h->why, MHA4RDB_EINVAL,
-                   "the handle's own callback cannot call this: return, and call it then");
+    return why_set(
+        &h->why, MHA4RDB_EINVAL,
+        "this cannot be called from the handle's own callback; call it after the callback returns");
 }
 
 int mha4rdb_dispatch(struct mha4rdb *h)
@@ -137,9 +138,9 @@ static int nobody_answers(const struct mha4rdb *h)
 static int in_vain(struct mha4rdb *h)
 {
     if (h->link.transport && h->answered)
-        return why_set(&h->why, MHA4RDB_ETIMEOUT, "nothing has changed in that time");
+        return why_set(&h->why, MHA4RDB_ETIMEOUT, "nothing changed before the timeout");
     if (!h->why.text[0])
-        why_set(&h->why, MHA4RDB_ETIMEOUT, "no endpoint has answered in that time");
+        why_set(&h->why, MHA4RDB_ETIMEOUT, "no endpoint responded before the timeout");
     return nobody_answers(h);
 }
 
@@ -194,7 +195,7 @@ static Mha__ControlReply *ask_once(struct mha4rdb *h, const struct endpoint *end
                                .events =
                                    (short)(link.transport->events & EPOLLOUT ? POLLIN | POLLOUT : POLLIN)};
         if (now_us >= deadline_us) {
-            why_set(&h->why, MHA4RDB_ETIMEOUT, "%s: no answer in that time", endpoint->name);
+            why_set(&h->why, MHA4RDB_ETIMEOUT, "%s: no response before the timeout", endpoint->name);
             break;
         }
         poll(&ready, 1, sleep_ms(now_us, deadline_us, false));

@@ -16,8 +16,8 @@ static ssize_t judge(ssize_t result, struct why *why)
     if (result < 0 && (errno == EAGAIN || errno == EINTR))
         return 0;
     why_set(why, MHA4RDB_EIO,
-            "the agent has ended the connection%s%s: it is being restarted, or has too many "
-            "clients; see `journalctl -u mha4rdb-agent`",
+            "the agent closed the connection%s%s: it is being restarted, or has too many clients; see "
+            "`journalctl -u mha4rdb-agent`",
             result < 0 ? ": " : "", result < 0 ? strerror(errno) : "");
     return -1;
 }
@@ -49,11 +49,12 @@ static int not_connected(const char *path, int number, struct why *why)
     case ENOENT:
     case ECONNREFUSED:
         return why_set(why, MHA4RDB_EIO,
-                       "%s: no agent listens there: see `systemctl status mha4rdb-agent` on this host", path);
+                       "%s: no agent is listening there: see `systemctl status mha4rdb-agent` on this host",
+                       path);
     case EACCES:
-        return why_set(why, MHA4RDB_EIO, "%s: permission denied: everybody may ask at observe.sock", path);
+        return why_set(why, MHA4RDB_EIO, "%s: permission denied: observe.sock is open to every user", path);
     case EAGAIN:
-        return why_set(why, MHA4RDB_EIO, "%s: the agent accepts no connections: it hangs, or is overloaded",
+        return why_set(why, MHA4RDB_EIO, "%s: the agent accepts no connections: it is hung or overloaded",
                        path);
     default:
         return why_set(why, MHA4RDB_EIO, "%s: %s", path, strerror(number));
@@ -66,7 +67,7 @@ static struct transport *dial_local(const struct endpoint *endpoint, struct why 
     int fd = transport ? socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) : -1;
 
     if (fd < 0) {
-        why_set(why, MHA4RDB_EIO, "cannot make a socket: %s", strerror(errno));
+        why_set(why, MHA4RDB_EIO, "cannot create a socket: %s", strerror(errno));
         free(transport);
         return NULL;
     }

@@ -30,13 +30,12 @@ struct remote {
 static ssize_t broken(const struct remote *remote, int number, struct why *why)
 {
     if (number == ECONNREFUSED)
-        why_set(
-            why, MHA4RDB_EIO,
-            "%s: nobody listens there; is `remote` set in gate.conf of that host, and does mha4rdb-remote "
-            "run?",
-            remote->name);
+        why_set(why, MHA4RDB_EIO,
+                "%s: nothing is listening there; is `remote` set in gate.conf on that host, and is "
+                "mha4rdb-remote running?",
+                remote->name);
     else if (number == 0 || number == ECONNRESET || number == EPIPE)
-        why_set(why, MHA4RDB_EIO, "%s has ended the connection; see `journalctl -u mha4rdb-remote` there",
+        why_set(why, MHA4RDB_EIO, "%s closed the connection; see `journalctl -u mha4rdb-remote` there",
                 remote->name);
     else
         why_set(why, MHA4RDB_EIO, "%s cannot be reached: %s", remote->name, strerror(number));
@@ -50,17 +49,15 @@ static ssize_t not_understood(const struct remote *remote, struct why *why)
     ERR_clear_error();
     if (reason == SSL_AD_REASON_OFFSET + SSL_AD_ILLEGAL_PARAMETER ||
         reason == SSL_AD_REASON_OFFSET + SSL_AD_DECRYPT_ERROR)
-        why_set(
-            why, MHA4RDB_EAUTH,
-            "%s does not accept this key, which was made from another client key than its own; `mhactl key "
-            "derive` there makes a new one",
-            remote->name);
+        why_set(why, MHA4RDB_EAUTH,
+                "%s does not accept this key, which was derived from a different client key; `mhactl key "
+                "derive` there creates a new one",
+                remote->name);
     else
-        why_set(
-            why, MHA4RDB_EIO,
-            "%s: what answers there does not know personal keys; mha4rdb-remote listens on port %d: is the "
-            "address right?",
-            remote->name, CLIENT_KEY_PORT);
+        why_set(why, MHA4RDB_EIO,
+                "%s: the service there does not support personal keys; mha4rdb-remote listens on port %d: is "
+                "the address right?",
+                remote->name, CLIENT_KEY_PORT);
     return -1;
 }
 
@@ -180,7 +177,7 @@ struct transport *transport_dial_remote(const struct endpoint *endpoint, struct 
 
     if (!endpoint->address_size) {
         why_set(why, MHA4RDB_EIO,
-                "%s was not found when the handle was opened; mend the name, and open it again",
+                "%s could not be resolved when the handle was opened; correct the name and open it again",
                 endpoint->name);
         return NULL;
     }

@@ -27,7 +27,7 @@ static enum error_code make_password(char out[SETUP_SECRET_BYTES], struct error 
     while (used < PASSWORD_CHARACTERS) {
         unsigned char byte;
         if (getrandom(&byte, 1, 0) != 1)
-            return error_set(err, ERR_IO, "the kernel gives no random bytes");
+            return error_set(err, ERR_IO, "cannot get random bytes from the kernel");
         if (byte < 4 * (sizeof letters - 1)) /* each letter as likely as the others */
             out[used++] = letters[byte % (sizeof letters - 1)];
     }
@@ -70,7 +70,7 @@ static enum error_code read_secret(const char *conf, const char *key, char out[S
     char path[SETUP_PATH_BYTES];
 
     if (!conf_get(conf, key, path, sizeof path))
-        return error_set(err, ERR_INVALID, "%s: %s is missing there", FILES_AGENT, key);
+        return error_set(err, ERR_INVALID, "%s: %s is missing", FILES_AGENT, key);
     return file_read_line(path, out, SETUP_SECRET_BYTES, err);
 }
 
@@ -81,13 +81,12 @@ static enum error_code same_or_fill(const char *conf, const char *key, char *out
     size_t length = strcspn(out, "/"); /* an address may have a prefix length */
 
     if (!conf_get(conf, key, value, sizeof value))
-        return error_set(err, ERR_INVALID, "%s: %s is missing there", FILES_AGENT, key);
+        return error_set(err, ERR_INVALID, "%s: %s is missing", FILES_AGENT, key);
     if (out[0] && (strcspn(value, "/") != length || strncmp(out, value, length) != 0))
-        return error_set(
-            err, ERR_REFUSED,
-            "this host is set up already, with %s = \"%s\" in %s: change it there, or say `mhactl leave` "
-            "first",
-            key, value, FILES_AGENT);
+        return error_set(err, ERR_REFUSED,
+                         "this host is already set up, with %s = \"%s\" in %s: change it there, or run "
+                         "`mhactl leave` first",
+                         key, value, FILES_AGENT);
     if (!out[0])
         snprintf(out, size, "%s", value);
     return ERR_OK;
@@ -129,7 +128,7 @@ static enum error_code read_own(struct setup_wish *wish, struct error *err)
         code = read_secret(conf.data, "key_file", wish->key, err);
     if (code == ERR_OK && strncasecmp(theirs, wish->key, strlen(theirs)) != 0)
         code = error_set(err, ERR_REFUSED,
-                         "this host is set up already, for another cluster \"%s\" with another key: say "
+                         "this host is already set up, for another cluster \"%s\" with another key: run "
                          "`mhactl leave` first",
                          wish->cluster);
     if (code == ERR_OK)
@@ -165,15 +164,13 @@ static enum error_code check_node(const struct setup_wish *wish, const struct se
     if (code != ERR_OK || wish->role == SETUP_ARBITER)
         return code;
     if (strcmp(wish->node, "standby") == 0)
-        return error_set(
-            err, ERR_INVALID,
-            "no database host may be called \"standby\": give this one another name, with --node");
+        return error_set(err, ERR_INVALID,
+                         "a database host cannot be called \"standby\": choose another name with --node");
     if (host->server == SETUP_MYSQL && strlen("mha4rdb_") + strlen(wish->node) > MYSQL_ACCOUNT_MOST)
-        return error_set(
-            err, ERR_INVALID,
-            "the name \"%s\" is too long for MySQL, whose account mha4rdb_%s it would be: give a shorter "
-            "one, with --node",
-            wish->node, wish->node);
+        return error_set(err, ERR_INVALID,
+                         "the name \"%s\" is too long for MySQL, as part of the account name mha4rdb_%s: "
+                         "choose a shorter one with --node",
+                         wish->node, wish->node);
     return ERR_OK;
 }
 
@@ -185,8 +182,8 @@ static enum error_code check_accounts(const struct setup_wish *wish, struct erro
         if (strcmp(wish->settings[i].name, "database.replication_user") == 0 &&
             strcmp(wish->settings[i].value, "\"mha4rdb_%n\"") != 0)
             return error_set(err, ERR_REFUSED,
-                             "the cluster has replication_user = %s, and only the accounts of "
-                             "\"mha4rdb_%%n\" are made here: set this host up by hand, see mha4rdb(7)",
+                             "the cluster has replication_user = %s, but setup only creates accounts named "
+                             "\"mha4rdb_%%n\": set this host up by hand, see mha4rdb(7)",
                              wish->settings[i].value);
     return ERR_OK;
 }
@@ -198,8 +195,8 @@ static enum error_code check_interface(const struct setup_wish *wish, const stru
     if (strcmp(wish->interface, host->interface) == 0 || if_nametoindex(wish->interface) != 0)
         return ERR_OK;
     return error_set(err, ERR_REFUSED,
-                     "there is no interface \"%s\" here; without --interface it is %s, by which this host "
-                     "reaches that subnet",
+                     "there is no interface \"%s\" here; the default without --interface is %s, through "
+                     "which this host reaches that subnet",
                      wish->interface, host->interface);
 }
 
@@ -225,12 +222,12 @@ static enum error_code check_vip(const struct setup_wish *wish, const struct set
     snprintf(address, sizeof address, "%.*s", (int)strcspn(wish->vip, "/"), wish->vip);
     if (inet_pton(AF_INET, address, &binary) != 1 ||
         (slash && (strspn(slash + 1, "0123456789") != strlen(slash + 1) || !slash[1] || strlen(slash) > 3)))
-        return error_set(err, ERR_INVALID, "\"%s\" is no IPv4 address, such as 192.0.2.10", wish->vip);
+        return error_set(err, ERR_INVALID, "\"%s\" is not an IPv4 address, such as 192.0.2.10", wish->vip);
     if (strcmp(address, host->address) == 0)
-        return error_set(err, ERR_INVALID, "%s is this host's own address: the virtual one is a further one",
-                         address);
+        return error_set(err, ERR_INVALID,
+                         "%s is this host's own address: the virtual IP must be a different one", address);
     if (is_for_all(binary, host))
-        return error_set(err, ERR_INVALID, "%s is no host's address, but that of the whole subnet %s/%u",
+        return error_set(err, ERR_INVALID, "%s is not a host address: it stands for the whole subnet %s/%u",
                          address, host->address, host->prefix);
     return check_interface(wish, host, err);
 }
@@ -253,7 +250,7 @@ enum error_code setup_complete(struct setup_wish *wish, const struct setup_host 
     if (!wish->interface[0])
         snprintf(wish->interface, sizeof wish->interface, "%s", host->interface);
     if (wish->server != SETUP_NO_SERVER && wish->role != SETUP_ARBITER && wish->server != host->server)
-        return error_set(err, ERR_REFUSED, "the cluster has %s, and here is %s: both need the same",
+        return error_set(err, ERR_REFUSED, "the cluster runs %s, but this host has %s: they must be the same",
                          wish->server == SETUP_MARIADB ? "MariaDB" : "MySQL",
                          host->server == SETUP_MARIADB ? "MariaDB" : "MySQL");
     wish->server = host->server;

@@ -24,7 +24,7 @@ enum error_code file_read(const char *path, struct text *out, struct error *err)
     close(fd);
     if (size < 0)
         return error_set(err, ERR_IO, "%s cannot be read: %s", path, strerror(errno));
-    return out->failed ? error_set(err, ERR_NO_MEMORY, "no memory for %s", path) : ERR_OK;
+    return out->failed ? error_set(err, ERR_NO_MEMORY, "out of memory for %s", path) : ERR_OK;
 }
 
 enum error_code file_read_line(const char *path, char *out, size_t size, struct error *err)
@@ -116,6 +116,6 @@ enum error_code file_read_sample(const char *name, struct text *out, struct erro
         if (access(path, F_OK) == 0)
             return file_read(path, out, err);
     }
-    return error_set(err, ERR_IO, "%s/%s is not there: install the package mha4rdb%s first", folders[0], name,
+    return error_set(err, ERR_IO, "%s/%s is missing: install the package mha4rdb%s first", folders[0], name,
                      strcmp(name, "arbiter.conf") == 0 ? "-arbiter" : "");
 }

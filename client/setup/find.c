@@ -47,9 +47,9 @@ enum error_code find_address(const char *toward, struct setup_host *host, struct
     bool is_own = false;
 
     if (inet_pton(AF_INET, toward, &address) != 1)
-        return error_set(err, ERR_INVALID, "%s is no IPv4 address, such as 192.0.2.10", toward);
+        return error_set(err, ERR_INVALID, "%s is not an IPv4 address, such as 192.0.2.10", toward);
     if (getifaddrs(&all) != 0)
-        return error_set(err, ERR_IO, "the kernel does not tell this host's addresses");
+        return error_set(err, ERR_IO, "cannot get this host's addresses from the kernel");
     to = ntohl(address.s_addr);
     source = source_toward(to);
     for (struct ifaddrs *at = all; at; at = at->ifa_next) {
@@ -79,13 +79,13 @@ enum error_code find_address(const char *toward, struct setup_host *host, struct
         return ERR_OK;
     if (is_own)
         return error_set(err, ERR_REFUSED,
-                         "%s is this host's own address: a virtual IP is one that no host has, and a host "
-                         "joins by the address of another one",
+                         "%s is this host's own address: a virtual IP must be unused, and join needs the "
+                         "address of another host",
                          toward);
-    return error_set(err, ERR_REFUSED,
-                     "no interface of this host has an address from which %s is reached: give it one in that "
-                     "subnet first",
-                     toward);
+    return error_set(
+        err, ERR_REFUSED,
+        "no interface of this host has an address that can reach %s: give it one in that subnet first",
+        toward);
 }
 
 /* ---- the server's program ---- */
@@ -222,7 +222,7 @@ static enum error_code look_at_unit(const char *block, struct setup_host *host, 
     if (code == ERR_OK)
         host->server = find_version(version.data, host->version, sizeof host->version);
     if (code == ERR_OK && host->server == SETUP_NO_SERVER)
-        code = error_set(err, ERR_REFUSED, "%s --version names no version: %.*s", program,
+        code = error_set(err, ERR_REFUSED, "%s --version printed no version: %.*s", program,
                          (int)strcspn(version.data, "\n"), version.data);
     text_free(&version);
     return code;
@@ -241,8 +241,8 @@ static enum error_code find_unit(struct setup_host *host, char *program, size_t 
         return error_prefix(err, "setup needs systemd");
     }
     code = error_set(err, ERR_REFUSED,
-                     "there is no database server here: install one first, as by `apt install mariadb-server "
-                     "mariadb-backup`, or `dnf install mariadb-server mariadb-backup`");
+                     "there is no database server here: install one first, for example with `apt install "
+                     "mariadb-server mariadb-backup`, or `dnf install mariadb-server mariadb-backup`");
     for (const char *block = units.data; code != ERR_OK && block;) {
         const char *next = strstr(block, "\n\n");
         char state[32];
@@ -313,10 +313,9 @@ enum error_code find_options_folder(const char *root, struct setup_host *host, s
             snprintf(host->options_includer, sizeof host->options_includer, "%s", place->includer);
         return ERR_OK;
     }
-    return error_set(
-        err, ERR_REFUSED,
-        "where the server's option files belong is not to be seen: there is neither /etc/my.cnf nor a "
-        "folder in /etc/mysql");
+    return error_set(err, ERR_REFUSED,
+                     "cannot tell where the server's option files belong: there is neither /etc/my.cnf nor a "
+                     "folder in /etc/mysql");
 }
 
 /* "socket    /run/mysqld/mysqld.sock" of --verbose --help: what the option files say, whether it runs or not.
@@ -366,14 +365,12 @@ static enum error_code find_package(enum setup_role role, struct error *err)
     if (code == ERR_OK)
         return ERR_OK;
     return role == SETUP_ARBITER
-               ? error_set(
-                     err, ERR_REFUSED,
-                     "this is no arbiter's host, for the package mha4rdb-arbiter is not installed; with "
-                     "--arbiter the command is for the host that is to have it")
-               : error_set(
-                     err, ERR_REFUSED,
-                     "this is no database host of mha4rdb, for the package mha4rdb is not installed; the "
-                     "command for the arbiter's host is the one with --arbiter");
+               ? error_set(err, ERR_REFUSED,
+                           "the package mha4rdb-arbiter is not installed here; the command with --arbiter is "
+                           "for the arbiter's host")
+               : error_set(err, ERR_REFUSED,
+                           "the package mha4rdb is not installed here, so this is not a database host; on "
+                           "the arbiter's host, use the command with --arbiter");
 }
 
 enum error_code setup_find(enum setup_role role, const char *toward, struct setup_host *host,

@@ -47,7 +47,7 @@ static enum error_code add_line(const char *line, struct error *err)
 static enum error_code make_folder(struct error *err)
 {
     if (mkdir(SETUP_KEPT, 0700) != 0 && errno != EEXIST)
-        return error_set(err, ERR_IO, "%s cannot be made: %s", SETUP_KEPT, strerror(errno));
+        return error_set(err, ERR_IO, "%s cannot be created: %s", SETUP_KEPT, strerror(errno));
     return ERR_OK;
 }
 

@@ -35,7 +35,7 @@ enum error_code setup_save_members(bool arbiter, const char *cluster, const stru
         setup_sort_nodes(wish.nodes, count);
         (arbiter ? render_arbiter : render_agent)(&rendering, false, &text);
         if (text.failed || old.failed)
-            code = error_set(err, ERR_NO_MEMORY, "no memory for %s", path);
+            code = error_set(err, ERR_NO_MEMORY, "out of memory for %s", path);
         else if (strcmp(old.data, text.data) != 0)
             code = file_write(path, text.data, FILE_PUBLIC, err);
     }

@@ -47,7 +47,7 @@ static enum error_code wait_for(struct child *child, const char *name, int compl
     while (ready < 0 && errno == EINTR);
     if (ready <= 0) {
         child_discard(child);
-        return error_set(err, ERR_TIMEOUT, "%s: no end after %u s", name, timeout_ms / 1000);
+        return error_set(err, ERR_TIMEOUT, "%s: timed out after %u s", name, timeout_ms / 1000);
     }
     child_reap(child, how, sizeof how, &well);
     child_leave(child);
@@ -79,7 +79,7 @@ enum error_code run(const char *const *argv, const char *input, unsigned timeout
     if (code == ERR_OK && out) {
         read_file(answer, out);
         if (out->failed)
-            code = error_set(err, ERR_NO_MEMORY, "no memory for what %s says", argv[0]);
+            code = error_set(err, ERR_NO_MEMORY, "no memory for the output of %s", argv[0]);
     }
     for (int i = 0; i < 3; i++) {
         int fd = (int[]){in, answer, complaints}[i];

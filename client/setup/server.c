@@ -20,9 +20,9 @@ enum error_code server_ask(const struct setup_host *host, const char *statements
     code = run(RUN(client, socket, "--batch", "--skip-column-names", "--connect-timeout=5"), statements,
                ASK_MS, rows, err);
     if (code == ERR_REFUSED && (strstr(err->text, "ERROR 1045") || strstr(err->text, "ERROR 1698")))
-        return error_prefix(
-            err, "the server does not let root in: run this as root; if the server's root has a password, "
-                 "put it into ~/.my.cnf, as \"[client]\" and \"password = ...\"");
+        return error_prefix(err,
+                            "the server denies access to root: run this as root; if the server's root has a "
+                            "password, put it into ~/.my.cnf, as \"[client]\" and \"password = ...\"");
     return code;
 }
 

@@ -61,8 +61,7 @@ enum error_code setup_check_free(const struct setup_wish *wish, struct error *er
         return ERR_OK;
     return error_set(
         err, ERR_REFUSED,
-        "another host, %02x:%02x:%02x:%02x:%02x:%02x, has the address %s: give one that no host "
-        "has. If it is the virtual IP of a cluster that this host is to join, say `mhactl invite` "
-        "there",
+        "another host, %02x:%02x:%02x:%02x:%02x:%02x, has the address %s: choose an unused one. If it is the "
+        "virtual IP of a cluster that this host is to join, run `mhactl invite` there",
         mac[0], mac[1], mac[2], mac[3], mac[4], mac[5], text);
 }

@@ -30,7 +30,7 @@ static void stop_programs(struct setup_plan *plan)
         if (unit_is_in_use(*unit))
             used += (size_t)snprintf(list + used, sizeof list - used, " %s", *unit);
     if (used)
-        plan_add_command(plan, STEP_COMMAND, "the programs; the virtual address goes with them",
+        plan_add_command(plan, STEP_COMMAND, "stop the services; this also removes the virtual IP",
                          "systemctl disable --now%s", list);
 }
 
@@ -42,7 +42,7 @@ static void stop_programs(struct setup_plan *plan)
  * folder, and stays. */
 static void forget_group(struct setup_plan *plan)
 {
-    static const char why[] = "what this host remembers as a member";
+    static const char why[] = "this host's membership state";
 
     if (access(SETUP_STORE "/identity", F_OK) == 0)
         plan_add_command(plan, STEP_COMMAND, why, FIND_AS_MHA4RDB SETUP_STORE " -maxdepth 1 -type f -delete");
@@ -68,7 +68,7 @@ static enum error_code take_include_out(struct setup_plan *plan, struct error *e
     if (last) {
         memmove(last, last + strlen(line), strlen(last + strlen(line)) + 1);
         text.size -= strlen(line);
-        plan_add(plan, STEP_FILE, "without the line that setup has added", SERVER_FILE, &text);
+        plan_add(plan, STEP_FILE, "without the line that setup added", SERVER_FILE, &text);
     }
     text_free(&text);
     return code;
@@ -86,7 +86,7 @@ static enum error_code put_back(void *context, const char *path, const char *cop
     if (copy)
         code = file_read(copy, &old, err);
     if (code == ERR_OK)
-        plan_add(plan, copy ? STEP_FILE : STEP_REMOVE, copy ? "as it was before" : "was not there before",
+        plan_add(plan, copy ? STEP_FILE : STEP_REMOVE, copy ? "as it was before" : "did not exist before",
                  path, &old);
     text_free(&old);
     snprintf(next_key, sizeof next_key, "%s" KEYRING_NEXT_SUFFIX, path);
@@ -146,7 +146,8 @@ static void open_server(struct setup_plan *plan, const struct server_facts *fact
         text_add(&text, "DROP USER IF EXISTS '%.*s'@'%.*s';\n", (int)user, line, (int)host, line + user + 1);
     }
     text_add(&text, "SET SESSION sql_log_bin = 1;\nSET GLOBAL read_only = 0;\n");
-    plan_add(plan, STEP_STATEMENTS, "the server works alone, and is open; its data stay", "", &text);
+    plan_add(plan, STEP_STATEMENTS, "the server becomes standalone and writable; its data is kept", "",
+             &text);
 }
 
 /* ---- all of it ---- */

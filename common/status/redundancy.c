@@ -19,7 +19,7 @@ static bool has_spare_vote(const Mha__StatusReply *status, char *why, size_t siz
     if (voters == 1)
         snprintf(why, size, "there is no other node");
     else
-        snprintf(why, size, "%u of %u members are heard, and without one of these nothing could be opened",
+        snprintf(why, size, "%u of %u members are reachable; if one more fails, no server can accept writes",
                  reachable, voters);
     return false;
 }
@@ -28,7 +28,7 @@ static bool has_spare_vote(const Mha__StatusReply *status, char *why, size_t siz
 static const char *obstacle(const Mha__StatusReply *status, const Mha__NodeStatus *node)
 {
     if (!node->self && !node->reachable)
-        return node->health[0] ? node->health : "not heard";
+        return node->health[0] ? node->health : "unreachable";
     if (!node->in_sync && !status->durability_available)
         return strcmp(node->health, "ok") != 0 ? node->health : "it is not in the sync set";
     if (!node->promotable)
@@ -56,7 +56,8 @@ unsigned status_count_successors(const Mha__StatusReply *status)
 
 static bool has_successor(const Mha__StatusReply *status, char *why, size_t size)
 {
-    size_t used = (size_t)snprintf(why, size, "nobody could take over from %s", status_primary(status)->name);
+    size_t used =
+        (size_t)snprintf(why, size, "no node could take over from %s", status_primary(status)->name);
 
     if (status_count_successors(status) > 0) {
         why[0] = '\0';
@@ -74,13 +75,13 @@ bool status_is_redundant(const Mha__StatusReply *status, char *why, size_t size)
 {
     why[0] = '\0';
     if (status_is_arbiters(status))
-        snprintf(why, size, "an arbiter knows nothing of the databases: ask a database host");
+        snprintf(why, size, "an arbiter has no information on the databases: ask a database host");
     else if (!status_is_serving(status))
         snprintf(why, size, "clients cannot write now");
     else if (status->verdict)
         return snprintf(why, size, "%s", status->verdict->redundancy_lost) == 0;
     else if (status_pause(status))
-        snprintf(why, size, "during a pause nobody takes over; mhactl resume ends it");
+        snprintf(why, size, "there is no failover during a pause; mhactl resume ends it");
     else
         return has_spare_vote(status, why, size) && has_successor(status, why, size);
     return false;

@@ -47,7 +47,8 @@ static void come_again(struct status_watch *watch, const char *why)
         bufferevent_free(watch->bev);
     watch->bev = NULL;
     if (repeat_is_due(&watch->complaint, clock_now_us(), why))
-        log_warning("%s: the agent is not heard: %s; see `systemctl status mha4rdb-agent`", watch->path, why);
+        log_warning("%s: the agent does not respond: %s; see `systemctl status mha4rdb-agent`", watch->path,
+                    why);
     evtimer_add(watch->again, &rest);
 }
 
@@ -61,7 +62,7 @@ static void ask(struct status_watch *watch)
     request.body_case = MHA__CONTROL_REQUEST__BODY_WATCH;
     request.watch = &body;
     if (!frames_send(watch->bev, bytes, mha__control_request__pack(&request, bytes), sizeof bytes * 4))
-        come_again(watch, "no memory for a question");
+        come_again(watch, "no memory for a request");
 }
 
 static void note_lag(struct status_watch *watch, const Mha__StatusReply *status)
@@ -93,12 +94,12 @@ static void note_hooks(struct status_watch *watch)
 static void take(struct status_watch *watch, Mha__ControlReply *reply)
 {
     if (!reply || !reply->status) {
-        come_again(watch, reply && reply->error[0] ? reply->error : "its answer cannot be read");
+        come_again(watch, reply && reply->error[0] ? reply->error : "its response cannot be read");
         mha__control_reply__free_unpacked(reply, NULL);
         return;
     }
     if (watch->complaint.count)
-        log_notice("%s: the agent is heard again", watch->path);
+        log_notice("%s: the agent is responding again", watch->path);
     repeat_forget(&watch->complaint);
     mha__control_reply__free_unpacked(watch->reply, NULL);
     watch->reply = reply;
@@ -122,7 +123,7 @@ static void on_readable(struct bufferevent *bev, void *context)
     case FRAMES_NONE:
         return;
     case FRAMES_BAD:
-        come_again(watch, "its answer has no length that can be");
+        come_again(watch, "its response has an invalid length");
         return;
     case FRAMES_ONE:
         break;
@@ -136,7 +137,7 @@ static void on_event(struct bufferevent *bev, short what, void *context)
 {
     (void)bev;
     (void)what;
-    come_again(context, "it has ended the connection");
+    come_again(context, "it closed the connection");
 }
 
 static void dial(evutil_socket_t unused, short what, void *context)

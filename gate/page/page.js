@@ -4,8 +4,8 @@
 const SILENCE_MS = 6000;
 const CHANGES_SHOWN = 8;
 const PHASES = [
-  ["detected", "noticed"], ["elected", "leader elected"], ["frozen", "replicas asked"],
-  ["drained", "caught up"], ["promoted", "opened"], ["announced", "address moved"],
+  ["detected", "detected"], ["elected", "leader elected"], ["frozen", "replicas queried"],
+  ["drained", "caught up"], ["promoted", "writes enabled"], ["announced", "VIP moved"],
 ];
 const KINDS = {
   "first start": "First start", "failover": "Failover", "switchover": "Switchover", "restart": "Restart in place",
@@ -84,10 +84,10 @@ function underWay(status) {
   if (!status.leader)
     return "A leader is being elected.";
   if (move && primary.node === move.from)
-    return move.from + " hands over to " + move.to + ": its writes are being stopped.";
+    return move.from + " is handing over to " + move.to + ": its writes are being stopped.";
   if (!status.nodes.some((node) => node.name === primary.node && node.reachable && node.database && node.database.state === "up"))
-    return "A successor to " + primary.node + " is being looked for.";
-  return primary.open ? "The address moves to " + primary.node + "." : primary.node + " is being opened for writes.";
+    return "Looking for a candidate to replace " + primary.node + ".";
+  return primary.open ? "The VIP is moving to " + primary.node + "." : primary.node + " is being made writable.";
 }
 
 function primarySince(status) {
@@ -106,22 +106,22 @@ function findingsOf(status) {
 // {level, sentence, detail, runs}: `runs`: the clock of what is under way is of interest.
 function judge(status) {
   if (!status.cluster)
-    return {level: "unknown", sentence: "The agent on this host does not answer.", detail: "See systemctl status mha4rdb-agent there."};
+    return {level: "unknown", sentence: "The agent on this host does not respond.", detail: "See systemctl status mha4rdb-agent there."};
   if (status.removed)
-    return {level: "unknown", sentence: status.self + " is no member any more.", detail: status.removed};
+    return {level: "unknown", sentence: status.self + " is no longer a member.", detail: status.removed};
   if (!status.formed)
-    return {level: "warn", sentence: "The cluster has not begun yet.", detail: status.summary};
+    return {level: "warn", sentence: "The cluster is not formed yet.", detail: status.summary};
   if (!status.quorum) // what it knows of the others is old
-    return {level: "bad", sentence: status.self + " hears no majority of the members.", detail: status.summary + ". The others may serve: see their pages."};
+    return {level: "bad", sentence: status.self + " cannot reach a majority of the members.", detail: status.summary + ". The others may be serving: see their pages."};
   if (!status.serving && !status.writes_hang)
     return {level: "bad", sentence: "Clients cannot write.", detail: underWay(status), runs: true};
   const name = status.primary.node;
   const own = status.nodes.find((node) => node.name === name);
   const wait = own && own.database ? own.database.acknowledgement_wait_ms : 0;
   if (status.writes_hang)
-    return {level: "bad", sentence: "Writes to " + name + " hang.", detail: status.summary};
+    return {level: "bad", sentence: "Writes to " + name + " are hanging.", detail: status.summary};
   if (wait >= 1000)
-    return {level: "warn", sentence: "Writes to " + name + " wait.", detail: status.summary};
+    return {level: "warn", sentence: "Writes to " + name + " are waiting.", detail: status.summary};
   return {
     level: status.redundant && !findingsOf(status).some((finding) => finding.fatal) ? "good" : "warn",
     sentence: "Clients can write. " + name + primarySince(status) + ".",
@@ -137,9 +137,9 @@ function showNow() {
   let now = judge(status);
 
   if (silence > SILENCE_MS)
-    now = {level: "unknown", sentence: "No word from " + (status.self || "this host") + ".", detail: "Below is how it was at " + when(then, true) + ". Other members may know more."};
+    now = {level: "unknown", sentence: "No response from " + (status.self || "this host") + ".", detail: "Below is the state at " + when(then, true) + ". Other members may know more."};
   else if (silent && status.cluster)
-    now = {level: "unknown", sentence: "The agent on " + status.self + " does not answer.", detail: "See systemctl status mha4rdb-agent there. Below is how it was at " + when(then, true) + "."};
+    now = {level: "unknown", sentence: "The agent on " + status.self + " does not respond.", detail: "See systemctl status mha4rdb-agent there. Below is the state at " + when(then, true) + "."};
   document.body.classList.toggle("old", silent);
   at("now").className = now.level;
   put(at("sentence"), now.sentence);
@@ -185,7 +185,7 @@ function databaseOf(node) {
 function roleOf(node) {
   const database = databaseOf(node);
   if (node.kind === "arbiter")
-    return node.leader ? "arbiter, leads" : "arbiter";
+    return node.leader ? "arbiter, leader" : "arbiter";
   if (!database || database.state !== "up")
     return node.role || "unknown";
   return node.role + (database.open ? ", read-write" : database.read_only ? ", read-only" : "");
@@ -194,8 +194,8 @@ function roleOf(node) {
 // What is wrong there, or waited for, each once.
 function troublesOf(node) {
   const vip = node.vip && node.vip.trouble, failed = node.rebuild && node.rebuild.failed;
-  const health = node.reachable || !node.health || node.health.includes("not heard") ? node.health : "not heard: " + node.health;
-  const troubles = [node.health === "ok" ? null : health, node.waiting_for, vip && !(health || "").includes(vip) && "address: " + vip, failed && "rebuild failed: " + failed];
+  const health = node.reachable || !node.health || /not heard|unreachable/.test(node.health) ? node.health : "unreachable: " + node.health;
+  const troubles = [node.health === "ok" ? null : health, node.waiting_for, vip && !(health || "").includes(vip) && "VIP: " + vip, failed && "rebuild failed: " + failed];
   return troubles.filter((text, i) => text && troubles.indexOf(text) === i);
 }
 
@@ -211,7 +211,7 @@ function notesOf(status, node) {
     notes.push("rebuild: " + rebuild.phase + ", from " + rebuild.donor + share);
   }
   if (node.set_aside)
-    notes.push("what it had alone is kept in " + node.set_aside);
+    notes.push("errant transactions saved in " + node.set_aside);
   return notes;
 }
 
@@ -297,13 +297,13 @@ function showFindings(status) {
   const fatal = findings.filter((finding) => finding.fatal);
   let text = status.redundant ? "Nothing stands in the way of the next failover." : "None.";
   if (!check)
-    text = "Not known yet: the members are being asked.";
+    text = "Not known yet: the members are being checked.";
   else if (check.error)
     text = "Not known: " + check.error + ".";
   else if (fatal.length)
-    text = "What is fatal here must be remedied: until then a failover can fail, or lose writes.";
+    text = "Correct the fatal findings: until then a failover can fail, or lose writes.";
   else if (findings.length)
-    text = "None of these keeps the cluster from its promise.";
+    text = "None of these findings is fatal.";
   if (check && !check.error) // what has just been mended stays until the members are asked again
     text += " Checked at " + when(status.page.now_ms - check.ms_ago, true) + ".";
   put(at("checked"), text);
@@ -333,8 +333,8 @@ function buildBar(phases, longest) {
 function buildChange({change, longest}) {
   const moved = change.from && change.from !== change.to ? change.from + " → " + change.to : change.to;
   const time = make("time", "soft", change.at ? when(Date.parse(change.at), true) : "");
-  const outage = change.outage_us ? " Nobody served for " + duration(change.outage_us / 1000) + "." : "";
-  const by = !change.by ? "" : change.by === "automatic" ? "Begun automatically." : "Begun by " + change.by + ".";
+  const outage = change.outage_us ? " Writes were unavailable for " + duration(change.outage_us / 1000) + "." : "";
+  const by = !change.by ? "" : change.by === "automatic" ? "Started automatically." : "Started by " + change.by + ".";
   const reason = (change.reason || "").replace(/^first start: (.)/, (all, letter) => letter.toUpperCase());
   if (change.at)
     time.dateTime = change.at;
@@ -383,6 +383,6 @@ setInterval(() => {
   if (last)
     showNow();
   else if (performance.now() - heardAt > SILENCE_MS)
-    put(at("word"), "no answer yet");
+    put(at("word"), "no response yet");
 }, 200);
 listen();

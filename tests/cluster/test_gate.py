@@ -320,7 +320,7 @@ def test_strangers_get_what_they_may(lone):
     assert certified_name(lone) == certified_name(lone, 8444, (certificate, key)) == "first"
     assert certified_name(lone, 8444) is None
     certify(lone, uid, "second")
-    wait_for("the new certificate is in force", lambda: certified_name(lone) == "second", 15, 0.5)
+    wait_for("the new certificate is in use", lambda: certified_name(lone) == "second", 15, 0.5)
     assert "warning" not in lone.log("gate").replace("warning: %s/agent-run" % lone.dir, "")
     assert lone.run.variant == "san" or peak_kb(lone) <= RESIDENT_KB_MAX
 

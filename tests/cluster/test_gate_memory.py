@@ -105,8 +105,8 @@ def test_clients_that_stop_halfway_leave_the_gate_small(make_cluster):
             for way in ways.values():
                 stack.enter_context(crowd(*way, count=STREAMS_MAX))
             assert is_served(host, context, b"/status")
-        return "the new certificate is in force" in host.log("gate")
-    wait_for("the new certificate is in force", is_renewed, 30)
+        return "the new certificate is in use" in host.log("gate")
+    wait_for("the new certificate is in use", is_renewed, 30)
     use_each_cipher(host)
     is_renewed()
     assert peak_kb(host) <= RESIDENT_KB_MAX

@@ -142,7 +142,7 @@ def refuse_switchovers(cluster, old, new):
     refused(cluster, new, "a backup is under way")
     mark(old, "backup", False)
     mark(old, "slow", True)
-    refused(cluster, old, "did not end within 1500 ms")
+    refused(cluster, old, "timed out after 1500 ms")
     mark(old, "slow", False)
     old.host.signal("hooks", signal.SIGSTOP)
     refused(cluster, old, "systemctl restart mha4rdb-hooks")

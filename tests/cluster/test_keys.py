@@ -58,13 +58,13 @@ def test_the_key_is_replaced_while_clients_write(cluster):
 
     # The usual slips change nothing.
     assert key(replica, "rotate") == steps and read(key_file(replica, ".next")) == new
-    assert "%s has a new key already" % replica.name in key(primary, "rotate", status=1)
-    assert "lacks the new key, and would be cut off" in key(replica, "finish", status=1)
+    assert "%s already has a new key" % replica.name in key(primary, "rotate", status=1)
+    assert "lacks the new key and would be cut off" in key(replica, "finish", status=1)
     assert "this host lacks the new key" in key(primary, "finish", status=1)
-    assert "that is the key in force" in key(primary, "add", text=cluster.key, status=1)
-    assert "holds no key" in key(primary, "add", text=new[:40], status=2)
+    assert "that key is already in use" in key(primary, "add", text=cluster.key, status=1)
+    assert "contains no key" in key(primary, "add", text=new[:40], status=2)
     typed = key(primary, "add", new.strip(), status=2)
-    assert "on the standard input" in typed and new.strip() not in typed
+    assert "on standard input" in typed and new.strip() not in typed
     assert "ssh %s mhactl key status\n" % replica.name in key(primary, "status")
     assert "being replaced" in cluster.mhactl("invite", node=replica).stderr
     assert not os.path.exists(key_file(primary, ".next"))
@@ -73,7 +73,7 @@ def test_the_key_is_replaced_while_clients_write(cluster):
     key(arbiter, "add", key_file(replica, ".next"), "--cluster", "shop")
     key(arbiter, "add", "--cluster", "shop", key_file(replica, ".next"))
     key(primary, "finish")
-    assert "%s has dropped the old key already" % primary.name in key(replica, "cancel", status=1)
+    assert "%s has already dropped the old key" % primary.name in key(replica, "cancel", status=1)
     assert "run `mhactl key finish` there first" in key(primary, "rotate", status=1)
     restart(cluster, arbiter)  # half way, with both keys
     assert "ssh %s mhactl key finish\n" % replica.name in key(arbiter, "finish")
@@ -171,7 +171,7 @@ def test_files_that_were_moved_by_hand_cut_nobody_off(cluster):
     os.remove(key_file(primary, ".next"))
     key(replica, "finish")
     key(arbiter, "finish")
-    assert "is gone" in key(primary, "finish", status=1)
+    assert "is missing" in key(primary, "finish", status=1)
     key(primary, "add", key_file(replica))
     key(primary, "finish")
     assert read(key_file(primary)) == new and all_connected(cluster)
@@ -191,4 +191,4 @@ def test_a_key_file_of_two_clusters_is_not_replaced(cluster):
     arbiter.host.start("arbiter")
     wait_for("it answers", lambda: os.path.exists(arbiter.control) and cluster.status(arbiter), 20)
     assert "name one with --cluster" in key(arbiter, "rotate", status=1)
-    assert 'key file of cluster "blog" as well' in key(arbiter, "rotate", "--cluster", "shop", status=1)
+    assert 'also the key file of cluster "blog"' in key(arbiter, "rotate", "--cluster", "shop", status=1)

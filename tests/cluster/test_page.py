@@ -170,7 +170,7 @@ def test_a_browser_shows_what_happens(make_cluster, browser):
     command = [first.host.program("mhactl"), "-s", first.control, "switchover"]
     assert subprocess.run(command, env=by, capture_output=True).returncode == 0
     wait_for("it shows the new one", lambda: shows(second.name), 10)
-    wait_for("it shows who did it", lambda: "Begun by " + EVIL in screen.text("#changes"), 10)
+    wait_for("it shows who did it", lambda: "Started by " + EVIL in screen.text("#changes"), 10)
     assert screen.value("document.scripts.length") == 1 and screen.value("document.title") != "1"
 
     cluster.wait_in_sync(60)
@@ -208,7 +208,7 @@ def test_a_browser_shows_what_happens(make_cluster, browser):
 
     # silence is shown, and ends by itself
     second.host.stop("gate")
-    wait_for("it says so", lambda: screen.text("#sentence") == "No word from %s." % second.name, 15)
+    wait_for("it says so", lambda: screen.text("#sentence") == "No response from %s." % second.name, 15)
     assert screen.value("document.body.className") == "old"
     assert screen.value(CONTRAST) >= 4.5
     second.host.start("gate")
@@ -223,6 +223,6 @@ def test_a_browser_shows_what_happens(make_cluster, browser):
     wait_for("it shows the primary", lambda: shows(old.name), 20)
     old.power_off()
     wait_for("it shows the new one", lambda: shows(replica.name), 30)
-    assert screen.text("#members").count("read-write") == 1 and "not heard" in screen.text("#members")
+    assert screen.text("#members").count("read-write") == 1 and "unreachable" in screen.text("#members")
     old.power_on()
     assert cluster.judge() == []

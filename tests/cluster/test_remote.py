@@ -137,10 +137,10 @@ def people_on_other_machines(cluster):
 
     # What is wrong is said with what to do.
     missing = jane.mhactl("status", nodes=[new])
-    assert missing.returncode == 3 and "nobody listens there; is `remote` set in gate.conf" in missing.stderr, missing
+    assert missing.returncode == 3 and "nothing is listening there; is `remote` set in gate.conf" in missing.stderr, missing
     old.host.stop("agent")
     deaf = jane.mhactl("status", nodes=[old])
-    assert deaf.returncode == 3 and "the agent of this host is not heard" in deaf.stderr, deaf
+    assert deaf.returncode == 3 and "the agent of this host does not respond" in deaf.stderr, deaf
     with open(jane.path, "r+") as f:
         line = f.read()
         f.seek(len(line) - 2)

@@ -111,9 +111,9 @@ def hooks_with_mistakes(machine):
     says(machine, "mha4rdb-hooks -t", 0, CHECK)
     says(machine, CHECK, 2, "chmod 755")
     write(machine, "/usr/local/bin/tell", TELL.replace("\n", "\r\n"), 0o755)
-    machine.shell(re.search("say: (.*)", says(machine, CHECK, 2, "Windows")).group(1))
+    machine.shell(re.search("run: (.*)", says(machine, CHECK, 2, "Windows")).group(1))
     machine.do("chown", "jane", "/usr/local/bin/tell")
-    machine.shell(re.search("say: (.*)", says(machine, CHECK, 2, "is not root's")).group(1))
+    machine.shell(re.search("run: (.*)", says(machine, CHECK, 2, "is not owned by root")).group(1))
     says(machine, CHECK, 0)
     machine.do("systemctl", "enable", "--now", "mha4rdb-hooks")
     wait_for("it knows how things are", lambda: read(machine, "/var/lib/mha4rdb-hooks/state"), 20)
@@ -166,7 +166,7 @@ def open_to_others(day, *_):
     db1.do("mhactl", "key", "generate", "--client")
     for user, role in zip(PEOPLE, ("operator", "observer", "observer")):
         give_key(day, user, role)
-    afar(day, "jane", "status", 3, "db1:7422: nobody listens", "db2:7422: nobody listens")
+    afar(day, "jane", "status", 3, "db1:7422: nothing is listening", "db2:7422: nothing is listening")
     for machine in day.data:
         machine.shell("""echo 'remote = { listen = ":7422"; };' >>/etc/mha4rdb/gate.conf""")
     db1.do("systemctl", "enable", "--now", "mha4rdb-remote")
@@ -209,7 +209,7 @@ def hung_agent_from_afar(day, old, new):
     new.do("systemctl", "kill", "--signal=STOP", "--kill-who=main", "mha4rdb-agent")
     try:
         afar(day, "jane", "status", 0, endpoints=new.name + "," + old.name)
-        afar(day, "jane", "pause", 3, "its agent does not answer", endpoints=new.name)
+        afar(day, "jane", "pause", 3, "its agent does not respond", endpoints=new.name)
     finally:
         new.do("systemctl", "kill", "--signal=CONT", "--kill-who=main", "mha4rdb-agent")
     if day.status(day.in_sync())["pause"] or "asks for a pause" in journal(new, "mha4rdb-agent"):
@@ -245,7 +245,7 @@ def programs_follow(day, old, new):
     build_examples(day)
     old.do(old.client, "-e", "CREATE TABLE shop.followed (number BIGINT PRIMARY KEY, host VARCHAR(255))")
     says(arb, "follow login.cnf 1 db1,db2", 2, "needs a key", user="app")
-    says(arb, "follow login.cnf 1 db1,db2 /home/jane/jane.key", 2, "give it to the user of this program", user="app")
+    says(arb, "follow login.cnf 1 db1,db2 /home/jane/jane.key", 2, "make it readable by the user of this program", user="app")
     in_background(arb, "follow", "app", "follow", "login.cnf", "1000", hosts, "app.key")
     in_background(arb, "spread", "app", "spread", "login.cnf", "600", hosts, "app.key")
     in_background(new, "spread", "app", "spread", "login.cnf", "600")

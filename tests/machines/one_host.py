@@ -167,7 +167,7 @@ def test_addresses_that_cannot_be_virtual(bed):
     before = files(one)
     for arguments, reason in ((["192.0.2.100"], "another host, "), (["192.0.2.%d" % machines.NUMBERS["one"]], "this host's own address"),
                               (["192.0.2.255"], "the whole subnet"), (["192.0.2.0"], "the whole subnet"),
-                              ([VIP, "--interface", "eth7"], 'no interface "eth7" here; without --interface it is eth0')):
+                              ([VIP, "--interface", "eth7"], 'no interface "eth7" here; the default without --interface is eth0')):
         said = one.try_("mhactl", "setup", "--cluster", "shop", "--vip", *arguments)
         expect("%s is not refused: %s" % (arguments, said.stdout), said.returncode in (1, 2) and reason in said.stdout)
         expect("it has changed something", files(one) == before)

@@ -174,7 +174,7 @@ def day_leave(day):
     day.open_gates()
     replica.shell("printf '[client]\\nuser = nobody\\n' >/root/.my.cnf")
     said = replica.try_("mhactl", "leave")
-    expect("it leaves without a way into its server: " + said.stdout, said.returncode == 1 and "does not let root in" in said.stdout)
+    expect("it leaves without a way into its server: " + said.stdout, said.returncode == 1 and "denies access to root" in said.stdout)
     expect("it was removed by a leave that was refused", replica.name in {n["name"] for n in day.status(primary)["nodes"]})
     replica.do("rm", "/root/.my.cnf")
     said = day.command(replica, "mhactl leave")

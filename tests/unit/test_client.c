@@ -196,10 +196,10 @@ static void test_bad_answer(void)
         enum error_code code;
         const char *says;
     } cases[] = {
-        {ANSWER_GARBAGE, ERR_INVALID, "not one of mha4rdb's"},
+        {ANSWER_GARBAGE, ERR_INVALID, "not from mha4rdb"},
         {ANSWER_HUGE, ERR_INVALID, "claims 1048577 bytes"},
-        {ANSWER_HALF, ERR_IO, "ended before the answer"},
-        {HANG_UP, ERR_IO, "ended before the answer"},
+        {ANSWER_HALF, ERR_IO, "closed without a response"},
+        {HANG_UP, ERR_IO, "closed without a response"},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -224,7 +224,7 @@ static void test_no_answer(void)
         CU_ASSERT_TRUE(clock_now_us() - start_us >= MS_TO_US(50));
         CU_ASSERT_TRUE(clock_now_us() - start_us < MS_TO_US(5000));
         CU_ASSERT_PTR_NULL(reply);
-        CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "no answer in time"));
+        CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "timeout: the agent is hung"));
     }
 }
 
@@ -237,10 +237,10 @@ static void test_no_socket(void)
     unlink(socket_path);
     CU_ASSERT_EQUAL(control_client_connect(socket_path, 100, &connection, &err), ERR_IO);
     CU_ASSERT_PTR_NULL(connection);
-    CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "is the agent running?"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "Is the agent running?"));
     close(listen_at(socket_path, 1));
     CU_ASSERT_EQUAL(control_client_connect(socket_path, 100, &connection, &err), ERR_IO);
-    CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "nobody listens"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "nothing is listening"));
     CU_ASSERT_EQUAL(control_client_connect("", 100, &connection, &err), ERR_INVALID);
     memset(path, 'x', sizeof path);
     path[sizeof path - 1] = '\0';

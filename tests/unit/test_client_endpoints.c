@@ -69,7 +69,7 @@ static void test_nobody_listens(void)
     close(fd); /* a port that was free a moment ago */
     snprintf(list, sizeof list, "127.0.0.1:%u,127.0.0.1:%u", port, port);
     CU_ASSERT_EQUAL(ask(list, &err), ERR_IO);
-    CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "nobody listens there; is `remote` set in gate.conf"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "nothing is listening there; is `remote` set in gate.conf"));
     CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "; 127.0.0.1:")); /* of both */
 }
 

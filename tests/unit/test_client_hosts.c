@@ -122,7 +122,7 @@ static void test_a_name_with_several_addresses(void)
     close(listener);
     host_end(db1);
     CU_ASSERT_STRING_EQUAL(ask(endpoint, MHA__CONTROL_REQUEST__BODY_STATUS, false), "");
-    expect_words(err.text, "nobody listens there");
+    expect_words(err.text, "nothing is listening there");
 }
 
 static void add(CU_pSuite suite)

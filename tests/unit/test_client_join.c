@@ -30,11 +30,11 @@ static void second_database_host(void)
     it.node[1].in_sync = false;
     says(JOIN_GOES_ON, "db2: "); /* as it did before it came */
     it.database[1].source_epoch = 7;
-    says(JOIN_DONE, "db2 is a member, and its server replicates");
+    says(JOIN_DONE, "db2 is a member, and its server is replicating");
     it.database[1].receiving = false;
     says(JOIN_GOES_ON, "db2: ");
     it.status.formed = false;
-    says(JOIN_GOES_ON, "waits for the members");
+    says(JOIN_GOES_ON, "is waiting for the members");
 }
 
 /* It stands by for a moment on its way into the sync set. */
@@ -45,11 +45,11 @@ static void only_replica_that_stands_by(void)
     it.database[1].standing_by = true;
     says(JOIN_GOES_ON, "db2: ");
     it.status.durability_available = true;
-    says(JOIN_DONE, "stands by");
+    says(JOIN_DONE, "is a standby");
     it.status.durability_available = false;
     it.node[2].kind = MHA__MEMBER_KIND__MEMBER_DATA;
     it.node[2].in_sync = true;
-    says(JOIN_DONE, "stands by");
+    says(JOIN_DONE, "is a standby");
 }
 
 static void database_host_as_the_third(void)
@@ -69,7 +69,7 @@ static void empty_server_without_the_logs(void)
     it.database[1].received = s("");
     says(JOIN_GOES_ON, "db2: ");
     it.database[0].older_data = true;
-    says(JOIN_WANTS_COPY, "gets a copy");
+    says(JOIN_WANTS_COPY, "is receiving a copy");
     it.status.rejoin_auto = true; /* the cluster does that by itself */
     says(JOIN_GOES_ON, "db2: ");
 }
@@ -77,7 +77,7 @@ static void empty_server_without_the_logs(void)
 static void arbiter(void)
 {
     ask_at(2, 3, 2);
-    says(JOIN_GOES_ON, "catches up");
+    says(JOIN_GOES_ON, "is catching up");
     it.node[2].voter = true;
     says(JOIN_DONE, "arb votes");
     ask_at(2, 2, 2);

@@ -192,10 +192,10 @@ static void test_redundancy(void)
     make_healthy(&it);
     expect_redundancy(&it.status, "");
     it.node[1].in_sync = false;
-    expect_redundancy(&it.status, "nobody could take over from");
+    expect_redundancy(&it.status, "no node could take over from");
     make_healthy(&it);
     it.node[2].reachable = false;
-    expect_redundancy(&it.status, "2 of 3 members are heard");
+    expect_redundancy(&it.status, "2 of 3 members are reachable");
     make_healthy(&it);
     it.node[1].vip = NULL;
     expect_redundancy(&it.status, "mha4rdb-vipd is not connected there");

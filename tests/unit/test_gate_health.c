@@ -175,11 +175,11 @@ static void test_bad_requests(void)
     char target[GATE_TARGET_BYTES_MAX + 2] = "/primary?", many[256] = "/primary?";
 
     stand_beside(1);
-    expect_text("/replica?lag=1048576", 400, "lag wants a time");
-    expect_text("/replica?lag=10MB", 400, "how many bytes");
-    expect_text("/replica?lag=", 400, "lag wants a time");
-    expect_text("/replica?lag=-5s", 400, "lag wants a time");
-    expect_text("/replica?lag=99999999999999999999s", 400, "too long");
+    expect_text("/replica?lag=1048576", 400, "lag must be a time");
+    expect_text("/replica?lag=10MB", 400, "lag in bytes");
+    expect_text("/replica?lag=", 400, "lag must be a time");
+    expect_text("/replica?lag=-5s", 400, "lag must be a time");
+    expect_text("/replica?lag=99999999999999999999s", 400, "too large");
     expect_text("/replica?replication_state=archive", 400, "only be streaming");
     expect_text("/repl%ica", 400, "two hexadecimal digits");
     expect_text("/replica%", 400, "two hexadecimal digits");

@@ -184,9 +184,9 @@ static void test_stale(void)
     for (unsigned round = 0; round < 2; round++) {
         view.now_us = view.heard_us + STATUS_STALE_US;
         for (unsigned i = 0; i < sizeof paths / sizeof paths[0]; i++)
-            expect_text(paths[i], 503, "the agent does not answer");
+            expect_text(paths[i], 503, "the agent does not respond");
         expect_text("/patroni", 200, "\"state\": \"unknown\"");
-        expect_text("/api/masters", 500, "the agent does not answer");
+        expect_text("/api/masters", 500, "the agent does not respond");
         expect_text("/api/leader-check", 404, "Not leader");
         view.status = NULL;
     }

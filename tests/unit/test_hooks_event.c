@@ -144,16 +144,16 @@ static void mistakes(void)
     static const struct {
         const char *text, *said;
     } cases[] = {
-        {"hooks = ( \"/a\" );", "is a group"},
+        {"hooks = ( \"/a\" );", "must be a group"},
         {"hooks = ( { run = \"/a\"; } );", "\"on\""},
-        {"hooks = ( { on = \"promotion\"; run = \"/a\"; } );", "\"promotion\" is no event"},
-        {"hooks = ( { on = \"promoted\"; run = \"a\"; } );", "no absolute path"},
-        {"hooks = ( { on = \"promoted\"; run = \"/a\"; style = \"bash\"; } );", "\"bash\" is no style"},
-        {"hooks = ( { on = \"fenced\"; run = \"/a\"; style = \"mha\"; } );", "has no word for \"fenced\""},
+        {"hooks = ( { on = \"promotion\"; run = \"/a\"; } );", "\"promotion\" is not an event"},
+        {"hooks = ( { on = \"promoted\"; run = \"a\"; } );", "not an absolute path"},
+        {"hooks = ( { on = \"promoted\"; run = \"/a\"; style = \"bash\"; } );", "\"bash\" is not a style"},
+        {"hooks = ( { on = \"fenced\"; run = \"/a\"; style = \"mha\"; } );", "does not support \"fenced\""},
         {"hooks = ( { on = \"fenced\"; run = \"/a\"; timeout_ms = 1; } );", "timeout_ms"},
         {"hooks = ( { on = \"before_switchover\"; run = \"/a\"; timeout_ms = 30001; } );",
-         "an operator waits for 30000 at most"},
-        {"hooks_socket = \"hooks.sock\";", "cannot be a socket's name"},
+         "the limit is 30000"},
+        {"hooks_socket = \"hooks.sock\";", "is not a valid socket path"},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -194,9 +194,9 @@ static void scripts_that_cannot_start(void)
     CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
     snprintf(path, sizeof path, "%s/hook", folder);
     write_script(path, "#!/bin/sh\r\ntrue\r\n");
-    expect_trust(path, ERR_REFUSED, "line ends of Windows");
+    expect_trust(path, ERR_REFUSED, "Windows line endings");
     write_script(path, "#!/usr/bin/env bash\r\ntrue\r\n");
-    expect_trust(path, ERR_REFUSED, "line ends of Windows");
+    expect_trust(path, ERR_REFUSED, "Windows line endings");
     write_script(path, "\xef\xbb\xbf#!/usr/bin/perl\n");
     expect_trust(path, ERR_REFUSED, "byte-order mark");
     write_script(path, "#! /nowhere/python2 -u\n");
@@ -234,22 +234,22 @@ static void roots_files_alone(void)
     expect_trust(path, ERR_OK, "");
     expect_trust(link, ERR_OK, "");
     chmod(path, 0775);
-    expect_trust(link, ERR_REFUSED, "writable for others");
+    expect_trust(link, ERR_REFUSED, "writable by users other than root");
     chmod(path, 0755);
     chmod(folder, 0777);
-    expect_trust(path, ERR_REFUSED, "writable for others");
+    expect_trust(path, ERR_REFUSED, "writable by users other than root");
     chmod(folder, 0755);
     CU_ASSERT_EQUAL(chown(folder, 1, 1), 0);
-    expect_trust(path, ERR_REFUSED, "is not root's");
+    expect_trust(path, ERR_REFUSED, "is not owned by root");
     CU_ASSERT_EQUAL(chown(folder, 0, 0), 0);
     CU_ASSERT_EQUAL(chown(path, 1, 1), 0);
-    expect_trust(path, ERR_REFUSED, "is not root's");
+    expect_trust(path, ERR_REFUSED, "is not owned by root");
     CU_ASSERT_EQUAL(chown(path, 0, 0), 0);
     /* where everybody may make a link, its owner chooses what is run */
     chmod(folder, 01777);
     expect_trust(link, ERR_OK, "");
     CU_ASSERT_EQUAL(lchown(link, 1, 1), 0);
-    expect_trust(link, ERR_REFUSED, "is not root's");
+    expect_trust(link, ERR_REFUSED, "is not owned by root");
     unlink(link);
     CU_ASSERT_EQUAL(symlink("link", link), 0);
     expect_trust(link, ERR_IO, "Too many levels");

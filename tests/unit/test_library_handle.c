@@ -276,7 +276,7 @@ static void test_silence(void)
     CU_ASSERT_STRING_EQUAL(mha4rdb_why(h), ""); /* at once, not when the silence is noticed */
     loop_until(h, &seen, 3);
     CU_ASSERT_STRING_EQUAL(seen.last, "none 7 old");
-    CU_ASSERT_PTR_NOT_NULL(strstr(mha4rdb_why(h), "does not answer"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(mha4rdb_why(h), "does not respond"));
     it.status.primary_until_us = UINT64_MAX / 2;
     while (seen.calls < 4) { /* it has come again and again: the last connection counts */
         while (comes(agent.listener, 0)) {
@@ -447,7 +447,7 @@ static void test_confirm(void)
     CU_ASSERT_STRING_EQUAL(last->primary->name, "db1");
     mha4rdb_view_free(last);
     CU_ASSERT_EQUAL(mha4rdb_confirm(h, 50), MHA4RDB_EIO);
-    CU_ASSERT_PTR_NOT_NULL(strstr(mha4rdb_why(h), "no answer"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(mha4rdb_why(h), "no response"));
     end_helper(&helper, h);
 }
 
@@ -461,7 +461,7 @@ static void test_nobody_there(void)
     snprintf(endpoint, sizeof endpoint, "unix:%s/nobody", directory);
     h = open_handle(endpoint, NULL);
     CU_ASSERT_EQUAL(mha4rdb_wait(h, NULL, 300), MHA4RDB_EIO);
-    CU_ASSERT_PTR_NOT_NULL(strstr(mha4rdb_why(h), "no agent listens there"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(mha4rdb_why(h), "no agent is listening there"));
     CU_ASSERT_EQUAL(mha4rdb_confirm(h, 100), MHA4RDB_EIO);
     CU_ASSERT_PTR_NULL(mha4rdb_now(h));
     mha4rdb_close(h);
@@ -491,12 +491,12 @@ static void test_bad_answers(void)
         size_t size;
         const char *says;
     } cases[] = {
-        {{0, 0, 0, 0}, 4, "tells no status"},
-        {{0, 0, 0, 3, 0xff, 0xff, 0xff}, 7, "not one of mha4rdb's"},
+        {{0, 0, 0, 0}, 4, "returned no status"},
+        {{0, 0, 0, 3, 0xff, 0xff, 0xff}, 7, "not from mha4rdb"},
         {{0, 0x10, 0, 1}, 4, "claims 1048577 bytes"},
         {{0xff, 0xff, 0xff, 0xff}, 4, "claims 4294967295 bytes"},
         {{0, 0, 0, 4, 0x0a, 2, 'n', 'o'}, 8, ": no"},
-        {{0, 0, 1, 0, 1}, 5, "ended the connection"},
+        {{0, 0, 1, 0, 1}, 5, "closed the connection"},
     };
     struct agent agent;
     struct mha4rdb *h;

@@ -50,7 +50,7 @@ static void test_follows(void)
     CU_ASSERT_TRUE(knows_primary(h));
     CU_ASSERT_STRING_EQUAL(mha4rdb_why(h), "");
     host_end(db2);
-    while (!strstr(mha4rdb_why(h), "nobody listens there")) {
+    while (!strstr(mha4rdb_why(h), "nothing is listening there")) {
         CU_ASSERT_EQUAL_FATAL(poll(&(struct pollfd){.fd = mha4rdb_fd(h), .events = POLLIN}, 1, PATIENCE_MS),
                               1);
         mha4rdb_dispatch(h);
@@ -150,10 +150,10 @@ static void test_mistakes(void)
     give_key("shop/observer/app", 0);
     mha4rdb_close(open_handle("127.0.0.1, [::1]:7500 ,unix:/a"));
     for (unsigned i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
-        expect_refusal(wrong[i], key_path, "is no endpoint");
+        expect_refusal(wrong[i], key_path, "is not an endpoint");
     expect_refusal("127.0.0.1", NULL, "needs a key");
     expect_refusal("127.0.0.1", "/nonexistent", "cannot be read");
-    expect_refusal("127.0.0.1", client_key_path, "is no personal key");
+    expect_refusal("127.0.0.1", client_key_path, "is not a personal key");
     chmod(key_path, 0644);
     expect_refusal("127.0.0.1", key_path, "chmod 0600");
 }

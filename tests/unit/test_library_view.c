@@ -265,10 +265,10 @@ static void test_endpoints(void)
     CU_ASSERT_STRING_EQUAL(endpoints.items[0].name, "/run/a.sock");
     CU_ASSERT_STRING_EQUAL(endpoints.items[1].name, "/b");
     endpoints_clear(&endpoints);
-    expect_refusal("db1:7422,db2:7422", NULL, "db1:7422: another machine needs a key");
-    expect_refusal("", NULL, "\"\" is no endpoint");
-    expect_refusal("unix:/a,", NULL, "\"\" is no endpoint");
-    expect_refusal("unix:a.sock", NULL, "begins with /");
+    expect_refusal("db1:7422,db2:7422", NULL, "db1:7422: remote access needs a key");
+    expect_refusal("", NULL, "\"\" is not an endpoint");
+    expect_refusal("unix:/a,", NULL, "\"\" is not an endpoint");
+    expect_refusal("unix:a.sock", NULL, "needs an absolute path");
     expect_refusal("unix:/a", "/etc/key", "needs no key");
     expect_refusal(nine, NULL, "more than 8");
 }

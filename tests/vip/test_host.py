@@ -256,7 +256,7 @@ def test_lost_events_are_made_up_for(net, vipd):
     watch = AddressWatch(net)
     vipd.send_signal(signal.SIGCONT)
     assert watch.came()
-    assert "events of the kernel were lost" in vipd.text()
+    assert "kernel events were lost" in vipd.text()
     assert agent.query().held and now_us() < agent.query().deadline_us
 
 
@@ -273,5 +273,5 @@ def test_events_from_before_a_loss_are_not_believed_after_it(net, vipd):
     watch = AddressWatch(net)
     net.ip("address", "del", f"{VIP}/24", "dev", LINK)
     assert watch.came()  # whatever was queued before is read by now
-    assert "events of the kernel were lost" in vipd.text()
+    assert "kernel events were lost" in vipd.text()
     assert agent.query().link_up

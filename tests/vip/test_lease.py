@@ -112,7 +112,7 @@ def test_garbage_ends_its_connection_and_nothing_else(net, vipd):
         with pytest.raises(ConnectionResetError):
             bad.receive()
     assert agent.query().held
-    assert vipd.text().count("no request") == 1, "logged once a minute"
+    assert vipd.text().count("not a valid request") == 1, "logged once a minute"
 
 
 def test_a_client_that_does_not_read_holds_nobody_up(net, vipd):

@@ -121,7 +121,7 @@ def test_only_the_peer_user_is_heard(net, vipd):
         with pytest.raises(ConnectionError):
             stranger.query()
         stranger.close()
-    assert vipd.text().count("a stranger was turned away") == 1, "logged once a minute"
+    assert vipd.text().count("an unauthorised connection was refused") == 1, "logged once a minute"
     assert not net.has_vip()
 
 
@@ -229,7 +229,7 @@ def test_good_configuration_passes_the_check(vipd):
     ({"peer_user": '"no-such-user-here"'}, "no user"),
     ({"run_as": '"no-such-user-here"'}, "no user"),
     ({"log_level": '"loud"'}, "one of error, warning"),
-    ({"socket": '"relative.sock"'}, "path from the root"),
+    ({"socket": '"relative.sock"'}, "an absolute path"),
     ({"adresses": "( )"}, "adresses"),
 ])
 def test_mistakes_are_named_with_file_line_and_remedy(vipd, settings, complaint):
