@@ -57,7 +57,7 @@ def check_mhactl():
 
 
 def check_metrics():
-    code = {f"mha4rdb_{name}" for name in re.findall(r'\b(?:simple|gauge|counter)\(writer,\s*"(\w+)"', read("gate/metrics.c"))}
+    code = {f"mha4rdb_{name}" for name in re.findall(r'\b(?:simple|gauge|counter)\(\s*writer,\s*"(\w+)"', read("gate/metrics.c"))}
     compare("the metric", code, "mha4rdb-metrics(7)", set(re.findall(r"^\.It Cm (\w+)", read("man/mha4rdb-metrics.7"), re.M)))
     for path in glob.glob("packaging/monitoring/*"):
         asked = set(re.findall(r"\bmha4rdb_(?!as_patroni)\w+", read(path)))
