@@ -30,7 +30,7 @@ static enum error_code read_all(struct net_stream *stream, void *data, size_t si
         if (code != ERR_OK)
             return code;
         if (got == 0)
-            return error_set(err, ERR_IO, "%s ended in the middle", net_stream_peer(stream));
+            return error_set(err, ERR_IO, "%s closed the connection midway", net_stream_peer(stream));
         at += got;
         size -= got;
     }
@@ -53,7 +53,7 @@ static enum error_code read_failure(struct net_stream *stream, struct error *err
         return code;
     size = get_u32(header);
     if (size >= sizeof why)
-        return error_set(err, ERR_INVALID, "%s says what cannot be read", net_stream_peer(stream));
+        return error_set(err, ERR_INVALID, "%s sent data that cannot be read", net_stream_peer(stream));
     code = read_all(stream, why, size, err);
     if (code != ERR_OK)
         return code;
@@ -99,7 +99,7 @@ enum error_code chunks_read(struct net_stream *stream, void *data, size_t size, 
     if (length == FAILED)
         return read_failure(stream, err);
     if (length > size || length > CHUNK_BYTES_MAX)
-        return error_set(err, ERR_INVALID, "%s says what cannot be read", net_stream_peer(stream));
+        return error_set(err, ERR_INVALID, "%s sent data that cannot be read", net_stream_peer(stream));
     code = read_all(stream, data, length, err);
     if (code == ERR_OK)
         *got = length;
@@ -119,7 +119,7 @@ enum error_code chunks_hear(struct net_stream *stream, const char *token, struct
         return ERR_OK;
     memset(refusal, 0xff, sizeof refusal);
     if (net_stream_write(stream, refusal, sizeof refusal, err) == ERR_OK)
-        chunks_end(stream, "the token is not the one of this offer", err);
+        chunks_end(stream, "the token does not match this offer", err);
     return error_set(err, ERR_REFUSED, "%s does not know the token", net_stream_peer(stream));
 }
 
@@ -135,7 +135,7 @@ enum error_code chunks_begin(struct net_stream *stream, uint64_t total_bytes, st
     if (code == ERR_OK)
         code = read_all(stream, &go, 1, err);
     if (code == ERR_OK && go != 'g')
-        code = error_set(err, ERR_INVALID, "%s says what cannot be read", net_stream_peer(stream));
+        code = error_set(err, ERR_INVALID, "%s sent data that cannot be read", net_stream_peer(stream));
     return code;
 }
 

@@ -89,7 +89,7 @@ static int join(int fd)
         return 0;
     if (write(STDOUT_FILENO, out.bytes, out.used) < 0)
         return fail("standard output");
-    fprintf(stderr, "the service has failed; `journalctl -u 'mha4rdb-*'` says why\n");
+    fprintf(stderr, "the service failed; `journalctl -u 'mha4rdb-*'` shows why\n");
     return 1;
 }
 

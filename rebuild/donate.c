@@ -33,7 +33,7 @@ static enum error_code wait_patiently(void *context, int fd, short events, struc
     enum error_code code = job_wait_until(patience->job, fd, events, patience->until_us, &ready, err);
 
     if (code == ERR_OK && !ready)
-        code = error_set(err, ERR_TIMEOUT, "nothing came in time");
+        code = error_set(err, ERR_TIMEOUT, "timed out waiting for data");
     return code;
 }
 
@@ -78,7 +78,7 @@ static enum error_code meet(struct job *job, int listener, const char *token, st
         enum error_code code = job_wait_until(job, listener, POLLIN, end_us, &ready, err);
 
         if (code == ERR_OK && !ready)
-            code = error_set(err, ERR_TIMEOUT, "%s did not come for its copy in time", job->order.donor);
+            code = error_set(err, ERR_TIMEOUT, "%s did not connect for its copy in time", job->order.donor);
         if (code != ERR_OK)
             return code;
         patience->until_us = clock_now_us() + STRANGER_US;
@@ -184,7 +184,7 @@ enum error_code donate_run(struct job *job, struct error *err)
 
     if (!job->settings->rebuild.donate[0])
         return error_set(err, ERR_INVALID,
-                         "rebuild.donate is not set in this node's agent.conf, so it can be no donor; see "
+                         "rebuild.donate is not set in this node's agent.conf, so it cannot be a donor; see "
                          "mha4rdb.conf(5)");
     code = make_token(token, err);
     if (code == ERR_OK)

@@ -106,7 +106,7 @@ enum error_code job_begin(struct job *job, const struct job_settings *settings, 
     *job = (struct job){.settings = settings, .kind = job->kind, .progress_us = clock_now_us()};
     code = job_ask(job, &job->order, &job->order_words, err);
     if (code == ERR_BUSY)
-        error_set(err, ERR_BUSY, "no order on standard input; this program is started by mha4rdb-agent");
+        error_set(err, ERR_BUSY, "no request on standard input; this program is started by mha4rdb-agent");
     job->rate_mb = job->order.rate_mb ? job->order.rate_mb : settings->rebuild.rate_mb;
     return code;
 }

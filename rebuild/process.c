@@ -61,7 +61,7 @@ enum error_code process_wait(struct job *job, struct process *process, uint64_t 
     if (code != ERR_OK)
         return code;
     if (!ended || !child_reap(&process->child, text, size, &well))
-        return error_set(err, ERR_TIMEOUT, "has not ended in time");
+        return error_set(err, ERR_TIMEOUT, "timed out");
     if (well)
         text[0] = '\0';
     release(process);

@@ -60,12 +60,14 @@ static int run(char **argv, const char *config_path, const char *lock_path,
         return finish(&job, db_kind_exec(settings.database.kind, argv, &err), &err);
     code = job_begin(&job, &settings, &err);
     if (code == ERR_OK && strcmp(verb, "donate") == 0)
-        code = job.order.verb == REBUILD_DONATE ? donate_run(&job, &err)
-                                                : error_set(&err, ERR_INVALID, "the order is none to donate");
+        code = job.order.verb == REBUILD_DONATE
+                   ? donate_run(&job, &err)
+                   : error_set(&err, ERR_INVALID, "the request is not a donate request");
     else if (code == ERR_OK)
         code = job.order.verb == REBUILD_RECEIVE && lock_path
                    ? receive_run(&job, lock_path, &err)
-                   : error_set(&err, ERR_INVALID, "the order is none to receive, or no lock file is named");
+                   : error_set(&err, ERR_INVALID,
+                               "the request is not a receive request, or no lock file is named");
     status = finish(&job, code, &err);
     job_end(&job);
     return status;

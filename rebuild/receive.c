@@ -27,7 +27,7 @@ static enum error_code take_lock(struct job *job, const char *path, struct error
             return error_set(err, ERR_IO, "%s cannot be locked: %s", path, strerror(errno));
         if (job_pause(job, LOCK_POLL_US, err) != ERR_OK)
             return err->code == ERR_TIMEOUT
-                       ? error_set(err, ERR_TIMEOUT, "the database worker does not end (%s)", path)
+                       ? error_set(err, ERR_TIMEOUT, "the database worker does not exit (%s)", path)
                        : err->code;
     }
     return ERR_OK; /* held until this process ends */
@@ -57,9 +57,8 @@ static enum error_code check_received(struct receive *receive, const struct posi
         return ERR_OK;
     return error_set(
         err, ERR_REFUSED,
-        "this node has received what it has not applied, and what the donor does not have either: "
-        "it cannot be set aside; mend its replication so that it is applied, or give that up by "
-        "%s",
+        "this node has received transactions that it has not applied and that the donor lacks: they cannot "
+        "be saved; repair its replication so that they are applied, or discard them with %s",
         receive->kind->give_up_received);
 }
 
@@ -69,7 +68,7 @@ static void read_known(struct receive *receive, struct position *known)
     if (position_parse(receive->job->order.known, known) &&
         (known->count == 0 || known->kind == receive->kind->positions))
         return;
-    log_warning("the cluster's position cannot be read; what the donor has counts alone");
+    log_warning("the cluster's position cannot be read; comparing with the donor only");
     *known = (struct position){0};
 }
 
@@ -85,7 +84,7 @@ static enum error_code wait_for_donor(struct receive *receive, const struct posi
 
     while (code == ERR_OK && !position_contains(&receive->theirs, &needed)) {
         if (!told)
-            log_notice("waits for the donor: it lacks what this server wrote as the primary");
+            log_notice("waiting for the donor: it lacks what this server wrote as the primary");
         told = true;
         code = job_pause(receive->job, DONOR_POLL_US, err);
         if (code == ERR_OK)
@@ -93,8 +92,8 @@ static enum error_code wait_for_donor(struct receive *receive, const struct posi
     }
     if (code == ERR_TIMEOUT)
         code = error_set(err, ERR_TIMEOUT,
-                         "the donor lacks what this server wrote as the primary, and does not get it; choose "
-                         "another donor");
+                         "the donor lacks what this server wrote as the primary, and is not receiving it; "
+                         "choose another donor");
     return code;
 }
 
@@ -117,7 +116,7 @@ static enum error_code save(struct receive *receive, struct error *err)
         return code;
     theirs = receive->theirs;
     if (known.count && !position_merge(&theirs, &known))
-        log_warning("the cluster's position has too many parts; what the donor has counts alone");
+        log_warning("the cluster's position has too many parts; comparing with the donor only");
     if (!position_format(&theirs, text, sizeof text))
         text[0] = '\0';
     if (receive->kind->narrow)
@@ -151,7 +150,7 @@ static enum error_code begin_again(struct receive *receive, struct error *err)
     enum error_code code = must_run(receive) ? server_reach(receive->job, receive->own, err)
                                              : server_look(receive->job, receive->own, err);
 
-    log_notice("an earlier rebuild has not come to its end; this one begins from the start");
+    log_notice("an earlier rebuild did not finish; this one starts from the beginning");
     if (code != ERR_OK && code != ERR_BUSY && !must_run(receive)) {
         receive->kind->close(receive->own);
         code = ERR_OK;
@@ -175,10 +174,9 @@ static bool has_lost_it(const struct receive *receive)
     if (must_run(receive) || !receive->job->order.unsaved ||
         !server_process_lost_log(receive->job->settings->database.socket, which, sizeof which))
         return false;
-    log_warning(
-        "the server cannot start, for a file of its binary log was removed (%s): what it had alone, which "
-        "no client was told of, is given up",
-        which);
+    log_warning("the server cannot start because a binary log file was removed (%s): its errant "
+                "transactions, which were never acknowledged to a client, are discarded",
+                which);
     return true;
 }
 
@@ -233,7 +231,7 @@ enum error_code receive_run(struct job *job, const char *lock_path, struct error
     job->kind->free(receive.donor);
     /* Tried again and again, each time with all that it has alone, it would fill the disk. */
     if (code != ERR_OK && receive.saved[0] && !receive_is_marked(&receive)) {
-        log_notice("nothing was given up, so %s is removed again", receive.saved);
+        log_notice("nothing was discarded, so %s is removed again", receive.saved);
         save_remove(receive.saved);
     }
     return code;

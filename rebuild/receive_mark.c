@@ -17,12 +17,11 @@ enum error_code receive_mark(const struct receive *receive, struct error *err)
     char path[1024], text[512];
 
     marker_path(receive, path, sizeof path);
-    snprintf(
-        text, sizeof text,
-        "A rebuild from %s has begun to replace this node's database and has not come to its end.\n"
-        "The database may hold less than it says. The agent does not use it; the next rebuild begins from "
-        "the start.\n",
-        receive->job->order.donor);
+    snprintf(text, sizeof text,
+             "A rebuild from %s began to replace this node's database and did not finish.\n"
+             "The data may be incomplete. The agent does not use it; the next rebuild starts from the "
+             "beginning.\n",
+             receive->job->order.donor);
     return save_file(path, text, err);
 }
 
@@ -54,9 +53,8 @@ enum error_code receive_look_again(struct receive *receive, struct error *err)
         return ERR_OK;
     code = receive->kind->position(receive->own, &now, err);
     if (code == ERR_OK && !position_contains(&receive->mine, &now))
-        code = error_set(
-            err, ERR_REFUSED,
-            "this server was written to while it was being saved, by an account that read-only does "
-            "not hold; end that and ask again");
+        code = error_set(err, ERR_REFUSED,
+                         "this server was written to while it was being saved, by an account that bypasses "
+                         "read-only; stop those writes and try again");
     return code;
 }

@@ -84,7 +84,7 @@ static enum error_code make_place(struct job *job, struct save_place *place, str
     name_files(place);
     snprintf(place->log, sizeof place->log, "%.400s/rebuild.log", data_dir);
     if ((mkdir(place->top, 0700) != 0 && errno != EEXIST) || mkdir(place->dir, 0700) != 0)
-        return error_set(err, ERR_IO, "%s cannot be made: %s", place->dir, strerror(errno));
+        return error_set(err, ERR_IO, "%s cannot be created: %s", place->dir, strerror(errno));
     place->events_fd = open(place->events, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0600);
     place->log_fd = open(place->log, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (place->events_fd < 0 || place->log_fd < 0)
@@ -115,16 +115,15 @@ static enum error_code write_readme(struct job *job, const struct save_place *pl
 
     alone_format(alone, what, sizeof what);
     text_add(&text,
-             "The database of node %s (cluster %s) was made anew from %s.\n"
-             "%s%s%s"
-             "These %" PRIu64 " transactions it had alone; the cluster does not have them any more:\n\n"
+             "The database of node %s (cluster %s) was rebuilt from %s.\n"
+             "%s%s%sIt had these %" PRIu64 " errant transactions, which the cluster does not have:\n\n"
              "    %s\n\n"
-             "The donor held then: %s\n",
+             "The donor's position at the time: %s\n",
              job->settings->group.node, job->settings->group.cluster, job->order.donor,
              job->order.reason[0] ? "Why: " : "", job->order.reason, job->order.reason[0] ? "\n" : "",
              parts->transactions, what, theirs[0] ? theirs : "nothing");
     job->kind->explain_alone(&text, parts, alone);
-    text_add(&text, "This folder may be removed once nobody needs it.\n");
+    text_add(&text, "You can remove this folder once it is no longer needed.\n");
     code =
         text.failed ? error_set(err, ERR_NO_MEMORY, "no memory") : save_file(place->readme, text.data, err);
     text_free(&text);
@@ -150,7 +149,7 @@ static void remove_unfinished(const struct job *job)
         if (fnmatch(".[0-9]*T[0-9]*Z-*", entry->d_name, 0) != 0)
             continue;
         snprintf(path, sizeof path, "%s/%s", top, entry->d_name);
-        log_notice("%s is removed: the rebuild that began it was cut off, and it is saved anew", path);
+        log_notice("removing %s: the rebuild that began it was interrupted, so it will be saved again", path);
         save_remove(path);
     }
     if (folder)
@@ -180,7 +179,7 @@ enum error_code save_alone(struct job *job, struct query *own, const struct alon
         code = job->kind->write_alone(job, &parts, &place, alone, &found, err);
     if (code == ERR_OK && found < parts.transactions)
         code = error_set(err, ERR_IO,
-                         "what this node has alone cannot be set aside: %" PRIu64 " transactions of %" PRIu64
+                         "cannot save this node's errant transactions: %" PRIu64 " transactions of %" PRIu64
                          " were read from its binary log",
                          found, parts.transactions);
     if (code == ERR_OK && fsync(place.events_fd) != 0)
@@ -188,7 +187,7 @@ enum error_code save_alone(struct job *job, struct query *own, const struct alon
     if (code == ERR_OK)
         code = write_readme(job, &place, alone, &parts, theirs, err);
     if (code == ERR_OK && rename(place.dir, place.shown) != 0)
-        code = error_set(err, ERR_IO, "%s cannot be made: %s", place.shown, strerror(errno));
+        code = error_set(err, ERR_IO, "%s cannot be created: %s", place.shown, strerror(errno));
     if (code == ERR_OK) {
         save_sync_parent(place.shown);
         save_sync_parent(place.top);

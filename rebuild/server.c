@@ -87,12 +87,11 @@ enum error_code server_reach(struct job *job, struct query *own, struct error *e
 
     if (code != ERR_IO)
         return code;
-    log_notice("the server is down; it is started, to see what it has alone");
+    log_notice("the server is down; starting it to find its errant transactions");
     code = server_start(job, own, err);
     if (code == ERR_IO)
-        error_prefix(err,
-                     "what this node has alone cannot be seen; if it may be given up, put an empty, newly "
-                     "initialised database in its place, start it, and ask again");
+        error_prefix(err, "cannot check this node for errant transactions; if they may be lost, replace the "
+                          "database with an empty, newly initialised one, start it, and try again");
     return code;
 }
 
@@ -112,7 +111,7 @@ enum error_code server_watch(struct job *job, struct server_process *process, st
         return error_set(err, ERR_IO, "%s", text);
     }
     return error_set(err, ERR_IO,
-                     "the server's process is not to be seen behind %s; is database.socket its own socket?",
+                     "cannot find the server's process behind %s; is database.socket its own socket?",
                      socket_path);
 }
 
@@ -123,7 +122,7 @@ enum error_code server_wait_end(struct job *job, struct server_process *process,
     job_lives(job);
     code = job_wait(job, process->pidfd, POLLIN, err);
     server_process_detach(process);
-    return code == ERR_TIMEOUT ? error_prefix(err, "the server does not end") : code;
+    return code == ERR_TIMEOUT ? error_prefix(err, "the server does not exit") : code;
 }
 
 /* The rebuild was given up while the server ends. It is started again soon, which some commands do only for
@@ -164,8 +163,8 @@ enum error_code server_stop(struct job *job, struct query *own, struct error *er
         server_process_detach(&process);
         if (code != ERR_OK || ready)
             return code;
-        log_warning("the server still runs after its %s command%s%s", i ? "kill" : "stop",
+        log_warning("the server is still running after its %s command%s%s", i ? "kill" : "stop",
                     text[0] ? ", which " : "", text);
     }
-    return error_set(err, ERR_IO, "the server cannot be stopped; look at database.stop and database.kill");
+    return error_set(err, ERR_IO, "the server cannot be stopped; check database.stop and database.kill");
 }

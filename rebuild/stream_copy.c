@@ -74,11 +74,10 @@ static enum error_code check_space(struct receive *receive, const struct stream_
     free_bytes = (uint64_t)space.f_bavail * space.f_frsize;
     if (free_bytes >= needed)
         return ERR_OK;
-    return error_set(
-        err, ERR_IO,
-        "%s has %llu MB free, and the copy needs about %llu MB beside the old data; make room and ask "
-        "again",
-        directory, (unsigned long long)(free_bytes >> 20), (unsigned long long)(needed >> 20));
+    return error_set(err, ERR_IO,
+                     "%s has %llu MB free, and the copy needs about %llu MB in addition to the old data; "
+                     "make room and try again",
+                     directory, (unsigned long long)(free_bytes >> 20), (unsigned long long)(needed >> 20));
 }
 
 /* ---- the command ---- */
@@ -172,7 +171,7 @@ static enum error_code explain(const struct stream_taker *taker, const char *how
         return error_set(err, ERR_IO, "the copy cannot be put in place: %s", taker->why);
     process_last_words(log_path, words, sizeof words);
     return error_set(err, ERR_IO, "the copy cannot be put in place: rebuild.receive %s: %s",
-                     how[0] ? how : "has told no position", words);
+                     how[0] ? how : "reported no position", words);
 }
 
 static enum error_code take(struct receive *receive, struct net_stream *stream, uint64_t total_bytes,
@@ -227,9 +226,8 @@ static enum error_code finish(struct receive *receive, const struct stream_copy_
     job_phase(receive->job, "starting");
     code = server_start(receive->job, receive->own, err);
     if (code == ERR_REFUSED)
-        return error_prefix(
-            err, "after the copy, the donor's accounts count here too: give the agent's account the "
-                 "same password on all nodes");
+        return error_prefix(err, "after the copy, the donor's accounts apply here too: give the agent's "
+                                 "account the same password on all nodes");
     return code == ERR_OK ? kind->settle(receive, taker, err) : code;
 }
 

@@ -100,13 +100,12 @@ static enum error_code run_binlog(struct job *job, struct save_place *place, con
     if (part->torn && strcmp(how, "ended with exit status 1") == 0 && read_up_to(place, from, part->end))
         return ERR_OK;
     if (strcmp(how, "ended with exit status 127") == 0) /* as of a shell: it could not be executed */
-        return error_set(
-            err, ERR_IO,
-            "what this node has alone cannot be set aside: there is no program %s; install it, or "
-            "name it in rebuild.mysqlbinlog",
-            argv[0]);
+        return error_set(err, ERR_IO,
+                         "cannot save this node's errant transactions: there is no program %s; install it, "
+                         "or name it in rebuild.mysqlbinlog",
+                         argv[0]);
     process_last_words(place->log, words, sizeof words);
-    return error_set(err, ERR_IO, "what this node has alone cannot be set aside: %s %s: %s", argv[0], how,
+    return error_set(err, ERR_IO, "cannot save this node's errant transactions: %s %s: %s", argv[0], how,
                      words);
 }
 
@@ -178,7 +177,9 @@ void binlog_explain(struct text *text, const struct save_parts *parts, const str
 {
     bool mariadb = alone->kind == POSITION_GTID_LIST;
 
-    text_add(text, "\ntransactions.sql has them as %s read them from the binary log, from\n",
+    text_add(text,
+             "\n"
+             "transactions.sql contains them as %s read them from the binary log, from\n",
              mariadb ? "mariadb-binlog" : "mysqlbinlog");
     for (unsigned i = 0; i < parts->count; i++)
         if (mariadb)
@@ -186,14 +187,15 @@ void binlog_explain(struct text *text, const struct save_parts *parts, const str
                      parts->list[i].first, parts->list[i].end);
         else
             text_add(text, "    %s and the files after it\n", parts->list[i].file);
-    text_add(
-        text,
-        "\nTo look at them: each changed row stands there in comments, lines that begin with \"###\":\n"
-        "    grep '^###' transactions.sql\n"
-        "To run some of them again, on the primary, after you have looked at each:\n"
-        "    %s\n"
-        "They may contradict what was written since; nothing checks that for you. Each keeps its GTID%s.\n",
-        mariadb ? "LC_ALL=C grep -av gtid_seq_no part-of-transactions.sql | mariadb"
-                : "mysql < part-of-transactions.sql",
-        mariadb ? " in the comments only" : "");
+    text_add(text,
+             "\n"
+             "To review them: each changed row appears in comment lines that begin with \"###\":\n"
+             "    grep '^###' transactions.sql\n"
+             "To replay some of them on the primary, after reviewing each one:\n"
+             "    %s\n"
+             "They may conflict with what was written since; nothing checks that for you. Each keeps its "
+             "GTID%s.\n",
+             mariadb ? "LC_ALL=C grep -av gtid_seq_no part-of-transactions.sql | mariadb"
+                     : "mysql < part-of-transactions.sql",
+             mariadb ? " in the comments only" : "");
 }

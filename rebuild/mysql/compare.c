@@ -21,22 +21,20 @@ enum error_code compare_donor(struct receive *receive, struct error *err)
     if (code == ERR_OK)
         code = query_text(receive->donor, theirs, sizeof theirs, err, "%s", question);
     if (code == ERR_OK && strcmp(mine, theirs) == 0)
-        code = error_set(err, ERR_REFUSED, "the donor has this server's own identity (%s %s)",
+        code = error_set(err, ERR_REFUSED, "the donor has the same identity as this server (%s %s)",
                          receive->own->mariadb ? "server_id" : "server_uuid", mine);
     if (code == ERR_OK && receive->own->version / 100 != receive->donor->version / 100)
-        code = error_set(
-            err, ERR_REFUSED,
-            "the donor's server is of another series (%lu.%lu) than this one (%lu.%lu); install the "
-            "same",
-            receive->donor->version / 10000, receive->donor->version / 100 % 100,
-            receive->own->version / 10000, receive->own->version / 100 % 100);
+        code = error_set(err, ERR_REFUSED,
+                         "the donor's server is a different series (%lu.%lu) from this one (%lu.%lu); "
+                         "install the same series",
+                         receive->donor->version / 10000, receive->donor->version / 100 % 100,
+                         receive->own->version / 10000, receive->own->version / 100 % 100);
     if (code == ERR_OK && !receive->own->mariadb && receive->own->version != receive->donor->version &&
         (receive->own->version < CLONE_WITHIN_SERIES || receive->donor->version < CLONE_WITHIN_SERIES))
-        code = error_set(
-            err, ERR_REFUSED,
-            "the donor's server is 8.0.%lu, this one 8.0.%lu, and before 8.0.37 CLONE wants the very "
-            "same; install that",
-            receive->donor->version % 100, receive->own->version % 100);
+        code = error_set(err, ERR_REFUSED,
+                         "the donor's server is 8.0.%lu, this one 8.0.%lu, and before 8.0.37 CLONE needs "
+                         "identical versions; install the same one",
+                         receive->donor->version % 100, receive->own->version % 100);
     return code;
 }
 
@@ -113,9 +111,9 @@ enum error_code compare_branch(struct receive *receive, const struct alone *alon
         return err->code;
     return error_set(
         err, ERR_REFUSED,
-        "this node has %s, which its source lacks though it has later ones of that writer: how much it has "
-        "alone cannot be told, so it cannot be set aside; dump what you need of it, and if the rest may be "
-        "given up, put an empty, newly initialised database in its place and ask again",
+        "cannot save this node's errant transactions: it has %s, which its source lacks despite having later "
+        "GTIDs of that writer, so their extent is unknown; dump what you need, and if the rest may be lost, "
+        "replace the database with an empty, newly initialised one and try again",
         text);
 }
 
@@ -139,16 +137,16 @@ enum error_code compare_stranger(struct receive *receive, struct error *err)
     if (code != ERR_OK || databases[0] == '\0')
         return code;
     if (receive->job->order.discard) {
-        log_notice(
-            "as the operator chose, this node's databases are given up: %s; what its binary log has of "
-            "them is set aside",
-            databases);
+        log_notice("as the operator chose, this node's databases are discarded: %s; what its binary log has "
+                   "of them is saved",
+                   databases);
         return ERR_OK;
     }
-    return error_set(
-        err, ERR_REFUSED,
-        "this node was never a replica of this cluster, and has databases of its own: %s; dump what you "
-        "need of them, drop them, and ask again%s",
-        databases,
-        receive->own->mariadb ? " (a folder that is none is named in the server's ignore_db_dirs)" : "");
+    return error_set(err, ERR_REFUSED,
+                     "this node was never a replica of this cluster, and has databases of its own: %s; dump "
+                     "what you need, drop them, and try again%s",
+                     databases,
+                     receive->own->mariadb
+                         ? " (list a folder that is not a database in the server's ignore_db_dirs)"
+                         : "");
 }

@@ -88,9 +88,9 @@ static enum error_code ask_donor_patiently(struct receive *receive, const struct
         if (code != ERR_IO)
             return code;
         if (clock_now_us() >= until_us)
-            return error_prefix(err, "the copy is there, but not what the donor alone can say about it");
+            return error_prefix(err, "the copy finished, but the donor could not confirm its position");
         if (!told)
-            log_warning("the donor is asked again where the copy was made: %s", err->text);
+            log_warning("asking the donor again for the copy's position: %s", err->text);
         told = true;
         job_lives(job);
         code = job_pause(job, ASK_AGAIN_US, err);
@@ -136,9 +136,8 @@ enum error_code copy_mariadb(struct receive *receive, struct error *err)
     static const struct stream_copy_kind kind = {.data_folder = data_folder, .settle = settle};
 
     if (!receive->job->settings->rebuild.receive[0])
-        return error_set(
-            err, ERR_INVALID,
-            "rebuild.receive is not set in agent.conf, and MariaDB is not rebuilt without it; see "
-            "mha4rdb.conf(5)");
+        return error_set(err, ERR_INVALID,
+                         "rebuild.receive is not set in agent.conf, and MariaDB cannot be rebuilt without "
+                         "it; see mha4rdb.conf(5)");
     return stream_copy(receive, &kind, err);
 }

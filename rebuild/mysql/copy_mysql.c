@@ -89,8 +89,7 @@ static enum error_code check_plugin(struct query *sql, struct error *err)
     if (code == ERR_OK && strcmp(count, "0") == 0)
         code = error_set(
             err, ERR_REFUSED,
-            "%s has no clone plugin; write plugin_load_add = mysql_clone.so into its option file and "
-            "restart it",
+            "%s has no clone plugin; add plugin_load_add = mysql_clone.so to its option file and restart it",
             sql->who);
     return code;
 }
@@ -111,13 +110,13 @@ static enum error_code check_unseen_tables(struct query *donor, const char *user
     if (code != ERR_OK)
         return code;
     if (strcmp(writes, "0") != 0)
-        return error_set(
-            err, ERR_REFUSED,
-            "the donor writes to tables of MyISAM, whose rows CLONE does not copy, and %s may not "
-            "see which; there: " UNLOGGED "GRANT SHOW VIEW ON *.* TO '%s'@'...'" LOGGED_AGAIN,
-            user, user);
-    log_warning("%s may not see whether the donor has tables that are not InnoDB, whose rows CLONE does not "
-                "copy; there: " UNLOGGED "GRANT SHOW VIEW ON *.* TO '%s'@'...'" LOGGED_AGAIN,
+        return error_set(err, ERR_REFUSED,
+                         "the donor writes to MyISAM tables, whose rows CLONE does not copy, and %s cannot "
+                         "see which; run there: " UNLOGGED
+                         "GRANT SHOW VIEW ON *.* TO '%s'@'...'" LOGGED_AGAIN,
+                         user, user);
+    log_warning("%s cannot see whether the donor has tables that are not InnoDB, whose rows CLONE does not "
+                "copy; run there: " UNLOGGED "GRANT SHOW VIEW ON *.* TO '%s'@'...'" LOGGED_AGAIN,
                 user, user);
     return ERR_OK;
 }
@@ -158,14 +157,14 @@ static enum error_code check(struct receive *receive, struct error *err)
         code = check_plugin(receive->donor, err);
     if (code == ERR_OK && !has_grant(receive->donor, "BACKUP_ADMIN"))
         code = error_set(err, ERR_REFUSED,
-                         "at the donor %s may not be copied for; there: " UNLOGGED
+                         "on the donor, %s lacks the privilege to clone; run there: " UNLOGGED
                          "GRANT BACKUP_ADMIN ON *.* TO '%s'@'...'" LOGGED_AGAIN,
                          user, user);
     if (code == ERR_OK)
         code = check_tables(receive->donor, user, err);
     if (code == ERR_OK && !has_grant(receive->own, "CLONE_ADMIN"))
         code = error_set(err, ERR_REFUSED,
-                         "this server's account %s may not clone; here: " UNLOGGED
+                         "this server's account %s lacks the privilege to clone; run here: " UNLOGGED
                          "GRANT CLONE_ADMIN ON *.* TO '%s'@'localhost'" LOGGED_AGAIN,
                          settings->user, settings->user);
     return code;
@@ -279,7 +278,7 @@ static void look_at_progress(struct receive *receive, struct clone *clone)
     uint64_t done, total;
 
     if (ask_progress(receive, clone, &result, &err) != ERR_OK) {
-        log_debug("no answer about the copy: %s", err.text);
+        log_debug("no response about the copy: %s", err.text);
         return;
     }
     row = mysql_fetch_row(result);
@@ -331,7 +330,7 @@ static enum error_code watch_clone(struct receive *receive, struct clone *clone,
             continue;
         look_at_progress(receive, clone);
         if (donor_is_gone(receive, &gone_since_us))
-            code = error_set(err, ERR_IO, "the donor's database has gone");
+            code = error_set(err, ERR_IO, "the donor's database is no longer reachable");
     }
     if (code == ERR_OK)
         return ERR_OK;
@@ -383,8 +382,8 @@ static enum error_code copy(struct receive *receive, struct clone *clone, struct
             clone->sql.last_errno != ER_RESTART_SERVER_FAILED)
             code = error_set(err, clone->code, "%s%s", clone->err.text,
                              clone->sql.last_errno == ER_FILE_EXISTS_ERROR
-                                 ? "; a power cut has left that file: restart the server, before whose start "
-                                   "mysqld-before-start removes it, and ask again"
+                                 ? "; a power cut left that file behind: restart the server, so that "
+                                   "mysqld-before-start removes it, and try again"
                                  : "");
     }
     explicit_bzero(clone->statement, sizeof clone->statement);
@@ -412,17 +411,15 @@ static enum error_code finish(struct receive *receive, struct error *err)
     enum error_code code = server_start(receive->job, receive->own, err);
 
     if (code == ERR_REFUSED)
-        return error_prefix(
-            err, "after the copy, the donor's accounts count here too: give the agent's account the "
-                 "same password on all nodes");
+        return error_prefix(err, "after the copy, the donor's accounts apply here too: give the agent's "
+                                 "account the same password on all nodes");
     if (code == ERR_OK)
         code = query_run(receive->own, err, "SET GLOBAL super_read_only = 1, GLOBAL offline_mode = 0");
     if (code == ERR_OK)
         code = query_position(receive->own, &now, err);
     if (code == ERR_OK && !position_contains(&now, &receive->theirs))
-        code =
-            error_set(err, ERR_IO,
-                      "CLONE has ended, but the server does not hold what the donor had; its log says why");
+        code = error_set(err, ERR_IO,
+                         "CLONE finished, but the server does not have the donor's data; see its log");
     if (code == ERR_OK)
         code = replica_forget_source(receive->own, err); /* the donor's own came along */
     return code;

@@ -24,10 +24,10 @@ static const char *about_tls(unsigned number, bool demanded)
     if (number == SECURE_TRANSPORT_REQUIRED)
         return "; set replication_tls = true in agent.conf";
     if (number == CR_SSL_CONNECTION_ERROR && demanded)
-        return "; replication_tls demands TLS";
+        return "; replication_tls requires TLS";
     if (number != ER_ACCESS_DENIED_ERROR)
         return "";
-    return demanded ? "; that can also mean that it offers no TLS, which replication_tls demands"
+    return demanded ? "; that can also mean that it offers no TLS, which replication_tls requires"
                     : "; if that server has require_secure_transport, or that account REQUIRE SSL, set "
                       "replication_tls = true in agent.conf";
 }
@@ -226,7 +226,7 @@ enum error_code query_text(struct query *sql, char *out, size_t size, struct err
         return code;
     row = mysql_fetch_row(result);
     if (row && row[0] && (size_t)snprintf(out, size, "%s", row[0]) >= size)
-        code = error_set(err, ERR_INVALID, "%s: an answer is too long", sql->who);
+        code = error_set(err, ERR_INVALID, "%s: a result is too long", sql->who);
     mysql_free_result(result);
     return code;
 }

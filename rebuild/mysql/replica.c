@@ -45,8 +45,8 @@ static enum error_code end_own_sessions(struct job *job, struct query *own, cons
         if (code != ERR_OK || left == 0)
             return code;
         if (clock_now_us() >= until_us)
-            return error_set(err, ERR_TIMEOUT, "%u earlier sessions of the agent's own account do not end",
-                             left);
+            return error_set(err, ERR_TIMEOUT,
+                             "%u earlier sessions of the agent's own account have not ended", left);
         code = job_pause(job, POLL_US, err);
         if (code != ERR_OK)
             return code;

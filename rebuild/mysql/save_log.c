@@ -87,9 +87,8 @@ static bool begins_before(const struct alone *alone, const struct position *befo
 static enum error_code purged(struct error *err)
 {
     return error_set(err, ERR_REFUSED,
-                     "not all of it is in the binary logs any more; "
-                     "dump what you need of it, and if the rest may be given up, put an empty, newly "
-                     "initialised database in its place and ask again");
+                     "some of them are no longer in the binary logs; dump what you need, and if the rest may "
+                     "be lost, replace the database with an empty, newly initialised one and try again");
 }
 
 /* ---- MySQL ---- */
@@ -104,7 +103,7 @@ static enum error_code find_mysql(struct query *own, struct query *log, const st
     bool told;
 
     if (!alone_format(alone, wanted, sizeof wanted))
-        return error_set(err, ERR_INVALID, "what this node has alone has too many parts");
+        return error_set(err, ERR_INVALID, "this node's errant GTID set has too many parts");
     code = query_text(own, answer, sizeof answer, err,
                       "SELECT GTID_SUBSET('%s', GTID_SUBTRACT(@@global.gtid_executed, @@global.gtid_purged))",
                       wanted);
@@ -192,8 +191,8 @@ static enum error_code end_transaction(struct scan *scan, struct error *err)
 
     if (!scan->part && out->count == PARTS_MAX)
         return error_set(err, ERR_REFUSED,
-                         "what this node has alone lies in more than %d pieces in its binary log; save it "
-                         "by hand and put an empty database in its place",
+                         "this node's errant transactions span more than %d pieces of its binary log; save "
+                         "them by hand and replace the database with an empty one",
                          PARTS_MAX);
     if (!scan->part) {
         scan->part = &out->list[out->count++];
@@ -342,7 +341,7 @@ enum error_code save_log_find(struct job *job, struct query *own, const struct a
         query_close(&log);
     }
     if (code != ERR_OK)
-        error_prefix(err, "what this node has alone cannot be set aside");
+        error_prefix(err, "cannot save this node's errant transactions");
     free(files);
     return code;
 }

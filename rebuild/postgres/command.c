@@ -63,7 +63,7 @@ static enum error_code hear_some(struct command *command, struct error *err)
     }
     text_add_bytes(said, bytes, (size_t)got);
     if (said->failed)
-        return error_set(err, ERR_NO_MEMORY, "no memory for what rebuild.receive says");
+        return error_set(err, ERR_NO_MEMORY, "no memory for the output of rebuild.receive");
     while ((end = memchr(said->data + searched, '\n', said->size - searched))) {
         const char *line = said->data + taken;
 
@@ -130,10 +130,9 @@ enum error_code pg_command_run(struct job *job, struct text *request, const char
     enum error_code code;
 
     if (!order.line[0])
-        return error_set(
-            err, ERR_REFUSED,
-            "rebuild.receive is not set in agent.conf, and PostgreSQL is not rebuilt without it; "
-            "see mha4rdb-rebuild(8)");
+        return error_set(err, ERR_REFUSED,
+                         "rebuild.receive is not set in agent.conf, and PostgreSQL cannot be rebuilt without "
+                         "it; see mha4rdb-rebuild(8)");
     text_add(request, "go %s\n", verb);
     if (request->failed)
         return error_set(err, ERR_NO_MEMORY, "no memory");

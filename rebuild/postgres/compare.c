@@ -23,7 +23,7 @@ static enum error_code make_standby(struct job *job, struct query *own, struct e
 {
     enum error_code code;
 
-    log_notice("the server is no standby; it is restarted as one");
+    log_notice("the server is not a standby; restarting it as one");
     code = restart(job, own, err);
     if (code == ERR_OK && !own->look.standby)
         code = error_set(err, ERR_REFUSED,
@@ -55,12 +55,12 @@ static enum error_code clear_obstacle(struct job *job, struct query *own, struct
 
     if (code != ERR_OK || !obstacle[0])
         return code;
-    log_notice("the server %s; it is restarted", obstacle);
+    log_notice("the server %s; restarting it", obstacle);
     if ((code = restart(job, own, err)) == ERR_OK)
         code = find_obstacle(own, obstacle, sizeof obstacle, err);
     if (code == ERR_OK && obstacle[0])
         return error_set(err, ERR_REFUSED,
-                         "the server %s, after a restart too; see its log, correct that and ask again",
+                         "the server %s, even after a restart; see its log, correct that and try again",
                          obstacle);
     return code;
 }
@@ -156,7 +156,8 @@ enum error_code pg_compare_narrow(struct receive *receive, struct position *thei
     if (!here[0] || !there[0] || strcmp(here, there) == 0)
         return ERR_OK;
     timeline = timeline_at(&receive->own->look.history, shared);
-    log_warning("this server's timeline %" PRIu32 " is not the donor's of that number", timeline);
+    log_warning("this server's timeline %" PRIu32 " differs from the donor's timeline of that number",
+                timeline);
     while (theirs->count > 0 && theirs->timelines[theirs->count - 1].timeline >= timeline)
         theirs->count--;
     return ERR_OK;
@@ -175,16 +176,15 @@ enum error_code pg_compare_stranger(struct receive *receive, struct error *err)
             NULL, databases, sizeof databases, err) != ERR_OK)
         return err->code;
     if (receive->job->order.discard) {
-        log_notice("as the operator chose, this node's databases are given up: %s", databases);
+        log_notice("as the operator chose, this node's databases are discarded: %s", databases);
         return ERR_OK;
     }
-    return error_set(
-        err, ERR_REFUSED,
-        "this node %s, and has data of its own, in the databases %s; dump what you need of them, "
-        "put an empty, newly initialised server with the agent's account in its place, and ask again",
-        is_same_system(receive) ? "has left this cluster's history at a point that is not known"
-                                : "was never a replica of this cluster",
-        databases);
+    return error_set(err, ERR_REFUSED,
+                     "this node %s, and has data of its own, in the databases %s; dump what you need, put an "
+                     "empty, newly initialised server with the agent's account in its place, and try again",
+                     is_same_system(receive) ? "has diverged from this cluster's history at an unknown point"
+                                             : "was never a replica of this cluster",
+                     databases);
 }
 
 enum error_code pg_compare_donor(struct receive *receive, struct error *err)

@@ -131,7 +131,7 @@ static enum error_code consider_rewind(struct copy *copy, struct error *err)
                   PG_PARAMETERS(file), &size, err) != ERR_OK)
         return err->code;
     if (size == 0) {
-        log_notice("the donor no longer has its WAL from the fork on (%s), so all is copied", file);
+        log_notice("the donor no longer has its WAL from the fork on (%s), so a full copy is made", file);
         return ERR_OK;
     }
     lsn_format(donor->look.received, lsn, sizeof lsn);
@@ -227,7 +227,7 @@ static enum error_code replace(struct copy *copy, struct error *err)
     copy->old = OLD_SPOILT;
     code = pg_command_run(job, &copy->request, "copy", &listener, err);
     if (code == ERR_OK && copy->old != OLD_REPLACED)
-        code = error_set(err, ERR_IO, "rebuild.receive has ended without a copy; is it postgresql-receive?");
+        code = error_set(err, ERR_IO, "rebuild.receive exited without a copy; is it postgresql-receive?");
     return code == ERR_IO ? error_prefix(err, "the copy cannot be put in place") : code;
 }
 
@@ -241,7 +241,8 @@ static enum error_code stream_until_ready(struct receive *receive, struct error 
     struct text request = {0};
     enum error_code code;
 
-    log_notice("the server lets nobody in yet; until it does, it gets more WAL from the donor");
+    log_notice(
+        "the server does not accept connections yet; until it does, it receives more WAL from the donor");
     name_donor(job, &request);
     code = pg_command_run(job, &request, "stream", NULL, err);
     text_free(&request);
@@ -249,9 +250,8 @@ static enum error_code stream_until_ready(struct receive *receive, struct error 
            (receive->own->session.not_ready || pg_query_is_connected(receive->own)))
         code = job_pause(job, POLL_US, err);
     if (code == ERR_TIMEOUT)
-        return error_prefix(err,
-                            "the server lets nobody in: it has much WAL to replay, or waits for the end of a "
-                            "transaction with many savepoints at the primary");
+        return error_prefix(err, "the server does not accept connections: it has a lot of WAL to replay, or "
+                                 "is waiting for a transaction with many savepoints to end on the primary");
     return code == ERR_OK ? pg_compare_quiet(job, receive->own, err) : code;
 }
 
@@ -269,9 +269,8 @@ static enum error_code start(struct receive *receive, struct error *err)
     else if (code == ERR_OK && receive->own->look.starting)
         return pg_compare_quiet(receive->job, receive->own, err);
     if (code == ERR_REFUSED)
-        return error_prefix(err,
-                            "after the copy, the donor's accounts count here too: give the agent's account "
-                            "the same password on all nodes");
+        return error_prefix(err, "after the copy, the donor's accounts apply here too: give the agent's "
+                                 "account the same password on all nodes");
     return code;
 }
 

@@ -58,7 +58,7 @@ enum error_code pg_query_connect_own(struct query *own, const struct db_settings
     if (code == ERR_OK)
         code = pg_query_look(own, err);
     if (code == ERR_OK && own->look.starting && !own->look.paused)
-        return error_set(err, ERR_IO, "it still replays its WAL");
+        return error_set(err, ERR_IO, "it is still replaying its WAL");
     if (code == ERR_OK || !own->session.not_ready)
         own->not_ready_us = 0;
     else if (!own->not_ready_us)
@@ -135,10 +135,11 @@ enum error_code pg_query_position(struct query *query, struct position *out, str
     if (code != ERR_OK)
         return code;
     if (query->look.starting)
-        return error_set(err, ERR_IO, "the server was restarted meanwhile");
+        return error_set(err, ERR_IO, "the server was restarted in the meantime");
     if (!query->look.empty)
         timeline_position(&query->look.history, query->look.received, text, sizeof text);
-    return position_parse(text, out) ? ERR_OK : error_set(err, ERR_CORRUPT, "\"%s\" is no position", text);
+    return position_parse(text, out) ? ERR_OK
+                                     : error_set(err, ERR_CORRUPT, "\"%s\" is not a valid position", text);
 }
 
 /* The first file of a timeline begins with a copy of its parent's last, which may have been renamed. */

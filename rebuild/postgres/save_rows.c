@@ -28,11 +28,11 @@ static enum error_code replay_all(struct job *job, struct query *own, struct err
         return code;
     if (own->known.recovery_target[0]) /* to resume replay at it would end recovery */
         return error_set(err, ERR_REFUSED,
-                         "%s is set, so the server cannot replay what only it has; remove that setting, and "
-                         "restart the server",
+                         "%s is set, so the server cannot replay its errant transactions; remove that "
+                         "setting, and restart the server",
                          own->known.recovery_target);
     if (own->look.delay_ms > 0) {
-        log_notice("recovery_min_apply_delay is set to 0, to see what this server has alone");
+        log_notice("recovery_min_apply_delay is set to 0, to find this server's errant transactions");
         code = pg_run(pg_query_session(own), "ALTER SYSTEM SET recovery_min_apply_delay = 0", NULL, err);
     }
     if (code == ERR_OK)
@@ -47,7 +47,8 @@ static enum error_code replay_all(struct job *job, struct query *own, struct err
         if (own->look.replayed != replayed)
             job_lives(job);
     }
-    return code == ERR_TIMEOUT ? error_prefix(err, "the server does not replay what it has alone") : code;
+    return code == ERR_TIMEOUT ? error_prefix(err, "the server does not replay its errant transactions")
+                               : code;
 }
 
 /* From where on the server has all of its WAL. */
@@ -97,7 +98,7 @@ static enum error_code ask(struct job *job, const struct query *own, struct text
     code = own->tail.failed ? error_set(err, ERR_NO_MEMORY, "no memory")
                             : pg_command_run(job, request, verb, listener, err);
     text_free(request);
-    return code == ERR_IO ? error_prefix(err, "what this node has alone cannot be set aside") : code;
+    return code == ERR_IO ? error_prefix(err, "cannot save this node's errant transactions") : code;
 }
 
 static enum error_code read_records(struct job *job, struct query *own, uint64_t from,
@@ -156,14 +157,13 @@ static enum error_code read_names(struct job *job, struct query *own, struct err
 static enum error_code cannot_save(const struct job *job, const char *why, struct error *err)
 {
     if (job->order.discard) {
-        log_notice("as the operator chose, some of what this node has alone is given up: %s", why);
+        log_notice("as the operator chose, some of this node's errant transactions are discarded: %s", why);
         return ERR_OK;
     }
-    return error_set(
-        err, ERR_REFUSED,
-        "what this node has alone cannot be set aside: %s; dump what you need of it, put an empty, "
-        "newly initialised server with the agent's account in its place, and ask again",
-        why);
+    return error_set(err, ERR_REFUSED,
+                     "cannot save this node's errant transactions: %s; dump what you need, put an empty, "
+                     "newly initialised server with the agent's account in its place, and try again",
+                     why);
 }
 
 enum error_code save_rows_find(struct job *job, struct query *own, const struct alone *alone,
@@ -274,8 +274,8 @@ static enum error_code check_room(const char *folder, uint64_t bytes, struct err
     if (statvfs(folder, &space) != 0 || (uint64_t)space.f_bavail * space.f_frsize >= bytes + SPARE_BYTES)
         return ERR_OK;
     return error_set(err, ERR_IO,
-                     "what this node has alone cannot be set aside: %s needs at least %" PRIu64
-                     " MB free; make room and ask again",
+                     "cannot save this node's errant transactions: %s needs at least %" PRIu64
+                     " MB free; make room and try again",
                      folder, (uint64_t)(bytes + SPARE_BYTES) >> 20);
 }
 
@@ -328,7 +328,8 @@ static enum error_code write_rows(struct job *job, struct query *own, const stru
     struct text request = {0};
     enum error_code code;
 
-    text_add(&writing.rows, "-- The rows that node %s had alone; see README.\n", job->settings->group.node);
+    text_add(&writing.rows, "-- The rows of the errant transactions of node %s; see README.\n",
+             job->settings->group.node);
     tail_describe(tail, "-- ", &writing.rows);
     text_add(&request, "xids ");
     tail_write_xids(tail, &request);

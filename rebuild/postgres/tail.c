@@ -371,11 +371,12 @@ void tail_write_xids(struct tail *tail, struct text *out)
 void tail_describe(struct tail *tail, const char *indent, struct text *out)
 {
     static const char *const remarks[] = {
-        [TAIL_GONE] = " (dropped, truncated or rewritten since, or in a database that takes no connections)",
+        [TAIL_GONE] =
+            " (dropped, truncated or rewritten since, or in a database that accepts no connections)",
         [TAIL_TABLE] = "",
         [TAIL_LOCKED] = " (only in the WAL: a transaction that was cut off had locked the table)",
         [TAIL_CATALOGUE] = " (only in the WAL: definitions have changed)",
-        [TAIL_OTHER] = " (only in the WAL: no table)"};
+        [TAIL_OTHER] = " (only in the WAL: not a table)"};
     uint64_t prepared = set_size(&tail->prepared),
              messages = set_size(&tail->messengers) + tail->loose_messages;
 

@@ -43,7 +43,7 @@ def test_a_former_primary_works_once_it_is_opened(pair, password):
     if password == "lost":
         os.unlink(os.path.join(first.dir, "password"))
     told = leave(first)
-    assert "runs, and is read-only" in told and "the schema mha4rdb" in told
+    assert "is running, and is read-only" in told and "the schema mha4rdb" in told
     assert first.server.value("@@read_only") == 1
     first.server.open_by_hand()
     pair[1].server.kill()  # nobody acknowledges any more

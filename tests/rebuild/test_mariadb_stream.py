@@ -184,11 +184,11 @@ def test_a_writer_that_lost_it_and_went_on(pair):
         assert time.monotonic() < deadline
         time.sleep(0.05)
     why = replica.receive(primary).failed()
-    assert replica.position() in why and "set aside" in why
+    assert replica.position() in why and "cannot save" in why
     assert 777001 in values(replica) and not replica.unfinished()
     replica.server.stop()  # it forgets why it does not receive
     why = replica.receive(primary).failed()
-    assert replica.position() in why and "set aside" in why
+    assert replica.position() in why and "cannot save" in why
     assert 777001 in values(replica) and not replica.unfinished()
 
 
@@ -286,7 +286,7 @@ def test_the_donor_is_away_when_the_copy_is_there(pair, trouble):
     else:
         primary.server.kill()
     try:
-        job.wait_logged("asked again", 60)
+        job.wait_logged("asking the donor again", 60)
     finally:
         if trouble == "hangs":
             os.kill(primary.server.process.pid, signal.SIGCONT)

@@ -89,12 +89,12 @@ def test_a_server_that_does_not_show_where_it_runs(make_node):
             assert time.monotonic() < deadline
             time.sleep(0.01)
         said = as_server([f"{LIBEXEC}/mariadb-receive", f"--datadir={server.data}"], input=b"", capture_output=True)
-        assert said.returncode == 1 and b"failed a server runs" in said.stdout, said
+        assert said.returncode == 1 and b"failed a server is running" in said.stdout, said
     finally:
         running.kill()
         running.wait()
     said = as_server([f"{LIBEXEC}/mariadb-receive", f"--datadir={server.data}"], input=b"", capture_output=True)
-    assert said.returncode == 1 and b"no whole backup" in said.stdout, said
+    assert said.returncode == 1 and b"did not contain a complete backup" in said.stdout, said
 
 
 def test_a_database_on_a_file_system_of_its_own(make_node):
@@ -112,7 +112,7 @@ def test_a_database_on_a_file_system_of_its_own(make_node):
     try:
         replica.server.start()
         why = replica.receive(primary, discard=True).failed()
-        assert place in why and "file system of its own" in why
+        assert place in why and "separate file system" in why
         assert not replica.unfinished() and replica.server.value("COUNT(*) FROM big.old") == 0
     finally:
         replica.server.kill()
@@ -136,7 +136,7 @@ def test_received_and_not_applied_with_both_threads_stopped(make_node):
         assert time.monotonic() < deadline
         time.sleep(0.02)
     replica.server.stop_receiver()
-    assert "has received what it has not applied" in replica.receive(donor).failed()
+    assert "has received transactions that it has not applied" in replica.receive(donor).failed()
     replica.server.query("START SLAVE")
     replica.caught_up(primary)
 

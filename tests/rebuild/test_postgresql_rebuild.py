@@ -459,7 +459,7 @@ def test_a_data_directory_that_is_a_mount_point_and_has_no_room(nodes):
     fail_over(old, new, "INSERT INTO orders VALUES (777001)")
     assert "copying" not in phases(old.receive(new).done())
     subprocess.run(["fallocate", "-l", "120M", old.path("filler")], check=True)
-    assert "MB beside the old data" in old.receive(new).failed() and old.orders == ["stop", "start"]
+    assert "MB in addition to the old data" in old.receive(new).failed() and old.orders == ["stop", "start"]
     os.unlink(old.path("filler"))
     old.receive(new).done()
     check_rejoins(old, new)

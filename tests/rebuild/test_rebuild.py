@@ -309,7 +309,7 @@ def test_a_server_that_hangs_while_it_drops(pair):
     os.kill(replica.server.process.pid, signal.SIGSTOP)
     begin = time.monotonic()
     try:
-        job.wait_logged("no answer", 60)
+        job.wait_logged("no response", 60)
         time.sleep(max(0, begin + 12 - time.monotonic()))
     finally:
         os.kill(replica.server.process.pid, signal.SIGCONT)
@@ -555,7 +555,7 @@ def test_purged_logs_stop_it(pair):
         while len(logs := replica.server.query("SHOW BINARY LOGS")) > 1:  # InnoDB may need the older one a moment more
             c.execute(f"PURGE BINARY LOGS TO '{logs[-1]['Log_name']}'")
     before = values(replica)
-    assert "cannot be set aside" in replica.receive(primary).failed()
+    assert "cannot save this node's errant transactions" in replica.receive(primary).failed()
     assert values(replica) == before and not replica.unfinished() and replica.set_aside() == []
 
 
@@ -582,7 +582,7 @@ def test_a_donor_that_lacks_what_the_node_wrote_itself(make_node):
     first, node, donor = lagging_donor(make_node)
     job = node.receive(donor, known=first.position())
     deadline = time.monotonic() + 120
-    while "waits for the donor" not in open(job.log).read() and job.process.poll() is None:
+    while "waiting for the donor" not in open(job.log).read() and job.process.poll() is None:
         assert time.monotonic() < deadline, job.tail()
         time.sleep(0.02)
     donor.follow(first)
@@ -615,7 +615,7 @@ def test_what_no_log_holds_stops_it(pair):
     with replica.server.root() as c:
         c.execute("SET GLOBAL gtid_slave_pos = '0-9-99'")
     before = values(replica)
-    assert "cannot be set aside" in replica.receive(primary).failed()
+    assert "cannot save this node's errant transactions" in replica.receive(primary).failed()
     assert values(replica) == before and not replica.unfinished() and replica.set_aside() == []
 
 
@@ -632,7 +632,7 @@ def test_only_the_right_account_saves(pair):
             c.execute(f"REVOKE REPLICATION SLAVE ON *.* FROM {row['u']}@'%'")
         if replica.kind == "mysql":
             c.execute("SET GLOBAL super_read_only = 1")
-    assert "cannot be set aside" in replica.receive(primary).failed()
+    assert "cannot save this node's errant transactions" in replica.receive(primary).failed()
     assert values(replica) == before and not replica.unfinished() and replica.set_aside() == []
 
 
@@ -689,4 +689,4 @@ def test_it_waits_for_the_worker(pair):
 
 def test_a_donor_of_the_same_identity(pair):
     primary, _ = pair
-    assert "own identity" in primary.receive(primary, offer={}).failed()
+    assert "same identity" in primary.receive(primary, offer={}).failed()

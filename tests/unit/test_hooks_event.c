@@ -200,7 +200,7 @@ static void scripts_that_cannot_start(void)
     write_script(path, "\xef\xbb\xbf#!/usr/bin/perl\n");
     expect_trust(path, ERR_REFUSED, "byte-order mark");
     write_script(path, "#! /nowhere/python2 -u\n");
-    expect_trust(path, ERR_REFUSED, "is for /nowhere/python2,");
+    expect_trust(path, ERR_REFUSED, "needs the interpreter /nowhere/python2,");
     write_script(path, "#!/bin/sh -e\n");
     expect_trust(path, ERR_OK, "");
     CU_ASSERT_FALSE(for_all); /* the folder */

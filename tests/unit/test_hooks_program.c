@@ -90,12 +90,12 @@ static bool has_ended(pid_t pid)
 
 static void its_deadline(void)
 {
-    expect("trap 'echo asked; exit 0' TERM; sleep 1000 & wait", 200, false,
-           "asked (did not end within 200 ms)", "promoted: /bin/sh: asked\n");
+    expect("trap 'echo asked; exit 0' TERM; sleep 1000 & wait", 200, false, "asked (timed out after 200 ms)",
+           "promoted: /bin/sh: asked\n");
     /* one that does not listen, with a child that does not, either */
     expect("trap '' TERM; sleep 1000 & echo $!; sleep 1000; sleep 1000", 200, false, why,
            "promoted: /bin/sh: ");
-    CU_ASSERT_PTR_NOT_NULL(strstr(why, "(did not end within 200 ms)"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(why, "(timed out after 200 ms)"));
     for (unsigned ms = 0; ms < 20000 && !has_ended(atoi(why)); ms++)
         usleep(1000);
     CU_ASSERT_TRUE(has_ended(atoi(why)));

@@ -149,7 +149,7 @@ def test_two_that_diverge(cluster):
     assert result.returncode == 0, result
     assert cluster.wait_primary(30) is two
     if cluster.kind == "postgresql":  # two initdbs have no log in common, from which rows could be told
-        wait_for("the other's data are given up", lambda: "databases are given up" in one.host.log("agent"), 90)
+        wait_for("the other's data are given up", lambda: "databases are discarded" in one.host.log("agent"), 90)
     else:
         wait_for("what the other had alone is set aside", lambda: set_aside(one, "old"), 90)
     cluster.wait_in_sync(120)
