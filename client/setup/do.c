@@ -108,9 +108,9 @@ static enum error_code restart(const struct setup_plan *plan, const struct step 
     name_reason(plan->host.unit, err);
     if (kept_visit(&visitor, &second) != ERR_OK || !options.done ||
         run(RUN("systemctl", "restart", plan->host.unit), NULL, COMMAND_MS, NULL, &second) != ERR_OK)
-        return error_prefix(err, "the server does not start, with its old options neither");
-    return error_prefix(err,
-                        "the server does not start with the new options, and runs again with the old ones");
+        return error_prefix(err, "the server does not start, even with its old options");
+    return error_prefix(
+        err, "the server does not start with the new options, and is running again with the old ones");
 }
 
 static enum error_code do_step(const struct setup_plan *plan, const struct step *step, struct error *err)

@@ -60,8 +60,7 @@ static enum error_code plan_secret(struct setup_plan *plan, const char *path, co
         code = file_read_line(path, old, sizeof old, err);
         if (code == ERR_OK && strcmp(old, secret) != 0)
             code = error_set(err, ERR_REFUSED,
-                             "%s is there and is not this cluster's: it was made for another one; remove it "
-                             "if that one is gone",
+                             "%s exists but belongs to another cluster; remove it if that cluster is gone",
                              path);
         explicit_bzero(old, sizeof old);
         return code;
@@ -87,7 +86,7 @@ static enum error_code plan_secrets(struct setup_plan *plan, const struct setup_
                            err);
     if (code == ERR_OK && wish->role != SETUP_ARBITER)
         code = plan_secret(plan, FILES_REPLICATION_PASSWORD, wish->replication_password,
-                           "the password of the accounts by which the nodes replicate", err);
+                           "the password of the replication accounts", err);
     return code;
 }
 
@@ -99,32 +98,29 @@ static enum error_code check_server(const struct setup_wish *wish, const struct 
     char value[256];
 
     if (wish->role == SETUP_FIRST && facts->replicates && !host->agent_configured)
-        return error_set(
-            err, ERR_REFUSED,
-            "this server is a replica, and would be opened beside its primary: say `mhactl setup` on the "
-            "primary's host, and then `mhactl join` here. If this one is the primary by now, end its "
-            "replication first: %s",
-            host->server == SETUP_MARIADB ? "STOP SLAVE; RESET SLAVE ALL"
-                                          : "STOP REPLICA; RESET REPLICA ALL");
+        return error_set(err, ERR_REFUSED,
+                         "this server is a replica, and would become writable alongside its primary: run "
+                         "`mhactl setup` on the primary's host, and then `mhactl join` here. If this one is "
+                         "now the primary, stop its replication first: %s",
+                         host->server == SETUP_MARIADB ? "STOP SLAVE; RESET SLAVE ALL"
+                                                       : "STOP REPLICA; RESET REPLICA ALL");
     server_variable(facts, "wsrep_on", value, sizeof value);
     if (strcasecmp(value, "ON") == 0)
-        return error_set(
-            err, ERR_REFUSED,
-            "Galera replicates this server (wsrep_on): its writes wait for no acknowledgement; take it out "
-            "of the server's options first");
+        return error_set(err, ERR_REFUSED,
+                         "Galera replicates this server (wsrep_on): its writes wait for no acknowledgement; "
+                         "remove it from the server's options first");
     server_variable(facts, "thread_handling", value, sizeof value);
     if (value[0] && strcasecmp(value, "one-thread-per-connection") != 0)
         return error_set(err, ERR_REFUSED,
-                         "thread_handling is %s: commits that wait would fill that pool; set "
+                         "thread_handling is %s: waiting commits would fill that pool; set "
                          "one-thread-per-connection first",
                          value);
     server_variable(facts, "gtid_mode", value, sizeof value);
     if (value[0] && strcasecmp(value, "ON") != 0 && (facts->replicas || facts->replicates))
-        return error_set(
-            err, ERR_REFUSED,
-            "this server replicates with gtid_mode = %s: switch GTIDs on first, on all servers of that "
-            "replication (MySQL's manual, \"Enabling GTID Transactions Online\")",
-            value);
+        return error_set(err, ERR_REFUSED,
+                         "this server replicates with gtid_mode = %s: first enable GTIDs on all servers in "
+                         "that topology (MySQL's manual, \"Enabling GTID Transactions Online\")",
+                         value);
     return settings_check_plugins(host->server, facts, err);
 }
 
@@ -147,8 +143,7 @@ static void plan_accounts(struct setup_plan *plan, const struct rendering *rende
                              &text, err);
     if (*code == ERR_OK) {
         render_accounts(rendering, &text);
-        plan_add(plan, STEP_STATEMENTS,
-                 "the accounts: the agent's own, and those by which the nodes replicate", "", &text);
+        plan_add(plan, STEP_STATEMENTS, "the accounts for the agent and for replication", "", &text);
     }
     text_free(&text);
 }
@@ -171,7 +166,7 @@ static void plan_units(struct setup_plan *plan, const struct setup_host *host)
     for (const char *const *socket = sockets; host->server == SETUP_MARIADB && *socket; socket++)
         if (unit_is_in_use(*socket))
             plan_disable(plan, *socket, " --now",
-                         "by this any client would start a server that the agent has stopped");
+                         "otherwise any client could start a server that the agent has stopped");
 }
 
 static void plan_settings(struct setup_plan *plan, const struct rendering *rendering, const char *options)
@@ -188,11 +183,11 @@ static void plan_settings(struct setup_plan *plan, const struct rendering *rende
         plan_add_command(plan, STEP_RESTART, "the server, with its new options", "systemctl start %s",
                          host->unit);
     } else if (restart.size) {
-        snprintf(why, sizeof why, "a restart of the server, which clients notice: %.400s", restart.data);
+        snprintf(why, sizeof why, "a restart of the server, which clients will notice: %.400s", restart.data);
         plan_add_command(plan, STEP_RESTART, why, "systemctl restart %s", host->unit);
     } else if (now.size) {
         plan_add(plan, STEP_STATEMENTS,
-                 "options that count at once; the others wait for the server's next start", "", &now);
+                 "options that take effect now; the others wait for the server's next start", "", &now);
     }
     text_free(&now);
     text_free(&restart);
@@ -255,9 +250,9 @@ static enum error_code plan_database(struct setup_plan *plan, const struct rende
                          "the addresses that vipd may touch, and no others", NULL, err);
     changed = plan->count - files;
     if (code == ERR_OK && changed) {
-        plan_add_command(plan, STEP_COMMAND, "do the programs accept these files?",
+        plan_add_command(plan, STEP_COMMAND, "check the agent's configuration",
                          "runuser -u mha4rdb -- mha4rdb-agent -t");
-        plan_add_command(plan, STEP_COMMAND, "and vipd?", "mha4rdb-vipd -t");
+        plan_add_command(plan, STEP_COMMAND, "check vipd's configuration", "mha4rdb-vipd -t");
     }
     if (rendering->facts->asked)
         plan_accounts(plan, rendering, err, &code);
@@ -271,9 +266,9 @@ static enum error_code plan_database(struct setup_plan *plan, const struct rende
             plan_accounts(plan, rendering, err, &code);
     }
     if (code == ERR_OK && mariadb)
-        plan_enable(plan, rebuilds, "by these a rebuild reaches the server's files");
+        plan_enable(plan, rebuilds, "these give a rebuild access to the server's files");
     if (code == ERR_OK)
-        plan_enable(plan, programs, "the programs, now and at each boot");
+        plan_enable(plan, programs, "start the services, now and at each boot");
     text_free(&options);
     return code;
 }
@@ -287,13 +282,13 @@ static enum error_code plan_arbiter(struct setup_plan *plan, const struct render
                                      "the arbiter's configuration", NULL, err);
 
     if (code == ERR_OK && plan->count > files)
-        plan_add_command(plan, STEP_COMMAND, "does the program accept it?",
+        plan_add_command(plan, STEP_COMMAND, "check the arbiter's configuration",
                          "runuser -u mha4rdb -- mha4rdb-arbiter -t");
     if (code == ERR_OK && plan->count > files && unit_is("mha4rdb-arbiter.service", "ActiveState", "active"))
-        plan_add_command(plan, STEP_COMMAND, "it reads its file at its start; no cluster notices",
+        plan_add_command(plan, STEP_COMMAND, "it reads its file only at startup; no cluster is affected",
                          "systemctl restart mha4rdb-arbiter.service");
     if (code == ERR_OK)
-        plan_enable(plan, programs, "the program, now and at each boot");
+        plan_enable(plan, programs, "start the service, now and at each boot");
     return code;
 }
 
@@ -311,10 +306,10 @@ enum error_code setup_plan(const struct setup_wish *wish, const struct setup_hos
     plan->host = *host;
     if (wish->role != SETUP_ARBITER && !host->agent_configured && access(SETUP_STORE "/identity", F_OK) == 0)
         code = error_set(err, ERR_REFUSED,
-                         "this host has been a member of a cluster (%s): `mhactl leave` makes it forget that",
+                         "this host was a member of a cluster (%s): run `mhactl leave` to clear that",
                          SETUP_STORE);
     else if (geteuid() != 0)
-        code = error_set(err, ERR_REFUSED, "files and services of this host are root's: run this as root");
+        code = error_set(err, ERR_REFUSED, "this changes the host's files and services: run this as root");
     if (code == ERR_OK && wish->role != SETUP_ARBITER && host->runs)
         code = setup_server_look(host, &facts, err);
     if (code == ERR_OK && facts.asked)

@@ -74,9 +74,9 @@ static void compare_address(const struct server_facts *facts, struct text *resta
     }
     server_variable(facts, "bind_address", value, sizeof value);
     if (value[0] && !strchr(value, '*') && !strstr(value, "0.0.0.0") && !strstr(value, "::"))
-        need_restart(restart, "it listens on one address alone");
+        need_restart(restart, "it listens on only one address");
     else if (strcmp(value, "::1") == 0)
-        need_restart(restart, "it listens on this host alone");
+        need_restart(restart, "it accepts only local connections");
 }
 
 enum error_code settings_check_plugins(enum setup_server server, const struct server_facts *facts,
@@ -118,7 +118,7 @@ static void compare_plugins(const struct server_facts *facts, struct text *now, 
             text_add(&missing, "INSTALL PLUGIN %s SONAME '%s';\n", plugins[i].name, plugins[i].library);
     }
     if (missing.size && !facts->databases)
-        need_restart(restart, "it has not loaded the plugins for semi-synchronous replication and copies");
+        need_restart(restart, "it has not loaded the plugins for semi-synchronous replication and cloning");
     else if (missing.size)
         text_add(now,
                  "SET @closed = @@GLOBAL.super_read_only;\nSET GLOBAL super_read_only = OFF;\n"

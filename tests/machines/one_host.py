@@ -217,7 +217,7 @@ def test_server_that_refuses_its_options(bed):
     one.shell("echo no_such_option = 1 >>/usr/share/mha4rdb/samples/%s" % bed.SAMPLE)
     said = one.try_("mhactl", "setup", "--cluster", "shop", "--vip", VIP)
     print(said.stdout)
-    expect("no failure, or another one", said.returncode == 1 and "runs again with the old ones" in said.stdout)
+    expect("no failure, or another one", said.returncode == 1 and "is running again with the old ones" in said.stdout)
     expect("the reason is not named", "no_such_option" in said.stdout or bed.CLIENT == "mysql")  # which logs elsewhere
     expect("it does not run", bed.query("SELECT @@read_only") == "0")
     expect("it would not start at boot", one.do("systemctl", "is-enabled", bed.SERVER).strip() == "enabled")

@@ -319,7 +319,7 @@ static void test_options_of_a_new_server(void)
     settings_compare(text.data, SETUP_MARIADB, &facts, &now, &restart);
     check_text(&now, "SET GLOBAL server_id = 4;\nSET GLOBAL sync_binlog = 1;\n");
     check_text(&restart,
-               "it has no binary log, it does not log what it replicates, it listens on one address alone");
+               "it has no binary log, it does not log what it replicates, it listens on only one address");
     text_free(&text);
     text_free(&facts.variables);
 }
@@ -425,7 +425,7 @@ static void test_plugins(void)
     facts.databases = 0;
     settings_compare(options.data, SETUP_MYSQL, &facts, &now, &restart);
     check_text(&now, "SET GLOBAL binlog_format = 'ROW';\n");
-    check_text(&restart, "it has not loaded the plugins for semi-synchronous replication and copies");
+    check_text(&restart, "it has not loaded the plugins for semi-synchronous replication and cloning");
     text_free(&options);
     text_free(&facts.variables);
 }
