@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """What the code's tables name and what the manual documents are the same: the keys of the configuration files (mha4rdb.conf(5)), the verbs
 and options of mhactl (its usage text and mhactl(1)), the gate's routes (mha4rdb-gate(8)) and its metrics (mha4rdb-metrics(7)), which the
-alerts and the dashboard ask for, and the events and variables of hooks (mha4rdb-hooks(8)). Part of `make lint`; prints what is missing where."""
+alerts and the dashboard ask for, the events and variables of hooks (mha4rdb-hooks(8)), and the findings (docs/troubleshooting.md). The
+README's figures are those of docs/figures.md. Part of `make lint`; prints what is missing where."""
 
 import glob
 import re
@@ -91,12 +92,49 @@ def check_library():
     compare("the function", code, "section 3 of the manual", set(re.findall(r"^\.Nm (mha4rdb_\w+)", pages, re.M)))
 
 
+def section(path, heading):
+    """The text under a second-level heading of a Markdown page."""
+    return read(path).split(f"\n## {heading}\n")[1].split("\n## ")[0]
+
+
+def table(text):
+    """The first table, as {(row's heading, column's heading): cell}."""
+    lines = re.search(r"(?:^\|.*\n)+", text, re.M).group().splitlines()
+    head, _, *rows = [[cell.strip() for cell in line[1:-1].split("|")] for line in lines]
+    return {(row[0], column): cell for row in rows for column, cell in zip(head[1:], row[1:])}
+
+
+def check_findings():
+    code = set(re.findall(r'FINDING\(\w+, "([\w-]+)"', read("db/finding.h")))
+    documented = re.findall(r"^\| `([\w-]+)` \|", section("docs/troubleshooting.md", "Findings"), re.M)
+    compare("the finding", code, "docs/troubleshooting.md", set(documented))
+
+
+def check_figures():
+    """The README has a row for each event, and docs/figures.md a column."""
+    headline = section("README.md", "Headline figures")
+    measured = table(section("docs/figures.md", "What ordinary clients see"))
+    for (event, server), shown in table(headline).items():
+        figure = measured.get((f"{server}, writers", event), "no such figure")
+        if shown != figure:
+            missing.append(f"{server}, {event}: README.md has {shown}, docs/figures.md has {figure}")
+
+    runs = section("docs/figures.md", "Test runs")
+    simulated = re.search(r"([\d.]+) million acknowledged writes", runs).group(1)
+    real = sum(int(count.replace(",", "")) for count in re.findall(r"faults, ([\d,]+) acknowledged writes", runs))
+    shown, totals = re.findall(r"([\d.]+)\s+million", headline), [simulated, f"{real / 1e6:.1f}"]
+    if shown != totals:
+        missing.append(f"millions of writes in the test runs: README.md has {shown}, docs/figures.md has {totals}")
+
+
 compare("the key", keys(), "mha4rdb.conf(5)", documented_keys())
 check_mhactl()
 check_metrics()
 check_routes()
 check_hooks()
 check_library()
+check_findings()
+check_figures()
 for line in missing:
     print(f"check-manual: {line}", file=sys.stderr)
 sys.exit(1 if missing else 0)
