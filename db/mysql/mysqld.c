@@ -243,8 +243,11 @@ static enum error_code write_probe(struct adapter *adapter, struct session *sess
         round_end(session->round, session->mysql);
     while (code == ERR_OK && !session_answered(writer, clock_now_us() + PROBE_WRITE_US)) {
         code = held_by_lock(adapter, session, mysql_thread_id(writer->mysql), &held, err);
-        if (code == ERR_REFUSED && sql_judge_refused_write(session, view, err))
-            return ERR_OK; /* on a full disk it has no room for the list of its sessions either */
+        /* On a full disk there is no room for the list of sessions. That says nothing about the write. */
+        if (code == ERR_REFUSED) {
+            code = ERR_OK;
+            break;
+        }
         if (code == ERR_OK && held) {
             judge_held_write(adapter, view);
             return ERR_OK;

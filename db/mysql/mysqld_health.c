@@ -62,7 +62,7 @@ enum error_code mysqld_doubt(struct adapter *adapter, struct doubt *out, struct 
     if (code == ERR_OK && atomic_load(&adapter->was_full)) {
         out->kind = MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL;
         out->has_room = has_room;
-        snprintf(out->text, sizeof out->text, "its disk was full and has room again");
+        snprintf(out->text, sizeof out->text, "its disk was full%s", has_room ? " and has room again" : "");
         return ERR_OK;
     }
     if (code == ERR_OK)
