@@ -50,13 +50,21 @@ void sessions_refuse(struct sessions *list, enum adapter_line line, bool refused
     pthread_mutex_unlock(&list->lock);
 }
 
+/* A line notices that only when it is next used, and a restarted server gives its id to somebody else. */
+static bool is_hung_up(int fd)
+{
+    struct pollfd poll_fd = {.fd = fd, .events = POLLRDHUP};
+
+    return poll(&poll_fd, 1, 0) > 0;
+}
+
 bool sessions_ids(struct sessions *list, unsigned long ids[LINE_COUNT])
 {
     bool settled = true;
 
     pthread_mutex_lock(&list->lock);
     for (int i = 0; i < LINE_COUNT; i++) {
-        ids[i] = list->entries[i].id;
+        ids[i] = is_hung_up(list->entries[i].fd) ? 0 : list->entries[i].id;
         settled = settled && !list->entries[i].connecting;
     }
     pthread_mutex_unlock(&list->lock);

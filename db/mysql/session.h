@@ -78,7 +78,8 @@ void sessions_interrupt(struct sessions *list, enum adapter_line line);
 void sessions_renew(struct sessions *list);
 /* While refused, session_connect of that line fails. */
 void sessions_refuse(struct sessions *list, enum adapter_line line, bool refused);
-/* Copies the ids; false: one is just connecting, so that an unknown id may be ours. */
+/* Copies the ids, 0 for a line that is not connected any more; false: one is just connecting, so that an
+ * unknown id may be ours. */
 bool sessions_ids(struct sessions *list, unsigned long ids[LINE_COUNT]);
 
 void session_init(struct session *session, const struct db_settings *settings, struct sessions *list,

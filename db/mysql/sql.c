@@ -125,11 +125,19 @@ enum error_code sql_wait_briefly(struct session *session, bool brief, struct err
 enum error_code sql_write_logged(struct adapter *adapter, struct error *err)
 {
     struct session *session = &adapter->sessions[LINE_COMMITS];
+    uint64_t closed = 0;
     enum error_code code = session_connect(session, err);
 
     if (code == ERR_OK)
         code = sql_wait_briefly(session, true, err); /* a close would wait for it */
-    return code == ERR_OK ? session_run(session, STATEMENT_WRITE_LOGGED, NO_ARGUMENTS, err) : code;
+    /* MariaDB's read_only does not bind our account: see sql_end_record_line. */
+    if (code == ERR_OK)
+        code = session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err);
+    if (code == ERR_OK)
+        code = closed ? error_set(err, ERR_BUSY, "the server has been closed")
+                      : session_run(session, STATEMENT_WRITE_LOGGED, NO_ARGUMENTS, err);
+    session_close(session); /* so that a fence need not look for it */
+    return code;
 }
 
 enum error_code sql_begin_own_write(struct adapter *adapter, struct session *session, struct error *err)

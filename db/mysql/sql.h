@@ -362,7 +362,7 @@ enum error_code sql_ops(struct adapter *adapter, struct session **out, struct er
 enum sql_victims {
     VICTIMS_BUSY_STRANGERS,  /* sessions of our own account on no line that do more than commit */
     VICTIMS_STRANGERS,       /* and those that only do that */
-    VICTIMS_RECORD,          /* and our own record line, which no other kind includes */
+    VICTIMS_RECORD,          /* and our record and commits lines, which no other kind includes */
     VICTIMS_CLIENTS,         /* the strangers, and sessions of all other accounts */
     VICTIMS_CLIENTS_AND_OPS, /* and our own ops line: a fence */
 };
@@ -371,8 +371,8 @@ enum sql_victims {
  * writes no more. A large transaction takes minutes for that, so clients are not waited for then. */
 enum error_code sql_end_sessions(struct adapter *adapter, struct session *session, enum sql_victims victims,
                                  uint64_t deadline_us, bool *all_dying, struct error *err);
-/* On a server that has just become read-only: the record line's session, if it has one, is ended and seen
- * gone. One that connects later finds the server closed, and writes nothing. */
+/* On a server that has just become read-only: the sessions of the record and commits lines, which write to
+ * the log, are ended and seen gone. One that connects later finds the server closed, and writes nothing. */
 enum error_code sql_end_record_line(struct adapter *adapter, struct session *session, uint64_t deadline_us,
                                     struct error *err);
 enum error_code sql_is_read_only(struct session *session, bool *out, struct error *err);

@@ -24,10 +24,9 @@ struct sweep {
 
 static bool is_ours(const unsigned long ids[LINE_COUNT], unsigned long id, enum sql_victims victims)
 {
-    /* After a restart of the server, a line that has not reconnected may have another one's id. */
     for (int i = 0; i < LINE_COUNT; i++)
         if (ids[i] == id && (i != LINE_OPS || victims != VICTIMS_CLIENTS_AND_OPS) &&
-            (i != LINE_RECORD || victims != VICTIMS_RECORD))
+            ((i != LINE_RECORD && i != LINE_COMMITS) || victims != VICTIMS_RECORD))
             return true;
     return false;
 }
@@ -185,8 +184,9 @@ enum error_code sql_end_record_line(struct adapter *adapter, struct session *ses
     unsigned long ids[LINE_COUNT];
 
     sessions_ids(&adapter->list, ids);
-    return ids[LINE_RECORD] ? sql_end_sessions(adapter, session, VICTIMS_RECORD, deadline_us, NULL, err)
-                            : ERR_OK;
+    return ids[LINE_RECORD] || ids[LINE_COMMITS]
+               ? sql_end_sessions(adapter, session, VICTIMS_RECORD, deadline_us, NULL, err)
+               : ERR_OK;
 }
 
 enum error_code sql_is_read_only(struct session *session, bool *out, struct error *err)

@@ -4,7 +4,7 @@ import signal
 
 import pytest
 
-from clients import Writer
+from clients import Writer, wait_for
 
 pytestmark = pytest.mark.kinds("mariadb", "mysql")
 
@@ -15,7 +15,7 @@ def test_commits_that_wait_are_told(pair):
     # nobody writes: the agent does, a little
     seen = first.wait(lambda o: o["commit_us"] > 0, 20)
     assert seen["acknowledgement_wait_ms"] < 1000 and seen["open"]
-    second.server.process.send_signal(signal.SIGSTOP)
+    second.server.pause()
     writer = Writer(first.server, 900)
     first.wait(lambda o: o["acknowledgement_wait_ms"] >= 1000, 20)
     assert writer.told is None
@@ -30,8 +30,26 @@ def test_the_agents_own_write_holds_up_no_fence(pair):
     first, second = pair
     first.ask("set_commit_rule", epoch=3, acks=1)
     first.wait(lambda o: o["commit_us"] > 0, 20)
-    second.server.process.send_signal(signal.SIGSTOP)
+    second.server.pause()
     first.wait(lambda o: o["waiting_commits"] > 0, 30)
     seen = first.ask("fence", reason="a test")["observation"]
     assert seen["fenced"] and first.waited < 2
     second.server.process.send_signal(signal.SIGCONT)
+
+
+@pytest.mark.full
+@pytest.mark.kinds("mariadb")
+@pytest.mark.parametrize("how", ["close", "fence"])
+def test_the_agents_own_write_is_not_logged_on_a_closed_server(pair, how):
+    """It waits for a reader's lock, which goes with the reader's session; and read_only does not bind the agent's account."""
+    first, _second = pair
+    server = first.server
+    own = "SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'REPLACE INTO mha4rdb.probe %%'"
+    first.ask("set_commit_rule", epoch=3, acks=1)
+    reader = server.connect()
+    reader.cursor().execute("LOCK TABLES mha4rdb.probe READ")
+    wait_for(lambda: server.query(own), 30)
+    before = server.position()
+    first.ask(how, **{"close": {"timeout_us": 5000000}, "fence": {"reason": "a test"}}[how])
+    wait_for(lambda: not server.query(own))
+    assert server.position() == before

@@ -69,7 +69,7 @@ def stays(worker, seconds, condition):
 def test_a_full_disk(on_disk, filesystem, log_only):
     disk, worker = on_disk(filesystem, log_only)
     disk.fill()
-    for _ in range(3):  # no client needs space yet; on MySQL the worker's own question about a slow write may
+    for _ in range(3):  # no client needs space yet
         if worker.fresh()["trouble_kind"] == "DB_TROUBLE_DISK_FULL":
             with open(worker.server.log, errors="replace") as log:
                 assert "No space left on device" in log.read()
@@ -95,6 +95,23 @@ def test_a_full_disk(on_disk, filesystem, log_only):
     worker.up()
     assert told <= values(worker.server)
     assert len([c for c in changes(worker) if "the database is hung" in c]) == 1, changes(worker)
+
+
+@pytest.mark.full
+@pytest.mark.kinds("mysql")
+def test_a_slow_write_on_a_full_disk_is_not_called_refused(on_disk):
+    """The worker asks why its write is slow, and the answer needs a temporary table, for which there is no room."""
+    disk, worker = on_disk("ext4", probe_timeout_ms=20000)
+    worker.wait(lambda o: worker.server.query("SELECT 1 FROM mha4rdb.probe WHERE id = 1"))
+    worker.end()  # a new session's temporary tables have taken no room yet
+    disk.fill()
+    with worker.server.root() as c:
+        c.execute("BEGIN")
+        c.execute("SELECT * FROM mha4rdb.probe WHERE id = 1 FOR UPDATE")
+        worker.start().lease(3, 600)
+        worker.wait(lambda o: o["trouble"], 30)
+    assert worker.observation["state"] == "DB_UP" and worker.observation["trouble_kind"] == "DB_TROUBLE_OTHER", worker.observation
+    worker.server.kill()
 
 
 def test_a_disk_that_was_full_for_a_moment(on_disk):
@@ -388,6 +405,23 @@ def test_commits_that_wait_for_an_acknowledgement_are_no_hang(server, worker):
 
 
 # ---- connections ----
+
+
+@pytest.mark.full
+def test_a_client_with_the_id_that_the_worker_had_before_a_restart_is_not_spared(server, worker):
+    worker.open(3)
+    worker.fresh()
+    users = [f"client{i}" for i in range(server.value("CONNECTION_ID()"))]  # one each: KILL USER would reach the others
+    server.query("CREATE USER " + ", ".join(users))
+    with worker.asleep():
+        server.kill()
+        server.start()
+        clients = [server.connect(user, "") for user in users]
+    worker.up()
+    worker.ask("close", timeout_us=5000000)
+    assert not server.query("SELECT ID FROM information_schema.PROCESSLIST WHERE LEFT(USER, 6) = 'client' AND COMMAND != 'Killed'")
+    for client in clients:
+        client.close()
 
 
 CONNECTIONS = {"mariadb": 6, "mysql": 8}  # that an open server's worker keeps; one more if it wrote to the disk before the opening
