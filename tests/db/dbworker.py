@@ -174,9 +174,11 @@ database = {{
 
     @contextlib.contextmanager
     def asleep(self):
-        """For what would look to it like somebody else's doing."""
+        """For what would look to it like somebody else's doing. It may stand still in the middle of a login, for which PostgreSQL's
+        shutdown would wait: around that, `end` and `start` it."""
         self.process.send_signal(signal.SIGSTOP)
         try:
+            os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)  # its threads run on until each has taken the signal
             yield
         finally:
             self.process.send_signal(signal.SIGCONT)

@@ -238,7 +238,7 @@ def test_what_a_worker_that_died_has_left_waiting_is_no_obstacle(pair):
     """Its own commit waits as the clients' do: the rule that ends that can be set all the same."""
     first, second = pair
     first.ask("set_commit_rule", epoch=3, acks=1)
-    second.server.process.send_signal(signal.SIGSTOP)
+    second.server.pause()
     writer = Writer(first.server, 1)
     first.wait(lambda o: o["waiting_commits"] == 2, what="the worker's own commit")
     first.process.kill()

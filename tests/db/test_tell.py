@@ -17,7 +17,7 @@ def end_dump_thread(server):
 
 def lose_an_acknowledgement(first, second, number):
     """The replica has received the transaction, and finds its connection closed when it acknowledges."""
-    second.server.process.send_signal(signal.SIGSTOP)
+    second.server.pause()
     writer = Writer(first.server, number)
     first.wait(lambda o: o["waiting_commits"] >= 1)
     time.sleep(0.1)
