@@ -1,4 +1,4 @@
-"""A cluster that grows while it serves, by the steps of mha4rdb(7), "Growing"."""
+"""A cluster that grows while it serves, by the steps of docs/operations.md, "Adding a host"."""
 
 from bed import rows, wire
 from bed.host import wait_for
