@@ -10,7 +10,7 @@ from bed import wire
 from bed.faults import halted
 from bed.host import wait_for
 from scenario import POSTGRESQL_ONLY, TWO_NODES, scenario
-from steps import force, gap_ms, in_sync, last_change, no_primary_for, told
+from steps import force, gap_ms, last_change, no_primary_for, told
 
 
 def replace_files(node, source, target):
@@ -70,7 +70,7 @@ def test_commit_rule_removed(cluster):
     primary.server.no_commit_rule()
     cluster.wait_acknowledged(removed)
     wait_for("the replicas have left the sync set for that", lambda: "as the commit rule demands" in primary.host.log("agent"))
-    assert not any(in_sync(cluster, n) for n in replicas)
+    assert [n["name"] for n in cluster.status(primary)["nodes"] if n["in_sync"]] == [primary.name]  # the others apply it a moment later
     primary.power_off()
     cluster.switch.unblock()
     wait_for("the status says why nobody takes over", lambda: all(told(cluster, n, ["--accept-data-loss"]) for n in replicas), 30)
