@@ -80,10 +80,8 @@ const struct catalogue_group catalogue_mysql[] = {
      .why = "clients of the virtual IP would not find the server after a change of the primary"},
     {BOTH, EQUAL,
      .names = "innodb_page_size lower_case_table_names",
-     .why = "neither server can use a copy of the other one's files, and a replica could fail to apply what "
-            "its primary accepts",
-     .remedy = "initialise this server again with the primary's value in its option file   (it is fixed "
-               "when the data directory is made; then mhactl rebuild)"},
+     .why = "neither server can use a copy of the other's files, and a replica could fail to apply what its primary accepts",
+     .remedy = "initialise this server again with the primary's value in its option file   (it is fixed when the data directory is created; then mhactl rebuild)"},
     {BOTH, EQUAL,
      .names = "default_storage_engine innodb_default_row_format innodb_strict_mode "
               "log_bin_trust_function_creators max_binlog_cache_size max_binlog_stmt_cache_size",
@@ -101,13 +99,13 @@ const struct catalogue_group catalogue_mysql[] = {
      .why = "a replica could fail to apply what its primary accepts"},
     {BOTH, EQUAL,
      .names = "binlog_row_image binlog_row_metadata",
-     .why = "what readers of the binary log get would depend on which node is the primary"},
+     .why = "readers of the binary log would get different events depending on which node is the primary"},
     {MARIADB, EQUAL,
      .names = "binlog_alter_two_phase gtid_domain_id log_bin_compress",
-     .why = "what readers of the binary log get would depend on which node is the primary"},
+     .why = "readers of the binary log would get different events depending on which node is the primary"},
     {MYSQL, EQUAL,
      .names = "binlog_checksum binlog_row_value_options",
-     .why = "what readers of the binary log get would depend on which node is the primary"},
+     .why = "readers of the binary log would get different events depending on which node is the primary"},
     {MARIADB, EQUAL,
      .names = "aria_encrypt_tables encrypt_binlog innodb_encrypt_log innodb_encrypt_tables",
      .why = "the same rows are encrypted on one host and not on the other"},
@@ -157,11 +155,11 @@ const struct catalogue_group catalogue_mysql[] = {
      .remedy = "give it the same value on all members, with SET GLOBAL"},
     {BOTH, EQUAL | SECRET,
      .names = "init_file",
-     .why = "its statements run at each start, on a closed server too",
+     .why = "its statements run at every start, even on a read-only server",
      .remedy = "set it on all members, or on none"},
     {MYSQL, EQUAL,
      .names = "persisted_globals_load",
-     .why = "what SET PERSIST has set is lost at a restart where it is OFF"},
+     .why = "values set with SET PERSIST are lost at a restart where it is OFF"},
 
     /* ---- irrelevant ---- */
 

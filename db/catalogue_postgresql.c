@@ -63,12 +63,11 @@ const struct catalogue_group catalogue_postgresql[] = {
     /* The command may differ from host to host, and may hold a password. */
     {PG, EQUAL | SECRET,
      .names = "archive_command archive_library",
-     .why = "the WAL archive would have a gap for as long as the node without it is the primary",
+     .why = "the WAL archive would have a gap while the node without it is the primary",
      .remedy = "set it on all members, or on none"},
     {PG, EQUAL | REQUIRED,
      .names = "shared_preload_libraries",
-     .why = "an extension would work on one node only, and a standby cannot replay WAL of one that it has "
-            "not loaded",
+     .why = "an extension would work on one node only, and a standby cannot replay the WAL of an extension that it has not loaded",
      .remedy = "load the same libraries, in the same order, on all members   (and a restart)"},
     /* ALTER SYSTEM would take the whole list for one name. */
     {PG, EQUAL,

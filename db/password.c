@@ -22,9 +22,9 @@ static enum error_code read_line(int fd, const char *path, char *out, size_t siz
     if (fstat(fd, &st) != 0)
         return error_set(err, ERR_IO, "%s cannot be read: %s", path, strerror(errno));
     if (!S_ISREG(st.st_mode) || (st.st_mode & (S_IRWXO | S_IWGRP)) != 0)
-        return error_set(err, ERR_INVALID, "%s is %s; chmod 0640 %s", path,
-                         S_ISREG(st.st_mode) ? "open to others than its owner and group" : "not a file",
-                         path);
+        return error_set(
+            err, ERR_INVALID, "%s is %s; run: chmod 0640 %s", path,
+            S_ISREG(st.st_mode) ? "accessible to users other than its owner and group" : "not a file", path);
     n = read(fd, text, sizeof text - 1);
     if (n < 0)
         return error_set(err, ERR_IO, "%s cannot be read: %s", path, strerror(errno));

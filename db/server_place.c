@@ -44,11 +44,10 @@ bool server_place_is_wrong(const struct server_place *places, unsigned count, un
     if (is_number(own) && strcmp(own, place->host) != 0)
         snprintf(out->host, sizeof out->host, "%s", own);
     if (vip && strcmp(place->host, vip) == 0) {
-        snprintf(
-            out->problem, sizeof out->problem,
-            "%s gives the virtual IP, %s, as the address of its own server: replicas would replicate from "
-            "whoever has it, and one day from themselves",
-            place->node, vip);
+        snprintf(out->problem, sizeof out->problem,
+                 "%s gives the virtual IP, %s, as the address of its own server: replicas would replicate "
+                 "from whichever node has it, and eventually from themselves",
+                 place->node, vip);
         return true;
     }
     if (strcmp(place->host, own) == 0)

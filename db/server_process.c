@@ -48,11 +48,10 @@ static bool bound_by_a_listener(const char *socket_path)
 
 void server_process_explain_unreachable(const char *socket_path, char *out, size_t size)
 {
-    snprintf(
-        out, size,
-        "the server runs, but the file of its socket %.120s was removed or replaced, and nobody can connect; "
-        "restart the server, and see what removes that file",
-        socket_path);
+    snprintf(out, size,
+             "the server is running, but its socket file %.120s was removed or replaced, so nothing can "
+             "connect; restart the server, and find out what removes that file",
+             socket_path);
 }
 
 /* The socket was opened by init, and the server got it from there: SO_PEERCRED names who opened it. A server

@@ -53,7 +53,7 @@ static bool is_trusted(const char *file, struct error *err)
         if (lstat(path, &found) != 0 || (found.st_uid != 0 && found.st_uid != geteuid()) ||
             ((found.st_mode & 022) && !(S_ISDIR(found.st_mode) && (found.st_mode & S_ISVTX)))) {
             error_set(err, ERR_REFUSED,
-                      "the server's program is not run, as another user could change %.300s", path);
+                      "not running the server's program, as another user could change %.300s", path);
             return false;
         }
     return true;
@@ -71,11 +71,11 @@ bool server_program_find(pid_t pid, const char *const *names, struct server_prog
     }
     if (!program_path_find(NULL, out->line, path) || !realpath(path, out->path) ||
         stat(out->path, &found) != 0) {
-        error_set(err, ERR_IO, "the agent's user does not find the server's program %.300s", out->line);
+        error_set(err, ERR_IO, "the agent's user cannot find the server's program %.300s", out->line);
         return false;
     }
     if (!is_one_of(out->path, names)) {
-        error_set(err, ERR_REFUSED, "the server's program %.300s is not run, as it has an unknown name",
+        error_set(err, ERR_REFUSED, "not running the server's program %.300s, as its name is unknown",
                   out->path);
         return false;
     }
@@ -131,7 +131,7 @@ bool server_program_run(const char *const *argv, int third, bool with_output, st
     struct child child;
     bool ran;
 
-    error_set(err, ERR_IO, "what the server's program prints cannot be kept");
+    error_set(err, ERR_IO, "cannot store the output of the server's program");
     ran = nothing >= 0 && file >= 0 && child_start(&child, &order, err) == ERR_OK &&
           wait_for_end(&child, call, well, err) && read_all(file, printed);
     if (nothing >= 0)

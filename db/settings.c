@@ -80,16 +80,14 @@ static void check_replication_user(struct config_file *file, const config_settin
     if (file->failed)
         return;
     if (percent && (percent[1] != 'n' || strchr(percent + 1, '%')))
-        config_fail(
-            file, at,
-            "\"replication_user\" is \"%s\"; \"%%n\" stands for the node's name, may be there once, and "
-            "no other %% may, as in \"mha4rdb_%%n\"",
-            out->replication_user);
+        config_fail(file, at,
+                    "\"replication_user\" is \"%s\"; \"%%n\" stands for the node's name, may be there once, "
+                    "and no other %% may, as in \"mha4rdb_%%n\"",
+                    out->replication_user);
     else if (strcmp(out->replication_user, "%n") == 0)
-        config_fail(
-            file, at,
-            "\"replication_user\" is \"%%n\" alone, and accounts of other programs could be taken for "
-            "those of nodes; write something before it, as in \"mha4rdb_%%n\"");
+        config_fail(file, at,
+                    "\"replication_user\" is \"%%n\" alone, and accounts of other programs could be mistaken "
+                    "for those of nodes; write something before it, as in \"mha4rdb_%%n\"");
     else if (strcmp(out->user, out->replication_user) == 0)
         config_fail(file, at,
                     "\"replication_user\" and \"user\" are the same account; replication needs one of its "
@@ -113,17 +111,15 @@ static void check_host(struct config_file *file, const config_setting_t *group, 
                     "\"host\" is \"%s\"; write the port as a setting of its own: host = \"%.*s\"; port = %s;",
                     out->host, (int)(colon - out->host), out->host, colon + 1);
     else if (strcmp(out->host, "0.0.0.0") == 0 || strcmp(out->host, "::") == 0)
-        config_fail(
-            file, at,
-            "\"host\" is \"%s\", where a server may listen, but nobody can dial; give the address of this "
-            "host by which the other nodes reach its server",
-            out->host);
+        config_fail(file, at,
+                    "\"host\" is \"%s\", where a server may listen, but nobody can dial; give the address of "
+                    "this host by which the other nodes reach its server",
+                    out->host);
     else if (inet_pton(AF_INET, out->host, &number) != 1 && inet_pton(AF_INET6, out->host, &number) != 1)
-        config_fail(
-            file, at,
-            "\"host\" is \"%s\"; write the address as a number: a replica asks for a name whenever it "
-            "connects, and a failover would wait for a name server that does not answer",
-            out->host);
+        config_fail(file, at,
+                    "\"host\" is \"%s\"; use an IP address: a replica resolves a name each time it connects, "
+                    "and a failover would wait for a name server that does not respond",
+                    out->host);
 }
 
 static unsigned read_ms(struct config_file *file, const config_setting_t *group, const char *key,
@@ -159,7 +155,7 @@ static void read_kind(struct config_file *file, const config_setting_t *group, s
         return;
     db_kind_names(known, sizeof known);
     config_fail(file, config_setting_get_member(group, "kind"),
-                "\"kind\" is \"%s\"; the databases known here are: %s", name, known);
+                "\"kind\" is \"%s\"; the supported kinds are: %s", name, known);
     out->kind = db_kind_that_waits(DB_WAITS_ONE);
 }
 
@@ -184,7 +180,7 @@ static void refuse_key(struct config_file *file, const config_setting_t *group, 
     const config_setting_t *at = group ? config_setting_get_member(group, key) : NULL;
 
     if (at)
-        config_fail(file, at, "\"%s\" has no meaning for %s; take it out", key, out->kind->words.product);
+        config_fail(file, at, "\"%s\" has no meaning for %s; remove it", key, out->kind->words.product);
 }
 
 static void read_replication(struct config_file *file, const config_setting_t *group, struct db_settings *out)

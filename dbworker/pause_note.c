@@ -62,6 +62,6 @@ void pause_note_set(struct pause_note *note, uint64_t epoch, uint64_t deadline_u
     read_boot_id(boot_id); /* a crash of the machine voids it: another boot */
     snprintf(text, sizeof text, "%s %" PRIu64 " %" PRIu64 "\n", boot_id, epoch, deadline_us);
     if (!note_write(note->path, text))
-        log_warning("%s cannot be written: %s; a restart of the agent in this pause will close the database",
+        log_warning("cannot write %s: %s; restarting the agent during this pause will fence the database",
                     note->path, strerror(errno));
 }

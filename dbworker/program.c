@@ -80,7 +80,7 @@ static bool take_lock(const char *path)
     }
     if (flock(fd, LOCK_EX | LOCK_NB) == 0)
         return true;
-    log_notice("waits for an earlier dbworker to finish (%s)", path);
+    log_notice("waiting for an earlier dbworker to finish (%s)", path);
     while (flock(fd, LOCK_EX) != 0) {
         if (errno != EINTR) {
             log_error("%s cannot be locked: %s", path, strerror(errno));
@@ -106,7 +106,7 @@ int dbworker_main(int argc, char **argv, const struct dbworker_adapter *adapters
         return 2;
     }
     if (getsockopt(arguments.fd, SOL_SOCKET, SO_TYPE, &type, &size) != 0 || type != SOCK_SEQPACKET) {
-        log_error("descriptor %d is no socket of the agent's; this program is started by mha4rdb-agent",
+        log_error("descriptor %d is not a socket from the agent; this program is started by mha4rdb-agent",
                   arguments.fd);
         return 2;
     }

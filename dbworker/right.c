@@ -270,14 +270,14 @@ struct right_step right_next(struct right *right, const struct right_seen *seen,
         return wait_until(0);
     if (right->told_to_stop && !lease_is_paused(&right->lease, now_us) &&
         seen->state != MHA__DB_STATE__DB_UNKNOWN)
-        return right_fence(right, seen, now_us, "the agent stops");
+        return right_fence(right, seen, now_us, "the agent is stopping");
     if (lease_open_until_us(&right->lease) == 0 && right->writable == WRITABLE_YES && !changes &&
         !adopt(right, seen, now_us))
         return right_fence(right, seen, now_us, "it is writable without a lease");
     if (lease_open_until_us(&right->lease)) {
         /* Renewals may have arrived since: the timer, which is then due, has them read first. */
         if (seen->listened_us >= lease_fence_at_us(&right->lease))
-            return right_fence(right, seen, now_us, "the lease ends");
+            return right_fence(right, seen, now_us, "the lease is expiring");
         return wait_until(lease_fence_at_us(&right->lease));
     }
     /* Not known whether it is open, though it was looked at: it hangs, or refuses us. While the agent lives
@@ -285,7 +285,7 @@ struct right_step right_next(struct right *right, const struct right_seen *seen,
     if (right->ending && seen->state != MHA__DB_STATE__DB_UNKNOWN) {
         if (right->lease.deadline_us > now_us + LEASE_FENCE_FIRST_US)
             return wait_until(right->lease.deadline_us - LEASE_FENCE_FIRST_US);
-        return right_fence(right, seen, now_us, "the agent is gone and the lease is over");
+        return right_fence(right, seen, now_us, "the agent is gone and the lease has expired");
     }
     return wait_until(0);
 }
@@ -302,10 +302,10 @@ const char *right_is_over(const struct right *right, const struct right_seen *se
     if (right->writable == WRITABLE_NO)
         return "the database is not writable";
     if (right_leaves_alone(right, seen))
-        return "the database was never opened by this cluster, and is left as it is";
+        return "this cluster never made the database writable, so it is left as it is";
     if (lease_is_paused(&right->lease, now_us))
-        return "a pause is in force, the database stays open";
+        return "the cluster is paused, so the database stays writable";
     if (was_ended_once(right, seen))
-        return "the database refuses the agent's account, and was ended once for that";
+        return "the database refuses the agent's account, and was already killed once for that";
     return NULL;
 }

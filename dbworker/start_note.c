@@ -76,8 +76,8 @@ bool start_note_save(const struct start_note *note, bool wait)
              (unsigned)note->killed);
     saved = note_write(note->path, text);
     if (!saved) {
-        log_warning("%s cannot be written: %s; an agent that restarts will not know whether the database is "
-                    "open, should that let it in no more",
+        log_warning("cannot write %s: %s; if the agent restarts and cannot log in, it will not know whether "
+                    "the database is writable",
                     note->path, strerror(errno));
         unlink(note->path);
     }

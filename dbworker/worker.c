@@ -18,7 +18,7 @@ static void end_if_done(struct worker *worker)
 
     if (!why)
         return; /* worker_judge waits for the lease's end, or fences */
-    log_notice("ends: %s", why);
+    log_notice("exiting: %s", why);
     if (memcmp(&worker->starts, &worker->starts_saved, sizeof worker->starts) != 0)
         start_note_save(&worker->starts, false);
     /* threads may hang in the client library for as long as it likes: no orderly end for them */
@@ -30,7 +30,7 @@ static void agent_gone(struct worker *worker)
 {
     log_notice("the agent is gone%s", worker->right.writable == WRITABLE_NO
                                           ? ""
-                                          : "; the database is fenced at the end of its lease");
+                                          : "; the database will be fenced when its lease expires");
     event_free(worker->agent_event);
     worker->agent_event = NULL;
     close(worker->agent_fd);
@@ -43,7 +43,7 @@ static void agent_gone(struct worker *worker)
 
 static void told_to_stop(struct worker *worker, const char *by)
 {
-    log_notice("told to stop by %s", by);
+    log_notice("stop requested by %s", by);
     right_stop(&worker->right);
     worker_judge(worker);
     end_if_done(worker);
@@ -60,7 +60,7 @@ static void take_timeouts(struct worker *worker, const Mha__DbTimeouts *timeouts
     if (timeouts->standstill_timeout_ms < DB_TIMEOUT_LEAST_MS ||
         timeouts->standstill_timeout_ms > timeouts->probe_timeout_ms ||
         timeouts->probe_timeout_ms > DB_TIMEOUT_MOST_MS) {
-        log_error("timeouts of %u and %u ms are refused", timeouts->probe_timeout_ms,
+        log_error("refused timeouts of %u and %u ms", timeouts->probe_timeout_ms,
                   timeouts->standstill_timeout_ms);
         return;
     }
@@ -74,7 +74,7 @@ static void handle_request(struct worker *worker, const Mha__DbRequest *request)
     case MHA__DB_REQUEST__BODY_LEASE:
         if (!right_renew(&worker->right, clock_now_us(), request->lease->epoch, request->lease->deadline_us,
                          request->lease->paused))
-            log_warning("a lease of epoch %llu is refused: epoch %llu was seen",
+            log_warning("refused a lease of epoch %llu: epoch %llu has already been seen",
                         (unsigned long long)request->lease->epoch,
                         (unsigned long long)worker->right.lease.epoch_seen);
         worker_keep_pause_note(worker);
@@ -117,7 +117,7 @@ static bool receive(struct worker *worker)
             return false;
         request = (size_t)n <= sizeof buffer ? mha__db_request__unpack(NULL, (size_t)n, buffer) : NULL;
         if (!request) {
-            log_error("the agent sent %zd bytes that are no DbRequest: dropped", n);
+            log_error("dropped %zd bytes from the agent: not a valid DbRequest", n);
             continue;
         }
         handle_request(worker, request);
@@ -132,7 +132,7 @@ static void take_pause_note(struct worker *worker, const char *lock_path)
     if (worker->note.epoch)
         right_renew(&worker->right, clock_now_us(), worker->note.epoch, worker->note.deadline_us, true);
     if (lease_is_paused(&worker->right.lease, clock_now_us()))
-        log_notice("a pause is in force: the lease of epoch %llu lasts %llu ms more",
+        log_notice("the cluster is paused: the lease of epoch %llu lasts another %llu ms",
                    (unsigned long long)worker->note.epoch,
                    (unsigned long long)(worker->note.deadline_us - clock_now_us()) / 1000);
 }
@@ -203,7 +203,7 @@ int worker_run(const struct adapter_kind *kind, const struct db_settings *settin
     worker.kill_pidfd = -1;
     worker.kind = kind;
     if (!worker.kind->open_library()) {
-        log_error("no adapter for a database of the kind %s", settings->kind->name);
+        log_error("no adapter for database kind %s", settings->kind->name);
         return 1;
     }
     worker.adapter = worker.kind->create(&worker.settings);
@@ -231,6 +231,6 @@ int worker_run(const struct adapter_kind *kind, const struct db_settings *settin
     return 1;
 
 no_memory:
-    log_error("no memory, threads or descriptors to start");
+    log_error("cannot start: out of memory, threads or file descriptors");
     return 1;
 }

@@ -137,7 +137,7 @@ void worker_check(struct worker *worker, uint64_t id, const Mha__DbCheck *check)
 
     snprintf(order.host, sizeof order.host, "%s", check->source_host);
     if (order.host[0] && (order.port == 0 || order.port > 65535)) {
-        worker_answer_error(worker, id, "this request is not understood");
+        worker_answer_error(worker, id, "unknown or malformed request");
         return;
     }
     if (!task_busy(&worker->check_task)) {
@@ -152,7 +152,7 @@ void worker_check(struct worker *worker, uint64_t id, const Mha__DbCheck *check)
         atomic_store(&worker->check_call.stop, STOP_NEWER);
         worker->kind->interrupt(worker->adapter, LINE_CHECK);
     }
-    worker_answer_error(worker, worker->check_pending.id, "given up for a newer request");
+    worker_answer_error(worker, worker->check_pending.id, "superseded by a newer request");
     worker->check_pending = order;
 }
 

@@ -85,7 +85,7 @@ static struct right_step kill_server(struct worker *worker)
 
     if (step.action == RIGHT_KILLS) {
         log_error("the database is killed: %s", worker->fence_code == ERR_OK
-                                                    ? "read-only is not confirmed in time"
+                                                    ? "read-only was not confirmed in time"
                                                     : worker->fence_error.text);
         if (worker->kill_pid > 0) {
             kill(-worker->kill_pid, SIGKILL); /* the command of the last try hangs */
@@ -141,12 +141,10 @@ static void expelled(struct worker *worker)
 {
     if (worker->expelled[0] == '\0')
         return;
-    log_error("the database is closed: ended the sessions of who can write all the same: %s",
-              worker->expelled);
+    log_error("the database is read-only: killed sessions that can bypass read_only: %s", worker->expelled);
     snprintf(worker->intruder, sizeof worker->intruder,
-             "it is closed, but somebody has written to it; the sessions of who may write under read_only "
-             "are ended, "
-             "last of %s",
+             "it is read-only, but was written to; sessions that can bypass read_only are killed, most "
+             "recently of %s",
              worker->expelled);
 }
 
@@ -195,7 +193,7 @@ static void on_fence_done(void *context)
     right_closed(&worker->right, worker->server.incarnation, clock_now_us());
     worker->view.read_only = true;
     worker_note_open(worker, 0);
-    fence_ended(worker, "read-only, no client's session left");
+    fence_ended(worker, "read-only, no client sessions left");
 }
 
 /* The ladder's time is up, or the killed server is still there. */
@@ -255,7 +253,7 @@ static void begin_fence(struct worker *worker, const struct right_step *step)
     if (worker->settings.kind->closes_by_stopping && worker->unanswered_us &&
         worker->stands_still == STANDSTILL_DISK) {
         worker->fence_code =
-            error_set(&worker->fence_error, ERR_IO, "it cannot stop while its disk does nothing");
+            error_set(&worker->fence_error, ERR_IO, "it cannot shut down while its disk is stalled");
         kill_server(worker);
         return;
     }
@@ -284,12 +282,14 @@ static void carry_out(struct worker *worker, const struct right_step *step)
         break;
     case RIGHT_SPARES_ENDED:
         worker->fence_asked = 0;
-        worker_answer_error(worker, id, "it lets the agent in no more, and was ended once for that");
+        worker_answer_error(worker, id,
+                            "it refuses the agent's account, and was already killed once for that");
         break;
     case RIGHT_SPARES_FOREIGN:
         worker->fence_asked = 0;
         worker_answer_error(
-            worker, id, "it was never this cluster's, as far as is known: it is neither closed nor ended");
+            worker, id,
+            "as far as is known it never belonged to this cluster, so it is neither fenced nor killed");
         break;
     default:
         break;
@@ -303,10 +303,10 @@ void worker_fence(struct worker *worker, const char *reason, uint64_t id)
 
     if (id) {
         /* the agent asks for one at a time: again only once it has given the last one up */
-        worker_answer_error(worker, worker->fence_asked, "given up for a newer request");
+        worker_answer_error(worker, worker->fence_asked, "superseded by a newer request");
         worker->fence_asked = id;
     }
-    step = right_fence(&worker->right, &seen, clock_now_us(), reason && reason[0] ? reason : "asked for");
+    step = right_fence(&worker->right, &seen, clock_now_us(), reason && reason[0] ? reason : "on request");
     carry_out(worker, &step);
 }
 
@@ -318,11 +318,11 @@ static void note_opening(struct worker *worker, uint64_t before)
     if (epoch == 0 || epoch == before)
         return;
     if (before) {
-        log_notice("the open database goes over to epoch %llu", (unsigned long long)epoch);
+        log_notice("the writable database moves to epoch %llu", (unsigned long long)epoch);
         return;
     }
     worker_note_open(worker, epoch);
-    log_notice("the database is open under epoch %llu and stays so", (unsigned long long)epoch);
+    log_notice("the database is writable in epoch %llu and stays writable", (unsigned long long)epoch);
 }
 
 void worker_judge(struct worker *worker)
@@ -363,7 +363,7 @@ void worker_hasten_end(struct worker *worker, uint64_t now_us)
 {
     if (worker->kill_remains_us == 0 || now_us < worker->kill_remains_us || worker->kill_pid > 0)
         return;
-    log_warning("the database is killed: it was stopped, and has not ended");
+    log_warning("the database is killed: it was asked to stop and has not exited");
     worker->kill_remains_us = now_us + ENDING_US;
     run_kill_command(worker);
 }

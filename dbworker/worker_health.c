@@ -26,10 +26,9 @@
 #define GROWTH_BYTES_PER_S 4000000u
 #define TELL_AGAIN_US 250000
 
-#define LET_GO                                                                                               \
-    "clients were told \"committed\" though no replica had acknowledged it (Rpl_semi_sync_master_no_tx has " \
-    "grown); "                                                                                               \
-    "use no KILL on a commit that waits, for that has this effect"
+#define LET_GO                                                                                              \
+    "clients saw commits succeed that no replica had acknowledged (Rpl_semi_sync_master_no_tx has grown); " \
+    "do not KILL a waiting commit, as that has this effect"
 
 static uint64_t timeout_us(const struct worker *worker)
 {
@@ -47,7 +46,7 @@ static uint64_t standstill_timeout_us(const struct worker *worker)
 static const char *const standstill_words[] = {
     [STANDSTILL_NONE] = "",
     [STANDSTILL_STOPPED] = ", and its process is stopped",
-    [STANDSTILL_DISK] = ", and its disk does nothing",
+    [STANDSTILL_DISK] = ", and its disk is stalled",
 };
 
 struct hang {
@@ -128,7 +127,7 @@ static bool hangs(const struct worker *worker, uint64_t now_us, struct hang *out
     if (look_us >= look_timeout_us(worker, now_us) || (look_us && worker->stands_still) ||
         waits_for_room(worker, worker->unanswered_us, now_us)) {
         snprintf(out->text, sizeof out->text, "it accepts, but has not answered a %s for %llu ms%s",
-                 worker->probe_write ? "write" : "question", (unsigned long long)look_us / 1000,
+                 worker->probe_write ? "write" : "query", (unsigned long long)look_us / 1000,
                  standstill_words[worker->stands_still]);
         take_reason(worker, worker->unanswered_us, now_us, out);
         return true;
@@ -145,16 +144,15 @@ static bool hangs(const struct worker *worker, uint64_t now_us, struct hang *out
     }
     if (worker->log_answer == LOG_IS_OFF) {
         snprintf(out->text, sizeof out->text,
-                 "its binary log is off until it is restarted, though log_bin is on: no replica can have "
-                 "what clients have "
-                 "committed since; the server's error log has the reason");
+                 "its binary log is off until the next restart, although log_bin is on: later commits cannot "
+                 "reach any replica; see the server's error log");
         return true;
     }
     if (worker->log_answer == LOG_REFUSES) {
         out->kind = MHA__DB_TROUBLE__DB_TROUBLE_READ_ONLY_FILES;
         snprintf(out->text, sizeof out->text,
-                 "its binary log does not hold what the server counts as written: SHOW BINLOG EVENTS fails "
-                 "at the log's end; see the server's error log");
+                 "its binary log is missing data that the server counts as written: SHOW BINLOG EVENTS fails "
+                 "at the end of the log; see the server's error log");
         return true;
     }
     if (worker->writes_refused_in_a_row >= 2) {
@@ -169,7 +167,7 @@ static void log_trouble(struct worker *worker, enum trouble_change change, const
                         uint64_t now_us)
 {
     if (change == TROUBLE_BEGINS)
-        log_warning("trouble: %s (seen since %llu ms)", worker->trouble.text,
+        log_warning("trouble: %s (seen for %llu ms)", worker->trouble.text,
                     (unsigned long long)(now_us - worker->trouble.candidate_us) / 1000);
     else if (change == TROUBLE_ENDS)
         log_notice("the trouble is over after %llu ms: %s",
@@ -248,7 +246,7 @@ void worker_judge_health(struct worker *worker)
     if (verdict == PATIENCE_SETTLES) {
         char text[VIEW_TEXT_BYTES];
         snprintf(text, sizeof text,
-                 "it hung, and has answered for %llu ms again; it counts as up after %llu ms",
+                 "it hung, and has now been responding for %llu ms; it counts as up after %llu ms",
                  (unsigned long long)(now_us - worker->hung_us) / 1000,
                  (unsigned long long)patience_again_us(timeout_us(worker)) / 1000);
         worker->answers_again = true;
@@ -407,9 +405,9 @@ bool worker_see_intruder(struct worker *worker, const struct earlier_look *befor
         !view->own_writes_received && worker->running.id == 0 && before->began_us > worker->operation_us &&
         before->began_us > worker->right.settled_us && !worker->right.fencing) {
         if (!intruded_lately(worker, now_us)) {
-            log_error("the database is closed, but somebody has written to it");
+            log_error("the database is read-only, but was written to");
             snprintf(worker->intruder, sizeof worker->intruder,
-                     "it is closed, but somebody has written to it: its own log has grown%s%s; %s",
+                     "it is read-only, but was written to: its own log has grown%s%s; %s",
                      view->own_last[0] ? " to " : "", view->own_last, worker->kind->intruder);
         }
         worker->intruded_us = now_us;

@@ -25,12 +25,10 @@
 /* Somebody may be changing both the password and its file. */
 #define REFUSALS_LEAST 2
 
-#define KEPT_DOWN                                                                                          \
-    "it refuses the agent's account, and its configuration lets it start writable: it was ended, and the " \
-    "agent "                                                                                               \
-    "does not start it again; set read_only = 1 in its configuration, start it, and mend the account: "    \
-    "mhactl "                                                                                              \
-    "check names the statement"
+#define KEPT_DOWN                                                                                         \
+    "it refuses the agent's account and is configured to start writable, so it was killed and the agent " \
+    "will not restart it; set read_only = 1 in its configuration, start it, and correct the account: "    \
+    "mhactl check shows the statement"
 
 /* ---- the job ---- */
 
@@ -145,7 +143,7 @@ static void was_let_in(struct worker *worker)
     worker->starts.killed = false;
     if (!mended)
         return;
-    log_notice("the server lets the agent's account in again");
+    log_notice("the server accepts the agent's account again");
     worker->kind->renew(worker->adapter);
     worker->refused_until_us = 0;
     login->as_replica_us = 0;

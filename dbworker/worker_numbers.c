@@ -177,9 +177,8 @@ void worker_see_numbers(struct worker *worker)
         return;
     }
     if (was_reset(worker)) {
-        log_error("the server's binary log and GTIDs have gone back, as when they are reset: its numbers "
-                  "count as those of other transactions "
-                  "now, and no other server holds what was written since");
+        log_error("the server's binary log and GTIDs have gone backwards, as after a reset: its GTIDs now "
+                  "count as different transactions, and no other server has what was written since");
         numbers->since_us = time_of_day_us();
         numbers->seen = false;
         numbers->doubted_us = view->noted_logged = 0;

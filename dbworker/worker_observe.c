@@ -135,8 +135,8 @@ static void answered(struct worker *worker)
     uint64_t now_us = clock_now_us();
 
     if (now_us >= worker->unanswered_us + SLOW_ANSWER_US)
-        log_debug("a %s was answered after %llu us, with a standstill of %llu us",
-                  worker->probe_write ? "write" : "question",
+        log_debug("a %s completed after %llu us, including a stall of %llu us",
+                  worker->probe_write ? "write" : "query",
                   (unsigned long long)(now_us - worker->unanswered_us),
                   (unsigned long long)worker->still.longest_us);
     /* it hung until this moment, though no timer was just looking */

@@ -105,7 +105,7 @@ bool worker_send(struct worker *worker, Mha__DbReply *reply)
         return true;
     size = mha__db_reply__get_packed_size(reply);
     if (size > sizeof packed) {
-        log_error("a reply of %zu bytes to the agent is too long: dropped", size);
+        log_error("dropped a reply of %zu bytes to the agent: too long", size);
         return true;
     }
     mha__db_reply__pack(reply, packed);
@@ -114,7 +114,7 @@ bool worker_send(struct worker *worker, Mha__DbReply *reply)
     if (errno == EAGAIN || errno == ENOBUFS)
         return false;
     if (errno != EPIPE && errno != ECONNRESET)
-        log_warning("no reply to the agent: %s", strerror(errno));
+        log_warning("cannot reply to the agent: %s", strerror(errno));
     return true;
 }
 

@@ -41,7 +41,7 @@ static const char *refusal(struct worker *worker, const struct operation *operat
     switch (right_refuses(&worker->right, clock_now_us(), operation->order.op, operation->order.epoch,
                           worker->frozen_term)) {
     case RIGHT_SAW_NEWER:
-        snprintf(text, size, "refused: epoch %llu is older than %llu, which was seen",
+        snprintf(text, size, "refused: epoch %llu is older than %llu, which has already been seen",
                  (unsigned long long)operation->order.epoch,
                  (unsigned long long)worker->right.lease.epoch_seen);
         return text;
@@ -217,14 +217,14 @@ void worker_request(struct worker *worker, const Mha__DbRequest *request)
         return;
     }
     if (request->id == 0 || !db_order_unpack(request, &operation.order)) {
-        log_error("a request of the agent's that cannot be understood (kind %d, id %llu)",
-                  (int)request->body_case, (unsigned long long)request->id);
-        worker_answer_error(worker, request->id, "this request is not understood");
+        log_error("unknown or malformed request from the agent (kind %d, id %llu)", (int)request->body_case,
+                  (unsigned long long)request->id);
+        worker_answer_error(worker, request->id, "unknown or malformed request");
         return;
     }
     if (operation.order.node[0] == '\0')
         snprintf(operation.order.node, sizeof operation.order.node, "%s", worker->node);
-    worker_answer_error(worker, worker->pending.id, "given up for a newer request");
+    worker_answer_error(worker, worker->pending.id, "superseded by a newer request");
     worker->pending = operation;
     if (worker->running.id && patience_gives_way(worker->running.order.op))
         worker_stop_operation(worker, STOP_NEWER);

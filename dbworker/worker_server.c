@@ -42,8 +42,7 @@ void worker_attach(struct worker *worker, pid_t pid)
         if (pid <= 1)
             worker_set_state(
                 worker, MHA__DB_STATE__DB_REFUSED,
-                "which process answers on its socket is not to be seen (it hangs, or is in another PID "
-                "namespace)");
+                "cannot identify the process behind its socket (it hangs, or is in another PID namespace)");
         return;
     }
     if (worker->server.incarnation != before) {

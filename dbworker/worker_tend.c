@@ -45,7 +45,7 @@ static void on_tend_done(void *context)
     worker->cannot_start[0] = '\0';
     if (down && worker->lost_log[0])
         snprintf(worker->cannot_start, sizeof worker->cannot_start,
-                 "it cannot start, for a file of its binary log was removed: %s", worker->lost_log);
+                 "it cannot start because a file of its binary log was removed: %s", worker->lost_log);
     if (worker->cannot_start[0] && !known) {
         log_error("%s", worker->cannot_start);
         worker_report(worker, clock_now_us());

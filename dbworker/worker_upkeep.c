@@ -99,7 +99,7 @@ static void begin(struct worker *worker, enum upkeep_job job)
     if (job == UPKEEP_ACCOUNT)
         strcpy(upkeep->node, member_without_account(worker));
     if (job == UPKEEP_RECORD && !upkeep->outcomes[job].failure[0])
-        log_warning("the newest epoch in mha4rdb.epoch is %llu, not %llu: the record is written again",
+        log_warning("the newest epoch in mha4rdb.epoch is %llu, not %llu: writing the record again",
                     (unsigned long long)worker->records.found, (unsigned long long)upkeep->epoch);
     task_run(&upkeep->task, upkeep_job, worker);
 }

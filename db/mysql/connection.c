@@ -128,7 +128,7 @@ const char *connection_tls_note(MYSQL *mysql)
     if (mysql->server_capabilities & CLIENT_SSL ||
         (number != ER_ACCESS_DENIED_ERROR && number != INSECURE_TRANSPORT))
         return "";
-    return "; that server offers no TLS, so it also answers like this if require_secure_transport is on or "
+    return "; that server offers no TLS, so it also gives this error if require_secure_transport is on or "
            "the account has REQUIRE SSL";
 }
 
@@ -154,7 +154,7 @@ enum error_code connection_as_replica(MYSQL *mysql, const struct db_settings *se
                                        !(mysql->server_capabilities & CLIENT_SSL);
 
     if (settings->replication_tls && without_tls)
-        return error_set(err, ERR_REFUSED, "%s:%u offers no TLS, which replication_tls demands", host, port);
+        return error_set(err, ERR_REFUSED, "%s:%u offers no TLS, which replication_tls requires", host, port);
     return connected ? ERR_OK : error_set(err, ERR_IO, "%s", mysql_error(mysql));
 }
 

@@ -34,7 +34,7 @@ static enum error_code look_at_variables(struct session *session, struct look *l
         return code;
     row = result ? mysql_fetch_row(result) : NULL;
     if (!row) {
-        code = error_set(err, ERR_IO, "the server answers without its variables");
+        code = error_set(err, ERR_IO, "the server did not return its variables");
         goto out;
     }
     snprintf(view->version, sizeof view->version, "%s", row[0] ? row[0] : "");
@@ -111,7 +111,8 @@ static enum error_code judge_replica(const struct look *look, struct db_view *vi
      * drained. */
     if (replica->configured) {
         if (!position_parse(replica->received, &io) || !position_merge(&received, &io))
-            return error_set(err, ERR_REFUSED, "Gtid_IO_Pos is no position: %.200s", replica->received);
+            return error_set(err, ERR_REFUSED, "Gtid_IO_Pos is not a valid position: %.200s",
+                             replica->received);
         view->drained = position_contains(&look->executed, &io);
     }
     count_own_writes(look, &io, view);
@@ -266,7 +267,7 @@ static enum error_code canonical(const char *text, char *out, size_t size, struc
     if (!position_parse(text, &position) || position.count == 0 || !position_format(&position, out, size))
         return error_set(
             err, ERR_REFUSED,
-            "the epoch record was written, but the server tells no GTID for it (is log_bin on?): %.100s",
+            "the epoch record was written, but the server reports no GTID for it (is log_bin on?): %.100s",
             text);
     return ERR_OK;
 }

@@ -12,7 +12,7 @@ static const struct sql_wanted wanted[] = {
     {"log_bin", "ON", true, "without a binary log there is nothing to replicate",
      "[mysqld] log_bin = mysql-bin   (and a restart)"},
     {"log_slave_updates", "ON", true,
-     "a replica that becomes the primary would lack what it applied in its own log",
+     "a replica that becomes the primary would not have the transactions it applied in its own binary log",
      "[mysqld] log_slave_updates = 1   (and a restart)"},
     {"sync_binlog", "1", true, "an acknowledged write can vanish from the binary log in a power cut",
      "SET GLOBAL sync_binlog = 1;   and in my.cnf: sync_binlog = 1"},
@@ -25,20 +25,21 @@ static const struct sql_wanted wanted[] = {
      "a diverged replica would connect without complaint; the agent switches it on where it replicates",
      "SET GLOBAL gtid_strict_mode = 1;   and in my.cnf: gtid_strict_mode = 1"},
     {"rpl_semi_sync_master_wait_point", "AFTER_SYNC", false,
-     "clients could read what no replica has; the agent sets it, but a restart forgets that",
+     "clients could read rows that no replica has; the agent sets it, but that does not survive a restart",
      "SET GLOBAL rpl_semi_sync_master_wait_point = AFTER_SYNC;   and in my.cnf: "
      "rpl_semi_sync_master_wait_point = AFTER_SYNC"},
     {"skip_slave_start", "ON", true,
      "replication starts by itself at boot, from a source that may be an old primary",
      "[mysqld] skip_slave_start   (and a restart)"},
-    {"slave_skip_errors", "OFF", true, "a replica would say that it holds what it failed to apply",
+    {"slave_skip_errors", "OFF", true,
+     "a replica would report transactions as applied that it failed to apply",
      "take slave_skip_errors out of [mysqld]   (and a restart)"},
-    {"slave_exec_mode", "STRICT", true, "a replica would pass over rows that it lacks, and say nothing",
+    {"slave_exec_mode", "STRICT", true, "a replica would silently skip changes to rows that it lacks",
      "SET GLOBAL slave_exec_mode = STRICT;   and in my.cnf: slave_exec_mode = STRICT"},
-    {"binlog_format", "ROW", false, "statements can give other results on a replica",
+    {"binlog_format", "ROW", false, "statements can give different results on a replica",
      "SET GLOBAL binlog_format = ROW;   and in my.cnf: binlog_format = ROW"},
     {"binlog_checksum", "CRC32", false,
-     "who looks at the end of the binary log reads all of it, and commits wait meanwhile",
+     "checking the end of the binary log reads the whole file, and commits wait meanwhile",
      "SET GLOBAL binlog_checksum = CRC32;   and in my.cnf: binlog_checksum = CRC32"},
     {NULL, NULL, false, NULL, NULL},
 };
@@ -53,11 +54,11 @@ static void check_variable(const char *name, const char *value, struct db_findin
         snprintf(remedy, sizeof remedy, "[mysqld] server_id = %u   (from 2 to 131071, and a restart)",
                  (unsigned)(2 + out->server_id % 131000));
         sql_finding(out, true, FINDING_SERVER_ID_LARGE, remedy,
-                    "it is %.20s: too large for a node that is to stand by", value);
+                    "it is %.20s: too large for a standby replica", value);
     }
     if (strcasecmp(name, "wsrep_on") == 0 && sql_truth(value))
         sql_finding(out, true, FINDING_WSREP_ON, "[mysqld] wsrep_on = 0   (and a restart)",
-                    "Galera replicates here already: its writes wait for no acknowledgement");
+                    "Galera already replicates here: its writes do not wait for an acknowledgement");
     /* This and NO_LOCK_NO_ADMIN came with MariaDB 12, which the tests do not have. */
     if (strcasecmp(name, "binlog_storage_engine") == 0 && value[0])
         sql_finding(out, true, FINDING_BINLOG_STORAGE_ENGINE, NO_REMEDY,
@@ -67,7 +68,7 @@ static void check_variable(const char *name, const char *value, struct db_findin
     if (strncasecmp(name, "replicate_", 10) == 0 && value[0] && strcasecmp(value, "REPLICATE") != 0)
         sql_finding_about(out, true, FINDING_REPLICATION_FILTER, name,
                           "take it out of my.cnf   (and a restart)",
-                          "it is %.60s: this node would acknowledge what it does not keep", value);
+                          "it is %.60s: this node would acknowledge transactions that it discards", value);
     if (strcasecmp(name, "read_only") == 0 && strcasecmp(value, "NO_LOCK_NO_ADMIN") == 0)
         sql_finding(
             out, true, FINDING_READ_ONLY_FOR_ALL, NO_REMEDY,
@@ -77,14 +78,14 @@ static void check_variable(const char *name, const char *value, struct db_findin
         sql_finding(out, false, FINDING_SLAVE_CONNECTIONS,
                     "SET GLOBAL slave_connections_needed_for_purge = 0;   and in my.cnf: "
                     "loose_slave_connections_needed_for_purge = 0",
-                    "it is %.20s: a replica, from which nobody replicates, never purges its binary logs, "
-                    "which fill its disk",
+                    "it is %.20s: a replica with no replicas of its own never purges its binary logs, which "
+                    "fill its disk",
                     value);
     if (strcasecmp(name, "slave_parallel_mode") == 0 && strcasecmp(value, "minimal") == 0)
         sql_finding(out, false, FINDING_SLAVE_PARALLEL_MODE,
                     "[mysqld] slave_parallel_mode = optimistic   (and a restart)",
-                    "it is %.20s: a replica applies one transaction after the other, and what it has not "
-                    "applied yet is part of the outage",
+                    "it is %.20s: a replica applies one transaction at a time, and its backlog lengthens the "
+                    "outage in a failover",
                     value);
 }
 
@@ -102,8 +103,7 @@ static enum error_code check_folder(struct session *session, struct db_findings 
         return code;
     snprintf(remedy, sizeof remedy, "chown --reference=%s %s", data, lost);
     sql_finding(out, false, FINDING_LOST_AND_FOUND, remedy,
-                "mariabackup may not look into %s, and ends there: this node can give no copy of its "
-                "database for a rebuild",
+                "mariabackup cannot read %s and fails there: this node cannot be the donor for a rebuild",
                 lost);
     return code;
 }
@@ -118,21 +118,20 @@ static void name_event(void *context, MYSQL_ROW row)
         return;
     if (sql_truth(row[2])) {
         snprintf(remedy, sizeof remedy,
-                 "ALTER DEFINER = ... EVENT %.200s ENABLE;   (on the primary; ...: an account that "
-                 "read_only holds)",
+                 "ALTER DEFINER = ... EVENT %.200s ENABLE;   (on the primary; replace ... with an account "
+                 "that cannot bypass read_only)",
                  row[0]);
         sql_finding(context, true, FINDING_EVENT_WRITES, remedy,
-                    "the event %.200s runs on a closed server, too, and writes there, as %.100s may: after a "
-                    "switchover the old primary cannot replicate",
+                    "the event %.200s also runs and writes on a read-only server, with the privileges of "
+                    "%.100s: after a switchover the old primary cannot replicate",
                     row[0], row[1]);
     } else {
         /* without its definer it would become that of who runs this */
         snprintf(remedy, sizeof remedy, "ALTER DEFINER = %.100s EVENT %.200s ENABLE;", row[1], row[0]);
-        sql_finding(
-            context, false, FINDING_EVENT_OFF, remedy,
-            "the event %.200s does not run: it was made on another server, and is switched off where it "
-            "was replicated to",
-            row[0]);
+        sql_finding(context, false, FINDING_EVENT_OFF, remedy,
+                    "the event %.200s does not run: it was created on another server, and replicated events "
+                    "are disabled",
+                    row[0]);
     }
 }
 
@@ -140,14 +139,13 @@ static void name_event(void *context, MYSQL_ROW row)
 static void name_engine(void *context, MYSQL_ROW row)
 {
     if (row[0])
-        sql_finding(
-            context, true, FINDING_GTID_SLAVE_POS,
-            "SET sql_log_bin = 0; ALTER TABLE mysql.gtid_slave_pos ENGINE = InnoDB;" SQL_LOGGED_AGAIN
-            "   (on a replica between STOP SLAVE SQL_THREAD and START SLAVE SQL_THREAD, and only while "
-            "its receiver runs: else the second one throws away what is not applied)",
-            "mysql.gtid_slave_pos is of %.60s: after a crash a replica can take transactions for "
-            "applied whose rows it has lost",
-            row[0]);
+        sql_finding(context, true, FINDING_GTID_SLAVE_POS,
+                    "SET sql_log_bin = 0; ALTER TABLE mysql.gtid_slave_pos ENGINE = InnoDB;" SQL_LOGGED_AGAIN
+                    "   (on a replica between STOP SLAVE SQL_THREAD and START SLAVE SQL_THREAD, and only "
+                    "while its receiver runs: otherwise the latter discards unapplied transactions)",
+                    "mysql.gtid_slave_pos uses %.60s: after a crash a replica can count transactions as "
+                    "applied although it has lost their rows",
+                    row[0]);
 }
 
 static enum error_code ask_origin(struct session *session, const char *variable, char *out, size_t size,
@@ -164,16 +162,16 @@ static void check_recovery(const struct session *session, const char *origin, st
         return;
     if (strcmp(origin, "CONFIG") != 0)
         sql_finding(out, false, FINDING_CUTS_WHEN_ACKNOWLEDGING,
-                    "go on to 10.6.19, 10.11.9, 11.4.3 or later   (until then keep "
+                    "upgrade to 10.6.19, 10.11.9, 11.4.3 or later   (until then keep "
                     "rpl_semi_sync_slave_enabled out of the server's configuration)",
-                    "should it stand in the server's configuration, a start after a crash throws away "
-                    "writes that were acknowledged: so do MariaDB's versions before these");
+                    "if it is set in the server's configuration, earlier MariaDB versions discard "
+                    "acknowledged writes when they start after a crash");
     else
         sql_finding(out, true, FINDING_CUTS_WHEN_ACKNOWLEDGING,
                     "take rpl_semi_sync_slave_enabled out of the server's configuration   (and a restart; or "
-                    "go on to 10.6.19, 10.11.9, 11.4.3 or later)",
-                    "a start after a crash throws away writes that were acknowledged: so do MariaDB's "
-                    "versions before these, with this in their configuration");
+                    "upgrade to 10.6.19, 10.11.9, 11.4.3 or later)",
+                    "with this in their configuration, earlier MariaDB versions discard acknowledged writes "
+                    "when they start after a crash");
 }
 
 /* What a start brings: boots it read-only, and does it keep what was acknowledged? Of the former what counts
@@ -185,11 +183,10 @@ static enum error_code check_start(struct session *session, bool booted_writable
     enum error_code code = ask_origin(session, "READ_ONLY", origin, sizeof origin, err);
 
     if (code == ERR_OK && (booted_writable || strcmp(origin, "COMPILE-TIME") == 0))
-        sql_finding_about(
-            out, true, FINDING_BOOTS_WRITABLE, "read_only",
-            "[mysqld] read_only = 1   (it counts from the server's next start)",
-            "the server boots writable: between its start and the agent's first look clients can write "
-            "to a node that is not the primary");
+        sql_finding_about(out, true, FINDING_BOOTS_WRITABLE, "read_only",
+                          "[mysqld] read_only = 1   (takes effect at the server's next start)",
+                          "the server boots writable: until the agent first probes it, clients can write to "
+                          "a node that is not the primary");
     if (code == ERR_OK)
         code = ask_origin(session, "RPL_SEMI_SYNC_SLAVE_ENABLED", origin, sizeof origin, err);
     if (code == ERR_OK)
@@ -203,7 +200,7 @@ static enum error_code check_start(struct session *session, bool booted_writable
 
 static const struct sql_right rights[] = {
     {{"PROCESS"}, "to see sessions", FOR_ALL},
-    {{"SHOW DATABASES"}, "to tell an empty server", FOR_ALL},
+    {{"SHOW DATABASES"}, "to recognise an empty server", FOR_ALL},
     {{"RELOAD"}, "to forget an old source", FOR_ALL},
     {{"BINLOG MONITOR", "REPLICATION CLIENT"}, "to read positions", FOR_ALL},
     {{"BINLOG ADMIN"}, "to write its probe without logging it", FOR_ALL},
@@ -230,7 +227,7 @@ static enum error_code check_waiting(struct session *session, struct db_findings
 
     if (code == ERR_OK && waiting)
         sql_finding(out, false, FINDING_COMMITS_WAIT, "mhactl status",
-                    "commits wait for an acknowledgement of a replica: a switchover waits for them");
+                    "commits are waiting for a replica's acknowledgement: a switchover waits for them");
     return code;
 }
 
@@ -266,7 +263,7 @@ const struct sql_check mariadb_check = {
     .log_size_remedy = "SET GLOBAL max_binlog_size = 134217728;   and in my.cnf: max_binlog_size = 128M",
     .variable = check_variable,
     .start = check_start,
-    .other_engines = "a power cut can take their rows, a restart takes those of MEMORY",
+    .other_engines = "a power cut can lose their rows, and a restart empties MEMORY tables",
     .copies = mariadb_check_programs,
     .for_accounts = "SET sql_log_bin = 0;",
     .unblock_hosts = "FLUSH LOCAL HOSTS;",
@@ -279,7 +276,7 @@ const struct sql_check mariadb_check = {
     .replica_remedy = "on every server; needs SELECT on mysql.* to be seen by the agent's account",
     .writers_rights = {"SUPER", "READ_ONLY ADMIN", "READ ONLY ADMIN"},
     .writers_revoked = "READ ONLY ADMIN, SUPER",
-    .writers_problem = "can write though read_only is on: its sessions are ended by a fence, and whenever it "
-                       "has written to a closed server",
+    .writers_problem = "can write though read_only is on: its sessions are killed by a fence, and whenever "
+                       "it writes to a read-only server",
     .source = check_source,
 };

@@ -47,14 +47,13 @@ static bool goes_on_in_next_file(struct session *session, const char *file)
     if (!sql_file_is_gone(session->mysql) || mariadb_commits_wait(session))
         return false;
     if (sql_begin_log_file(session, &err) != ERR_OK) {
-        log_warning("%s of the binary log was removed from the disk, and no other is begun: %s", file,
-                    err.text);
+        log_warning("%s of the binary log was removed from the disk, and a new file cannot be started: %s",
+                    file, err.text);
         return false;
     }
-    log_warning(
-        "%s, to which the binary log was written, had been removed from the disk: a new file was begun. "
-        "Use PURGE BINARY LOGS, not rm",
-        file);
+    log_warning("the active binary log file %s had been removed from the disk: started a new file. Use PURGE "
+                "BINARY LOGS, not rm",
+                file);
     return true;
 }
 
@@ -129,11 +128,10 @@ enum error_code mariadb_doubt(struct adapter *adapter, struct doubt *out, struct
     if (full) {
         out->kind = MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL;
         sql_full_folder(adapter, &out->has_room);
-        snprintf(out->text, sizeof out->text,
-                 "its disk %s, %lu of its threads wait for someone to free space",
+        snprintf(out->text, sizeof out->text, "its disk %s, %lu of its threads are waiting for free space",
                  out->has_room ? "was full and has room again" : "is full", full);
     } else {
-        snprintf(out->text, sizeof out->text, "its process list can be had, %lu sessions are committing",
+        snprintf(out->text, sizeof out->text, "its process list is readable, %lu sessions are committing",
                  commits);
     }
     return ERR_OK;

@@ -30,11 +30,10 @@ enum error_code mariadb_take_number(struct session *session, bool standing_by, s
     if (code != ERR_OK)
         return code;
     if (own > OWN_MASK && standing_by)
-        return error_set(
-            err, ERR_REFUSED,
-            "server_id %u is too large for a node that stands by: set one from 2 to %u in my.cnf, and "
-            "restart the server",
-            own, OWN_MASK);
+        return error_set(err, ERR_REFUSED,
+                         "server_id %u is too large for a standby replica: set one from 2 to %u in my.cnf, "
+                         "and restart the server",
+                         own, OWN_MASK);
     if (standing_by)
         number |= STANDBY_BIT | (uint32_t)(clock_now_us() / 1000 % STANDBY_NUMBERS) << OWN_BITS;
     if (number == now)

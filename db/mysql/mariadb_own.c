@@ -334,10 +334,9 @@ static enum error_code sort(struct session *session, struct mariadb_own *own,
         return code;
     code = note(session, &own->unchanged, item, scan.before, err);
     if (code == ERR_OK)
-        log_notice(
-            "somebody has flushed or analysed something without LOCAL: %u-%u-%llu is in this log alone, and "
-            "is passed over",
-            item->domain, item->server, (unsigned long long)item->sequence);
+        log_notice("FLUSH or ANALYZE was run without LOCAL: %u-%u-%llu is only in this server's binary log, "
+                   "and is ignored",
+                   item->domain, item->server, (unsigned long long)item->sequence);
     return code;
 }
 

@@ -35,12 +35,9 @@ enum error_code mariadb_check_programs(struct session *session, struct db_findin
     snprintf(folders, sizeof folders, PROGRAM_PATH_SERVICES ":%s:%s", beside, own ? own : "");
     missing = mariadb_missing_program(folders);
     if (missing)
-        sql_finding(
-            out, false, FINDING_REBUILD_PROGRAM,
-            "apt install mariadb-backup   (Red Hat's kin: dnf install mariadb-backup; of MariaDB's own "
-            "packages: MariaDB-backup)",
-            "%s is not installed: this node can neither be rebuilt nor give a copy of its database for "
-            "a rebuild",
-            missing);
+        sql_finding(out, false, FINDING_REBUILD_PROGRAM,
+                    "apt install mariadb-backup   (Red Hat family: dnf install mariadb-backup; MariaDB's own "
+                    "packages: MariaDB-backup)",
+                    "%s is not installed: this node can neither be rebuilt nor be a donor", missing);
     return code;
 }

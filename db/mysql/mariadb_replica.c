@@ -36,7 +36,8 @@ static enum error_code ask_positions(struct session *session, struct position ou
     row = result ? mysql_fetch_row(result) : NULL;
     for (unsigned i = 0; code == ERR_OK && i < 3; i++)
         if (!row || !position_parse(row[i] ? row[i] : "", &out[i]))
-            code = error_set(err, ERR_REFUSED, "the server's GTID state is no position that can be compared");
+            code =
+                error_set(err, ERR_REFUSED, "the server's GTID state is not a position that can be compared");
     if (result)
         mysql_free_result(result);
     if (code == ERR_OK)
@@ -133,7 +134,7 @@ static enum error_code start_applier(struct adapter *adapter, struct session *se
         if (code == ERR_OK && !drained) {
             code = sql_apply_relay_log(adapter, session, err);
             if (code == ERR_REFUSED)
-                log_warning("what was received is not applied: %s", err->text);
+                log_warning("received transactions are not applied: %s", err->text);
             return code == ERR_REFUSED ? ERR_OK : code;
         }
         /* after a restart its place in the relay log may be an old one */
@@ -305,7 +306,7 @@ static enum error_code demand_tls(const struct adapter *adapter, struct session 
     if (code == ERR_REFUSED && status->receiver_runs)
         session_run(session, STATEMENT_RECEIVER_STOP, NO_ARGUMENTS, &other);
     if (code == ERR_IO)
-        error_prefix(err, "%s:%u could not be asked whether it has TLS", host, port);
+        error_prefix(err, "cannot ask %s:%u whether it offers TLS", host, port);
     return code;
 }
 

@@ -49,7 +49,7 @@ static enum error_code ask_rule(struct session *session, struct rule *rule, stru
         rule->after_sync = row[3] && strcmp(row[3], "AFTER_SYNC") == 0;
         rule->status_on = status.source_on;
     } else {
-        code = error_set(err, ERR_IO, "the server answers without its semi-sync settings");
+        code = error_set(err, ERR_IO, "the server did not return its semi-sync settings");
     }
     if (result)
         mysql_free_result(result);
@@ -131,7 +131,7 @@ enum error_code mariadb_rule(struct session *session, unsigned acks, struct erro
     enum error_code code;
 
     if (acks > 1)
-        return error_set(err, ERR_INVALID, "MariaDB waits for one acknowledgement at most; %u are asked for",
+        return error_set(err, ERR_INVALID, "MariaDB waits for one acknowledgement at most; %u were requested",
                          acks);
     code = ask_rule(session, &rule, err);
     if (code == ERR_OK && acks == 0)
@@ -155,7 +155,7 @@ enum error_code mariadb_rule(struct session *session, unsigned acks, struct erro
     /* Under acks = 0 the status may fall by itself. */
     if (code == ERR_OK && !in_force(&rule, acks))
         code = error_set(err, ERR_REFUSED,
-                         "the server did not take the commit rule: enabled %d, timeout %llu ms, "
+                         "the server did not accept the commit rule: enabled %d, timeout %llu ms, "
                          "wait_no_slave %d, status %d",
                          rule.enabled, (unsigned long long)rule.timeout_ms, rule.wait_alone, rule.status_on);
     return code;

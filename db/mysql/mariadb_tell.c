@@ -100,13 +100,13 @@ static enum error_code place_is_held(MYSQL *mysql, const struct group_status *st
         code = error_set(err, ERR_REFUSED, "the source does not know %s:%llu", status->log_file,
                          (unsigned long long)status->log_position);
     else if (!position_contains(held, &before))
-        code = error_set(err, ERR_REFUSED, "%.200s is not held", row[0]);
+        code = error_set(err, ERR_REFUSED, "this server does not have %.200s", row[0]);
     else if (!position_parse(status->received, &received))
-        code = error_set(err, ERR_INVALID, "what was received cannot be read: %.200s", status->received);
+        code = error_set(err, ERR_INVALID, "cannot parse the received position: %.200s", status->received);
     if (code == ERR_OK) {
         leave_out_what_is_in_no_log(&received, &log);
         if (!position_contains(&before, &received))
-            code = error_set(err, ERR_BUSY, "only %.200s so far", row[0]);
+            code = error_set(err, ERR_BUSY, "received only %.200s so far", row[0]);
     }
     mysql_free_result(result);
     return code;
@@ -128,7 +128,7 @@ static enum error_code tell(const struct db_settings *settings, const struct gro
                            !ask_for_log(mysql, status->log_file, status->log_position, server_id)))
         code = error_set(err, ERR_IO, "%s", mysql_error(mysql));
     if (code != ERR_OK)
-        error_prefix(err, "%s:%u could not be told what is held", status->host, status->port);
+        error_prefix(err, "cannot resend the acknowledgement to %s:%u", status->host, status->port);
     mysql_close(mysql);
     return code;
 }
@@ -154,7 +154,7 @@ enum error_code mariadb_tell(struct adapter *adapter, struct error *err)
         return error_set(err, ERR_REFUSED, "the server's GTID state has too many domains and servers");
     db_replication_user(adapter->settings, adapter->settings->node, own, sizeof own);
     if (!status.receiving || strcmp(status.user, own) != 0 || status.log_file[0] == '\0')
-        return error_set(err, ERR_REFUSED, "it does not receive by its own account");
+        return error_set(err, ERR_REFUSED, "it is not replicating with its own account");
     return tell(adapter->settings, &status, &held, dialect_text(STATEMENT_TELL, session->dialect),
                 (uint32_t)server_id | TELL_SERVER_ID_BIT, err);
 }

@@ -87,7 +87,7 @@ static enum error_code look_at_variables(struct adapter *adapter, struct session
         read_variables(row, look, view);
         code = mysqld_parse(row[COLUMN_EXECUTED] ? row[COLUMN_EXECUTED] : "", &look->executed, err);
     } else {
-        code = error_set(err, ERR_IO, "the server answers without its variables");
+        code = error_set(err, ERR_IO, "the server did not return its variables");
     }
     if (result)
         mysql_free_result(result);
@@ -128,10 +128,9 @@ static void judge_trouble(const struct adapter *adapter, const struct look *look
         if (!view->trouble[0] && atomic_load(&adapter->log_is_gone)) {
             view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
             snprintf(view->trouble, sizeof view->trouble,
-                     "the file that its binary log is written to was removed from the disk: no replica that "
-                     "connects gets anything, and it would not start again; mhactl switchover, and it is set "
-                     "right. "
-                     "No FLUSH BINARY LOGS: commits would wait for nobody");
+                     "its active binary log file was removed from the disk: replicas that connect get "
+                     "nothing, and it would not start again; run mhactl switchover, which repairs it. Do not "
+                     "run FLUSH BINARY LOGS: commits would stop waiting for replicas");
         }
         if (!view->trouble[0] && look->status.redo_off) {
             view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;

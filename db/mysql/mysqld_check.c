@@ -12,11 +12,11 @@ static const struct sql_wanted wanted[] = {
     {"log_bin", "ON", true, "without a binary log there is nothing to replicate",
      "[mysqld] log_bin = mysql-bin   (and a restart)"},
     {"log_replica_updates", "ON", true,
-     "a replica that becomes the primary would lack what it applied in its own log",
+     "a replica that becomes the primary would not have the transactions it applied in its own binary log",
      "[mysqld] log_replica_updates = 1   (and a restart)"},
     {"gtid_mode", "ON", true, "positions of servers are compared by GTIDs",
      "[mysqld] gtid_mode = ON and enforce_gtid_consistency = ON   (and a restart)"},
-    {"enforce_gtid_consistency", "ON", true, "statements that GTIDs cannot name would break replication",
+    {"enforce_gtid_consistency", "ON", true, "statements that are unsafe with GTIDs would break replication",
      "[mysqld] gtid_mode = ON and enforce_gtid_consistency = ON   (and a restart)"},
     {"sync_binlog", "1", true, "an acknowledged write can vanish from the binary log in a power cut",
      "SET PERSIST sync_binlog = 1;"},
@@ -26,36 +26,38 @@ static const struct sql_wanted wanted[] = {
     {"innodb_doublewrite", "ON", false, "a torn page after a power cut cannot be repaired",
      "[mysqld] innodb_doublewrite = ON   (and a restart)"},
     {"relay_log_recovery", "OFF", false,
-     "a restart throws away what was received and not applied: after it this node counts only with what it "
-     "has applied",
+     "a restart discards transactions that were received but not applied: this node then counts only with "
+     "those it has applied",
      "[mysqld] relay_log_recovery = OFF   (and a restart)"},
     {"skip_replica_start", "ON", true,
      "replication starts by itself at boot, from a source that may be an old primary",
      "[mysqld] skip_replica_start = ON   (and a restart)"},
     {"rpl_semi_sync_source_wait_point", "AFTER_SYNC", false,
-     "clients could read what no replica has; the agent sets it, but a restart forgets that",
+     "clients could read rows that no replica has; the agent sets it, but that does not survive a restart",
      "SET PERSIST rpl_semi_sync_source_wait_point = AFTER_SYNC;"},
     {"binlog_error_action", "ABORT_SERVER", true,
-     "with a log that takes no writes it would go on without one, and acknowledge what no other node has",
+     "if its binary log cannot be written it would carry on without one, and acknowledge writes that no "
+     "other node has",
      "SET PERSIST binlog_error_action = ABORT_SERVER;"},
     {"binlog_expire_logs_auto_purge", "ON", false,
-     "its binary logs are not purged by age: unless something else does so they fill its disk",
+     "its binary logs are not purged by age: unless something else purges them, they fill its disk",
      "SET PERSIST binlog_expire_logs_auto_purge = ON;"},
-    {"replica_skip_errors", "OFF", true, "a replica would say that it holds what it failed to apply",
+    {"replica_skip_errors", "OFF", true,
+     "a replica would report transactions as applied that it failed to apply",
      "take replica_skip_errors out of [mysqld]   (and a restart)"},
-    {"replica_exec_mode", "STRICT", true, "a replica would pass over rows that it lacks, and say nothing",
+    {"replica_exec_mode", "STRICT", true, "a replica would silently skip changes to rows that it lacks",
      "SET PERSIST replica_exec_mode = STRICT;"},
-    {"binlog_format", "ROW", false, "statements can give other results on a replica",
+    {"binlog_format", "ROW", false, "statements can give different results on a replica",
      "[mysqld] binlog_format = ROW   (and a restart)"},
     {"replica_preserve_commit_order", "ON", false,
-     "a replica can commit in another order than the primary: its set of transactions has holes, and a "
-     "client can read what never was",
+     "a replica can commit in a different order from the primary: its GTID set has gaps, and clients can "
+     "read a state that never existed",
      "STOP REPLICA SQL_THREAD; SET PERSIST replica_preserve_commit_order = ON; START REPLICA SQL_THREAD;   "
      "(a server that does not replicate refuses the last one, and does not need it)"},
     /* Tried on 9.7: it also makes 5 events of a small transaction 2. */
     {"binlog_transaction_compression", "ON", false,
-     "a replica syncs each event before it acknowledges, so that a large transaction can hold up all commits "
-     "for minutes; compressed it is one event",
+     "a replica syncs each event before it acknowledges, so a large transaction can hold up all commits for "
+     "minutes; compressed, it is a single event",
      "SET PERSIST binlog_transaction_compression = ON;   (8.0: not with transactions of more than 1 GB)"},
     {"offline_mode", "OFF", true, "clients are refused", "SET PERSIST offline_mode = OFF;"},
     {NULL, NULL, false, NULL, NULL},
@@ -68,8 +70,8 @@ static void check_variable(const char *name, const char *value, struct db_findin
     if (strcasecmp(name, "sync_relay_log") == 0 && strcmp(value, "1") != 0 &&
         strcmp(value, MYSQLD_SYNC_STANDING_BY) != 0)
         sql_finding(out, false, FINDING_SYNC_RELAY_LOG, "SET PERSIST sync_relay_log = 1;",
-                    "it is %.60s: nobody can tell after a restart whether what this node has acknowledged "
-                    "outlived it: it counts only with what it has applied then",
+                    "it is %.60s: transactions that this node acknowledged may not survive a restart, so "
+                    "after one it counts only with those it has applied",
                     value);
 }
 
@@ -82,7 +84,7 @@ static const struct plugin {
 } plugins[] = {
     {"rpl_semi_sync_source", "semisync_source.so", true, "commits cannot wait for acknowledgements",
      "rpl_semi_sync_master"},
-    {"rpl_semi_sync_replica", "semisync_replica.so", true, "this node can acknowledge nothing",
+    {"rpl_semi_sync_replica", "semisync_replica.so", true, "this node cannot acknowledge anything",
      "rpl_semi_sync_slave"},
     {"clone", "mysql_clone.so", false, "this node can neither be rebuilt nor be a donor", NULL},
 };
@@ -163,11 +165,10 @@ static enum error_code check_own_events(struct session *session, struct db_findi
         session_ask_rows(session, STATEMENT_CHECK_OWN_EVENTS, NO_ARGUMENTS, note_row, &skipped, err);
 
     if (code == ERR_OK && skipped)
-        sql_finding(
-            out, false, FINDING_REPLICATE_SAME_SERVER_ID,
-            "[mysqld] replicate_same_server_id = ON   (and a restart)",
-            "as a replica this server drops what it wrote itself: made anew from a replica that lags, "
-            "it would never get that back");
+        sql_finding(out, false, FINDING_REPLICATE_SAME_SERVER_ID,
+                    "[mysqld] replicate_same_server_id = ON   (and a restart)",
+                    "as a replica this server drops its own transactions: if rebuilt from a lagging replica, "
+                    "it would never get them back");
     return code == ERR_REFUSED ? ERR_OK : code;
 }
 
@@ -188,10 +189,9 @@ static enum error_code check_redo_log(struct session *session, struct db_finding
     enum error_code code = sql_semi_sync_status(&mysqld_status_names, session, &status, err);
 
     if (code == ERR_OK && status.redo_off)
-        sql_finding(
-            out, true, FINDING_REDO_LOG_OFF, "ALTER INSTANCE ENABLE INNODB REDO_LOG;",
-            "it is OFF: after a crash, or a fence that had to kill it, the server never starts again, "
-            "and all that it holds is lost");
+        sql_finding(out, true, FINDING_REDO_LOG_OFF, "ALTER INSTANCE ENABLE INNODB REDO_LOG;",
+                    "it is OFF: after a crash, or a fence that had to kill it, the server never starts "
+                    "again, and all its data is lost");
     return code;
 }
 
@@ -202,11 +202,11 @@ static enum error_code check_start(struct session *session, bool booted_writable
     enum error_code code;
 
     if (booted_writable)
-        sql_finding_about(
-            out, true, FINDING_BOOTS_WRITABLE, "super_read_only",
-            "[mysqld] super_read_only = ON and read_only = ON   (they count from the server's next start)",
-            "the server boots writable: between its start and the agent's first look clients can "
-            "write to a node that is not the primary");
+        sql_finding_about(out, true, FINDING_BOOTS_WRITABLE, "super_read_only",
+                          "[mysqld] super_read_only = ON and read_only = ON   (they take effect at the "
+                          "server's next start)",
+                          "the server boots writable: until the agent first probes it, clients can write to "
+                          "a node that is not the primary");
     mysqld_check_version(session->dialect.version, out);
     code = check_own_events(session, out, err);
     if (code == ERR_OK)
@@ -218,7 +218,7 @@ static enum error_code check_start(struct session *session, bool booted_writable
 
 static const struct sql_right rights[] = {
     {{"PROCESS"}, "to see sessions", FOR_ALL},
-    {{"SHOW DATABASES"}, "to tell an empty server", FOR_ALL},
+    {{"SHOW DATABASES"}, "to recognise an empty server", FOR_ALL},
     {{"RELOAD"}, "to forget an old source", FOR_ALL},
     {{"REPLICATION CLIENT"}, "to see replication", FOR_ALL},
     {{"CREATE USER"}, "to lock the account of a node whose acknowledgements must not count", FOR_ALL},
@@ -236,7 +236,7 @@ static const struct sql_right rights[] = {
 
 static const struct sql_donor_right donor_rights[] = {
     {"BACKUP_ADMIN", "no node can be rebuilt from here"},
-    {"SHOW VIEW", "a rebuild from here may not see which tables it would copy without their rows"},
+    {"SHOW VIEW", "a rebuild from here cannot see which tables it would copy without their rows"},
     {NULL, NULL},
 };
 
@@ -270,7 +270,7 @@ const struct sql_check mysqld_check = {
     .variable = check_variable,
     .start = check_start,
     .other_engines =
-        "a power cut can take their rows, a restart takes those of MEMORY, and no rebuild copies them",
+        "a power cut can lose their rows, a restart empties MEMORY tables, and no rebuild copies them",
     /* which super_read_only refuses, to everybody (tried on 9.7); the agent switches it on again */
     .for_accounts = "SET GLOBAL super_read_only = 0; SET sql_log_bin = 0;",
     .unblock_hosts = "TRUNCATE TABLE performance_schema.host_cache;",

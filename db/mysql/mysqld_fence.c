@@ -39,7 +39,7 @@ static enum error_code confirm(struct session *session, struct error *err)
     enum error_code code = sql_is_read_only(session, &read_only, err);
 
     if (code == ERR_OK && !read_only)
-        code = error_set(err, ERR_REFUSED, "super_read_only is off directly after it was switched on");
+        code = error_set(err, ERR_REFUSED, "super_read_only is off immediately after it was switched on");
     return code;
 }
 
@@ -68,7 +68,7 @@ enum error_code mysqld_read_only(struct adapter *adapter, struct session *sessio
         return code;
     if (session->line == LINE_OPS)
         adapter->swept_session = session->mysql;
-    return error_set(err, ERR_TIMEOUT, "super_read_only was not to be had in time");
+    return error_set(err, ERR_TIMEOUT, "super_read_only could not be set in time");
 }
 
 enum error_code mysqld_writable(struct session *session, struct error *err)
@@ -139,7 +139,7 @@ static enum error_code close_and_sweep(struct adapter *adapter, uint64_t deadlin
     while (code == ERR_OK && !session_answered(session, clock_now_us() + pause_us)) {
         uint64_t now_us = clock_now_us();
         if (now_us >= deadline_us)
-            return error_set(err, ERR_TIMEOUT, "super_read_only is not to be had in time");
+            return error_set(err, ERR_TIMEOUT, "super_read_only cannot be set in time");
         /* one pass: it kills whoever is there, and waits for nobody */
         code = sql_end_sessions(adapter, sweep, VICTIMS_CLIENTS_AND_OPS, now_us, NULL, err);
         if (code == ERR_TIMEOUT)

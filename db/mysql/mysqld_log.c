@@ -119,7 +119,8 @@ static enum error_code mend(struct adapter *adapter, struct session *session, st
     if (code != ERR_OK)
         return code;
     if (enabled && !closed && !went_back(files))
-        return error_set(err, ERR_BUSY, "commits wait for a replica, which still gets what is written to %s",
+        return error_set(err, ERR_BUSY,
+                         "commits are waiting for a replica, which still receives what is written to %s",
                          files->in_use);
     memcpy(before, files->in_use, sizeof before);
     if (enabled)
@@ -131,10 +132,9 @@ static enum error_code mend(struct adapter *adapter, struct session *session, st
     if (code == ERR_OK)
         code = end_dump_threads(adapter, session, err);
     if (code == ERR_OK)
-        log_warning(
-            "files of the binary log in use had been removed from the disk (%s), which no replica gets "
-            "past: the log goes on in %s. Use PURGE BINARY LOGS, not rm",
-            before, files->in_use);
+        log_warning("binary log files in use had been removed from the disk (%s), and no replica can get "
+                    "past them: the log continues in %s. Use PURGE BINARY LOGS, not rm",
+                    before, files->in_use);
     return code;
 }
 

@@ -87,9 +87,10 @@ enum error_code mysqld_owned(struct session *session, struct position *out, stru
         return code;
     row = result ? mysql_fetch_row(result) : NULL;
     if (!row)
-        code = error_set(err, ERR_IO, "the server answers without what waits to be committed");
+        code = error_set(err, ERR_IO, "the server did not return the GTIDs that are waiting to commit");
     else if (!mysqld_parse_owned(row[0] ? row[0] : "", out))
-        code = error_set(err, ERR_REFUSED, "what waits to be committed cannot be compared: %.200s", row[0]);
+        code = error_set(err, ERR_REFUSED, "cannot compare the GTIDs that are waiting to commit: %.200s",
+                         row[0]);
     if (result)
         mysql_free_result(result);
     return code;
@@ -105,8 +106,8 @@ enum error_code mysqld_written(struct session *session, char *out, size_t size, 
 
     if (mysql_session_track_get_first(session->mysql, SESSION_TRACK_GTIDS, &gtid, &length) != 0)
         return error_set(err, ERR_REFUSED,
-                         "the epoch record was written, but the server tells no GTID for it (are log_bin and "
-                         "gtid_mode on?)");
+                         "the epoch record was written, but the server reports no GTID for it (are log_bin "
+                         "and gtid_mode on?)");
     snprintf(text, sizeof text, "%.*s", (int)length, gtid);
     if (!position_parse(text, &position) || !position_format(&position, out, size))
         return error_set(err, ERR_REFUSED, "the epoch record's GTID cannot be read: %s", text);

@@ -321,7 +321,7 @@ enum error_code mysqld_follow(struct adapter *adapter, struct adapter_call *call
     if (code == ERR_OK)
         code = sql_stopped(call, err);
     if (code == ERR_OK && renumbered) { /* what was received and not applied comes again */
-        log_notice("its relay log was written under another server_id: it is received again");
+        log_notice("its relay log was written under another server_id: fetching it again");
         return begin_to_follow(adapter, session, &target, err);
     }
     return code == ERR_OK ? point_to(adapter, session, call, &status, &target, err) : code;

@@ -49,7 +49,7 @@ static enum error_code ask_rule(struct session *session, struct mysqld_rule *rul
         rule->after_sync = row[3] && strcmp(row[3], "AFTER_SYNC") == 0;
         rule->count = row[4] ? (unsigned)strtoul(row[4], NULL, 10) : 0;
     } else {
-        code = error_set(err, ERR_IO, "the server answers without its semi-sync settings");
+        code = error_set(err, ERR_IO, "the server did not return its semi-sync settings");
     }
     if (result)
         mysql_free_result(result);
@@ -142,7 +142,7 @@ enum error_code mysqld_keep_rule(bool kept, struct error *err)
     until.tv_sec += KEPT_MOST_S;
     return pthread_mutex_timedlock(&keeper, &until) == 0
                ? ERR_OK
-               : error_set(err, ERR_TIMEOUT, "the files of the binary log are being set right");
+               : error_set(err, ERR_TIMEOUT, "the binary log files are being repaired");
 }
 
 static enum error_code set_rule(struct session *session, unsigned acks, struct error *err)
@@ -170,7 +170,7 @@ static enum error_code set_rule(struct session *session, unsigned acks, struct e
     }
     if (code == ERR_OK && (mysqld_rule_acks(&rule) != acks || !rule.wait_alone || !rule.after_sync))
         code = error_set(err, ERR_REFUSED,
-                         "the server did not take the commit rule: enabled %d, count %u, timeout %llu ms, "
+                         "the server did not accept the commit rule: enabled %d, count %u, timeout %llu ms, "
                          "wait_no_replica %d",
                          rule.enabled, rule.count, (unsigned long long)rule.timeout_ms, rule.wait_alone);
     return code;

@@ -249,7 +249,7 @@ static bool judge_options(struct trial *trial, bool mariadb, struct adapter_call
     if (fd >= 0)
         close(fd);
     else
-        error_set(&trial->why_not, ERR_IO, "no copy of the options can be made");
+        error_set(&trial->why_not, ERR_IO, "cannot make a copy of the options");
     while (rest && !last.problem[0])
         judge_line(trial, strsep(&rest, "\n"));
     return ran && well;

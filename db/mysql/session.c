@@ -306,7 +306,7 @@ static enum error_code failed(struct session *session, enum statement statement,
         return code;
     }
     return error_set(err, ERR_REFUSED, "%.60s: %s (%u)%s", text, mysql_error(session->mysql), number,
-                     session_lacks_right(session) ? "; `mhactl check` has the right to grant" : "");
+                     session_lacks_right(session) ? "; `mhactl check` shows the GRANT that is needed" : "");
 }
 
 /* `text` has room for STATEMENT_BYTES. */
@@ -319,7 +319,7 @@ static enum error_code put(struct session *session, enum statement statement, co
     if (!session->mysql)
         return error_set(err, ERR_IO, "not connected to the server");
     if (!pattern)
-        return error_set(err, ERR_INVALID, "this kind of server has no such statement");
+        return error_set(err, ERR_INVALID, "this kind of server does not support the statement");
     if (!compose(session, pattern, arguments, text, STATEMENT_BYTES))
         return error_set(err, ERR_INVALID, "a statement is too long");
     return ERR_OK;
@@ -456,9 +456,9 @@ enum error_code session_ask_text(struct session *session, enum statement stateme
         return code;
     row = result ? mysql_fetch_row(result) : NULL;
     if (!row)
-        code = error_set(err, ERR_INVALID, "%.60s: no answer", dialect_text(statement, session->dialect));
+        code = error_set(err, ERR_INVALID, "%.60s: no result", dialect_text(statement, session->dialect));
     else if (row[0] && (size_t)snprintf(out, size, "%s", row[0]) >= size)
-        code = error_set(err, ERR_INVALID, "%.60s: an answer too long",
+        code = error_set(err, ERR_INVALID, "%.60s: the result is too long",
                          dialect_text(statement, session->dialect));
     if (result)
         mysql_free_result(result);

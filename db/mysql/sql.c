@@ -28,11 +28,11 @@ enum error_code sql_stopped(struct adapter_call *call, struct error *err)
 {
     switch (atomic_load(&call->stop)) {
     case STOP_NEWER:
-        return error_set(err, ERR_BUSY, "given up for a newer request");
+        return error_set(err, ERR_BUSY, "superseded by a newer request");
     case STOP_FENCE:
-        return error_set(err, ERR_BUSY, "given up for a fence");
+        return error_set(err, ERR_BUSY, "cancelled by a fence");
     case STOP_DEADLINE:
-        return error_set(err, ERR_TIMEOUT, "the server has not carried it out in time");
+        return error_set(err, ERR_TIMEOUT, "the server did not complete it in time");
     default:
         return ERR_OK;
     }
@@ -134,7 +134,7 @@ enum error_code sql_write_logged(struct adapter *adapter, struct error *err)
     if (code == ERR_OK)
         code = session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err);
     if (code == ERR_OK)
-        code = closed ? error_set(err, ERR_BUSY, "the server has been closed")
+        code = closed ? error_set(err, ERR_BUSY, "the server has been made read-only")
                       : session_run(session, STATEMENT_WRITE_LOGGED, NO_ARGUMENTS, err);
     session_close(session); /* so that a fence need not look for it */
     return code;

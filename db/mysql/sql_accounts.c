@@ -319,7 +319,7 @@ static enum error_code make_account(struct adapter *adapter, struct session *ses
     if (code == ERR_OK && !model.seen)
         return error_set(
             err, ERR_REFUSED,
-            "there is no account %.100s here, nor %.100s to copy; `mhactl check` has the statement", user,
+            "there is no account %.100s here, nor %.100s to copy; `mhactl check` shows the statement", user,
             model.user);
     if (code == ERR_OK && !may)
         return error_set(
@@ -372,7 +372,7 @@ static enum error_code set_locked(struct adapter *adapter, struct session *sessi
         if (code != ERR_OK)
             return code;
     }
-    return error_set(err, ERR_REFUSED, "%.100s is not %s though ALTER USER said so", user,
+    return error_set(err, ERR_REFUSED, "%.100s is not %s although ALTER USER succeeded", user,
                      locked ? "locked" : "unlocked");
 }
 
@@ -445,7 +445,7 @@ static enum error_code end_senders(struct session *session, struct adapter_call 
             return ERR_OK;
         if (now_us >= begun_us + END_SENDERS_US)
             return error_set(err, ERR_TIMEOUT,
-                             "%u sessions of %.80s, whose account is locked, are killed but not gone",
+                             "%u sessions of %.80s, whose account is locked, were killed but have not ended",
                              senders.left, user);
         sql_pause_longer(&pause_us);
     }
@@ -460,7 +460,7 @@ static bool end_readers(struct adapter *adapter, struct session *session, const 
 
     if (sql_is_read_only(session, &closed, &ignored) != ERR_OK || !closed)
         return false;
-    log_warning("all clients' sessions are ended, for an account cannot be changed: %s", held->text);
+    log_warning("killing all client sessions because an account cannot be changed: %s", held->text);
     return sql_end_sessions(adapter, session, VICTIMS_CLIENTS, clock_now_us() + END_READERS_US, NULL,
                             &ignored) == ERR_OK;
 }
@@ -474,11 +474,10 @@ enum error_code sql_set_acknowledging(struct adapter *adapter, struct adapter_ca
     enum error_code code;
 
     if (!db_accounts_per_node(adapter->settings))
-        return error_set(
-            err, ERR_INVALID,
-            "%.100s's acknowledgements cannot be told apart: replication_user (\"%.100s\") has no "
-            "%%n, so that all nodes share one account",
-            node, adapter->settings->replication_user);
+        return error_set(err, ERR_INVALID,
+                         "%.100s's acknowledgements cannot be told apart: replication_user (\"%.100s\") has "
+                         "no %%n, so all nodes share one account",
+                         node, adapter->settings->replication_user);
     db_replication_user(adapter->settings, node, user, sizeof user);
     code = sql_ops(adapter, &session, err);
     if (code == ERR_OK)

@@ -34,11 +34,11 @@ static void check_expiry(const char *value, const char *remedy, struct db_findin
     if (seconds == 0)
         sql_finding(
             out, false, FINDING_LOG_EXPIRY, remedy,
-            "its binary logs are not purged by age: unless something else does so they fill its disk");
+            "its binary logs are not purged by age: unless something else purges them, they fill its disk");
     else if (seconds < LOG_SECONDS_LEAST)
         sql_finding(out, false, FINDING_LOG_EXPIRY, remedy,
-                    "its binary logs are purged after %llu s: a rebuild that takes longer gives a copy that "
-                    "lacks what is gone, and must be made anew",
+                    "its binary logs are purged after %llu s: a rebuild that takes longer cannot catch up, "
+                    "and must be repeated",
                     seconds);
 }
 
@@ -80,22 +80,21 @@ static void check_variable(void *context, MYSQL_ROW row)
             value);
     if (strcasecmp(name, "max_binlog_size") == 0 && strtoull(value, NULL, 10) > LOG_BYTES_MOST)
         sql_finding(out, false, FINDING_MAX_BINLOG_SIZE, kind->log_size_remedy,
-                    "it is %.20s: for each replica that connects the file is read from its beginning, and "
-                    "commits can wait for that",
+                    "it is %.20s: the file is read from the start for each replica that connects, and "
+                    "commits may have to wait for that",
                     value);
     if (strcasecmp(name, "binlog_expire_logs_seconds") == 0)
         check_expiry(value, kind->log_expiry_remedy, out);
     /* Tried on MariaDB 10.11: with 60 writers that wait the agent's statements take more than 5 s. */
     if (strcasecmp(name, "thread_handling") == 0 && strcasecmp(value, "one-thread-per-connection") != 0)
-        sql_finding(
-            out, true, FINDING_THREAD_HANDLING,
-            "[mysqld] thread_handling = one-thread-per-connection   (and a restart)",
-            "it is %.60s: commits that wait for an acknowledgement fill the pool, and the server would "
-            "be taken for one that hangs, and killed",
-            value);
+        sql_finding(out, true, FINDING_THREAD_HANDLING,
+                    "[mysqld] thread_handling = one-thread-per-connection   (and a restart)",
+                    "it is %.60s: commits that wait for an acknowledgement fill the pool, so the server "
+                    "would appear hung and be killed",
+                    value);
     if (strcasecmp(name, "init_connect") == 0 && strcasestr(value, "sql_log_bin"))
         sql_finding(out, false, FINDING_INIT_CONNECT, "take init_connect out of my.cnf   (and a restart)",
-                    "it is %.100s: what clients write without a log is on one node alone", value);
+                    "it is %.100s: writes that clients do not log exist on one node only", value);
     kind->variable(name, value, out);
     sql_check_setting(variables->server, name, value, out);
     if (strcasecmp(name, "server_id") == 0 && out->server_id <= 1) {
@@ -125,7 +124,8 @@ static void filter_finding(struct db_findings *out, const char *where, const cha
 {
     sql_finding_about(out, true, FINDING_REPLICATION_FILTER, "replication filters",
                       "take it out of the server's option file   (and a restart)",
-                      "%.60s (%.120s): this node would acknowledge what it does not keep", where, what);
+                      "%.60s (%.120s): this node would acknowledge transactions that it discards", where,
+                      what);
 }
 
 static void name_filter(void *context, MYSQL_ROW row)
@@ -150,12 +150,12 @@ static enum error_code check_log_filters(struct session *session, struct db_find
         return code;
     row = mysql_fetch_row(result);
     if (row && ((row[2] && row[2][0]) || (row[3] && row[3][0])))
-        sql_finding_about(
-            out, true, FINDING_BINLOG_FILTER, row[2] && row[2][0] ? "binlog_do_db" : "binlog_ignore_db",
-            "take it out of the server's option file   (and a restart)",
-            "it is %.120s: what is written to the other databases, or to these, is acknowledged and on no "
-            "other node",
-            row[2] && row[2][0] ? row[2] : row[3]);
+        sql_finding_about(out, true, FINDING_BINLOG_FILTER,
+                          row[2] && row[2][0] ? "binlog_do_db" : "binlog_ignore_db",
+                          "take it out of the server's option file   (and a restart)",
+                          "it is %.120s: writes to the databases that it filters out are acknowledged but "
+                          "reach no other node",
+                          row[2] && row[2][0] ? row[2] : row[3]);
     mysql_free_result(result);
     return ERR_OK;
 }
@@ -171,29 +171,26 @@ static enum error_code check_replication(struct adapter *adapter, struct session
     if (code != ERR_OK)
         return code;
     if (status.other[0]) {
-        snprintf(
-            remedy, sizeof remedy,
-            "STOP %s%s%s; RESET %s%s%s;   (once it has applied all that it received, and while a primary "
-            "serves: the rest is thrown away)",
-            words->stop_other[0], status.other, words->stop_other[1], words->reset_other[0], status.other,
-            words->reset_other[1]);
-        sql_finding(
-            out, true, FINDING_OTHER_CONNECTION, remedy,
-            "it replicates by another connection, '%.60s': what it holds would change though its receiver "
-            "is stopped",
-            status.other);
+        snprintf(remedy, sizeof remedy,
+                 "STOP %s%s%s; RESET %s%s%s;   (once it has applied all that it received, and while a "
+                 "primary serves: the rest is discarded)",
+                 words->stop_other[0], status.other, words->stop_other[1], words->reset_other[0],
+                 status.other, words->reset_other[1]);
+        sql_finding(out, true, FINDING_OTHER_CONNECTION, remedy,
+                    "it replicates through another connection, '%.60s': its data would change even while its "
+                    "receiver is stopped",
+                    status.other);
     }
     if (status.delay_s) {
-        snprintf(
-            remedy, sizeof remedy,
-            "leave it so: when this node is to take over, the agent ends the delay, and all that was "
-            "received is applied. (To end it earlier, as for a switchover, and only while another primary "
-            "serves, for it can throw away what is not applied: %s)",
-            words->end_delay);
-        sql_finding(out, true, FINDING_APPLIER_DELAYED, remedy,
-                    "its applier stays %llu s behind on purpose: a failover to it takes as long as applying "
-                    "all of that",
-                    (unsigned long long)status.delay_s);
+        snprintf(remedy, sizeof remedy,
+                 "leave it as it is: when this node has to take over, the agent ends the delay and applies "
+                 "all that was received. (To end it earlier, e.g. for a switchover, and only while another "
+                 "primary serves, as it can discard unapplied transactions: %s)",
+                 words->end_delay);
+        sql_finding(
+            out, true, FINDING_APPLIER_DELAYED, remedy,
+            "its applier is deliberately delayed by %llu s: a failover to it must first apply that backlog",
+            (unsigned long long)status.delay_s);
     }
     if (status.filter[0])
         filter_finding(out, "a filter", status.filter);
@@ -213,13 +210,12 @@ static void name_transaction(void *context, MYSQL_ROW row)
 
     if (!row[0] || !row[1] || !row[2] || !row[3] || !row[4] || !row[5])
         return;
-    snprintf(remedy, sizeof remedy, "KILL %.20s;   or wait for its end", row[0]);
+    snprintf(remedy, sizeof remedy, "KILL %.20s;   or wait for it to finish", row[0]);
     if (sql_truth(row[6])) {
-        sql_finding(
-            context, true, FINDING_TRANSACTION_ENDLESS, remedy,
-            "connection %s of %.60s@%.60s has a transaction open for %s s, and runs a statement for whose "
-            "end all writes would wait: %.100s",
-            row[0], row[1], row[2], row[3], row[5]);
+        sql_finding(context, true, FINDING_TRANSACTION_ENDLESS, remedy,
+                    "connection %s of %.60s@%.60s has a transaction open for %s s, and runs a statement that "
+                    "would block all writes until it ends: %.100s",
+                    row[0], row[1], row[2], row[3], row[5]);
         return;
     }
     sql_finding(context, false, FINDING_TRANSACTION_OPEN, remedy,
@@ -246,19 +242,16 @@ static enum error_code check_target(struct session *session, struct db_findings 
     if (code != ERR_OK || !status.configured)
         return code;
     if (!status.applying)
-        sql_finding(
-            out, true, FINDING_APPLIER_STOPPED,
-            status.receiver_runs
-                ? "START REPLICA SQL_THREAD;   (while its receiver runs)"
-                : "mhactl status   (leave it to the agent: its receiver is stopped, and who starts it by "
-                  "hand may throw away what is not applied)",
-            "its applier is stopped: %.150s (%u)",
-            status.applier_errno ? status.applier_error : "without an error", status.applier_errno);
+        sql_finding(out, true, FINDING_APPLIER_STOPPED,
+                    status.receiver_runs ? "START REPLICA SQL_THREAD;   (while its receiver runs)"
+                                         : "mhactl status   (leave it to the agent: its receiver is stopped, "
+                                           "and starting it by hand may discard unapplied transactions)",
+                    "its applier is stopped: %.150s (%u)",
+                    status.applier_errno ? status.applier_error : "without an error", status.applier_errno);
     if (!status.receiving)
-        sql_finding(out, true, FINDING_RECEIVER_STOPPED, "look into its error log",
-                    "it does not receive: %.150s (%u)",
-                    status.receiver_errno ? status.receiver_error : "the receiver is stopped",
-                    status.receiver_errno);
+        sql_finding(
+            out, true, FINDING_RECEIVER_STOPPED, "see its error log", "it is not receiving: %.150s (%u)",
+            status.receiver_errno ? status.receiver_error : "the receiver is stopped", status.receiver_errno);
     if (status.has_lag && status.lag_s > LAG_MOST_S)
         sql_finding(out, false, FINDING_LAG, "wait until it has caught up",
                     "it is %llu s behind: writes would be held up for about as long",
@@ -293,7 +286,7 @@ static enum error_code if_allowed(struct adapter *adapter, struct session *sessi
     snprintf(remedy, sizeof remedy, "%s GRANT SELECT ON mysql.* TO `%.100s`@localhost;" SQL_LOGGED_AGAIN,
              adapter->sql->check->for_accounts, adapter->settings->user);
     sql_finding(out, true, FINDING_RIGHT_TO_CHECK, remedy,
-                "the agent's account may not see all that is checked: %s", refusal);
+                "the agent's account lacks the privileges to check everything: %s", refusal);
     return ERR_OK;
 }
 
@@ -345,7 +338,8 @@ static void check_password(const struct db_settings *settings, struct db_finding
             out, true, FINDING_REPLICATION_PASSWORD_LONG,
             "ALTER USER ... IDENTIFIED BY a shorter one for each replication account, on every server; "
             "then that password in this file on all nodes, and a restart of their agents",
-            "the password has %zu characters, and a replica takes %u: no node can replicate", length, most);
+            "the password has %zu characters, but a replica accepts at most %u: no node can replicate",
+            length, most);
 }
 
 /* The worker remembers the record only for as long as the server runs. */

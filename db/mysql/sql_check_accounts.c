@@ -64,7 +64,7 @@ void sql_check_refused(struct adapter *adapter, const struct session *session, s
             "%s CREATE USER IF NOT EXISTS `%.60s`@localhost IDENTIFIED BY ...; ALTER USER `%.60s`@localhost "
             "IDENTIFIED BY ... "
             "REQUIRE NONE PASSWORD EXPIRE NEVER ACCOUNT UNLOCK;" SQL_LOGGED_AGAIN
-            "   (the password in %.100s; or write the account's there)",
+            "   (the password in %.100s; or put the account's password there)",
             adapter->sql->check->for_accounts, user, user, file[0] ? file : "password_file of agent.conf");
     sql_finding(out, true, FINDING_ACCOUNT_REFUSED, remedy,
                 "the server refuses the agent's account %.60s@localhost (error %u): %s", user,
@@ -96,7 +96,7 @@ enum error_code sql_check_grants(struct adapter *adapter, struct session *sessio
         snprintf(remedy, sizeof remedy, "%s GRANT %s ON *.* TO `%.100s`@localhost;" SQL_LOGGED_AGAIN,
                  kind->for_accounts, right->names[0], user);
         sql_finding(out, right->needed != FOR_REBUILDS, FINDING_RIGHT_MISSING, remedy,
-                    "the agent's account lacks %s, %s", right->names[0], right->what_for);
+                    "the agent's account lacks %s, needed %s", right->names[0], right->what_for);
     }
     if (!grants.own_schema) {
         snprintf(remedy, sizeof remedy, "%s GRANT ALL ON mha4rdb.* TO `%.100s`@localhost;" SQL_LOGGED_AGAIN,
@@ -177,8 +177,8 @@ static enum error_code require_account(struct session *session, const struct db_
                  "`%.80s`@'%.60s';" SQL_LOGGED_AGAIN "   (%s)",
                  kind->for_accounts, user, sibling.host, kind->replica_grants, user, sibling.host,
                  kind->replica_remedy);
-    sql_finding(out, true, FINDING_REPLICATION_ACCOUNT_MISSING, remedy,
-                "no account %.80s with %s is seen: %s", user, kind->replica_right, what_for);
+    sql_finding(out, true, FINDING_REPLICATION_ACCOUNT_MISSING, remedy, "found no account %.80s with %s: %s",
+                user, kind->replica_right, what_for);
     return ERR_OK;
 }
 
@@ -228,10 +228,9 @@ static void look_at_writer(struct accounts *accounts, const char *grantee, const
     if (administrator[0] == '2')
         return;
     if (!accounts->administrator[0] || strcmp(accounts->administrator, grantee) == 0)
-        snprintf(
-            remedy, sizeof remedy,
-            "make another account for what is not administration   (and leave this one its rights: nobody "
-            "could give them back)");
+        snprintf(remedy, sizeof remedy,
+                 "create another account for everything but administration   (and leave this one its rights: "
+                 "no other account could grant them back)");
     else
         snprintf(remedy, sizeof remedy,
                  "%s REVOKE %s ON *.* FROM %.160s;" SQL_LOGGED_AGAIN
@@ -279,7 +278,7 @@ static void look_at_lock(void *context, MYSQL_ROW row)
              "%s ALTER USER `%.100s`@`%.100s` ACCOUNT UNLOCK;" SQL_LOGGED_AGAIN "   (on every server)",
              lock->kind->for_accounts, lock->user, row[1] ? row[1] : "%");
     sql_finding(lock->out, true, FINDING_STANDBY_LOCKED, remedy,
-                "the account %.80s is locked: who stands by cannot replicate from here", lock->user);
+                "the account %.80s is locked: standby replicas cannot replicate from here", lock->user);
 }
 
 struct expiring {
@@ -379,8 +378,7 @@ static bool check_login(const struct adapter *adapter, const char *host, unsigne
         sql_finding(out, true, FINDING_REPLICATION_NEEDS_TLS,
                     "in agent.conf, database: replication_tls = true;   (on every node, and a restart of "
                     "mha4rdb-agent, in mhactl pause)",
-                    "%.60s:%u lets %.60s in by TLS alone, and replication_tls is false here", host, port,
-                    user);
+                    "%.60s:%u requires TLS for %.60s, and replication_tls is false here", host, port, user);
     else if (code != ERR_OK && !connection_is_locked_out(mysql)) {
         char both[512];
 

@@ -23,8 +23,8 @@ enum how { AT_ONCE, BY_RESTART, NO_OPTION /* of that name */ };
 #define APPLIER_RUNS "its statements run whenever the applier starts, and can change what the agent has set"
 #define PACKET "a replica cannot receive a larger event, and all commits would wait behind it"
 #define RETRIES "the applier stops at its first deadlock, which is ordinary where it works in parallel"
-#define LOSSY "a replica whose column is narrower would cut values short, and say nothing"
-#define READ_ONLY "clients could not write once this node is the primary; the agent closes a server by itself"
+#define LOSSY "a replica whose column is narrower would silently truncate values"
+#define READ_ONLY "clients could not write once this node is the primary; the agent sets read-only itself"
 
 /* tests/db/test_catalogue.py has a case for each row. */
 static const struct harm {
@@ -36,10 +36,10 @@ static const struct harm {
     bool fatal;
     const char *problem;
 } harms[] = {
-    {BOTH, "innodb_read_only", DIFFERS, NULL, "OFF", BY_RESTART, true, "this server can store nothing"},
+    {BOTH, "innodb_read_only", DIFFERS, NULL, "OFF", BY_RESTART, true, "this server cannot store anything"},
     {MYSQL_, "innodb_force_recovery", DIFFERS, NULL, "0", BY_RESTART, true, "InnoDB refuses all writes"},
     {MARIADB, "innodb_force_recovery", DIFFERS, NULL, "0", BY_RESTART, false,
-     "it is for rescuing data: InnoDB passes over damaged pages, and with higher values refuses writes"},
+     "it is for rescuing data: InnoDB skips damaged pages, and with higher values refuses writes"},
     {MYSQL_, "innodb_flush_method", HAS, "nosync", "fsync", BY_RESTART, true,
      "InnoDB never syncs its files, so an acknowledged write can vanish in a power cut"},
     {MYSQL_, "innodb_flush_method", HAS, "littlesync", "fsync", BY_RESTART, false,
@@ -49,7 +49,7 @@ static const struct harm {
     {MARIADB, "sync_frm", DIFFERS, NULL, "ON", AT_ONCE, false,
      "a table that was just created or altered can be unreadable after a power cut"},
     {BOTH, "skip_networking", DIFFERS, NULL, "OFF", BY_RESTART, true,
-     "as the primary this server could be reached by no replica and no other host"},
+     "as the primary this server would be unreachable for replicas and all other hosts"},
     {MYSQL_, "max_user_connections", LIMITS, "20", "0", AT_ONCE, false,
      "it limits the accounts of the agent and of the replicas too, which need several connections each"},
     {MARIADB, "tx_read_only", DIFFERS, NULL, "OFF", NO_OPTION, false, READ_ONLY},
@@ -59,7 +59,8 @@ static const struct harm {
     {MARIADB, "sql_slave_skip_counter", DIFFERS, NULL, "0", NO_OPTION, false,
      "when its applier next starts it can skip that many events, though they were acknowledged"},
     {MARIADB, "gtid_ignore_duplicates", DIFFERS, NULL, "OFF", BY_RESTART, false,
-     "a replica silently skips a transaction whose number it has seen, even if that was another one"},
+     "a replica silently skips a transaction whose sequence number it has seen, even if that was a different "
+     "transaction"},
     {MARIADB, "slave_run_triggers_for_rbr", DIFFERS, NULL, "NO", AT_ONCE, false,
      "triggers can write rows on a replica that the primary does not have"},
     {MARIADB, "slave_type_conversions", HAS, "ALL_LOSSY", "", AT_ONCE, false, LOSSY},
@@ -73,12 +74,12 @@ static const struct harm {
     {MARIADB, "slave_max_statement_time", DIFFERS, NULL, "0", AT_ONCE, false,
      "the applier stops at a statement that takes longer, and this node can then not take over"},
     {BOTH, "relay_log_space_limit", DIFFERS, NULL, "0", BY_RESTART, false,
-     "a replica that is so far behind stops receiving, and the primary's commits wait for it"},
+     "a replica that is that far behind stops receiving, and the primary's commits wait for it"},
     {MARIADB, "read_binlog_speed_limit", DIFFERS, NULL, "0", AT_ONCE, false,
      "a replica receives no faster than that, and the primary's commits wait for it"},
     {MYSQL_, "rpl_stop_replica_timeout", BELOW, "60", "31536000", AT_ONCE, false,
-     "STOP REPLICA gives up after so many seconds, while replication still runs, and a failover needs it to "
-     "stop"},
+     "STOP REPLICA gives up after that many seconds, while replication still runs, and a failover needs it "
+     "to stop"},
     {MYSQL_, "max_allowed_packet", BELOW, "2097152", "67108864", AT_ONCE, false,
      "CLONE needs 2 MB, so this node can neither be rebuilt nor be a donor"},
 };

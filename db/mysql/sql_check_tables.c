@@ -23,8 +23,8 @@ static void name_tables(void *context, MYSQL_ROW row)
         return;
     if (count > 3)
         snprintf(more, sizeof more, " and %lu more", count - 3);
-    snprintf(remedy, sizeof remedy, "ALTER TABLE %.400s ENGINE = InnoDB;   (on the primary, and so for each)",
-             row[1]);
+    snprintf(remedy, sizeof remedy,
+             "ALTER TABLE %.400s ENGINE = InnoDB;   (on the primary, and likewise for each table)", row[1]);
     sql_finding(tables->out, false, FINDING_TABLES_NOT_INNODB, remedy, "not InnoDB: %.120s%s; %s", row[2],
                 more, tables->kind->other_engines);
 }
@@ -41,7 +41,7 @@ static enum error_code check_engines(struct adapter *adapter, struct session *se
     sql_finding(out, false, FINDING_TABLES_NOT_SEEN,
                 "SELECT TABLE_SCHEMA, TABLE_NAME, ENGINE FROM " DIALECT_TABLES_AT_RISK
                 ";   (then, on the primary, ALTER TABLE ... ENGINE = InnoDB for each)",
-                "there are so many that those that are not InnoDB were not found in time; %s",
+                "there are too many tables to find those that are not InnoDB in time; %s",
                 tables.kind->other_engines);
     return ERR_OK;
 }
@@ -71,12 +71,11 @@ static void name_keyless(void *context, MYSQL_ROW row)
         return;
     if (count > 3)
         snprintf(more, sizeof more, " and %lu more", count - 3);
-    snprintf(
-        remedy, sizeof remedy,
-        "ALTER TABLE `%.60s`.`%.60s` ADD PRIMARY KEY (...);   (on the primary, by the columns that tell rows "
-        "apart, and so for each; a new AUTO_INCREMENT column would number the rows in another order on each "
-        "server)",
-        schema, table);
+    snprintf(remedy, sizeof remedy,
+             "ALTER TABLE `%.60s`.`%.60s` ADD PRIMARY KEY (...);   (on the primary, with columns that "
+             "identify a row, and likewise for each table; a new AUTO_INCREMENT column would number the rows "
+             "differently on each server)",
+             schema, table);
     sql_finding(
         context, false, FINDING_TABLES_WITHOUT_KEY, remedy,
         "without a primary key: %.80s%s; a replica takes minutes for a large DELETE or UPDATE there, and a "

@@ -31,7 +31,7 @@ enum error_code sql_is_drained(struct adapter *adapter, struct session *session,
     if (code != ERR_OK)
         return code;
     if (!position_parse(status->received, &received))
-        return error_set(err, ERR_REFUSED, "what was received is no position: %.200s", status->received);
+        return error_set(err, ERR_REFUSED, "the received position is not valid: %.200s", status->received);
     *out = position_contains(&executed, &received) || sql_applied_to_the_end(adapter, status);
     return ERR_OK;
 }
@@ -54,11 +54,11 @@ enum error_code sql_drain_until(struct adapter *adapter, struct session *session
         if (code != ERR_OK)
             return code;
         if (!status.applying)
-            return error_set(err, ERR_REFUSED, "what was received cannot be applied: %s (%u)",
+            return error_set(err, ERR_REFUSED, "received transactions cannot be applied: %s (%u)",
                              status.applier_errno ? status.applier_error : "the applier is stopped",
                              status.applier_errno);
         if (clock_now_us() >= deadline_us)
-            return error_set(err, ERR_TIMEOUT, "what was received is not applied yet (received %.200s)",
+            return error_set(err, ERR_TIMEOUT, "received transactions are not applied yet (received %.200s)",
                              status.received);
         code = session_ask_text(session, STATEMENT_WAIT_APPLIED, ARGUMENTS(status.received, DRAIN_SLICE_S),
                                 waited, sizeof waited, err);
@@ -77,7 +77,7 @@ static enum error_code free_applier(struct adapter *adapter, struct session *ses
 
     if (code != ERR_OK || held == 0)
         return code;
-    log_warning("the applier waits for a lock of a client's: all clients' sessions are ended");
+    log_warning("the applier is waiting for a client's lock: killing all client sessions");
     code = sql_end_sessions(adapter, session, VICTIMS_CLIENTS, clock_now_us() + END_CLIENTS_US, NULL, err);
     return code == ERR_TIMEOUT ? ERR_OK : code;
 }
@@ -93,7 +93,7 @@ enum error_code sql_end_delay(struct adapter *adapter, struct session *session, 
     code = sql_is_drained(adapter, session, &status, &drained, err);
     if (code != ERR_OK || drained)
         return code;
-    log_notice("its applier is to stay %llu s behind: that ends, for what was received is needed now",
+    log_notice("ending the applier's delay of %llu s: the received transactions are needed now",
                (unsigned long long)status.delay_s);
     return sql_apply_relay_log(adapter, session, err);
 }

@@ -12,13 +12,13 @@ static void add_holder(struct db_findings *out, const char *lock, bool known, MY
 {
     char remedy[128];
 
-    snprintf(remedy, sizeof remedy, "KILL %.20s;   %sor wait for the end of its backup", row[0],
+    snprintf(remedy, sizeof remedy, "KILL %.20s;   %sor wait for its backup to finish", row[0],
              known ? "" : "(if it is the holder) ");
     if (known)
-        sql_finding(
-            out, true, FINDING_BACKUP_LOCK, remedy,
-            "%.40s is held by connection %.20s of %.60s@%.60s, at it for %.20s s: a switchover would end it",
-            lock, row[0], row[1], row[2], row[3]);
+        sql_finding(out, true, FINDING_BACKUP_LOCK, remedy,
+                    "%.40s is held by connection %.20s of %.60s@%.60s, running for %.20s s: a switchover "
+                    "would end it",
+                    lock, row[0], row[1], row[2], row[3]);
     else
         sql_finding(out, true, FINDING_BACKUP_LOCK, remedy,
                     WAITED

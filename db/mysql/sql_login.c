@@ -39,7 +39,7 @@ enum error_code sql_login(struct adapter *adapter, const char *password, struct 
     session_close(session);
     for (unsigned i = 0; code == ERR_OK && i < findings->count; i++)
         if (findings->items[i].fatal)
-            code = error_set(err, ERR_REFUSED, "%s; the way out: %s", findings->items[i].problem,
+            code = error_set(err, ERR_REFUSED, "%s; to fix it: %s", findings->items[i].problem,
                              findings->items[i].remedy);
     return code;
 }
@@ -52,17 +52,15 @@ static enum error_code refuse(const struct adapter *adapter, const char *where, 
     unsigned number = mysql_errno(mysql);
 
     if (number == ER_HOST_IS_BLOCKED)
-        return error_set(
-            err, ERR_REFUSED,
-            "%s refuses this host after too many connect errors (error %u), and replicas with it; "
-            "the way out, there: %s",
-            where, number, adapter->sql->check->unblock_hosts);
+        return error_set(err, ERR_REFUSED,
+                         "%s refuses this host after too many connect errors (error %u), and its replicas "
+                         "too; to fix it, on that server: %s",
+                         where, number, adapter->sql->check->unblock_hosts);
     if (needs_tls)
         return error_set(err, ERR_REFUSED,
-                         "%s lets the replicas' account %.80s in by TLS alone (error %u), and "
-                         "replication_tls is false here: "
-                         "no replica can make a new connection; the way out: replication_tls = true on "
-                         "all nodes, in the group database of agent.conf, and a restart of their agents",
+                         "%s requires TLS for the replicas' account %.80s (error %u), and replication_tls is "
+                         "false here: no replica can make a new connection; set replication_tls = true on "
+                         "all nodes, in the group database of agent.conf, and restart their agents",
                          where, user, number);
     return error_set(err, ERR_REFUSED,
                      "%s refuses the replicas' account %.80s (error %u: %.120s); compare that account there "

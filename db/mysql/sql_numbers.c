@@ -136,7 +136,7 @@ static enum error_code write_numbers(struct adapter *adapter, struct session *se
     if (code == ERR_OK)
         return ERR_OK;
     atomic_store(&adapter->numbers_unnoted, true);
-    return error_prefix(err, "the notes on its GTIDs are not in mha4rdb.probe yet");
+    return error_prefix(err, "the record of its GTIDs is not in mha4rdb.probe yet");
 }
 
 void sql_write_numbers(struct adapter *adapter, struct session *session)

@@ -61,7 +61,7 @@ static enum error_code run_step(struct session *session, bool only_open, enum st
         only_open ? session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err) : ERR_OK;
 
     if (code == ERR_OK && closed)
-        return error_set(err, ERR_BUSY, "the server has been closed");
+        return error_set(err, ERR_BUSY, "the server has been made read-only");
     return code == ERR_OK ? session_run(session, statement, arguments, err) : code;
 }
 
@@ -99,7 +99,7 @@ static enum error_code write_epoch(struct session *session, uint64_t written, ui
     if (written == 0 || written > epoch)
         code = session_ask_number(session, STATEMENT_USER_SCHEMAS, NO_ARGUMENTS, &schemas, err);
     if (code == ERR_OK && written > epoch) {
-        log_warning("mha4rdb.epoch holds records that this cluster has not written: the table is replaced");
+        log_warning("mha4rdb.epoch holds records that this cluster has not written: replacing the table");
         return replace_records(session, false, number, node, schemas > 0, err);
     }
     if (code == ERR_OK && schemas > 0)
@@ -176,7 +176,7 @@ static enum error_code end_old_numbers(struct adapter *adapter, struct session *
 
     if (code != ERR_OK || executed.count < POSITION_ITEMS_MAX / 2)
         return code;
-    log_notice("all clients' sessions are ended: one that wrote now might add to a GTID state of %u pairs",
+    log_notice("killing all client sessions: a write now might add to a GTID state of %u pairs",
                executed.count);
     return end_clients(adapter, session, clock_now_us() + SWEEP_US, err);
 }
@@ -200,7 +200,7 @@ static enum error_code promote(struct adapter *adapter, struct session *session,
     if (code == ERR_OK && written > epoch && !call->leased)
         code = error_set(
             err, ERR_REFUSED,
-            "the database holds an epoch record %llu, newer than %llu, of which there is no live lease",
+            "the database holds a record of epoch %llu, newer than %llu, for which there is no live lease",
             (unsigned long long)written, (unsigned long long)epoch);
     if (call->foreign_records)
         written = FOREIGN_RECORDS;
@@ -259,7 +259,7 @@ enum error_code sql_promote(struct adapter *adapter, struct adapter_call *call, 
         return code;
     code = promote(adapter, session, call, read_only, err);
     if (read_only && clients_hold_it_up(session, code) && sql_stopped(call, &ignored) == ERR_OK) {
-        log_warning("all clients' sessions are ended, in case one of them holds the promotion up: %s",
+        log_warning("killing all client sessions in case one of them is blocking the promotion: %s",
                     err->text);
         code = sql_end_sessions(adapter, session, VICTIMS_CLIENTS, clock_now_us() + SWEEP_US, NULL, err);
         if (code == ERR_OK)
@@ -289,7 +289,7 @@ enum error_code sql_open(struct adapter *adapter, struct adapter_call *call, str
     if (code == ERR_OK)
         code = sql_stopped(call, err);
     if (code == ERR_OK && clock_now_us() >= atomic_load(&call->writable_until_us))
-        code = error_set(err, ERR_REFUSED, "the lease has run out meanwhile");
+        code = error_set(err, ERR_REFUSED, "the lease has expired in the meantime");
     return code == ERR_OK ? adapter->sql->writable(session, err) : code;
 }
 
@@ -315,11 +315,12 @@ static void describe_obstacle(struct adapter *adapter, struct session *session, 
     /* a KILL of one of them would let it go, and those that commit with it */
     if (waiting &&
         (!row || strstr(row[4], "semi-sync") || strcmp(row[4], "Commit") == 0 || strtod(row[3], NULL) < 1))
-        error_set(err, ERR_TIMEOUT, "commits wait for an acknowledgement of a replica; nothing was changed");
+        error_set(err, ERR_TIMEOUT,
+                  "commits are waiting for a replica's acknowledgement; nothing was changed");
     else if (row)
         error_set(err, ERR_TIMEOUT,
-                  "the longest running statement is of %.80s@%.80s (connection %s, %s s, %.60s), KILL %s or "
-                  "allow more time: %.100s; nothing was changed",
+                  "the longest running statement belongs to %.80s@%.80s (connection %s, %s s, %.60s), KILL "
+                  "%s or allow more time: %.100s; nothing was changed",
                   row[1], row[2], row[0], row[3], row[4], row[0], row[5]);
     mysql_free_result(result);
 }
@@ -386,7 +387,7 @@ enum error_code sql_close(struct adapter *adapter, struct adapter_call *call, st
         return code;
     undone = undo_close(adapter, call, &undo_error);
     if (undone == ERR_BUSY)
-        error_prefix(err, "writes stay stopped, the right to write has ended");
+        error_prefix(err, "writes stay stopped: this node is no longer allowed to write");
     else if (undone != ERR_OK)
         error_prefix(err, "writes are stopped and could not be allowed again (%.200s)", undo_error.text);
     return code;

@@ -53,11 +53,10 @@ static enum error_code place_is_sure(struct session *session, const struct group
         if (position_contains(executed, &one))
             continue;
         if (behind)
-            return error_set(
-                err, ERR_REFUSED,
-                "its applier was stopped while several domains were behind (%.200s): where it is to "
-                "go on in its relay log cannot be told",
-                status->received);
+            return error_set(err, ERR_REFUSED,
+                             "its applier was stopped while several domains were behind (%.200s): cannot "
+                             "determine where to resume in its relay log",
+                             status->received);
         behind = &received.items[i];
     }
     if (!behind)
@@ -70,11 +69,10 @@ static enum error_code place_is_sure(struct session *session, const struct group
                             note_event, &next, err);
     if (code == ERR_OK &&
         (!next.some || next.gtid.domain != behind->domain || next.gtid.sequence != applied + 1))
-        code = error_set(
-            err, ERR_REFUSED,
-            "its relay log does not go on with what follows %llu in domain %u: where its applier is "
-            "to go on there cannot be told",
-            (unsigned long long)applied, behind->domain);
+        code = error_set(err, ERR_REFUSED,
+                         "its relay log does not continue after %llu in domain %u: cannot determine where "
+                         "its applier should resume",
+                         (unsigned long long)applied, behind->domain);
     return code;
 }
 

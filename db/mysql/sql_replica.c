@@ -175,12 +175,11 @@ static bool waits_for_space(const char *state)
 enum error_code sql_refuse_other(const struct group_status *replica, const struct sql_words *words,
                                  struct error *err)
 {
-    return error_set(
-        err, ERR_REFUSED,
-        "it replicates by another connection, '%.60s', which is not the agent's; end that once it has "
-        "applied all that it received: STOP %s%.60s%s; RESET %s%.60s%s",
-        replica->other, words->stop_other[0], replica->other, words->stop_other[1], words->reset_other[0],
-        replica->other, words->reset_other[1]);
+    return error_set(err, ERR_REFUSED,
+                     "it replicates through another connection, '%.60s', which is not the agent's; once it "
+                     "has applied all that it received, run: STOP %s%.60s%s; RESET %s%.60s%s",
+                     replica->other, words->stop_other[0], replica->other, words->stop_other[1],
+                     words->reset_other[0], replica->other, words->reset_other[1]);
 }
 
 /* What it stopped over may be over by now: half of an event, of a full disk, that is whole once there is room
@@ -224,16 +223,15 @@ void sql_judge_replica(const struct group_status *replica, const struct sql_word
         snprintf(view->trouble, sizeof view->trouble, "the applier was stopped; %s", words->start_applier);
     } else if (view->filtered) {
         view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-        snprintf(
-            view->trouble, sizeof view->trouble,
-            "it drops a part of what it replicates (%s): it does not count as holding anything; see `mhactl "
-            "check`",
-            replica->filter);
+        snprintf(view->trouble, sizeof view->trouble,
+                 "it filters out part of what it replicates (%s), so it does not count as having any "
+                 "transaction; see `mhactl check`",
+                 replica->filter);
     } else if (replica->delay_s) {
         view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
         snprintf(view->trouble, sizeof view->trouble,
-                 "its applier stays %llu s behind on purpose: before it could take over, it would apply all "
-                 "of that",
+                 "its applier is deliberately delayed by %llu s: it would have to apply that backlog before "
+                 "taking over",
                  (unsigned long long)replica->delay_s);
     }
 }

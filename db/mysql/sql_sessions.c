@@ -174,8 +174,8 @@ enum error_code sql_end_sessions(struct adapter *adapter, struct session *sessio
             break;
         sql_pause_longer(&pause_us);
     }
-    return error_set(err, ERR_TIMEOUT, "%u sessions are not gone in time, one of them %s", sweep.left,
-                     sweep.someone[0] ? sweep.someone : "of our own account");
+    return error_set(err, ERR_TIMEOUT, "%u sessions did not end in time, one of them %s", sweep.left,
+                     sweep.someone[0] ? sweep.someone : "of the agent's own account");
 }
 
 enum error_code sql_end_record_line(struct adapter *adapter, struct session *session, uint64_t deadline_us,

@@ -96,7 +96,7 @@ enum error_code sql_begin_log_file(struct session *session, struct error *err)
     if (slash)
         *slash = '\0';
     if (space_in(folder) != SPACE_ROOM)
-        return error_set(err, ERR_BUSY, "there is no room for a new file of the binary log in %s", folder);
+        return error_set(err, ERR_BUSY, "there is no space for a new binary log file in %s", folder);
     return session_run(session, STATEMENT_LOG_FLUSH, NO_ARGUMENTS, err);
 }
 

@@ -217,7 +217,7 @@ static enum error_code set_acknowledging(struct adapter *adapter, struct adapter
                                          struct error *err)
 {
     (void)adapter, (void)call;
-    return error_set(err, ERR_INVALID, "who may acknowledge is named with the commit rule");
+    return error_set(err, ERR_INVALID, "the standbys that may acknowledge are set by the commit rule");
 }
 
 const struct adapter_kind adapter_gauss = {

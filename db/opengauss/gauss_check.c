@@ -24,11 +24,11 @@ static const struct wanted {
     {"application_name", NULL, NEED_ALWAYS, "its acknowledgements count for another node, or for none"},
     {"synchronous_commit", "on", NEED_ALWAYS, "commits do not wait until a standby has flushed them"},
     {"fsync", "on", NEED_ALWAYS, "what it has acknowledged may not be on its disk"},
-    {"enable_stream_replication", "on", NEED_ALWAYS, "commits wait for no standby"},
+    {"enable_stream_replication", "on", NEED_ALWAYS, "commits do not wait for any standby"},
     {"most_available_sync", "off", NEED_MENDED, "commits stop waiting when the standbys are gone"},
     {"sync_config_strategy", "none_node", NEED_ALWAYS, "the primary's commit rule is copied to its standbys"},
     {"replication_type", "1", NEED_ALWAYS, "it replicates in a mode that is not supported"},
-    {"hot_standby", "on", NEED_ALWAYS, "the agent cannot look at a standby"},
+    {"hot_standby", "on", NEED_ALWAYS, "the agent cannot probe a standby"},
     {"track_activities", "on", NEED_ALWAYS, "the agent cannot see that commits wait"},
     {"enable_thread_pool", "off", NEED_ALWAYS, "it is not known when a session has read a new commit rule"},
     {"recovery_max_workers", "1", NEED_ALWAYS, "it is not known when a standby has replayed everything"},
@@ -58,8 +58,7 @@ static void check_first_channel(struct pg_check *check, const char *channel)
         check, true, FINDING_SETTING, "replconninfo1",
         "replconninfo1 = 'localhost=... localport=... remotehost=... remoteport=...'   (in postgresql.conf, "
         "in that order; then restart the server)",
-        "it is '%.150s', and does not begin with localhost= and localport=: the agent cannot look at a "
-        "standby",
+        "it is '%.150s', and does not begin with localhost= and localport=: the agent cannot probe a standby",
         channel ? channel : "");
 }
 

@@ -56,7 +56,7 @@ enum error_code gauss_connect(struct pg_session *session, const char *password, 
     if (code != ERR_IO || (!strstr(err->text, "SASL") && !strstr(err->text, "authentication")))
         return code;
     return error_set(err, ERR_REFUSED,
-                     "the server asks for a method of authentication that libpq lacks; set "
+                     "the server requires an authentication method that libpq lacks; set "
                      "password_encryption_type = 1, then give the role %s a new password",
                      session->settings->user);
 }
@@ -74,7 +74,7 @@ static enum error_code one_row(struct pg_session *session, const char *statement
     if (code != ERR_OK || (PQntuples(*row) == 1 && PQnfields(*row) == columns))
         return code;
     PQclear(*row);
-    return error_set(err, ERR_REFUSED, "the server's answer is not of the known form: %.200s", statement);
+    return error_set(err, ERR_REFUSED, "unexpected result from the server: %.200s", statement);
 }
 
 static void take(const PGresult *row, int column, char out[GAUSS_WORD_BYTES])
@@ -219,7 +219,7 @@ static enum error_code read_end(struct pg_session *session, uint64_t *end, struc
     enum error_code code = pg_value(session, END, NULL, text, sizeof text, err);
 
     if (code == ERR_OK && !lsn_parse(text, end))
-        return error_set(err, ERR_REFUSED, "the server does not say where its WAL ends");
+        return error_set(err, ERR_REFUSED, "the server does not report where its WAL ends");
     return code;
 }
 

@@ -68,7 +68,7 @@ static enum error_code await_primary(struct adapter *adapter, struct adapter_cal
                           : code == ERR_OK && strcmp(started, look->started) == 0 &&
                                 (look->standby || strcmp(look->role, "Primary") != 0));
     if (code == ERR_OK && strcmp(started, look->started) != 0)
-        return error_set(err, ERR_IO, "the server has restarted meanwhile");
+        return error_set(err, ERR_IO, "the server has restarted in the meantime");
     return code == ERR_TIMEOUT ? error_set(err, code, "the server has not become the primary in time") : code;
 }
 
@@ -159,7 +159,7 @@ enum error_code gauss_open(struct adapter *adapter, struct adapter_call *call, s
                          "the newest epoch record is %" PRIu32 ", not %" PRIu64 ": promote first",
                          look.standby ? 0 : look.history.timeline, call->order->epoch);
     if (clock_now_us() >= atomic_load(&call->writable_until_us))
-        return error_set(err, ERR_REFUSED, "the lease has run out meanwhile");
+        return error_set(err, ERR_REFUSED, "the lease has expired in the meantime");
     if (!gauss_is_closed(&look))
         return ERR_OK;
     memory = gauss_recall(adapter, &look);

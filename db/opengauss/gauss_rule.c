@@ -109,7 +109,7 @@ static enum error_code see_commit_wait(struct adapter *adapter, struct error *er
         if (pg_has_answered(nudge) && (code = pg_receive(nudge, NULL, err)) == ERR_OK)
             code = error_set(err, ERR_REFUSED,
                              "the server has acknowledged a commit that no standby can have confirmed: it "
-                             "does not keep to " NAMES);
+                             "does not honour " NAMES);
     pg_session_close(nudge);
     return code == ERR_TIMEOUT ? error_set(err, code, "no commit was seen to wait for a standby") : code;
 }

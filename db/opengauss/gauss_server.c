@@ -132,7 +132,7 @@ enum error_code gauss_end_server(struct adapter *adapter, const char *command, s
 
     server_process_init(&server);
     if (!server_process_attach(&server, pg_session_postmaster(session)))
-        return error_set(err, ERR_IO, "the server's process is not to be seen");
+        return error_set(err, ERR_IO, "cannot find the server's process");
     pg_session_close(session);
     code = gauss_run(adapter, command, err);
     while (code == ERR_OK && !server_process_is_dead(&server))

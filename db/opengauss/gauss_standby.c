@@ -13,7 +13,7 @@ static enum error_code start_again(struct adapter *adapter, const char *why, str
 {
     enum error_code code = gauss_end_server(adapter, adapter->settings->kill, err);
 
-    return code != ERR_OK ? code : error_set(err, ERR_BUSY, "the server was ended: %s", why);
+    return code != ERR_OK ? code : error_set(err, ERR_BUSY, "the server was killed: %s", why);
 }
 
 /* Were it promoted while it follows, it would write WAL of its own and report that as its source's. */
@@ -22,7 +22,7 @@ static enum error_code rule_out_promotion(struct adapter *adapter, const struct 
 {
     if (!gauss_recall(adapter, look).promoting && strcmp(look->state, "Promoting") != 0)
         return ERR_OK;
-    return start_again(adapter, "a promotion that was asked for might still have come about", err);
+    return start_again(adapter, "a requested promotion might still have taken effect", err);
 }
 
 /* ---- freeze ---- */
@@ -88,9 +88,9 @@ enum error_code gauss_follow(struct adapter *adapter, struct adapter_call *call,
     if (code != ERR_OK)
         return code;
     if (inet_pton(AF_INET, host, &number) != 1)
-        return error_set(err, ERR_INVALID, "%.100s is no IPv4 address", host);
+        return error_set(err, ERR_INVALID, "%.100s is not an IPv4 address", host);
     if (!look.standby) /* not by `stop`: its last checkpoint would be WAL that the source lacks */
-        return start_again(adapter, "only a start makes it a standby", err);
+        return start_again(adapter, "it can only become a standby through a restart", err);
     if ((code = rule_out_promotion(adapter, &look, err)) != ERR_OK ||
         (code = gauss_require_settings(adapter, err)) != ERR_OK ||
         (code = gauss_find_channel(session, host, &port, err)) != ERR_OK)

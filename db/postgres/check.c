@@ -47,7 +47,7 @@ static bool check_version(struct pg_check *check)
             continue;
         snprintf(remedy, sizeof remedy, "upgrade to PostgreSQL %u.%u or later", major, least[i] % 10000);
         pg_finding(check, true, FINDING_VERSION, NULL, remedy,
-                   "it is %u.%u: commits just after its start may not wait for a standby", major,
+                   "it is %u.%u: commits just after its start might not wait for a standby", major,
                    check->version % 10000);
     }
     return true;
@@ -74,7 +74,7 @@ static enum error_code check_start(struct pg_check *check)
                "(systemctl cat shows whether the unit runs that; this finding stays until the next start)",
                "it was started as a primary, without postgresql-before-start: %s",
                in_cluster ? "such a server acknowledges writes while another node is the primary"
-                          : "no harm before the cluster's first start, but later starts must run it");
+                          : "harmless before the cluster's first start, but later starts must run it");
     return ERR_OK;
 }
 
@@ -108,8 +108,8 @@ static const char publications_of_all[] =
 
 /* The column `failover` came with version 17. */
 static const char logical_slots[] =
-    "SELECT format('the logical slot %s is on this server alone: after a change of the primary its consumer "
-    "finds no slot, and misses what it had not read', slot_name),"
+    "SELECT format('the logical slot %s exists only on this server: after a change of the primary its "
+    "consumer finds no slot, and misses what it had not read', slot_name),"
     " format('SELECT pg_create_logical_replication_slot(%L, %L);   (in the database %I of the new primary, "
     "after each change)', slot_name, plugin, database)"
     " FROM pg_replication_slots s WHERE slot_type = 'logical' AND NOT temporary"
@@ -153,11 +153,10 @@ static enum error_code check_acknowledgers(struct pg_check *check)
                  "SELECT pg_terminate_backend(%s);   (once that program has been stopped, or has another "
                  "application_name)",
                  PQgetvalue(rows, i, 0));
-        pg_finding(
-            check, true, FINDING_FALSE_STANDBY, NULL, remedy,
-            "a connection from %s is named %s, but does not use that node's slot: its acknowledgements "
-            "count, though no node need have those commits",
-            PQgetvalue(rows, i, 2), PQgetvalue(rows, i, 1));
+        pg_finding(check, true, FINDING_FALSE_STANDBY, NULL, remedy,
+                   "a connection from %s is named %s, but does not use that node's slot: its "
+                   "acknowledgements count, although those commits may be on no node",
+                   PQgetvalue(rows, i, 2), PQgetvalue(rows, i, 1));
     }
     PQclear(rows);
     return ERR_OK;
@@ -189,14 +188,13 @@ static const char replay_paused[] =
     "  WHERE name ~ '^recovery_target(_lsn|_name|_time|_xid)?$' AND setting <> '')";
 
 static const char replay_delayed[] =
-    "SELECT format('its replay stays %s behind on purpose: a failover to it takes as long as replaying all "
-    "of "
-    "that', current_setting('recovery_min_apply_delay')),"
+    "SELECT format('its replay is deliberately delayed by %s: a failover to it must first replay that "
+    "backlog', current_setting('recovery_min_apply_delay')),"
     " 'ALTER SYSTEM SET recovery_min_apply_delay = 0; SELECT pg_reload_conf();'"
     " WHERE current_setting('recovery_min_apply_delay') <> '0'";
 
 static const char not_receiving[] =
-    "SELECT 'it does not receive WAL from the primary', 'look into its log'"
+    "SELECT 'it does not receive WAL from the primary', 'see its log'"
     " WHERE NOT EXISTS (SELECT FROM pg_stat_wal_receiver WHERE coalesce(status, 'streaming') = 'streaming')";
 
 /* The age of the last commit alone says nothing where the primary was idle: there must be much to replay, or
@@ -219,7 +217,7 @@ static enum error_code check_replay(struct pg_check *check)
 
 /* ---- before a switchover ---- */
 
-#define END_OR_WAIT "format('SELECT pg_terminate_backend(%s);   or wait for its end', pid)"
+#define END_OR_WAIT "format('SELECT pg_terminate_backend(%s);   or wait for it to finish', pid)"
 
 /* The old primary is shut down; the new one ends all sessions, and a base backup does not survive a
  * promotion. */

@@ -31,11 +31,10 @@ static void tell_refused(struct pg_check *check)
         snprintf(remedy, sizeof remedy,
                  "in pg_hba.conf: local " PG_DATABASE " \"%.63s\" scram-sha-256" IN_HBA, settings->user);
     else
-        snprintf(
-            remedy, sizeof remedy,
-            "ALTER ROLE \"%.63s\" LOGIN PASSWORD '...' VALID UNTIL 'infinity';   (on the primary, with the "
-            "password in %.200s; accounts-postgresql.sql makes the role if it is missing)",
-            settings->user, settings->password_file[0] ? settings->password_file : "password_file");
+        snprintf(remedy, sizeof remedy,
+                 "ALTER ROLE \"%.63s\" LOGIN PASSWORD '...' VALID UNTIL 'infinity';   (on the primary, with "
+                 "the password in %.200s; accounts-postgresql.sql creates the role if it is missing)",
+                 settings->user, settings->password_file[0] ? settings->password_file : "password_file");
     pg_finding(check, true, FINDING_ACCOUNT_REFUSED, NULL, remedy, "%s", check->err->text);
 }
 
@@ -107,10 +106,10 @@ static void tell_replication_login(struct pg_check *check, const char *host, uns
     } else {
         snprintf(remedy, sizeof remedy,
                  "ALTER SYSTEM SET listen_addresses = '*';   (on %.100s, and a restart of that server; if it "
-                 "listens there already, look at host and port in its agent.conf, and at firewalls)",
+                 "listens there already, check host and port in its agent.conf, and at firewalls)",
                  host);
     }
-    pg_finding(check, true, what, NULL, remedy, "no login at %.60s:%u: %s", host, port, err->text);
+    pg_finding(check, true, what, NULL, remedy, "cannot log in at %.60s:%u: %s", host, port, err->text);
 }
 
 bool pg_check_replication_login(struct pg_check *check, const char *host, unsigned port)
@@ -145,10 +144,9 @@ bool pg_check_replication_login(struct pg_check *check, const char *host, unsign
 
 /* $1: something that the agent cannot do without, or nothing of the kind. */
 static const char schema_missing[] =
-    "SELECT 'the schema mha4rdb in the database postgres lacks ' || string_agg(name, ', '),"
-    " '\\! sed -n ''/^CREATE SCHEMA/,$p'' /usr/share/mha4rdb/samples/accounts-postgresql.sql | psql postgres "
-    "  "
-    "(on the primary; it passes over what exists already, with an error for each)'"
+    "SELECT 'the schema mha4rdb in the database postgres lacks ' || string_agg(name, ', '), '\\! sed -n "
+    "''/^CREATE SCHEMA/,$p'' /usr/share/mha4rdb/samples/accounts-postgresql.sql | psql postgres   (on the "
+    "primary; it skips what already exists, with an error for each)'"
     " FROM (SELECT name || '()' FROM " OWN_FUNCTIONS " name"
     "   WHERE NOT EXISTS (SELECT FROM pg_proc WHERE proname = name AND pronamespace = " IN_SCHEMA ")"
     "  UNION ALL SELECT 'the table epoch'"
@@ -217,7 +215,7 @@ static const char role_missing[] =
     " WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = $1::text)";
 
 static const char rewind_rights[] =
-    "SELECT format('the role %I lacks %s: pg_rewind cannot run, and an old primary needs a whole copy', "
+    "SELECT format('the role %I lacks %s: pg_rewind cannot run, and an old primary needs a full copy', "
     "rolname,"
     "   what), format('GRANT %s TO %I;" PG_ON_PRIMARY "', what, rolname)"
     " FROM pg_roles r, LATERAL (SELECT 'pg_checkpoint' WHERE NOT pg_has_role(r.oid, 'pg_checkpoint', 'USAGE')"
@@ -227,9 +225,8 @@ static const char rewind_rights[] =
     "   WHERE NOT has_function_privilege(r.oid, name, 'EXECUTE')) missing(what) WHERE rolname = $1::text";
 
 static const char passwords_expire[] =
-    "SELECT format('the password of %I expires on %s: sessions that exist go on, so it shows only at the "
-    "next "
-    "failover', rolname, rolvaliduntil::date),"
+    "SELECT format('the password of %I expires on %s: existing sessions continue, so it shows only at the "
+    "next failover', rolname, rolvaliduntil::date),"
     " format('ALTER ROLE %I VALID UNTIL ''infinity'';" PG_ON_PRIMARY "', rolname)"
     " FROM pg_roles WHERE rolname IN (session_user, $1::text) AND rolvaliduntil < 'infinity' ORDER BY 1";
 

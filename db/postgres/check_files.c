@@ -25,10 +25,12 @@ static void report(struct pg_check *check, const PGresult *rows, int row)
 
     snprintf(remedy, sizeof remedy, "correct %s%.10s%s%.400s   (then: SELECT pg_reload_conf();)",
              line[0] ? "line " : "", line, line[0] ? " of " : "", file);
-    pg_finding(check, true, FINDING_CONFIGURATION_ERROR, NULL, remedy, "%s: %s",
-               stops_reload ? "the server takes no reload, which the agent needs, and would not start again"
-                            : "the server would not start again",
-               PQgetvalue(rows, row, ERROR));
+    pg_finding(
+        check, true, FINDING_CONFIGURATION_ERROR, NULL, remedy, "%s: %s",
+        stops_reload
+            ? "the server cannot reload its configuration, which the agent needs, and would not start again"
+            : "the server would not start again",
+        PQgetvalue(rows, row, ERROR));
 }
 
 enum error_code pg_check_files(struct pg_check *check)

@@ -29,38 +29,40 @@ static const struct wanted {
     {"fsync", "on", BARS_TARGET, "what it acknowledges is not on its disk", 0, 0},
     {"full_page_writes", "on", FATAL, "a power cut can leave pages torn, and pg_rewind refuses to run", 0, 0},
     {"restart_after_crash", "off", BARS_TARGET,
-     "after a backend's crash it opens again by itself, whichever node is the primary by then", 0, 0},
-    {"hot_standby", "on", FATAL, "as a standby it would not let the agent in", 0, 0},
+     "after a backend crash it accepts writes again by itself, even if another node is the primary by then",
+     0, 0},
+    {"hot_standby", "on", FATAL, "as a standby it would refuse the agent's connections", 0, 0},
     {"restore_command", "", BARS_TARGET,
-     "a standby that is told to stop receiving would go on fetching WAL from the archive, and might follow "
+     "a standby that should stop receiving would keep fetching WAL from the archive, and might follow "
      "another timeline from there",
      0, 0},
     {"recovery_target_timeline", "latest", UNTIL_NEXT_START, "as a standby it would not follow a new primary",
      0, 0},
     {"promote_trigger_file", "", FATAL,
-     "whoever creates that file promotes the server behind the agent's back", 0, 0},
-    {"allow_alter_system", "on", BARS_TARGET, "the agent can neither open it nor make it follow", 0, 0},
+     "creating that file promotes the server without the agent's knowledge", 0, 0},
+    {"allow_alter_system", "on", BARS_TARGET, "the agent can neither make it writable nor make it follow", 0,
+     0},
     {"wal_receiver_status_interval", "1s", FATAL, "as a standby it would not acknowledge commits", 1,
      LONG_MAX},
     {"wal_log_hints", "on", WARNS,
-     "without it or data checksums pg_rewind cannot run, and an old primary needs a whole copy", 0, 0},
+     "without it or data checksums pg_rewind cannot run, and an old primary needs a full copy", 0, 0},
     {"max_wal_senders", "10", WARNS, "each standby takes one, and a copy takes two more", 8, LONG_MAX},
     {"max_replication_slots", "10", WARNS, "each standby takes one, and a copy takes another", 8, LONG_MAX},
     {"wal_keep_size", "1GB", WARNS,
-     "a standby that was away during a failover, and an old primary, may need a whole copy", 1, LONG_MAX},
+     "a standby that was away during a failover, and an old primary, may need a full copy", 1, LONG_MAX},
     {"max_slot_wal_keep_size", "4GB", WARNS, "the slot of a standby that stays away fills the primary's disk",
      0, LONG_MAX},
     {"wal_retrieve_retry_interval", "100ms", WARNS,
      "a standby may wait that long before it connects to a new primary, and commits wait with it", 1, 1000},
     {"idle_replication_slot_timeout", "0", WARNS,
-     "a standby that was away for that long loses its slot, and may then need a whole copy", 0, 0},
+     "a standby that was away for that long loses its slot, and may then need a full copy", 0, 0},
     {"reserved_connections", "10", WARNS,
      "while clients hold all connections, the agent cannot open one, for instance to run this check", 1,
      LONG_MAX},
     {"recovery_end_command", "", WARNS,
      "every promotion waits for that command, and crashes if the command is not found", 0, 0},
     {"data_sync_retry", "off", WARNS,
-     "after a failed fsync it goes on, though the kernel may have dropped the data", 0, 0},
+     "after a failed fsync it carries on, although the kernel may have dropped the data", 0, 0},
     {"ignore_invalid_pages", "off", WARNS,
      "as a standby it would skip WAL that it cannot apply, and lack those rows", 0, 0},
     {"ignore_checksum_failure", "off", WARNS,
@@ -214,19 +216,18 @@ static void check_guard_role(struct pg_check *check, const PGresult *rows)
         return;
     word_remedy(rows, row, user, remedy);
     pg_finding(check, true, FINDING_SETTING, PQgetvalue(rows, row, NAME), remedy,
-               "it is '%.63s', and the agent's role is %.63s: the agent's own commits would wait on a closed "
-               "server, which could never be opened",
+               "it is '%.63s', and the agent's role is %.63s: the agent's own commits would wait on a fenced "
+               "server, which could never be made writable",
                PQgetvalue(rows, row, VALUE), user);
 }
 
 /* ALTER SYSTEM takes a list as one literal for each element. */
 static const char guard_missing[] =
     "SELECT 'mha4rdb_guard is not loaded: a client that cancels a commit while it waits for a standby, or "
-    "lowers synchronous_commit, is told \"committed\" for what a failover can lose',"
+    "lowers synchronous_commit, sees commits succeed that a failover can lose',"
     " format('ALTER SYSTEM SET shared_preload_libraries = %s''mha4rdb_guard'';   (only once the package "
     "mha4rdb-postgresql-%s-guard is installed; then a restart of the server: standbys first, the primary "
-    "after "
-    "mhactl switchover)',"
+    "after mhactl switchover)',"
     "  (SELECT string_agg(quote_literal(btrim(library, ' \"')) || ', ', '')"
     "   FROM string_to_table(current_setting('shared_preload_libraries'), ',') library),"
     "  current_setting('server_version_num')::int / 10000)";

@@ -29,7 +29,7 @@ void pg_lines_renew(struct pg_session lines[LINE_COUNT])
 
 enum error_code pg_check_stop(struct adapter_call *call, struct error *err)
 {
-    return atomic_load(&call->stop) == STOP_NONE ? ERR_OK : error_set(err, ERR_BUSY, "given up");
+    return atomic_load(&call->stop) == STOP_NONE ? ERR_OK : error_set(err, ERR_BUSY, "cancelled");
 }
 
 enum error_code pg_lines_begin(struct pg_session lines[LINE_COUNT], struct adapter_call *call,

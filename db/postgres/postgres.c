@@ -135,7 +135,7 @@ static void view_standby(const struct pg_known *known, const struct pg_look *loo
     } else if (look->paused) {
         view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED;
         snprintf(view->trouble, sizeof view->trouble,
-                 "its replay is paused; SELECT pg_wal_replay_resume() ends that");
+                 "its replay is paused; run: SELECT pg_wal_replay_resume()");
     } else if (view->has_source && !look->has_receiver &&
                strcmp(look->startup_waits, "RecoveryApplyDelay") == 0) {
         /* A receiver is started only once all is replayed. The delay is deliberate, and stays. */
@@ -205,8 +205,8 @@ static enum error_code write_probe(struct adapter *adapter, struct db_view *view
 static enum error_code stop_paused(struct adapter *adapter, struct error *err)
 {
     if (pg_refuse_recovery_target(&adapter->known[LINE_PROBE], err) == ERR_OK)
-        error_set(err, ERR_TIMEOUT, "it has paused in the replay of its own WAL; its log says why");
-    log_warning("the standby is stopped, to start again: %s", err->text);
+        error_set(err, ERR_TIMEOUT, "it has paused while replaying its own WAL; its log says why");
+    log_warning("stopping the standby to restart it: %s", err->text);
     pg_run(&adapter->lines[LINE_PROBE], PG_STOP_STANDBY, NULL, &(struct error){0});
     return ERR_TIMEOUT;
 }
@@ -345,7 +345,7 @@ static enum error_code set_acknowledging(struct adapter *adapter, struct adapter
                                          struct error *err)
 {
     (void)adapter, (void)call;
-    return error_set(err, ERR_INVALID, "who may acknowledge is named with the commit rule");
+    return error_set(err, ERR_INVALID, "the standbys that may acknowledge are set by the commit rule");
 }
 
 static enum error_code operate(struct adapter *adapter, struct adapter_call *call, struct error *err)

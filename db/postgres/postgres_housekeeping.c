@@ -65,7 +65,7 @@ static void restore_record(struct adapter *adapter, const struct pg_look *look)
         return;
     if (pg_record_insert(&adapter->lines[LINE_OPS], look->epoch, look->timeline_base, adapter->settings->node,
                          &err) == ERR_OK)
-        log_notice("mha4rdb.epoch lacked the row of epoch %" PRIu64 ": it has been added", look->epoch);
+        log_notice("mha4rdb.epoch was missing the row of epoch %" PRIu64 ": it has been added", look->epoch);
     pthread_mutex_unlock(&adapter->operating);
 }
 

@@ -159,7 +159,7 @@ enum error_code pg_open(struct adapter *adapter, struct adapter_call *call, stru
                          "the newest epoch record is %" PRIu64 ", not %" PRIu64 ": promote first",
                          look.standby ? 0 : look.epoch, call->order->epoch);
     if (clock_now_us() >= atomic_load(&call->writable_until_us))
-        return error_set(err, ERR_REFUSED, "the lease has run out meanwhile");
+        return error_set(err, ERR_REFUSED, "the lease has expired in the meantime");
     if (!pg_is_closed(&look))
         return ERR_OK;
     memory = *pg_memory_enter(adapter, LINE_OPS);

@@ -69,8 +69,8 @@ static enum error_code see_commit_wait(struct adapter *adapter, struct error *er
     }
     /* It stays connected, with its commit waiting: no other connection may be free next time. */
     return code == ERR_TIMEOUT ? error_set(err, code,
-                                           "commits do not wait yet: the checkpointer, which sees to that, "
-                                           "is busy with a checkpoint")
+                                           "commits do not wait for standbys yet: the checkpointer, which "
+                                           "enables that, is busy with a checkpoint")
                                : code;
 }
 

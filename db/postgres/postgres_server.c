@@ -200,7 +200,7 @@ enum error_code pg_stop(struct pg_session *session, pid_t *ending, struct error 
 
     server_process_init(&postmaster);
     if (!server_process_attach(&postmaster, pg_session_postmaster(session)))
-        return error_set(err, ERR_IO, "the server's process is not to be seen");
+        return error_set(err, ERR_IO, "cannot find the server's process");
     if (server_process_parent(backend) != postmaster.pid) /* that number is of another PID namespace */
         backend = 0;
     /* Sleeps, so that this session gets the notice of the shutdown. */
@@ -226,7 +226,7 @@ enum error_code pg_stop_fast(struct pg_session *session, uint64_t wait_us, struc
 
     server_process_init(&postmaster);
     if (!server_process_attach(&postmaster, pg_session_postmaster(session)))
-        return error_set(err, ERR_IO, "the server's process is not to be seen");
+        return error_set(err, ERR_IO, "cannot find the server's process");
     code = pg_run(session, "SELECT pg_sleep(60) FROM mha4rdb.stop_server('fast')", NULL, err);
     if (code == ERR_IO) /* the shutdown ends this session, too */
         code = ERR_OK;

@@ -90,7 +90,7 @@ enum error_code pg_drain(struct adapter *adapter, struct adapter_call *call, str
     enum error_code code = pg_begin(adapter, call, &look, err);
 
     if (code == ERR_OK && !look.drained && look.delay_ms > 0) {
-        log_notice("recovery_min_apply_delay is set to 0: what was received is needed now");
+        log_notice("setting recovery_min_apply_delay to 0: the received WAL is needed now");
         code = pg_set(session, "recovery_min_apply_delay", "0", err);
     }
     while (code == ERR_OK && !look.drained && (code = resume_replay(adapter, &look, err)) == ERR_OK) {
@@ -266,7 +266,8 @@ enum error_code pg_follow(struct adapter *adapter, struct adapter_call *call, st
         code = pg_stop(session, &call->ending, err);
         return code != ERR_OK
                    ? code
-                   : error_set(err, ERR_BUSY, "the server was stopped: only a start makes it a standby");
+                   : error_set(err, ERR_BUSY,
+                               "the server was stopped: it can only become a standby through a restart");
     }
     code = pg_number(session, ASK_SENDER_TIMEOUT, NULL, &sender_timeout_ms, err);
     if (code != ERR_OK)
@@ -389,8 +390,8 @@ enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_look *
     pg_session_close(source);
     if (!is_stuck_on_a_history(adapter, look, code == ERR_OK))
         return code;
-    log_warning("the standby does not change over to timeline %" PRIu32
-                ": it is stopped, to start on that one",
+    log_warning("the standby does not switch to timeline %" PRIu32
+                ": stopping it to restart it on that timeline",
                 look->history.timeline);
     adapter->stuck_in_a_row = 0;
     return pg_run(session, PG_STOP_STANDBY, NULL, err);

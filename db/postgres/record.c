@@ -241,7 +241,7 @@ enum error_code pg_record_write(struct pg_session *session, const struct pg_know
     code = pg_record_insert(session, epoch, record.base, node, &why);
     if (code == ERR_REFUSED && (pg_met_lock(session, code) || strcmp(session->state, STATE_NO_TABLE) == 0 ||
                                 (look->epoch && strcmp(session->state, STATE_NO_RIGHT) == 0))) {
-        log_warning("the row of epoch %" PRIu64 " is added to mha4rdb.epoch later: %s", epoch, why.text);
+        log_warning("the row of epoch %" PRIu64 " will be added to mha4rdb.epoch later: %s", epoch, why.text);
         code = pg_run(session, PG_EMPTY_WRITE, NULL, &why);
     }
     if (code != ERR_OK)

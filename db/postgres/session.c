@@ -94,7 +94,7 @@ static enum error_code wait_for(struct pg_session *session, int fd, short events
         struct timespec left = {0};
 
         if (session->deadline_us && now_us >= session->deadline_us)
-            return error_set(err, ERR_TIMEOUT, "the server did not get there in time");
+            return error_set(err, ERR_TIMEOUT, "timed out waiting for the server");
         if (until_us && now_us >= until_us)
             return ERR_OK;
         if (session->deadline_us && (!end_us || session->deadline_us < end_us))
@@ -105,7 +105,7 @@ static enum error_code wait_for(struct pg_session *session, int fd, short events
         if (ppoll(fds, 2, end_us ? &left : NULL, NULL) < 0 && errno != EINTR)
             return error_set(err, ERR_IO, "cannot wait for the server: %s", strerror(errno));
         if (fds[0].revents)
-            return error_set(err, ERR_IO, "given up");
+            return error_set(err, ERR_IO, "cancelled");
         if (fds[1].revents)
             return ERR_OK;
     }
@@ -179,7 +179,7 @@ static enum error_code open_connection(struct pg_session *session, const char *c
     memset(session->state, 0, sizeof session->state);
     session->not_ready = session->told_to_quit = false;
     if (atomic_load(&session->refused))
-        return error_set(err, ERR_IO, "given up");
+        return error_set(err, ERR_IO, "cancelled");
     session->connection = PQconnectStartParams(keys, values, 0);
     if (!session->connection)
         return error_set(err, ERR_NO_MEMORY, "no memory for a connection");

@@ -12,7 +12,7 @@ from bed import host, loads
 from bed.cluster import Cluster, sleep_ms
 from bed.loads import LOADS
 
-ANSWER = re.compile(r"(?:write|question) was answered after (\d+) us, with a standstill of (\d+) us$", re.M)
+ANSWER = re.compile(r"(?:write|query) completed after (\d+) us, including a stall of (\d+) us$", re.M)
 
 
 def one_load(busy, name):

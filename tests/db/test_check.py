@@ -391,9 +391,9 @@ def test_a_delayed_applier_is_fatal(pair, kind):
             for statement in ("STOP SLAVE", "CHANGE MASTER TO MASTER_DELAY = 60", "START SLAVE"):
                 c.execute(statement)
     found = [f for f in second.ask("check")["findings"] if f["subject"] == "replication"]
-    assert len(found) == 1 and found[0]["fatal"] and "60 s behind" in found[0]["problem"]
+    assert len(found) == 1 and found[0]["fatal"] and "delayed by 60 s" in found[0]["problem"]
     assert "the agent ends the delay" in found[0]["remedy"], "a statement would throw away what only this node has once the primary is gone"
-    assert "60 s behind on purpose" in second.wait(lambda o: o["applier_delay_s"] == 60 and o["trouble"])["trouble"]
+    assert "deliberately delayed by 60 s" in second.wait(lambda o: o["applier_delay_s"] == 60 and o["trouble"])["trouble"]
 
 
 def test_a_password_file_that_is_gone(server, worker):

@@ -334,7 +334,7 @@ def test_a_hung_server_at_the_end_of_the_lease(server, worker):
     server.process.send_signal(signal.SIGSTOP)
     killed_before(server, worker, end)
     seen = worker.wait(lambda o: o["state"] == "DB_DOWN")
-    assert seen["fenced"] and seen["trouble"] == "killed: the lease ends"
+    assert seen["fenced"] and seen["trouble"] == "killed: the lease is expiring"
 
 
 def test_a_long_statement_at_the_end_of_the_lease(server, worker):

@@ -40,7 +40,7 @@ def test_the_end_of_the_worker_does_not_close_it(foreign, make_worker, how):
     load = Load(foreign)
     worker.hang_up() if how == "hang up" else worker.send("stop")
     assert worker.exited() == 0
-    assert foreign.value("@@read_only") == 0 and "never opened by this cluster" in worker.tail()
+    assert foreign.value("@@read_only") == 0 and "this cluster never made the database writable" in worker.tail()
     load.stop()
     assert load.error is None
 
@@ -48,7 +48,7 @@ def test_the_end_of_the_worker_does_not_close_it(foreign, make_worker, how):
 def test_the_agent_can_have_it_closed_but_not_ended(foreign, make_worker):
     worker = make_worker(foreign)
     worker.up()
-    with pytest.raises(Refused, match="never this cluster's"):
+    with pytest.raises(Refused, match="never belonged to this cluster"):
         worker.ask("fence", reason="the cluster has a primary elsewhere")
     assert foreign.value("@@read_only") == 0
     seen = worker.ask("close", timeout_us=2000000)["observation"]
@@ -65,7 +65,7 @@ def test_who_fills_a_closed_one_is_not_thrown_out(foreign, make_worker):
         for i in range(40):
             c.execute("INSERT INTO shop.filled VALUES (%s)", (i,))
             worker.fresh()
-    assert "somebody has written" not in worker.tail()
+    assert "but was written to" not in worker.tail()
 
 
 def test_taken_over_without_an_outage(foreign, make_worker):
@@ -129,8 +129,8 @@ def test_one_that_never_let_the_agent_in_outlives_it(foreign, make_worker, how):
         seen = worker.wait(lambda o: o["state"] == "DB_REFUSED")
         assert seen["left_alone"] and not seen["fenced"]
         worker.lease(3, 0.3)
-        with pytest.raises(Refused, match="never this cluster's"):
-            worker.ask("fence", reason="the agent stops")
+        with pytest.raises(Refused, match="never belonged to this cluster"):
+            worker.ask("fence", reason="the agent is stopping")
         end(worker, how)
     assert foreign.alive() and foreign.value("@@read_only") == 0
     load.stop()

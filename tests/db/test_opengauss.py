@@ -109,7 +109,7 @@ def test_a_server_starts_closed_is_opened_and_ends_with_its_lease(node, servers)
 def test_a_server_whose_commits_do_not_wait_is_never_opened(node, servers):
     servers[0].configure(standin_commits_wait="off")
     worker = node(1)
-    with pytest.raises(Refused, match="does not keep to synchronous_standby_names"):
+    with pytest.raises(Refused, match="does not honour synchronous_standby_names"):
         promote(worker, 3)
     with pytest.raises(Refused):
         worker.ask("open", epoch=3)

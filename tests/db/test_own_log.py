@@ -76,7 +76,7 @@ def test_data_counts_as_ever(reader):
         c.execute("INSERT INTO shop.orders (v) VALUES (4711)")
         c.execute("FLUSH TABLES")
     seen = second.wait(lambda o: o["executed"] != before)
-    assert "somebody has written to it" in second.wait(lambda o: o["trouble"])["trouble"]
+    assert "but was written to" in second.wait(lambda o: o["trouble"])["trouble"]
     Writer(first.server, 1).join(10)
     seen = second.wait(lambda o: not o["applying"])
     assert seen["applier_failed"] and not seen["applier_may_go_on"]

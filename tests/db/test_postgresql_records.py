@@ -147,7 +147,7 @@ def test_a_server_with_another_clusters_rows_is_left_alone_and_then_taken_over(m
     server = restored(make_server, "db1@staging")
     first = watch(server)
     assert first.up()["foreign"]
-    with pytest.raises(Refused, match="never this cluster's"):
+    with pytest.raises(Refused, match="never belonged to this cluster"):
         first.ask("fence")
     server.query("INSERT INTO orders VALUES (1)", "app")
     assert first.open(3)["open"] and is_ours(first, 3)

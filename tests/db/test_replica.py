@@ -58,7 +58,7 @@ def test_a_filter_is_seen(make_server, make_worker, kind, how):
         second.server.query("CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = (shop.other)" if kind == "mysql"
                             else "SET GLOBAL replicate_ignore_table = 'shop.other'")
         second.server.query(f"START {second.server.WORDS[1]}")
-    seen = second.wait(lambda o: o["filtered"] and "drops a part" in o["trouble"])
+    seen = second.wait(lambda o: o["filtered"] and "filters out part" in o["trouble"])
     assert "shop.other" in seen["trouble"]
 
 
@@ -139,7 +139,7 @@ def test_replication_by_tls(make_server, make_worker):
     # it says "access denied", and the password is right
     where = {"source_host": first.server.host, "source_port": first.server.port}
     findings = [f for f in plain.ask("check", **where)["findings"] if f["subject"] in ("replication_user", "replication_tls")]
-    assert findings and all("by TLS alone" in f["problem"] and "replication_tls = true" in f["remedy"] for f in findings), findings
+    assert findings and all("requires TLS" in f["problem"] and "replication_tls = true" in f["remedy"] for f in findings), findings
 
 
 @pytest.mark.kinds("mariadb")  # MySQL's own replica insists
@@ -151,7 +151,7 @@ def test_a_source_without_tls_is_not_replicated_from(make_server, make_worker):
     create_orders(first.server)
     second.up()
     where = {"host": first.server.host, "port": first.server.port}
-    with pytest.raises(Refused, match="offers no TLS, which replication_tls demands"):
+    with pytest.raises(Refused, match="offers no TLS, which replication_tls requires"):
         second.ask("follow", epoch=3, **where)
     assert not second.fresh()["receiving"] and not second.server.query("SHOW SLAVE STATUS")
     findings = second.ask("check", source_host=where["host"], source_port=where["port"])["findings"]
@@ -581,7 +581,7 @@ def test_who_stands_by_gets_back_what_it_wrote_itself(pair):
     first.catch_up(second.server)
     assert values(first.server) == values(second.server) == {1, 2, 3, 4}
     first.fresh()
-    assert "somebody has written" not in first.tail(), "what comes back by replication was written by nobody here"
+    assert "but was written to" not in first.tail(), "what comes back by replication was written by nobody here"
     # it is itself again where its acknowledgements count, and as a primary
     assert first.server.value("@@global.server_id") != 1
     first.follow(second.server, 5)

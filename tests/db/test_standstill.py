@@ -40,7 +40,7 @@ def test_a_disk_that_completes_nothing(on_disk):
     begin = time.monotonic()
     disk.freeze()
     assert STANDSTILL_S <= hung_after(worker, begin) < TIMEOUT_S / 2 + stalls.since(begin)
-    assert "its disk does nothing" in worker.observation["trouble"]
+    assert "its disk is stalled" in worker.observation["trouble"]
     disk.thaw()
     worker.wait(lambda o: o["state"] == "DB_UP", 5)
 

@@ -138,14 +138,14 @@ def test_what_is_left_alone(make_server, tmp_path):
     last = units(server, log)[0][-2]
     damaged = bytearray(whole)
     struct.pack_into("<I", damaged, last + 9, 1 << 20)  # a length
-    assert f"{last} is no event" in left_alone(damaged, 1)
+    assert f"{last} is not an event" in left_alone(damaged, 1)
     # what stands behind a part of a transaction may have been acknowledged
     for part in (1, 9, 18, 25, 50, 70):
         left_alone(whole + whole[last:last + part] + whole[last:], 1)
     # the server runs
     shutil.copy(f"{server.data}/bin.index", index)
     result = subprocess.run([TRIM, index], capture_output=True, text=True, check=False)
-    assert result.returncode == 1 and "stays as it is" in result.stderr and open(log, "rb").read() == whole
+    assert result.returncode == 1 and "is left unchanged" in result.stderr and open(log, "rb").read() == whole
 
 
 def test_an_encrypted_log(make_server, tmp_path):

@@ -578,7 +578,7 @@ def test_who_writes_on_a_closed_server_is_ended_and_named(server, worker):
     idle, reader = server.connect(), server.app()  # root came after the fence; an ordinary client, too
     writer = Writer(server, 7, "root", "")
     writer.join(10)
-    seen = worker.wait(lambda o: "closed" in o["trouble"])
+    seen = worker.wait(lambda o: "is read-only, but" in o["trouble"])
     assert seen["trouble_kind"] == "DB_TROUBLE_OTHER" and seen["read_only"] and seen["state"] == "DB_UP"
     begin = time.monotonic()
     with pytest.raises(pymysql.Error):
@@ -601,4 +601,4 @@ def test_a_replica_that_applies_is_no_intruder(pair):
     load = Load(first.server)
     stays(second, 1.5, lambda o: o["trouble_kind"] == "DB_TROUBLE_NONE")
     load.stop()
-    assert "somebody" not in second.tail()
+    assert "but was written to" not in second.tail() and "without LOCAL" not in second.tail()

@@ -57,7 +57,8 @@ static void test_who_may_write(void)
         {"closed, and told to stop", WRITABLE_NO, 5, 0, STOPS, UP, false, false, true, RIGHT_WAITS, NULL},
         {"open under its lease", WRITABLE_YES, 5, 5, LIVES, UP, false, false, false, RIGHT_WAITS, NULL},
         {"its agent died", WRITABLE_YES, 5, 5, GONE, UP, false, false, false, RIGHT_WAITS, NULL},
-        {"told to stop", WRITABLE_YES, 5, 5, STOPS, UP, false, false, false, RIGHT_FENCES, "the agent stops"},
+        {"told to stop", WRITABLE_YES, 5, 5, STOPS, UP, false, false, false, RIGHT_FENCES,
+         "the agent is stopping"},
         {"told to stop in a pause", WRITABLE_YES, 5, 5, STOPS, UP, true, false, false, RIGHT_WAITS, NULL},
         {"a lease of another epoch", WRITABLE_YES, 6, 0, LIVES, UP, false, false, true, RIGHT_FENCES,
          "it is writable without a lease"},
@@ -71,7 +72,7 @@ static void test_who_may_write(void)
         {"it hangs from the start", WRITABLE_UNKNOWN, 0, 0, LIVES, HUNG, false, false, true, RIGHT_WAITS,
          NULL},
         {"it hangs, and nobody decides", WRITABLE_UNKNOWN, 0, 0, GONE, HUNG, false, false, true, RIGHT_FENCES,
-         "the agent is gone and the lease is over"},
+         "the agent is gone and the lease has expired"},
         {"it hangs, and the lease lasts", WRITABLE_UNKNOWN, 5, 0, GONE, HUNG, false, false, true, RIGHT_WAITS,
          NULL},
         {"not looked at yet", WRITABLE_UNKNOWN, 0, 0, STOPS, MHA__DB_STATE__DB_UNKNOWN, false, false, true,
@@ -122,7 +123,7 @@ static void test_when_the_fence_begins(void)
     what.listened_us = step.at_us;
     step = right_next(&right, &what, step.at_us);
     CU_ASSERT_EQUAL(step.action, RIGHT_FENCES);
-    CU_ASSERT_STRING_EQUAL(step.reason, "the lease ends");
+    CU_ASSERT_STRING_EQUAL(step.reason, "the lease is expiring");
     CU_ASSERT_EQUAL(step.at_us, NOW + 900 * MS - cost_us / 2);
 }
 

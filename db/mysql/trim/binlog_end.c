@@ -85,7 +85,7 @@ static enum error_code look(struct log *log, uint64_t at, size_t size, const uin
                 continue;
             if (got <= 0)
                 return error_set(err, ERR_IO, "it cannot be read at %" PRIu64 ": %s", at,
-                                 got ? strerror(errno) : "it has become shorter; does the server run?");
+                                 got ? strerror(errno) : "it has become shorter; is the server running?");
             log->have += (size_t)got;
         }
     }
@@ -95,7 +95,7 @@ static enum error_code look(struct log *log, uint64_t at, size_t size, const uin
 
 static enum error_code no_event(uint64_t at, struct error *err)
 {
-    return error_set(err, ERR_CORRUPT, "what it holds at %" PRIu64 " is no event", at);
+    return error_set(err, ERR_CORRUPT, "the data at %" PRIu64 " is not an event", at);
 }
 
 /* Whether there is nothing but zeros from `at` to the file's end: what a power cut can leave of bytes that
@@ -269,9 +269,9 @@ static enum error_code walk(struct log *log, uint64_t *end, uint64_t *last, stru
         if (code != ERR_OK)
             return code;
         if (!whole && log->encrypted)
-            return error_set(err, ERR_REFUSED,
-                             "its last event is torn, and it is encrypted: where that event's "
-                             "transaction begins is not to be seen");
+            return error_set(
+                err, ERR_REFUSED,
+                "its last event is torn and encrypted: cannot find where that event's transaction begins");
         if (!whole) {
             *end = open && !is_outside(event.type) ? *last : at;
             return ERR_OK;
@@ -305,7 +305,7 @@ static enum error_code find_end(struct log *log, uint64_t *end, struct error *er
     code = find_gtid(log, last + 1, &goes_on, err);
     if (code == ERR_OK && goes_on)
         return error_set(err, ERR_CORRUPT,
-                         "a part of a transaction stands at %" PRIu64 ", and whole ones follow", *end);
+                         "there is an incomplete transaction at %" PRIu64 ", and complete ones follow", *end);
     return code;
 }
 
@@ -316,7 +316,7 @@ enum error_code binlog_end_find(int fd, uint64_t *end, struct error *err)
     enum error_code code;
 
     if (fstat(fd, &status) != 0)
-        return error_set(err, ERR_IO, "it cannot be looked at: %s", strerror(errno));
+        return error_set(err, ERR_IO, "it cannot be examined: %s", strerror(errno));
     log = malloc(sizeof *log);
     if (!log)
         return error_set(err, ERR_NO_MEMORY, "no memory to read it");

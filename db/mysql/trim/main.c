@@ -46,13 +46,13 @@ static enum error_code trim(int fd, const char *path, struct error *err)
 
     /* To be had only while nobody else has the file open. */
     if (fcntl(fd, F_SETLEASE, F_WRLCK) != 0)
-        return error_set(err, ERR_REFUSED, "whether a server runs and uses it is not to be ruled out: %s",
+        return error_set(err, ERR_REFUSED, "cannot rule out that a running server is using it: %s",
                          strerror(errno));
     code = binlog_end_find(fd, &end, err);
     if (code != ERR_OK || end == (uint64_t)size)
         return code;
     if (ftruncate(fd, (off_t)end) != 0 || fsync(fd) != 0)
-        return error_set(err, ERR_IO, "it cannot be cut: %s", strerror(errno));
+        return error_set(err, ERR_IO, "it cannot be truncated: %s", strerror(errno));
     log_notice("%s: cut off its last %" PRIu64 " bytes, from %" PRIu64
                ": a transaction that the server was writing when it was killed",
                path, (uint64_t)size - end, end);
@@ -77,14 +77,12 @@ int main(int argc, char **argv)
         code = fd < 0 ? error_set(&err, ERR_IO, "it cannot be opened: %s", strerror(errno))
                       : trim(fd, path, &err);
         if (code != ERR_OK)
-            error_prefix(&err, "%s stays as it is", path);
+            error_prefix(&err, "%s is left unchanged", path);
         if (fd >= 0)
             close(fd);
     }
     if (code == ERR_OK)
         return 0;
-    log_error(
-        "%s. A replica that stops there, or does not get on, is made whole by mhactl rebuild --node NODE",
-        err.text);
+    log_error("%s. If a replica stops or gets stuck there, run: mhactl rebuild --node NODE", err.text);
     return 1;
 }

@@ -59,7 +59,7 @@ def test_rule_that_the_checkpointer_has_not_read(cluster):
     os.kill(checkpointer, signal.SIGSTOP)
     wait_for("it stands still", lambda: stands_still(checkpointer), 5)
     replica.power_on()
-    wait_for("the rule is tried", lambda: "commits do not wait yet" in primary.host.log("agent"), 40)
+    wait_for("the rule is tried", lambda: "commits do not wait for standbys yet" in primary.host.log("agent"), 40)
     assert acks(cluster) == 0
     cluster.switch.block_port(cluster.port, [replica])
     cluster.wait_acknowledged(wire.now_ns(), 20, count=20)
