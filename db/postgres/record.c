@@ -13,6 +13,8 @@
 #define WITHOUT_WAITING "SET LOCAL lock_timeout = '20ms'; "
 #define STATE_NO_TABLE "42P01"
 #define STATE_NO_RIGHT "42501"
+/* The accounts of 0.2.0 cannot remove rows, so with them another cluster's row stands in for ours. */
+#define MAY_FORGET "has_function_privilege(to_regprocedure('mha4rdb.forget_epochs()'), 'EXECUTE') IS TRUE"
 #define READ_AGAIN_US 1000000
 #define NOTE(u32, u64, d64) "v1 %" u64 " %" d64 " %" u64 " %" u32 " %" u64 " %" u32
 
@@ -116,7 +118,7 @@ static enum error_code read_later(struct pg_session *session, const struct pg_kn
     uint32_t timeline = timeline_at(&look->history, look->replayed);
     int64_t newest = look->history.timeline, epoch, base;
     bool any = !record->epoch && !ordered;
-    char statement[512 + 2 * DB_NODE_BYTES], *cluster = quote(session, session->settings->cluster);
+    char statement[640 + 2 * DB_NODE_BYTES], *cluster = quote(session, session->settings->cluster);
     PGresult *row;
     enum error_code code;
 
@@ -128,7 +130,7 @@ static enum error_code read_later(struct pg_session *session, const struct pg_kn
                              " OR epoch::numeric + timeline_base = %" PRIu32 " AND timeline_base >= %" PRId64
                              ") AND (%s OR split_part(node, '@', 2) IN ('', %s)) ORDER BY epoch DESC LIMIT 1",
              timeline, record->epoch, any ? (uint64_t)INT64_MAX : ordered, timeline,
-             record->epoch ? record->base : INT64_MAX, state->disowned ? "false" : "true", cluster);
+             record->epoch ? record->base : INT64_MAX, state->disowned ? "NOT " MAY_FORGET : "true", cluster);
     PQfreemem(cluster);
     if ((code = pg_query(session, statement, NULL, &row, err)) != ERR_OK)
         return code;
@@ -191,6 +193,23 @@ enum error_code pg_record_find(struct pg_session *session, const struct pg_known
 
 /* ---- writing ---- */
 
+/* Such a row may have the number of one of our epochs, and a new copy of this server goes by the highest. */
+static bool has_rows_to_forget(struct pg_session *session)
+{
+    char statement[320 + 2 * DB_NODE_BYTES], *cluster;
+    struct error ignored;
+    int64_t count;
+
+    if (!session->settings->cluster[0] || !(cluster = quote(session, session->settings->cluster)))
+        return false;
+    snprintf(statement, sizeof statement,
+             WITHOUT_WAITING "SELECT count(*) FROM mha4rdb.epoch "
+                             "WHERE split_part(node, '@', 2) NOT IN ('', %s) AND " MAY_FORGET,
+             cluster);
+    PQfreemem(cluster);
+    return pg_number(session, statement, NULL, &count, &ignored) == ERR_OK && count > 0;
+}
+
 bool pg_record_is_missing(struct pg_session *session, const struct pg_look *look)
 {
     char statement[160];
@@ -201,21 +220,23 @@ bool pg_record_is_missing(struct pg_session *session, const struct pg_look *look
         return false;
     snprintf(statement, sizeof statement,
              WITHOUT_WAITING "SELECT count(*) FROM mha4rdb.epoch WHERE epoch = %" PRIu64, look->epoch);
-    return pg_number(session, statement, NULL, &count, &ignored) == ERR_OK && count == 0;
+    return pg_number(session, statement, NULL, &count, &ignored) == ERR_OK &&
+           (count == 0 || has_rows_to_forget(session));
 }
 
 enum error_code pg_record_insert(struct pg_session *session, uint64_t epoch, int64_t base, const char *node,
                                  struct error *err)
 {
     char statement[512 + 2 * DB_AUTHOR_BYTES], author[DB_AUTHOR_BYTES], *literal;
+    const char *forget = has_rows_to_forget(session) ? "SELECT mha4rdb.forget_epochs(); " : "";
 
     db_record_author(session->settings, node, author, sizeof author);
     if (!(literal = quote(session, author)))
         return error_set(err, ERR_IO, "the connection is lost");
     snprintf(statement, sizeof statement,
-             WITHOUT_WAITING "INSERT INTO mha4rdb.epoch (epoch, node, timeline_base) VALUES (%" PRIu64
+             WITHOUT_WAITING "%sINSERT INTO mha4rdb.epoch (epoch, node, timeline_base) VALUES (%" PRIu64
                              ", %s, %" PRId64 ") ON CONFLICT DO NOTHING",
-             epoch, literal, base);
+             forget, epoch, literal, base);
     PQfreemem(literal);
     return pg_run(session, statement, NULL, err);
 }
@@ -234,10 +255,6 @@ enum error_code pg_record_write(struct pg_session *session, const struct pg_know
     enum error_code code;
     char text[24];
 
-    /* One of its rows may have the number of our epoch, and a new copy of this server goes by the highest. */
-    if (pg_records_get(records).disowned &&
-        (code = pg_run(session, "SELECT mha4rdb.forget_epochs()", NULL, err)) != ERR_OK)
-        return error_prefix(err, "cannot remove another cluster's rows from mha4rdb.epoch");
     code = pg_record_insert(session, epoch, record.base, node, &why);
     if (code == ERR_REFUSED && (pg_met_lock(session, code) || strcmp(session->state, STATE_NO_TABLE) == 0 ||
                                 (look->epoch && strcmp(session->state, STATE_NO_RIGHT) == 0))) {

@@ -45,7 +45,8 @@ void pg_records_init(struct pg_records *records, const char *lock_path);
 void pg_records_save(struct pg_records *records);
 struct pg_record_state pg_records_get(struct pg_records *records);
 void pg_records_follow(struct pg_records *records, uint64_t epoch);
-/* Forgets a record that names another cluster. The next pg_record_write empties the table first. */
+/* Forgets a record that names another cluster. Such rows still count where the accounts cannot remove them.
+ */
 void pg_records_disown(struct pg_records *records, const struct db_settings *settings);
 
 /* For pg_look: fills in the record of `look`, whose positions were read after `before`. *unread: there is no
@@ -59,8 +60,10 @@ enum error_code pg_record_write(struct pg_session *session, const struct pg_know
                                 const struct pg_look *look, uint64_t epoch, const char *node, uint64_t *lsn,
                                 struct error *err);
 
-/* This primary's table can be read, and lacks the record of `look`. */
+/* This primary's table can be read, and lacks the record of `look` or has another cluster's rows to remove.
+ */
 bool pg_record_is_missing(struct pg_session *session, const struct pg_look *look);
+/* If the table has another cluster's rows, the same transaction empties it first, accounts permitting. */
 enum error_code pg_record_insert(struct pg_session *session, uint64_t epoch, int64_t base, const char *node,
                                  struct error *err);
 

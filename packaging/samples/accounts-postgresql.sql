@@ -32,7 +32,7 @@ CREATE SCHEMA mha4rdb;
 -- One row for each opening of a primary. A promotion for an epoch begins the timeline epoch + timeline_base.
 CREATE TABLE mha4rdb.epoch (epoch bigint PRIMARY KEY, node text NOT NULL, timeline_base bigint NOT NULL, at timestamptz NOT NULL DEFAULT now());
 
--- At the first promotion of a server that was restored from another cluster's dump.
+-- When a dump has brought another cluster's rows. The primary adds its own row in the same transaction.
 CREATE FUNCTION mha4rdb.forget_epochs() RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN

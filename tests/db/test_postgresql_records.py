@@ -12,6 +12,7 @@ from test_postgresql import node, pair, primary, promote, rule, take_over, timel
 
 pytestmark = pytest.mark.kinds("postgresql")
 
+AS_IN_0_2_0 = "DROP FUNCTION mha4rdb.forget_epochs()"
 LOCK = "BEGIN; LOCK mha4rdb.epoch"
 IS_LOCKED = "EXISTS (SELECT FROM pg_locks WHERE relation = 'mha4rdb.epoch'::regclass AND mode = 'AccessExclusiveLock')"
 RESTORED = {
@@ -179,7 +180,38 @@ def test_its_standby_goes_by_our_rows_once_it_follows(make_server, watch):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("author, options", [("db1", ()), ("db1@shop", ()), ("db1@staging", ("-c", "synchronous_commit=local"))])
+@pytest.mark.parametrize("old_accounts", [False, True])
+def test_a_new_standby_finds_our_epoch_after_a_dump_has_taken_its_number(make_server, watch, old_accounts):
+    first = watch(make_server(1))
+    first.up()
+    first.open(3)
+    if old_accounts:
+        first.server.query(AS_IN_0_2_0)
+    first.server.query("TRUNCATE mha4rdb.epoch; INSERT INTO mha4rdb.epoch SELECT n, 'db1@staging', 40 FROM generate_series(1, 9) n")
+    standby = make_server(2)
+    standby.alter("primary_conninfo", f"host={first.server.host} port={first.server.port} user={REPLICATION_USER} password={REPLICATION_PASSWORD}")
+    wait_for(lambda: standby.value("EXISTS (SELECT FROM mha4rdb.epoch)"))
+    second = watch(standby)
+    second.up()
+    second.follow(first.server, 3)
+    assert not second.wait(lambda o: o["written_epoch"] == 3, 20)["foreign"]
+    if not old_accounts:
+        wait_for(lambda: standby.query("SELECT epoch, node FROM mha4rdb.epoch WHERE epoch >= 3 AND node LIKE '%@shop'"))
+        assert standby.value("(SELECT count(*) FROM mha4rdb.epoch)") == 1
+
+
+@pytest.mark.full
+def test_it_is_taken_over_with_accounts_that_cannot_remove_rows(make_server, watch):
+    server = restored(make_server, "db1@staging")
+    server.query(AS_IN_0_2_0)
+    worker = watch(server)
+    assert worker.up()["foreign"]
+    assert worker.open(3)["open"] and is_ours(worker, 3)
+    server.query("INSERT INTO orders VALUES (1)", "app")
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("author, options", [("db1", ()), ("d" * 58 + "@shop", ()), ("db1@staging", ("-c", "synchronous_commit=local"))])
 def test_a_server_that_may_be_our_former_primary_is_fenced(make_server, watch, author, options):
     server = restored(make_server, author, *options)
     if options:
@@ -187,7 +219,8 @@ def test_a_server_that_may_be_our_former_primary_is_fenced(make_server, watch, a
     worker = watch(server)
     wait_for(lambda: not server.alive())
     server.start()
-    remedy = worker.wait(lambda o: "dump" in o["trouble"], 30)["trouble"].partition("run: ")[2]
+    warning, _, remedy = worker.wait(lambda o: "dump" in o["trouble"], 30)["trouble"].partition("run: ")
+    assert ". Only if this server has never been a member" in warning and remedy.endswith("TRUNCATE mha4rdb.epoch;")
     worker.end()
     for statement in re.findall(".*?;", remedy):
         server.query(statement)
