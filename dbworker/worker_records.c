@@ -48,8 +48,9 @@ static void explain_closing(struct worker *worker)
         worker->why_closed[0] = '\0';
     else if (!view->read_only && !view->half_closed && view->record_author[0] && !is_known_as_ours(worker))
         snprintf(worker->why_closed, sizeof worker->why_closed,
-                 "fenced as a possible former primary: mha4rdb.epoch holds epoch %llu of %.60s. If that came "
-                 "with a dump, stop the agent and run: %s",
+                 "fenced as a possible former primary: mha4rdb.epoch holds epoch %llu of %.60s. Only if this "
+                 "server has never been a member of this cluster, and the record came with a dump (otherwise "
+                 "this opens a second writer), stop the agent and run: %s",
                  (unsigned long long)view->written_epoch, view->record_author,
                  worker->kind->disown_records ? worker->kind->disown_records : "TRUNCATE mha4rdb.epoch;");
     if (worker->why_closed[0] && view->read_only && !view->trouble[0]) {
