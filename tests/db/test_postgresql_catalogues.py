@@ -3,12 +3,15 @@ standbys neither: they replay the lock, and keep it until they learn that its tr
 
 import contextlib
 import os
+import pathlib
 import re
 import signal
+import subprocess
 
 import pytest
 from clients import wait_for
-from test_postgresql import node, pair, primary, take_over  # noqa: F401
+from postgresql_server import program
+from test_postgresql import node, pair, primary, take_over, timeline  # noqa: F401
 
 pytestmark = [pytest.mark.kinds("postgresql"), pytest.mark.full]
 each_catalogue = pytest.mark.parametrize("catalogue", ["pg_authid", "pg_class"])
@@ -128,3 +131,52 @@ def test_a_standby_that_restarts_with_the_lock_comes_back_and_acknowledges_nothi
     assert first.server.query("SELECT sync_priority FROM pg_stat_replication") == [{"sync_priority": 0}]
     second.follow(first.server, 3)
     first.server.query("INSERT INTO orders VALUES (1)", "app")
+
+
+# ---- between a failover and the next checkpoint ----
+
+def fill(first, second):
+    """The checkpoint that follows a promotion takes a tenth of a second for each page that this makes dirty."""
+    second.server.alter("checkpoint_timeout", "1h")
+    second.server.alter("bgwriter_lru_maxpages", "0")
+    first.server.query("INSERT INTO orders SELECT generate_series(1, 20000)", "app")
+
+
+def take_over_and_hold_the_checkpoint(worker):
+    take_over(worker, 4)  # needs the checkpointer, for the commit rule
+    os.kill(worker.server.pid_of("checkpointer"), signal.SIGSTOP)
+
+
+def kill_before_its_checkpoint(worker):
+    worker.server.kill()
+    control = subprocess.run([program("pg_controldata"), worker.server.data], capture_output=True, text=True, check=True, env={"LC_ALL": "C"}).stdout
+    newest = max(int(path.stem, 16) for path in pathlib.Path(worker.server.data, "pg_wal").glob("*.history"))
+    assert int(re.search(r"checkpoint's TimeLineID: *(\d+)", control)[1]) < newest
+
+
+def test_a_lock_on_the_new_timeline_is_found(pair):  # noqa: F811
+    first, second = pair
+    fill(first, second)
+    first.server.kill()
+    take_over_and_hold_the_checkpoint(second)
+    with locked(second, "pg_authid"):
+        kill_before_its_checkpoint(second)
+    second.server.start()
+    assert second.open(5)["open"] and len(second.server.orders()) == 20000
+
+
+def test_a_lock_that_ended_with_the_old_timeline_costs_nothing(pair):  # noqa: F811
+    first, second = pair
+    fill(first, second)
+    with locked(first, "pg_authid", second):
+        first.server.kill()
+    take_over_and_hold_the_checkpoint(second)
+    began = second.server.value("pg_current_wal_lsn()")
+    second.server.query("INSERT INTO orders VALUES (0)", "app")
+    dump = [program("pg_waldump"), "-p", f"{second.server.data}/pg_wal", "-t", str(timeline(second.server)), "-s", began, "-r", "Standby"]
+    # Replay releases the lock at the next list of running transactions, which is logged every 15 seconds.
+    wait_for(lambda: b"RUNNING_XACTS" in subprocess.run(dump, capture_output=True).stdout, 60)
+    kill_before_its_checkpoint(second)
+    second.server.start()
+    second.up()
+    assert second.server.value("(SELECT timeline_id FROM pg_control_checkpoint())") < int(dump[4])
