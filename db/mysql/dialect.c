@@ -280,6 +280,9 @@ static const struct row rows[] = {
     /* Unlike SHOW MASTER STATUS it waits for nobody who writes the log. */
     {STATEMENT_LOG_PLACE, MARIADB, "SHOW GLOBAL STATUS LIKE 'Binlog_snapshot%'"},
     {STATEMENT_LOG_EVENTS, MARIADB, "SHOW BINLOG EVENTS IN ?1 FROM $2"},
+    {STATEMENT_UNCHANGED_EXISTS, MARIADB,
+     MARIADB_SELECT_NOWAIT "COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'mha4rdb' AND "
+                           "TABLE_NAME LIKE 'unchanged'"},
     {STATEMENT_UNCHANGED_ASK, MARIADB,
      MARIADB_SELECT_NOWAIT "domain, server, last, kept FROM mha4rdb.unchanged"},
     {STATEMENT_UNCHANGED_CREATE, MARIADB,

@@ -199,15 +199,18 @@ static bool has_row(const struct mariadb_unchanged *list, const struct mariadb_u
 enum error_code mariadb_restore_unchanged(struct session *session, struct mariadb_own *own, struct error *err)
 {
     const struct mariadb_unchanged *known = &own->unchanged;
-    struct mariadb_unchanged table;
-    uint64_t now_us = clock_now_us();
+    struct mariadb_unchanged table = {.count = 0};
+    uint64_t now_us = clock_now_us(), exists = 0;
     enum error_code code;
     bool same;
 
     if (now_us < own->compared_us + COMPARE_US)
         return ERR_OK;
     own->compared_us = now_us;
-    code = read_table(session, true, &table, err);
+    /* Most servers have no such table, and each failed SELECT would be a line in an audit log. */
+    code = session_ask_number(session, STATEMENT_UNCHANGED_EXISTS, NO_ARGUMENTS, &exists, err);
+    if (code == ERR_OK && exists)
+        code = read_table(session, true, &table, err);
     same = table.count == known->count;
     for (unsigned i = 0; same && i < table.count; i++)
         same = has_row(known, &table.rows[i]);

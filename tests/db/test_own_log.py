@@ -101,3 +101,15 @@ def test_a_dump_replaces_the_notes(reader):
     wait_for(lambda: second.server.query("SELECT * FROM mha4rdb.unchanged") == own and not first.server.query("SELECT * FROM mha4rdb.unchanged"), 30)
     second.end()
     assert second.start().up()["executed"] == first.server.position()
+
+
+@pytest.mark.full
+def test_a_table_of_notes_that_does_not_exist_is_not_read(pair):
+    """Each attempt would be an error in an audit log."""
+    for worker in pair:
+        worker.server.query("SET GLOBAL log_output = 'TABLE', general_log = 1")
+    for worker in pair:
+        began = worker.fresh()["observed_us"]
+        worker.wait(lambda o: o["observed_us"] > began + 2500000, 30)
+        asked = [row["argument"] for row in worker.server.query("SELECT argument FROM mysql.general_log")]
+        assert any("mha4rdb.epoch" in text for text in asked) and not any("FROM mha4rdb.unchanged" in text for text in asked)
