@@ -80,7 +80,7 @@ static void on_message(void *context, uint64_t from, const void *data, size_t si
     Mha__AgentMessage *message = mha__agent_message__unpack(NULL, size, data);
 
     if (!message) {
-        log_warning("a member sent a message that cannot be read; dropped");
+        log_warning("dropped an unreadable message from a member");
         return;
     }
     if (message->body_case == MHA__AGENT_MESSAGE__BODY_REPORT) {
@@ -101,7 +101,7 @@ static void on_fatal(void *context, const char *why)
 {
     struct agent *agent = context;
 
-    log_error("cannot go on: %s", why);
+    log_error("cannot continue: %s", why);
     agent->exit_status = 1;
     event_base_loopbreak(agent->base);
 }
@@ -285,7 +285,7 @@ void agent_stop(struct agent *agent)
 {
     if (agent->step.stopping)
         return;
-    log_notice("stopping%s", agent->state.pause.id ? " in a pause: the database stays as it is" : "");
+    log_notice("stopping%s", agent->state.pause.id ? " during a pause: the database is left as it is" : "");
     step_stop(&agent->step, clock_now_us());
     agent_send_report(agent);
     agent_wake(agent);

@@ -34,7 +34,7 @@ static void log_sync(const struct agent *agent, const char *reason)
 
 static void log_aside(const struct agent *agent, const struct cluster_command *command)
 {
-    const char *what = "to be made anew";
+    const char *what = "to be rebuilt";
     const char *why = command->by_operator ? "an operator asked for it" : command->text;
 
     if (command->aside == MHA__ASIDE_KIND__ASIDE_DRAIN)
@@ -81,10 +81,10 @@ static void log_command(const struct agent *agent, const struct cluster_command 
                    (double)phases->drained_us / 1000, (double)phases->promoted_us / 1000,
                    (double)phases->announced_us / 1000);
         if (command->outage_us)
-            log_notice("nobody served for %.1f ms", (double)command->outage_us / 1000);
+            log_notice("no primary was serving for %.1f ms", (double)command->outage_us / 1000);
         break;
     case COMMAND_SWITCHOVER:
-        log_notice("switchover %llu to %s asked for%s%s", (unsigned long long)state->switchover.id,
+        log_notice("switchover %llu to %s requested%s%s", (unsigned long long)state->switchover.id,
                    name_of(agent, command->node), command->by[0] ? " by " : "", command->by);
         break;
     case COMMAND_SWITCHOVER_END:
@@ -112,10 +112,10 @@ static void log_command(const struct agent *agent, const struct cluster_command 
         break;
     case COMMAND_INIT:
         log_notice("an operator chose %s as the first primary%s", name_of(agent, command->node),
-                   command->discard_others ? "; what the others have that it lacks is set aside" : "");
+                   command->discard_others ? "; errant transactions on the other nodes will be saved" : "");
         break;
     case COMMAND_INIT_END:
-        log_notice("the first start is complete: all others follow");
+        log_notice("the first start is complete: all other nodes replicate");
         break;
     case COMMAND_WRITTEN:
         break;
@@ -135,8 +135,7 @@ static void log_command(const struct agent *agent, const struct cluster_command 
 static void log_known(struct agent *agent)
 {
     if (agent->known_index && agent->state.primary.node)
-        log_info("what was agreed on before this start is known, up to entry %llu: %s was the primary, epoch "
-                 "%llu",
+        log_info("replayed the cluster log up to entry %llu: %s was the primary, epoch %llu",
                  (unsigned long long)agent->known_index, name_of(agent, agent->state.primary.node),
                  (unsigned long long)agent->state.primary.epoch);
     agent->known_index = 0;
@@ -183,7 +182,7 @@ enum error_code agent_apply(struct agent *agent, uint64_t index, const void *dat
     if (index <= agent->known_index)
         return ERR_OK;
     if (void_because)
-        log_info("entry %llu is void: %s", (unsigned long long)index, void_because);
+        log_info("entry %llu has no effect: %s", (unsigned long long)index, void_because);
     else
         log_command(agent, &command);
     return ERR_OK;
@@ -219,8 +218,7 @@ enum error_code agent_restore_state(struct agent *agent, uint64_t index, const v
                          (unsigned long long)index);
     agent->applied_index = index;
     policy_trace_restored(&agent->tracer, clock_now_us(), index, data, size, &agent->state);
-    log_info("the state is that of a snapshot up to entry %llu: %s is the primary, epoch %llu",
-             (unsigned long long)index, name_of(agent, agent->state.primary.node),
-             (unsigned long long)agent->state.primary.epoch);
+    log_info("loaded a snapshot up to entry %llu: %s is the primary, epoch %llu", (unsigned long long)index,
+             name_of(agent, agent->state.primary.node), (unsigned long long)agent->state.primary.epoch);
     return ERR_OK;
 }

@@ -22,7 +22,7 @@ static const char *const op_names[] = {
     [DB_OP_PROMOTE] = "promote",
     [DB_OP_OPEN] = "open",
     [DB_OP_SET_COMMIT_RULE] = "set the commit rule",
-    [DB_OP_SET_ACKNOWLEDGING] = "set who may acknowledge",
+    [DB_OP_SET_ACKNOWLEDGING] = "set which replicas may acknowledge",
 };
 
 /* ---- the database ---- */
@@ -30,7 +30,7 @@ static const char *const op_names[] = {
 static bool kill_worker(struct agent *agent)
 {
     if (!agent->worker_killed)
-        log_error("dbworker %d has said nothing for %u ms: killed", (int)dbworker_pid(agent->worker),
+        log_error("dbworker %d did not respond for %u ms: killed", (int)dbworker_pid(agent->worker),
                   3 * dynamic_value(&agent->step.input.settings, DYNAMIC_PROBE_TIMEOUT_MS));
     agent->worker_killed = true;
     kill(dbworker_pid(agent->worker), SIGKILL); /* its end is seen through its pidfd */
@@ -123,8 +123,8 @@ static bool start_server(struct agent *agent)
     bool follow = agent->step.output.server_op == SERVER_OP_START_TO_FOLLOW;
     bool cuts = database->kind->cuts_unacknowledged;
     const char *how = !follow ? "in place"
-                      : cuts  ? "to follow: what nobody acknowledged is cut off"
-                              : "to follow";
+                      : cuts  ? "as a replica: unacknowledged transactions are truncated"
+                              : "as a replica";
     uint64_t now_us = clock_now_us();
     struct error err;
 
@@ -160,7 +160,7 @@ static void on_wants_donor(void *context, const char *donor, unsigned rate_mb)
     if (agent->ask_donor)
         agent->ask_donor(agent->stepped_context, donor, rate_mb);
     else
-        rebuild_child_offer(agent->rebuild, "", "this agent does not take requests yet");
+        rebuild_child_offer(agent->rebuild, "", "this agent does not accept requests yet");
 }
 
 static void on_rebuilt(void *context, const char *error)
@@ -171,7 +171,7 @@ static void on_rebuilt(void *context, const char *error)
     if (error)
         log_error("rebuild: %s", error);
     else
-        log_notice("rebuild: done; the database is as the donor's, and follows");
+        log_notice("rebuild: done; the database is a copy of the donor's and replicates");
     set_aside_find_newest(agent->settings->data_dir, agent->set_aside, sizeof agent->set_aside);
     agent_spawn_worker(agent);
     agent_send_report(agent);
@@ -209,7 +209,7 @@ static bool start_rebuild(struct agent *agent, const struct step_action *action)
         log_error("rebuild: %s", err.text);
         return false;
     }
-    log_notice("rebuild: the database is made anew from that of %s", donor->name);
+    log_notice("rebuild: rebuilding the database from %s", donor->name);
     if (agent->worker)
         dbworker_stop(agent->worker);
     return true;

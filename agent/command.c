@@ -73,7 +73,7 @@ static void on_exited(evutil_socket_t fd, short what, void *context)
     if (!child_reap(&command->child, how, sizeof how, &well))
         return;
     if (command->timed_out)
-        snprintf(how, sizeof how, "did not end in time and was killed");
+        snprintf(how, sizeof how, "timed out and was killed");
     take_errors(command, how, sizeof how);
     command->done(command->context, well && !command->timed_out ? NULL : how);
     command_free(command);

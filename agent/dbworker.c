@@ -90,7 +90,7 @@ static bool answer(struct dbworker *worker, enum waiting_slot slot, enum error_c
 
 static void on_deadline(struct dbworker *worker, enum waiting_slot slot)
 {
-    answer(worker, slot, ERR_TIMEOUT, "the dbworker has not answered in time", NULL);
+    answer(worker, slot, ERR_TIMEOUT, "the dbworker did not respond in time", NULL);
 }
 
 static void on_request_deadline(evutil_socket_t fd, short what, void *arg)
@@ -156,7 +156,7 @@ static bool receive(struct dbworker *worker)
         }
         reply = mha__db_reply__unpack(NULL, (size_t)n, worker->buffer);
         if (!reply) {
-            log_error("dbworker %d: a message of %zd bytes that is no DbReply: dropped",
+            log_error("dbworker %d: a message of %zd bytes that is not a DbReply: dropped",
                       (int)worker->child.pid, n);
             continue;
         }
@@ -285,7 +285,7 @@ static enum error_code send_request(struct dbworker *worker, Mha__DbRequest *req
     if (send(worker->fd, packed, size, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)size)
         return ERR_OK;
     if (errno == EAGAIN || errno == ENOBUFS)
-        return error_set(err, ERR_BUSY, "the dbworker does not read; its socket is full");
+        return error_set(err, ERR_BUSY, "the dbworker is not reading; its socket is full");
     return error_set(err, ERR_IO, "the dbworker is gone: %s", strerror(errno));
 }
 

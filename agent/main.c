@@ -12,21 +12,22 @@
 
 enum own_option { OWN_DBWORKER, OWN_REBUILD, OWN_GET };
 
-static const char usage[] = "usage: mha4rdb-agent [-c FILE] [-w DBWORKER] [-r REBUILD] [-t | -T] [-V] [-h]\n"
-                            "       mha4rdb-agent [-c FILE] -g KEY\n"
-                            "       mha4rdb-agent --verify-store DIR\n"
-                            "  -c FILE      configuration (default /etc/mha4rdb/agent.conf)\n"
-                            "  -w DBWORKER  path of mha4rdb-dbworker (default: beside this program)\n"
-                            "  -r REBUILD   path of mha4rdb-rebuild (default: beside this program)\n"
-                            "  -t           check the configuration and exit\n"
-                            "  -T           the same, and print the settings in force, defaults included\n"
-                            "  -g KEY       print what the file gives KEY, such as database.kind, and exit:\n"
-                            "               0 printed, 1 not set, 2 the file cannot be read\n"
-                            "  --verify-store DIR\n"
-                            "               tell what an agent's data_dir holds, without changing anything,\n"
-                            "               and exit: 0 sound, 1 damaged, 2 not checked; it must be stopped\n"
-                            "  -V           print the version and exit\n"
-                            "  -h           this text\n";
+static const char usage[] =
+    "usage: mha4rdb-agent [-c FILE] [-w DBWORKER] [-r REBUILD] [-t | -T] [-V] [-h]\n"
+    "       mha4rdb-agent [-c FILE] -g KEY\n"
+    "       mha4rdb-agent --verify-store DIR\n"
+    "  -c FILE      configuration (default /etc/mha4rdb/agent.conf)\n"
+    "  -w DBWORKER  path of mha4rdb-dbworker (default: beside this program)\n"
+    "  -r REBUILD   path of mha4rdb-rebuild (default: beside this program)\n"
+    "  -t           check the configuration and exit\n"
+    "  -T           the same, and print the settings in force, defaults included\n"
+    "  -g KEY       print what the file gives KEY, such as database.kind, and exit:\n"
+    "               0 printed, 1 not set, 2 the file cannot be read\n"
+    "  --verify-store DIR\n"
+    "               report what an agent's data_dir holds, without changing anything,\n"
+    "               and exit: 0 sound, 1 damaged, 2 not checked; it must be stopped\n"
+    "  -V           print the version and exit\n"
+    "  -h           this text\n";
 
 static void on_signal(evutil_socket_t number, short what, void *context)
 {
@@ -57,7 +58,7 @@ static int run(const struct agent_settings *settings, const char *config_path, c
     int status = PROGRAM_EXIT_FATAL;
 
     if (!base) {
-        log_error("no event loop can be made");
+        log_error("cannot create the event loop");
         return PROGRAM_EXIT_FATAL;
     }
     if (agent_start(&agent, base, settings, config_path, dbworker, rebuild, &err) != ERR_OK ||
@@ -85,11 +86,10 @@ static bool password_fits(const struct db_settings *database, const char *path)
     size_t length = strlen(database->replication_password);
 
     if (length > most)
-        log_error(
-            "%s: the password in \"replication_password_file\" has %zu characters, and a replica of %s "
-            "takes %u: no node can replicate; choose a shorter one for the replication accounts, on all "
-            "servers, and write it into that file on all nodes",
-            path, length, database->kind->words.product, most);
+        log_error("%s: the password in \"replication_password_file\" has %zu characters, and a replica of %s "
+                  "accepts at most %u: no node can replicate; choose a shorter one for the replication "
+                  "accounts, on all servers, and write it into that file on all nodes",
+                  path, length, database->kind->words.product, most);
     return length <= most;
 }
 
@@ -99,10 +99,9 @@ static void warn_of_blanks(const char *path, const char *password)
     size_t length = strlen(password);
 
     if (length && (strchr(" \t", password[0]) || strchr(" \t", password[length - 1])))
-        log_warning(
-            "%s: the password begins or ends with a blank, which counts; remove it unless the account's "
-            "password has it",
-            path);
+        log_warning("%s: the password begins or ends with a space, which is significant; remove it unless "
+                    "the account's password has it",
+                    path);
 }
 
 static int print_value(const char *path, const char *key)

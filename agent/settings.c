@@ -44,22 +44,20 @@ static void check_nodes(struct config_file *file, const config_setting_t *root,
     for (unsigned i = 0; i < out->group.node_count; i++) {
         data += !out->group.nodes[i].arbiter;
         if (strcmp(out->group.nodes[i].name, DB_STANDBY_NAME) == 0)
-            config_fail(
-                file, config_setting_get_member(root, "nodes"),
-                "no node may be named \"%s\": that name stands for the replication account of those who "
-                "give no acknowledgements",
-                DB_STANDBY_NAME);
+            config_fail(file, config_setting_get_member(root, "nodes"),
+                        "no node may be named \"%s\": that name is reserved for the replication account of "
+                        "replicas that do not acknowledge",
+                        DB_STANDBY_NAME);
     }
     if (out->database.kind->data_nodes_most && data > out->database.kind->data_nodes_most)
         config_fail(file, config_setting_get_member(root, "nodes"),
                     "a cluster of %s has %u data nodes at most, not %u", out->database.kind->words.product,
                     out->database.kind->data_nodes_most, data);
     if (data > 2 && !db_tells_nodes_apart(&out->database))
-        config_fail(
-            file, database_member(root, "replication_user"),
-            "with %u data nodes each needs a replication account of its own; write %%n where the node's "
-            "name stands, as in replication_user = \"mha4rdb_%%n\"",
-            data);
+        config_fail(file, database_member(root, "replication_user"),
+                    "with %u data nodes each needs a replication account of its own; write %%n for the "
+                    "node's name, as in replication_user = \"mha4rdb_%%n\"",
+                    data);
 }
 
 /* One node's replication account: not the agent's own, and of a length that the server takes. */
@@ -76,11 +74,10 @@ static void check_account(struct config_file *file, const config_setting_t *root
             "one of them another name",
             node, account);
     else if (strlen(account) > database->kind->user_bytes_most)
-        config_fail(
-            file, database_member(root, "replication_user"),
-            "the replication account of \"%s\" would be \"%s\", %zu characters long; the server takes "
-            "%u: shorten the node's name or what stands around %%n",
-            node, account, strlen(account), database->kind->user_bytes_most);
+        config_fail(file, database_member(root, "replication_user"),
+                    "the replication account of \"%s\" would be \"%s\", %zu characters long; the server "
+                    "allows %u: shorten the node's name or the text around %%n",
+                    node, account, strlen(account), database->kind->user_bytes_most);
 }
 
 static void check_accounts(struct config_file *file, const config_setting_t *root,
@@ -119,51 +116,49 @@ static void check_rebuild(struct config_file *file, const config_setting_t *root
 
     if (out->database.kind->words.rebuild_by_hand) {
         if (group || out->rejoin_auto)
-            config_fail(
-                file, at,
-                "a node of %s is rebuilt by hand; take \"rebuild\" out, and write rejoin = \"manual\"",
-                out->database.kind->words.product);
+            config_fail(file, at,
+                        "a node of %s is rebuilt by hand; remove \"rebuild\", and write rejoin = \"manual\"",
+                        out->database.kind->words.product);
         return;
     }
     if (out->database.kind->copies_itself) {
         if (rebuild->donate[0] || rebuild->receive[0])
             config_fail(file, at,
-                        "%s copies itself with %s; take \"donate\" and \"receive\" out: they are for MariaDB",
+                        "%s copies itself with %s; remove \"donate\" and \"receive\": they are for MariaDB",
                         out->database.kind->words.product, out->database.kind->words.copying);
         return;
     }
     if (!out->database.kind->streams_copy) {
         if (rebuild->donate[0])
-            config_fail(
-                file, at,
-                "%s is copied from the donor's running server; take \"donate\" out: it is for MariaDB",
-                out->database.kind->words.product);
+            config_fail(file, at,
+                        "%s is copied from the donor's running server; remove \"donate\": it is for MariaDB",
+                        out->database.kind->words.product);
         else if (out->rejoin_auto && !rebuild->receive[0])
             config_fail(
                 file, config_setting_get_member(root, "rejoin"),
-                "rejoin = \"auto\" rebuilds a node by itself, and for %s that needs the command \"receive\" "
-                "of the group \"rebuild\"; see mha4rdb.conf(5), or write rejoin = \"manual\"",
+                "rejoin = \"auto\" rebuilds a node automatically, and for %s that needs the command "
+                "\"receive\" of the group \"rebuild\"; see mha4rdb.conf(5), or write rejoin = \"manual\"",
                 out->database.kind->words.product);
         return;
     }
     if ((rebuild->donate[0] == '\0') != (rebuild->receive[0] == '\0'))
-        config_fail(file, at,
-                    "\"rebuild\" has \"%s\" without \"%s\"; a node is rebuilt today and the donor tomorrow: "
-                    "give both",
-                    rebuild->donate[0] ? "donate" : "receive", rebuild->donate[0] ? "receive" : "donate");
-    else if (out->rejoin_auto && !rebuild->donate[0])
         config_fail(
-            file, config_setting_get_member(root, "rejoin"),
-            "rejoin = \"auto\" rebuilds a node by itself, and for MariaDB that needs the commands \"donate\" "
-            "and \"receive\" of the group \"rebuild\"; see mha4rdb.conf(5), or write rejoin = \"manual\"");
+            file, at,
+            "\"rebuild\" has \"%s\" without \"%s\"; any node can be rebuilt or be the donor: set both",
+            rebuild->donate[0] ? "donate" : "receive", rebuild->donate[0] ? "receive" : "donate");
+    else if (out->rejoin_auto && !rebuild->donate[0])
+        config_fail(file, config_setting_get_member(root, "rejoin"),
+                    "rejoin = \"auto\" rebuilds a node automatically, and for MariaDB that needs the "
+                    "commands \"donate\" and \"receive\" of the group \"rebuild\"; see mha4rdb.conf(5), or "
+                    "write rejoin = \"manual\"");
     else if (rebuild->donate[0] && config_parse_address(out->listen, host, sizeof host, &port) &&
              port == rebuild->port)
         config_fail(file, at,
-                    "\"rebuild\" listens on port %u, where this agent does, too; give another \"port\"",
+                    "\"rebuild\" listens on port %u, which this agent uses too; choose another \"port\"",
                     rebuild->port);
     else if (rebuild->donate[0] && out->database.port == rebuild->port)
         config_fail(file, at,
-                    "\"rebuild\" listens on port %u, where the database does; give another \"port\"",
+                    "\"rebuild\" listens on port %u, which the database uses; choose another \"port\"",
                     rebuild->port);
 }
 
@@ -209,8 +204,7 @@ static void check_vip(struct config_file *file, const config_setting_t *root,
         if (config_parse_address(node->address, host, sizeof host, &port) &&
             strcmp(host, out->vip_address) == 0)
             config_fail(file, config_setting_get_member(vip, "address"),
-                        "%s is the address of %s's own host; give a free one, which no host has", host,
-                        node->name);
+                        "%s is the address of %s's own host; choose one that no host uses", host, node->name);
     }
 }
 

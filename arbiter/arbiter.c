@@ -44,7 +44,7 @@ static void on_fatal(void *context, const char *why)
 {
     struct arbiter_cluster *cluster = context;
 
-    log_error("cluster \"%s\": %s; the arbiter stops, and votes again only after a new start",
+    log_error("cluster \"%s\": %s; the arbiter stops, and votes again only after a restart",
               cluster->settings->cluster, why);
     cluster->arbiter->failed = true;
     event_base_loopbreak(cluster->arbiter->base);
@@ -92,7 +92,7 @@ enum error_code arbiter_open(struct arbiter *arbiter, struct event_base *base,
         failed = error_set(err, ERR_NO_MEMORY, "no memory for %u clusters", settings->cluster_count);
     else if (mkdir(settings->data_dir, 0700) != 0 && errno != EEXIST)
         failed = error_set(err, ERR_IO,
-                           "data_dir %s cannot be made: %s; make it, with this program's user as its owner",
+                           "data_dir %s cannot be created: %s; create it, owned by this program's user",
                            settings->data_dir, strerror(errno));
     /* The control socket first: whose it is decides between two arbiters started by mistake. */
     if (!failed)

@@ -17,7 +17,7 @@ static const char usage[] =
     "  -t           check the configuration and exit\n"
     "  -T           the same, and print the settings in force, defaults included\n"
     "  --verify-store DIR\n"
-    "               tell what the directory of one cluster (data_dir/CLUSTER) holds,\n"
+    "               report what the directory of one cluster (data_dir/CLUSTER) holds,\n"
     "               without changing anything, and exit: 0 sound, 1 damaged,\n"
     "               2 not checked; its member must be stopped\n"
     "  -V           print the version and exit\n"
@@ -89,7 +89,7 @@ static int run(const struct arbiter_settings *settings)
     int status = PROGRAM_EXIT_FATAL;
 
     if (!base) {
-        log_error("no event loop can be made");
+        log_error("cannot create the event loop");
         return PROGRAM_EXIT_FATAL;
     }
     raise_descriptor_limit();

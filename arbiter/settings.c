@@ -30,7 +30,7 @@ static void read_cluster(struct config_file *file, const config_setting_t *setti
     for (unsigned i = 0; i < out->cluster_count; i++)
         if (strcmp(out->clusters[i].cluster, cluster->cluster) == 0)
             config_fail(file, config_setting_get_member(setting, "cluster"),
-                        "cluster \"%s\" is there twice; name each cluster once", cluster->cluster);
+                        "cluster \"%s\" is listed twice; name each cluster once", cluster->cluster);
     out->cluster_count++;
 }
 

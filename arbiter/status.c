@@ -104,17 +104,17 @@ static void summarize(const struct arbiter_cluster *cluster, Mha__StatusReply *s
         snprintf(memory->summary, sizeof memory->summary, "%s", status->removed);
     else if (!status->has_quorum)
         snprintf(memory->summary, sizeof memory->summary,
-                 "no quorum: %u of %u members are reached, %u are needed", reachable, voters, majority);
+                 "no quorum: %u of %u members are reachable, %u are needed", reachable, voters, majority);
     else if (status->leader[0] == '\0')
-        snprintf(memory->summary, sizeof memory->summary, "%u of %u members are reached, and none leads yet",
-                 reachable, voters);
+        snprintf(memory->summary, sizeof memory->summary,
+                 "%u of %u members are reachable, but there is no leader yet", reachable, voters);
     else
-        snprintf(memory->summary, sizeof memory->summary, "%s leads, %u of %u members are reached",
+        snprintf(memory->summary, sizeof memory->summary, "%s leads, %u of %u members are reachable",
                  status->leader, reachable, voters);
     if (status->has_quorum)
         snprintf(memory->if_one_fails, sizeof memory->if_one_fails,
                  reachable > majority
-                     ? "the group bears the loss of any one member"
+                     ? "the group tolerates the loss of any one member"
                      : "no further member may fail: the cluster would stop until one is back");
     status->summary = memory->summary;
     status->if_one_fails = memory->if_one_fails;
@@ -128,7 +128,7 @@ static void reply_status(struct control_request *request, const struct arbiter_c
     struct raft_status raft;
 
     if (!memory) {
-        reply_error(request, "no memory for the status; ask again");
+        reply_error(request, "no memory for the status; try again");
         return;
     }
     group_status(cluster->group, &raft);
@@ -221,14 +221,13 @@ void arbiter_on_request(void *context, struct control_request *request, const ui
     Mha__ControlReply answer = MHA__CONTROL_REPLY__INIT;
 
     if (!asked) {
-        reply_error(request, "this request cannot be read; is mhactl of the same version?");
+        reply_error(request, "this request cannot be read; is mhactl the same version?");
         return;
     }
     switch (asked->body_case) {
     case MHA__CONTROL_REQUEST__BODY_STATUS:
         if (asked->status->confirmed)
-            reply_error(request,
-                        "an arbiter cannot tell what is confirmed; ask the agent of the node that leads");
+            reply_error(request, "an arbiter cannot confirm the status; ask the leader's agent");
         else
             on_status(context, request, asked->status->cluster);
         break;

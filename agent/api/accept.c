@@ -58,12 +58,12 @@ static bool may_join(const struct agent *agent, const char *name, char *error, s
             return false;
         }
         if (!strangers[i].arbiter && data >= 2 && !db_tells_nodes_apart(&agent->settings->database)) {
-            snprintf(
-                error, size,
-                "%s would be the third data node, and all replicate by one account, \"%s\": their "
-                "acknowledgements could not be told apart. Make an account for each node first, write %%n "
-                "for the node's name in replication_user everywhere, and restart the agents (in a pause)",
-                name, agent->settings->database.replication_user);
+            snprintf(error, size,
+                     "%s would be the third data node, but all nodes replicate with one account, \"%s\", so "
+                     "their acknowledgements could not be told apart. First create an account for each node, "
+                     "put %%n for the node's name in replication_user everywhere, and restart the agents "
+                     "(during mhactl pause)",
+                     name, agent->settings->database.replication_user);
             return false;
         }
     }
@@ -196,8 +196,8 @@ void api_accept(struct agent *agent, const Mha__ControlRequest *asked, char *err
     case MHA__CONTROL_REQUEST__BODY_FAILOVER:
         if (!asked->failover->accept_data_loss && !asked->failover->explain) {
             snprintf(error, size,
-                     "a forced failover may lose acknowledged writes: say so with --accept-data-loss, or use "
-                     "mhactl switchover");
+                     "a forced failover may lose acknowledged writes: confirm with --accept-data-loss, or "
+                     "use mhactl switchover");
             break;
         }
         if (!accept_to(agent, asked->failover->to, &to, error, size))
@@ -292,10 +292,12 @@ bool member_watch_done(const struct agent *agent, const struct member_watch *wat
     if (!group_settled(agent->group))
         return false;
     if (watch->change == MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE) {
-        snprintf(text, size, "%s is no member any more; take it out of `nodes` in all files", watch->name);
+        snprintf(text, size, "%s is no longer a member; remove it from `nodes` in all configuration files",
+                 watch->name);
         return !there;
     }
     snprintf(text, size, "%s is a member, and votes%s", watch->name,
-             there && !member.voter ? " once there is a third one: two that vote are worse than one" : "");
+             there && !member.voter ? " once there is a third member: two voters are less available than one"
+                                    : "");
     return there && member.id != watch->id_before;
 }

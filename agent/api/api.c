@@ -181,8 +181,7 @@ static void on_step(void *context)
         if (pending->kind == PENDING_ACCEPT && api->agent->raft.leader &&
             api->agent->raft.leader != pending->leader) {
             forward_forget(&api->forwards, pending);
-            finish(pending,
-                   "another leader came before the last one answered; see mhactl status and ask again", "");
+            finish(pending, "the leader changed before it responded; see mhactl status and try again", "");
         }
         if (pending->kind == PENDING_OUTCOME &&
             outcome_seen(api->agent, &pending->outcome, error, sizeof error, message, sizeof message))
@@ -196,7 +195,7 @@ static void on_step(void *context)
             continue;
         finish(pending,
                pending->kind == PENDING_READ
-                   ? "not confirmed: no majority of the members answers this leader; see mhactl status"
+                   ? "not confirmed: this leader cannot reach a majority of the members; see mhactl status"
                    : "it is still under way; see mhactl status",
                "");
     }
@@ -283,12 +282,12 @@ static void on_switchover_checked(void *context, const struct asker *asker, cons
     reply.findings = findings->items;
     reply.error = (char *)error;
     if (!error[0] && findings_fatal(findings) && !asked->switchover->check)
-        reply.error = (char *)"nothing was changed, for something stands in the way of a switchover now";
+        reply.error = (char *)"nothing was changed: something is blocking a switchover";
     else if (!error[0] && !asked->switchover->check) {
         ask_hooks(api, asker, asked);
         return;
     } else if (!error[0] && findings->count == 0) {
-        reply.message = (char *)"nothing stands in the way of a switchover now";
+        reply.message = (char *)"nothing is blocking a switchover";
     }
     asker_reply(api->agent, asker, &reply);
 }
@@ -302,7 +301,7 @@ static bool refuse_too_old(struct api *api, const struct asker *asker)
 
     if (!why[0])
         return false;
-    snprintf(error, sizeof error, "%s can do nothing for the cluster, ask another node: %s",
+    snprintf(error, sizeof error, "%s cannot handle cluster requests; use another node: %s",
              api->agent->settings->group.node, why);
     asker_reply_text(api->agent, asker, error, "");
     return true;
@@ -331,7 +330,7 @@ static void on_leader_answered(void *context, const Mha__ControlReply *reply)
     struct control_request *request = pending->request;
 
     if (!reply) {
-        finish(pending, "the leader did not answer; see mhactl status and ask again", "");
+        finish(pending, "the leader did not respond; see mhactl status and try again", "");
     } else if (reply->error[0] || reply->message[0] || pending->answer_is_all) {
         pending->kind = PENDING_NONE;
         answer(api, request, (Mha__ControlReply *)reply);
@@ -368,7 +367,8 @@ static void handle_command(struct api *api, struct control_request *request, Mha
     else if (agent->raft.leader == 0)
         answer_text(
             api, request,
-            "no leader is known here, so nothing can be decided; see mhactl status for what is missing", "");
+            "no leader is known here, so nothing can be decided; run mhactl status to see what is missing",
+            "");
     else if (agent->raft.role == RAFT_LEADER)
         lead_command(api, &(struct asker){.request = request}, asked);
     else if (changes_nothing(asked) || !refuse_too_old(api, &(struct asker){.request = request}))
@@ -465,7 +465,8 @@ static void confirm_status(struct api *api, struct control_request *request, enu
     agent_gather(agent);
     if (agent->raft.role != RAFT_LEADER) {
         if (agent->raft.leader)
-            snprintf(text, sizeof text, "%s leads, and only the leader can tell what is confirmed; ask there",
+            snprintf(text, sizeof text,
+                     "%s is the leader, and only the leader can confirm the status; ask there",
                      name_of(agent, agent->raft.leader));
         else
             snprintf(text, sizeof text, "no leader is known here, so nothing is confirmed");
@@ -473,7 +474,7 @@ static void confirm_status(struct api *api, struct control_request *request, enu
         return;
     }
     if (role == ROLE_OBSERVER && count_observers(api) >= PENDING_OBSERVERS_MAX) {
-        answer_text(api, request, "too many ask for a confirmation; ask again", "");
+        answer_text(api, request, "too many confirmation requests; try again", "");
         return;
     }
     pending = new_pending(api, request, asked);
@@ -500,7 +501,7 @@ static void on_read_done(void *context, uint64_t read, bool done)
             answer_status(api, request, true);
         else
             answer_text(api, request,
-                        "this node has just lost the leadership, so nothing is confirmed; ask again", "");
+                        "this node has just lost the leadership, so nothing is confirmed; try again", "");
     }
 }
 

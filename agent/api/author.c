@@ -77,13 +77,13 @@ void author_describe(const Mha__ControlRequest *asked, char *text, size_t size)
     switch (asked->body_case) {
     case MHA__CONTROL_REQUEST__BODY_SWITCHOVER:
         to = asked->switchover->to;
-        snprintf(text, size, "%s%s%s",
-                 asked->switchover->check ? "a look before a switchover" : "a switchover",
+        snprintf(text, size, "%s%s%s", asked->switchover->check ? "a switchover check" : "a switchover",
                  to[0] ? " to " : "", to);
         break;
     case MHA__CONTROL_REQUEST__BODY_FAILOVER:
         snprintf(text, size, "%s to %s",
-                 asked->failover->explain ? "what is lost by a forced failover" : "a forced failover",
+                 asked->failover->explain ? "a preview of what a forced failover would lose"
+                                          : "a forced failover",
                  asked->failover->to);
         break;
     case MHA__CONTROL_REQUEST__BODY_PAUSE:

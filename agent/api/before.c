@@ -36,8 +36,7 @@ static void finish(struct before *before, const char *refusal)
     char text[1024];
 
     if (refusal[0])
-        snprintf(text, sizeof text, "nothing was changed: the hooks before a switchover refuse it: %s",
-                 refusal);
+        snprintf(text, sizeof text, "nothing was changed: a hook refused the switchover: %s", refusal);
     event_del(before->deadline);
     if (before->bev)
         bufferevent_free(before->bev);
@@ -62,8 +61,8 @@ static void on_deadline(evutil_socket_t fd, short what, void *context)
     (void)what;
     finish(before,
            before->running
-               ? "they did not end in time; see journalctl -u mha4rdb-hooks"
-               : "mha4rdb-hooks does not answer; say: systemctl restart mha4rdb-hooks, and ask again");
+               ? "the hooks timed out; see journalctl -u mha4rdb-hooks"
+               : "mha4rdb-hooks does not respond; run: systemctl restart mha4rdb-hooks, then try again");
 }
 
 static void ask(struct before *before, bool run)
@@ -97,7 +96,7 @@ static void on_readable(struct bufferevent *bev, void *context)
     if (result == FRAMES_ONE)
         frames_drain(bev, size);
     if (!reply) {
-        finish(before, "the answer of mha4rdb-hooks cannot be read; is it of the agent's version?");
+        finish(before, "the response of mha4rdb-hooks cannot be read; is it the same version as the agent?");
     } else if (before->running || reply->refusal[0]) {
         finish(before, reply->refusal);
     } else {
@@ -114,7 +113,7 @@ static void on_event(struct bufferevent *bev, short what, void *context)
 {
     (void)bev;
     (void)what;
-    finish(context, "mha4rdb-hooks has ended; ask again");
+    finish(context, "mha4rdb-hooks has exited; try again");
 }
 
 /* NULL: nobody listens. `why` "": as it should be where there is no such hook. */
@@ -175,13 +174,13 @@ void before_ask(struct before *before, const struct asker *asked_by, const Mha__
 
     if (before->bev) {
         before->done(before->context, asked_by, asked,
-                     "another switchover is being prepared: its hooks still run; see mhactl status");
+                     "another switchover is being prepared: its hooks are still running; see mhactl status");
         return;
     }
     before->bev = dial(before, &why);
     if (!before->bev) {
         if (why[0])
-            snprintf(text, sizeof text, "nothing was changed, for the hooks cannot be asked: %s: %s",
+            snprintf(text, sizeof text, "nothing was changed: the hooks cannot be run: %s: %s",
                      before->agent->settings->hooks_socket, why);
         before->done(before->context, asked_by, asked, text);
         return;

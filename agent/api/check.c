@@ -110,8 +110,7 @@ static void on_answered(void *context, const Mha__ControlReply *reply)
     if (reply)
         on_local(part, reply);
     else
-        snprintf(part->trouble, sizeof part->trouble,
-                 "connected, but there was no answer in %u s: does it hang?",
+        snprintf(part->trouble, sizeof part->trouble, "connected, but no response within %u s: is it hung?",
                  (unsigned)(answer_us(part->gathering) / 1000000));
     part->over = true;
 }
@@ -161,7 +160,8 @@ static void ask_other(struct gathering *gathering, struct part *part, const stru
                           on_answered, part))
         return;
     else
-        snprintf(part->trouble, sizeof part->trouble, "it could not be asked: too much is under way");
+        snprintf(part->trouble, sizeof part->trouble,
+                 "it could not be queried: too many requests are in progress");
     part->over = true;
 }
 
@@ -251,12 +251,11 @@ static void warn_in_an_outage(struct agent *agent, struct findings *out)
             return;
     }
     if (agent->state.primary.node)
-        findings_add(
-            out, "", false, FINDING_NO_PRIMARY,
-            "mhactl status   (it tells what is waited for; restart no database server, and change no "
-            "replication, before a primary serves)",
-            "none serves now: a replica may hold the only copy of what clients were told is committed, "
-            "and a restart or a change of its replication, as asked for below, can throw that away");
+        findings_add(out, "", false, FINDING_NO_PRIMARY,
+                     "mhactl status   (it shows what the cluster is waiting for; do not restart a database "
+                     "server or change replication until a primary is serving)",
+                     "no primary is serving: a replica may hold the only copy of acknowledged commits, and "
+                     "restarting it or changing its replication, as advised below, can discard them");
 }
 
 static void answer_observers(struct checks *checks, Mha__ControlReply *reply)
@@ -292,7 +291,7 @@ static void finish_all(struct gathering *gathering)
     reply.n_findings = findings.count;
     reply.findings = findings.items;
     if (findings.incomplete)
-        reply.error = (char *)"the agent is out of memory, and the findings are not complete; ask again";
+        reply.error = (char *)"the agent is out of memory, so the findings are incomplete; try again";
     else if (findings.count == 0)
         reply.message = (char *)"nothing stands in the way";
     asker_reply(gathering->checks->agent, &gathering->asker, &reply);
@@ -320,10 +319,10 @@ static void finish_switchover(struct gathering *gathering)
     for (unsigned i = 0; i < gathering->count; i++) {
         const struct part *part = &gathering->parts[i];
         if (!part->reply)
-            snprintf(error, sizeof error, "%s could not be looked at before the switchover: %s", part->name,
+            snprintf(error, sizeof error, "%s could not be checked before the switchover: %s", part->name,
                      part->trouble);
         else if (part->reply->error[0])
-            snprintf(error, sizeof error, "%s could not be looked at before the switchover: %s", part->name,
+            snprintf(error, sizeof error, "%s could not be checked before the switchover: %s", part->name,
                      part->reply->error);
     }
     gathering->checks->done(gathering->checks->context, &gathering->asker, gathering->asked, error,
@@ -359,7 +358,7 @@ static struct gathering *begin(struct checks *checks, const struct asker *asker,
         *gathering = (struct gathering){.purpose = purpose, .checks = checks, .asker = *asker};
         return gathering;
     }
-    asker_reply_text(checks->agent, asker, "too many checks are under way; ask again in a moment", "");
+    asker_reply_text(checks->agent, asker, "too many checks are under way; try again in a moment", "");
     return NULL;
 }
 

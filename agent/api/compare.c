@@ -68,9 +68,10 @@ static void tell_own_key(const struct compare_input *input, const struct keys *k
 
     snprintf(remedy, sizeof remedy, "scp %s:%s %s && systemctl restart %s", keys->other->name,
              input->key_file, input->key_file, program_of(keys->self));
-    findings_add(out, keys->self->name, true, FINDING_OWN_KEY, remedy,
-                 "it has another key than %u of the %u members: it takes no part, and they were not checked",
-                 keys->others, input->count);
+    findings_add(
+        out, keys->self->name, true, FINDING_OWN_KEY, remedy,
+        "it has another key than %u of the %u members: it cannot take part, and they were not checked",
+        keys->others, input->count);
 }
 
 static void tell_other_key(const struct compare_input *input, const struct keys *keys,
@@ -83,12 +84,11 @@ static void tell_other_key(const struct compare_input *input, const struct keys 
                  node->name, input->key_file, node->name, program_of(node));
     else
         snprintf(remedy, sizeof remedy,
-                 "sha256sum %s   (on every member: whoever differs from most gets their file, and a restart "
-                 "of its "
-                 "agent or arbiter)",
+                 "sha256sum %s   (on every member: where it differs from the majority, copy their file and "
+                 "restart the agent or arbiter)",
                  input->key_file);
     findings_add(out, node->name, true, FINDING_OTHER_KEY, remedy,
-                 "it does not answer, and was not checked: %s", node->trouble);
+                 "it does not respond and was not checked: %s", node->trouble);
 }
 
 static void tell_silence(const struct compare_node *node, struct findings *out)
@@ -98,8 +98,8 @@ static void tell_silence(const struct compare_node *node, struct findings *out)
     snprintf(remedy, sizeof remedy, "ssh %s systemctl start %s   (and systemctl status %s there)", node->name,
              program_of(node), program_of(node));
     findings_add(out, node->name, true, FINDING_MEMBER_SILENT, remedy,
-                 "it does not answer, and was not checked: %s",
-                 node->trouble[0] ? node->trouble : "nothing is known of why");
+                 "it does not respond and was not checked: %s",
+                 node->trouble[0] ? node->trouble : "the cause is unknown");
 }
 
 static void compare_presence(const struct compare_input *input, struct findings *out)
@@ -112,9 +112,10 @@ static void compare_presence(const struct compare_input *input, struct findings 
     for (unsigned i = 0; i < input->count; i++) {
         const struct compare_node *node = &input->nodes[i];
         if (node->reply && node->reply->error[0])
-            findings_add(out, node->name, true, FINDING_MEMBER_NOT_CHECKED,
-                         "mhactl check   (once more; if it stays, journalctl -n 50 -u mha4rdb-agent there)",
-                         "it could not be checked: %s", node->reply->error);
+            findings_add(
+                out, node->name, true, FINDING_MEMBER_NOT_CHECKED,
+                "mhactl check   (once more; if it persists, journalctl -n 50 -u mha4rdb-agent there)",
+                "it could not be checked: %s", node->reply->error);
         else if (!node->reply && !strstr(node->trouble, NET_OTHER_KEY))
             tell_silence(node, out);
         else if (!node->reply && !odd)
@@ -139,7 +140,7 @@ static void compare_connections(const struct compare_input *input, struct findin
             const struct compare_node *other = find(input, facts->peers[k]->name);
             if (other && other->reply) /* who answers nobody was named already */
                 findings_add(out, input->nodes[i].name, false, FINDING_MEMBERS_APART,
-                             "look at the firewalls and routes between the two hosts",
+                             "check the firewalls and routes between the two hosts",
                              "it has no connection to %s: %s", other->name, facts->peers[k]->trouble);
         }
     }
@@ -163,8 +164,8 @@ static void check_rotation(const struct compare_input *input, struct findings *o
     snprintf(remedy, sizeof remedy, "mhactl key status%s%s   (on %s; then run the commands that it prints)",
              named->arbiter ? " --cluster " : "", named->arbiter ? input->cluster : "", named->name);
     findings_add(out, named->name, false, FINDING_KEY_ROTATION, remedy,
-                 "replacing the cluster's key was begun and not finished: the old key is still accepted "
-                 "(two keys on %u of the %u members)",
+                 "a rotation of the cluster's key was not finished: the old key is still accepted (two keys "
+                 "on %u of the %u members)",
                  count, input->count);
 }
 
@@ -198,7 +199,7 @@ static void compare_postgresql(const struct compare_node *node, const Mha__Check
                  "install PostgreSQL %u there, with an empty data directory made by its initdb",
                  primary_major);
         findings_add(out, node->name, true, FINDING_SERVER_KINDS, remedy,
-                     "it is PostgreSQL %u, and %s, the primary, is %u: they do not replicate from each other",
+                     "it is PostgreSQL %u, and %s, the primary, is %u: they cannot replicate from each other",
                      major, primary->name, primary_major);
     } else if (minor < primary_minor) {
         findings_add(out, node->name, false, FINDING_SERVER_OLDER, UPGRADE_IN_ORDER,
@@ -219,7 +220,7 @@ static void compare_with_primary(const struct compare_node *node, const Mha__Che
     if (strcmp(mine->server_kind, theirs->server_kind) != 0) {
         findings_add(out, node->name, true, FINDING_SERVER_KINDS,
                      "install the same kind of server on all nodes",
-                     "it is %s (%s), and %s, the primary, is %s (%s): they do not replicate from each other",
+                     "it is %s (%s), and %s, the primary, is %s (%s): they cannot replicate from each other",
                      mine->server_kind, mine->server_version, primary->name, theirs->server_kind,
                      theirs->server_version);
         return;
@@ -273,8 +274,8 @@ static void tell_server_id(const struct compare_input *input, const struct compa
     /* Tried on MariaDB 10.11: set while it runs, it drops what the primary writes, and acknowledges it. */
     snprintf(remedy, sizeof remedy,
              "[mysqld] server_id = %" PRIu64
-             "   (and a restart; then mhactl rebuild --node %s, if it has replicated "
-             "with this number: it lacks what it has dropped)",
+             "   (and a restart; then mhactl rebuild --node %s, if it has replicated with this server_id: it "
+             "is missing the events that it skipped)",
              free_server_id(input), swap ? other->name : node->name);
     findings_add(out, swap ? other->name : node->name, true, FINDING_SERVER_ID_TWICE, remedy,
                  "it is %" PRIu64 ", as on %s: a replica drops events that carry its own server_id",
@@ -314,7 +315,7 @@ static void compare_programs(const struct compare_input *input, struct findings 
         if (facts && strcmp(facts->program_version, facts_of(newest)->program_version) != 0)
             findings_add(out, input->nodes[i].name, false, FINDING_PROGRAM_OLDER,
                          "install the newer package there, and restart its agent",
-                         "its agent is %s, that of %s %s", facts->program_version, newest->name,
+                         "its agent is version %s, but %s has %s", facts->program_version, newest->name,
                          facts_of(newest)->program_version);
     }
 }
@@ -328,17 +329,17 @@ static const struct setting {
     bool fatal;
     const char *why;
 } settings[] = {
-    {"nodes", "", true, "a member that starts anew could found another group"},
-    {"kind", ", database", true, "they do not replicate from each other"},
-    {"vip", "", true, "the address would change with the primary"},
+    {"nodes", "", true, "a member that starts with an empty data directory could form a second group"},
+    {"kind", ", database", true, "they cannot replicate from each other"},
+    {"vip", "", true, "the virtual IP would change with the primary"},
     {"replication_user", ", database", true,
      "a replica could not log in, or its acknowledgements would not be told apart"},
-    {"durability", "", true, "what a client is promised would change with the primary"},
-    {"heartbeat_ms", "", false, "how quickly a failure is noticed depends on who leads"},
-    {"election_ms", "", false, "how quickly a failure is noticed depends on who leads"},
-    {"lag_most_ms", "", false, "what a failover may lose depends on who is promoted"},
-    {"rejoin", "", false, "what becomes of a returned node depends on which one it is"},
-    {"replication_tls", ", database", false, "whether rows travel in plain text depends on the node"},
+    {"durability", "", true, "the durability of commits would change with the primary"},
+    {"heartbeat_ms", "", false, "how quickly a failure is noticed depends on which node is the leader"},
+    {"election_ms", "", false, "how quickly a failure is noticed depends on which node is the leader"},
+    {"lag_most_ms", "", false, "what a failover may lose depends on which node is promoted"},
+    {"rejoin", "", false, "how a returning node rejoins depends on which node it is"},
+    {"replication_tls", ", database", false, "whether replication is encrypted depends on the node"},
 };
 
 static bool value_of(const char *text, const char *name, char value[VALUE_BYTES])
@@ -461,7 +462,7 @@ static void compare_limit(const struct compare_input *input, const struct compar
              node == primary ? "mhactl switchover, which restarts this server" : "a restart of the server");
     findings_add_about(out, node->name, stops, FINDING_LIMIT_SMALLER, name, remedy,
                        "it is %ld, and %ld on %s: %s", mine, limit_of(largest, name), largest->name,
-                       stops ? "a standby with less than its primary stops replaying"
+                       stops ? "a standby with a lower value than its primary stops replaying"
                              : "once that node is the primary, this one stops replaying");
 }
 
@@ -541,14 +542,14 @@ static void compare_clocks(const struct compare_input *input, struct findings *o
         int64_t ahead = tells_time(node) ? apart_us(node, usual) : 0;
         if (ahead == 0)
             continue;
-        findings_add(out, node->name, false, FINDING_CLOCK,
-                     agreeing > 1 ? "timedatectl set-ntp true   (and timedatectl timesync-status)"
-                                  : "timedatectl set-ntp true   (on every member: which of them is right "
-                                    "cannot be told)",
-                     "its wall clock is %.1f s %s that of %s: nothing here depends on it, but times in the "
-                     "logs, NOW() and certificates do",
-                     (double)(ahead < 0 ? -ahead : ahead) / 1000000, ahead < 0 ? "behind" : "ahead of",
-                     usual->name);
+        findings_add(
+            out, node->name, false, FINDING_CLOCK,
+            agreeing > 1
+                ? "timedatectl set-ntp true   (and timedatectl timesync-status)"
+                : "timedatectl set-ntp true   (on every member: it is not known which clock is right)",
+            "its wall clock is %.1f s %s that of %s: nothing here depends on it, but times in the "
+            "logs, NOW() and certificates do",
+            (double)(ahead < 0 ? -ahead : ahead) / 1000000, ahead < 0 ? "behind" : "ahead of", usual->name);
     }
 }
 
@@ -561,7 +562,7 @@ static void check_disks(const struct compare_input *input, struct findings *out)
         char remedy[REMEDY_BYTES];
         if (!facts || !facts->data_dir[0] || facts->disk_free_mb >= COMPARE_DISK_FREE_MB)
             continue;
-        snprintf(remedy, sizeof remedy, "make room on the disk of %.300s   (df -h shows it)",
+        snprintf(remedy, sizeof remedy, "free some space on the disk of %.300s   (df -h shows it)",
                  facts->data_dir);
         findings_add(out, input->nodes[i].name, false, FINDING_DISK, remedy,
                      "%" PRIu64 " MB are free where %s keeps its log: on a full disk it can only vote",
@@ -613,7 +614,7 @@ static void check_vipd(const struct compare_input *input, const struct compare_n
         snprintf(remedy, sizeof remedy, "ip address show; ip link set %s up   (and look at vipd.conf)",
                  vip->interface[0] ? vip->interface : "INTERFACE");
         findings_add(out, node->name, true, vip->conflict ? FINDING_VIP_CONFLICT : FINDING_VIP_TROUBLE,
-                     vip->conflict ? "take the address away from the host that answers for it" : remedy,
+                     vip->conflict ? "remove the virtual IP from the host that responds to it" : remedy,
                      "%s: %s", input->vip, vip->trouble);
     }
 }
@@ -653,14 +654,13 @@ static void tell_wrong_holder(const struct compare_input *input, const struct co
                               const struct compare_node *holder, struct findings *out)
 {
     const Mha__CheckFacts *facts = facts_of(node);
-    char remedy[REMEDY_BYTES] =
-        "systemctl restart mha4rdb-vipd   (if the next check says the same; first stop whatever puts it "
-        "there, such as keepalived)";
+    char remedy[REMEDY_BYTES] = "systemctl restart mha4rdb-vipd   (if the next check reports it again; first "
+                                "stop whatever adds it, such as keepalived)";
 
     if (has_vip_on_other_interface(facts))
         snprintf(remedy, sizeof remedy,
-                 "ip address del %s/%u dev %s   (first stop whatever puts it there, such as keepalived; if "
-                 "it is this host's own address, give the cluster a free one instead)",
+                 "ip address del %s/%u dev %s   (first stop whatever adds it, such as keepalived; if it is "
+                 "this host's own address, give the cluster a free one instead)",
                  input->vip, facts->vip_found_prefix_length, facts->vip_found_on);
     if (holder)
         findings_add(out, node->name, true, FINDING_VIP_TWICE, remedy, "%s is on this host and on %s",
@@ -694,15 +694,17 @@ static void compare_holders(const struct compare_input *input, struct findings *
     if (!input->primary_open)
         return;
     if (!holder && all_known && reached) {
-        snprintf(remedy, sizeof remedy,
-                 "ip neighbour show to %s   (it shows that host's hardware address: take %s away from it)",
-                 input->vip, input->vip);
+        snprintf(
+            remedy, sizeof remedy,
+            "ip neighbour show to %s   (it shows that host's hardware address: remove %s from that host)",
+            input->vip, input->vip);
         findings_add(out, "", true, FINDING_VIP_FOREIGN, remedy,
-                     "no node holds %s, and yet somebody answers at its port %u", input->vip, input->port);
+                     "no node holds %s, but another host responds on its port %u", input->vip, input->port);
     }
     if (!holder && all_known && !reached)
-        findings_add(out, input->primary, true, FINDING_VIP_NOWHERE, "mhactl status   (it tells why not)",
-                     "%s is on no node, though the primary is open: clients cannot reach it", input->vip);
+        findings_add(out, input->primary, true, FINDING_VIP_NOWHERE, "mhactl status   (it shows why)",
+                     "%s is on no node, although the primary accepts writes: clients cannot reach it",
+                     input->vip);
 }
 
 static void compare_vip(const struct compare_input *input, struct findings *out)
@@ -716,13 +718,12 @@ static void compare_vip(const struct compare_input *input, struct findings *out)
             continue;
         check_vipd(input, node, facts, out);
         if (input->primary_open && facts->vip_unreachable[0])
-            findings_add(
-                out, node->name, false, FINDING_VIP_UNREACHABLE,
-                is_postgresql(facts)
-                    ? "look at listen_addresses of the server, at firewalls, and at `ip neighbour show`"
-                    : "look at bind_address of the server, at firewalls, and at `ip neighbour show`",
-                "port %u at %s cannot be reached from here: %s", input->port, input->vip,
-                facts->vip_unreachable);
+            findings_add(out, node->name, false, FINDING_VIP_UNREACHABLE,
+                         is_postgresql(facts)
+                             ? "check the server's listen_addresses, the firewalls and `ip neighbour show`"
+                             : "check the server's bind_address, the firewalls and `ip neighbour show`",
+                         "port %u at %s cannot be reached from here: %s", input->port, input->vip,
+                         facts->vip_unreachable);
     }
     compare_prefixes(input, out);
     compare_holders(input, out);

@@ -57,8 +57,8 @@ bool api_config_accept(const struct agent *agent, const Mha__ConfigRequest *aske
     if (change.to.values[DYNAMIC_REJOIN] && !file->database.kind->copies_itself &&
         !file->rebuild.receive[0]) {
         snprintf(error, size,
-                 "rejoin = auto rebuilds a node by itself, and for that agent.conf of %s lacks the %s "
-                 "\"receive\" of the group \"rebuild\"; see mha4rdb.conf(5)",
+                 "rejoin = auto rebuilds a node automatically, but agent.conf of %s lacks the %s \"receive\" "
+                 "of the group \"rebuild\"; see mha4rdb.conf(5)",
                  file->group.node, file->database.kind->streams_copy ? "commands \"donate\" and" : "command");
         return false;
     }

@@ -20,7 +20,7 @@ static void on_answered(void *context, const Mha__ControlReply *reply)
 
     if (!reply)
         rebuild_child_offer(donor->agent->rebuild, "",
-                            "the donor's agent did not answer; is it of this version?");
+                            "the donor's agent did not respond; is it the same version?");
     else
         rebuild_child_offer(donor->agent->rebuild, reply->message, reply->error);
 }
@@ -41,9 +41,10 @@ void donor_ask(struct donor *donor, const char *name, unsigned rate_mb)
     request.donate = &donate;
     if (!member.id || !member.connected)
         snprintf(why, sizeof why, "%s, the donor, is not connected: %s", name,
-                 member.id ? member.trouble : "it is no member");
+                 member.id ? member.trouble : "it is not a member");
     else if (!forward_send(donor->forwards, member.id, &request, DONATE_US, on_answered, donor))
-        snprintf(why, sizeof why, "%s, the donor, could not be asked: too much is under way", name);
+        snprintf(why, sizeof why, "%s, the donor, could not be contacted: too many requests are in progress",
+                 name);
     else
         return;
     rebuild_child_offer(agent->rebuild, "", why);
@@ -62,7 +63,7 @@ void donor_answer(struct donor *donor, const struct asker *asker, const Mha__Don
     struct error err;
 
     if (donor->answering) {
-        asker_reply_text(donor->agent, asker, "this node is being made a donor already", "");
+        asker_reply_text(donor->agent, asker, "this node is already preparing to be a donor", "");
         return;
     }
     donor->asker = *asker;

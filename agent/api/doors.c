@@ -38,7 +38,7 @@ static bool note_refusal(struct door *door)
 
     if (now_us - door->refusals_since_us > REFUSALS_US) {
         if (door->refusals > REFUSALS_NOTED)
-            log_notice("%u more commands were refused in the %u s after the last one that is noted",
+            log_notice("%u more commands were refused in the %u s after the last one logged",
                        door->refusals - REFUSALS_NOTED, REFUSALS_US / 1000000);
         door->refusals_since_us = now_us;
         door->refusals = 0;
@@ -56,7 +56,7 @@ static bool meet(const struct door *door, Mha__ControlRequest *asked, enum role 
         return true;
     }
     if (!asked->visitor || !role_parse(asked->visitor->role, role)) {
-        snprintf(why, WHY_BYTES, "it is not said who asks; install the same version of all packages");
+        snprintf(why, WHY_BYTES, "the request names no user; install the same version of all packages");
         return false;
     }
     if (asked->visitor->revoked) {
@@ -82,7 +82,7 @@ static void explain(const struct door *door, const Mha__ControlRequest *asked, e
 
     if (door->remote && role_parse(asked->visitor->role, &own) && own >= role_needed(asked))
         snprintf(why, WHY_BYTES,
-                 "no admin is let in from other machines here; do it as root on a database host, or write "
+                 "remote admin access is disabled here; run the command as root on a database host, or set "
                  "remote_admin = true in agent.conf");
     else
         role_explain(asked, role, door->remote, why, WHY_BYTES);
@@ -108,8 +108,8 @@ static void on_request(void *context, struct control_request *request, const uin
     bool met, allowed;
 
     if (!asked) {
-        asker_reply_text(doors->agent, &asker,
-                         "the request cannot be read; is the program that asks of the same version?", "");
+        asker_reply_text(doors->agent, &asker, "the request cannot be read; is the client the same version?",
+                         "");
         return;
     }
     met = meet(door, asked, &role, why);
@@ -158,7 +158,7 @@ enum error_code doors_new(struct agent *agent, doors_handler handler, void *cont
     }
     if (settings->observe_socket[0] &&
         open_door(doors, OBSERVE, settings->observe_socket, ROLE_OBSERVER, &problem) != ERR_OK)
-        log_notice("%s; without it mha4rdb-gate and users outside the group mha4rdb hear nothing",
+        log_notice("%s; without it mha4rdb-gate and users outside the group mha4rdb cannot get the status",
                    problem.text);
     if (settings->operate_socket[0] &&
         open_door(doors, OPERATE, settings->operate_socket, ROLE_OPERATOR, &problem) != ERR_OK)
@@ -166,7 +166,7 @@ enum error_code doors_new(struct agent *agent, doors_handler handler, void *cont
     if (settings->remote_socket[0] &&
         open_door(doors, REMOTE, settings->remote_socket, settings->remote_admin ? ROLE_ADMIN : ROLE_OPERATOR,
                   &problem) != ERR_OK)
-        log_info("%s; without it nobody can ask from another machine", problem.text);
+        log_info("%s; without it requests from other machines cannot be served", problem.text);
     *out = doors;
     return ERR_OK;
 }

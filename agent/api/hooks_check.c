@@ -49,6 +49,6 @@ void hooks_check(const char *agent_config, struct findings *out)
                      "systemctl enable mha4rdb-hooks && systemctl restart mha4rdb-hooks   (if it does not "
                      "start, journalctl -u mha4rdb-hooks says why)",
                      "mha4rdb-hooks is not running, or was not restarted since an upgrade or a change of %s: "
-                     "the hooks in that file may not be run, nor refuse a switchover",
+                     "the hooks in that file might not run, and so could not refuse a switchover",
                      path);
 }

@@ -111,8 +111,8 @@ static void tell_down(struct local_check *check)
      * later than the client is told (tried on 9.7). Only where others have all of that may it do so. */
     if (lost && kind->copies_itself && needed)
         snprintf(remedy, sizeof remedy,
-                 "mhactl status   (a primary must serve first, and do without this server: until then "
-                 "remove nothing here; then check again)");
+                 "mhactl status   (remove nothing here until a primary is serving and no longer needs this "
+                 "server; then check again)");
     else if (lost && kind->copies_itself)
         snprintf(
             remedy, sizeof remedy,
@@ -120,10 +120,10 @@ static void tell_down(struct local_check *check)
             "starts with a new log, and gets what it lacks from the primary; once it is in sync its older "
             "logs can go)");
     else if (lost)
-        snprintf(
-            remedy, sizeof remedy,
-            "mhactl rebuild --node %s   (it says what else it takes on a node that was never the primary)",
-            agent->settings->group.node);
+        snprintf(remedy, sizeof remedy,
+                 "mhactl rebuild --node %s   (it reports what else is needed on a node that was never the "
+                 "primary)",
+                 agent->settings->group.node);
     else if (kind->programs)
         snprintf(remedy, sizeof remedy, "journalctl -n 50 -u mha4rdb-opengauss   (and the server's own log)");
     else if (is_postgresql(agent))
@@ -150,7 +150,7 @@ static void take_result(struct local_check *check, const Mha__DbReply *reply, co
         tell_down(check);
     } else {
         findings_add(&check->findings, "", true, FINDING_SERVER_NOT_CHECKED,
-                     "mhactl check   (once more; if it stays, journalctl -n 50 -u mha4rdb-agent there)",
+                     "mhactl check   (once more; if it persists, journalctl -n 50 -u mha4rdb-agent there)",
                      "its server could not be checked: %s", why);
     }
 }
@@ -193,7 +193,7 @@ static void ask_worker(struct local_check *check)
         findings_add(&check->findings, "", true, FINDING_SERVER_NOT_CHECKED,
                      "mhactl status   (and journalctl -u mha4rdb-agent)",
                      "its server could not be checked: mha4rdb-dbworker is %s",
-                     agent->worker ? "busy" : "not there");
+                     agent->worker ? "busy" : "not running");
         return;
     }
     if (!agent->worker || dbworker_busy(agent->worker) || !agent->step.input.db)
@@ -234,7 +234,7 @@ static void judge_program(struct local_check *check)
     if (why[0])
         findings_add(&check->findings, "", true, FINDING_PROGRAM_CANNOT_APPLY,
                      "install the version that the other nodes run, and restart the agent",
-                     "this node neither follows nor takes over: %s", why);
+                     "this node can neither replicate nor take over: %s", why);
 }
 
 static void judge_numbers(struct local_check *check)
@@ -249,12 +249,11 @@ static void judge_numbers(struct local_check *check)
     if (agent->settings->database.kind->waits == DB_WAITS_NAMED)
         findings_add_about(&check->findings, "", true, FINDING_NUMBERS_RESET, "system identifier", remedy,
                            "this server and the primary come from different runs of initdb: this node can "
-                           "neither follow nor take over");
+                           "neither replicate nor take over");
     else
-        findings_add(
-            &check->findings, "", true, FINDING_NUMBERS_RESET, remedy,
-            "the binary log and GTIDs of this server or of the primary's were reset by hand: the same "
-            "numbers mean other transactions, and this node can neither follow nor take over");
+        findings_add(&check->findings, "", true, FINDING_NUMBERS_RESET, remedy,
+                     "the binary log and GTIDs of this server or of the primary were reset by hand: the same "
+                     "GTIDs name different transactions, so this node can neither replicate nor take over");
 }
 
 static void tell_vip(const struct local_check *check, Mha__CheckFacts *facts, Mha__VipState *state,

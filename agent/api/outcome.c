@@ -108,7 +108,7 @@ static bool init_seen(const struct agent *agent, const struct outcome *outcome, 
 {
     const struct cluster_state *state = &agent->state;
 
-    if (new_primary(agent, outcome, "; mhactl status shows how the others follow", message, message_size))
+    if (new_primary(agent, outcome, "; mhactl status shows the state of the replicas", message, message_size))
         return true;
     if (state->last_request_id == outcome->ended_before || !failed(state))
         return false;
@@ -127,9 +127,9 @@ static bool rebuild_seen(const struct agent *agent, const struct outcome *outcom
         snprintf(message, size, "the rebuild of %s is %s", name,
                  aside ? "being cancelled; mhactl status shows when it has ended" : "over");
     else if (!outcome->cancels && aside && aside->kind == MHA__ASIDE_KIND__ASIDE_REBUILD)
-        snprintf(message, size, "%s is made anew; mhactl status shows how far it is", name);
+        snprintf(message, size, "%s is being rebuilt; mhactl status shows the progress", name);
     else if (!outcome->cancels && state->last_request_id != outcome->ended_before)
-        snprintf(message, size, "the rebuild of %s is over already: %s", name, state->last_request_outcome);
+        snprintf(message, size, "the rebuild of %s has already ended: %s", name, state->last_request_outcome);
     return message[0] != '\0';
 }
 
@@ -155,7 +155,7 @@ static bool pause_seen(const struct agent *agent, const struct outcome *outcome,
     if (!pause->id || pause->id == outcome->pause_before)
         return false;
     snprintf(message, size,
-             "paused for %llu s: until then %s keeps its powers though its agent or database restarts",
+             "paused for %llu s: until then %s stays the primary even if its agent or database restarts",
              (unsigned long long)(pause->length_us / 1000000), name_of(agent, pause->holder));
     return true;
 }

@@ -59,9 +59,9 @@ static void log_change(const struct regular *regular, size_t shown_before)
     const struct lasting *lasting = &regular->lasting;
 
     if (lasting->shown_count == 0 && shown_before > 0)
-        log_notice("the regular check finds no fault any more");
+        log_notice("the periodic check no longer finds any fault");
     for (size_t i = 0; lasting->shown_count > shown_before && i < lasting->shown_count; i++)
-        log_warning("the regular check finds on %s: %s: %s", lasting->shown[i]->node,
+        log_warning("the periodic check found a fault on %s: %s: %s", lasting->shown[i]->node,
                     lasting->shown[i]->subject, lasting->shown[i]->problem);
 }
 

@@ -59,18 +59,19 @@ void role_explain(const Mha__ControlRequest *asked, enum role role, bool remote,
         snprintf(text, size, "this version does not know the request; install the same version everywhere");
     else if (remote && needed == ROLE_ADMIN)
         snprintf(text, size,
-                 "this is for an admin, and your key is an %s's; do it as root on a database host",
+                 "this needs the admin role, but your key has the %s role; run the command as root on a "
+                 "database host",
                  role_name(role));
     else if (remote)
         snprintf(text, size,
-                 "this is for an operator, and your key is an observer's; `mhactl key derive --role operator "
-                 "--name NAME` makes another one, as root on a database host");
+                 "this needs the operator role, but your key has the observer role; to get another key, run "
+                 "as root on a database host: `mhactl key derive --role operator --name NAME`");
     else if (needed == ROLE_ADMIN)
         snprintf(text, size,
-                 "this is for an admin, and you are an %s here; become root, or join the group mha4rdb",
+                 "this needs the admin role, but you are an %s here; become root, or join the group mha4rdb",
                  role_name(role));
     else
         snprintf(text, size,
-                 "this is for an operator, and you are an observer here; join the group mha4rdb-operator "
-                 "(`usermod -aG mha4rdb-operator USER`, then log in again) or become root");
+                 "this needs the operator role, but you are an observer here; join the group "
+                 "mha4rdb-operator (`usermod -aG mha4rdb-operator USER`, then log in again) or become root");
 }

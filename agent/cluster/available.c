@@ -80,7 +80,7 @@ bool policy_lags_little(const struct policy_input *input, const struct policy_no
 
     if (!policy_lag_us(input, policy_fresh_db(input, node), &lag_us)) {
         char lack[160];
-        snprintf(lack, sizeof lack, "how far it lags behind %s is not known, or too far",
+        snprintf(lack, sizeof lack, "it lags behind %s too far, or its lag is not known",
                  policy_node_name(input, input->state->primary.node));
         return policy_refuse_to_lose(input, node, why, size, lack);
     }

@@ -53,5 +53,5 @@ void policy_end_standing(const struct policy_tracker *tracker, const struct poli
     output->renew_term = false;
     policy_propose_lower(input, output,
                          "commits did not wait as the commit rule demands: replicas count again once they "
-                         "hold the end of the primary's log");
+                         "have the end of the primary's log");
 }

@@ -77,8 +77,8 @@ bool policy_acknowledgers_are(const struct policy_input *input, struct policy_ou
     if (!db->acknowledgers_known) {
         if (policy_databases(input) <= 2)
             return true; /* there is nobody else */
-        policy_wait(output, "the database's adapter does not tell who may acknowledge: with more than two "
-                            "data nodes no commit can wait for a replica");
+        policy_wait(output, "the database adapter does not report which replicas may acknowledge: with more "
+                            "than two data nodes no commit can wait for a replica");
         return false;
     }
     for (unsigned i = 0; i < who->count; i++)
@@ -106,8 +106,8 @@ bool policy_strangers_acknowledge(const struct policy_input *input, struct polic
     if (policy_rule_names(input) || input->db->acknowledging_clients <= who->count)
         return false;
     policy_wait(output,
-                "%u replicas acknowledge to this server and %u may: another one of them is connected by an "
-                "account that is none of the nodes'; switch its %s off",
+                "%u replicas acknowledge to this server, but only %u may: one is connected with an account "
+                "that belongs to no node; switch its %s off",
                 input->db->acknowledging_clients, who->count, input->settings.kind->words.acknowledging);
     return true;
 }

@@ -54,7 +54,8 @@ static int find_name(const char *name)
 static void explain_name(const char *name, char *error, size_t size)
 {
     size_t used = (size_t)snprintf(
-        error, size, "\"%.40s\" is no setting that can be changed while the cluster runs; those are", name);
+        error, size, "\"%.40s\" is not a setting that can be changed while the cluster runs; those are",
+        name);
 
     for (unsigned i = 0; i < DYNAMIC_COUNT && used < size; i++)
         used += (size_t)snprintf(error + used, size - used, "%s %s", i ? "," : "", rows[i].name);

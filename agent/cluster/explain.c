@@ -33,7 +33,7 @@ static void add_lack(const struct position *target, const struct position *their
     struct position_lack lack;
 
     if (!position_lack(target, theirs, &lack))
-        add(room, ": nothing is missing%s%s.\n", later[0] ? ", but for " : "", later);
+        add(room, ": nothing is missing%s%s.\n", later[0] ? ", except " : "", later);
     else if (lack.counted)
         add(room, ": %llu transaction%s missing: %s%s%s.\n", (unsigned long long)lack.count,
             lack.count == 1 ? " is" : "s are", lack.ranges, later[0] ? ", and " : "", later);
@@ -50,10 +50,10 @@ static void compare_written(const struct policy_input *input, const struct polic
 
     add(room, "%s %s", role, node->name);
     if (node->id != primary->node || !primary->written[0] || !position_parse(primary->written, &theirs)) {
-        add(room, ": nothing is known of what it held.\n");
+        add(room, ": what it held is unknown.\n");
         return;
     }
-    add(room, ", as it told every %u s while it was alone", POLICY_WRITTEN_US / 1000000);
+    add(room, ", as it reported every %u s while it was alone", POLICY_WRITTEN_US / 1000000);
     add_lack(target, &theirs, "what it wrote after that", room);
 }
 
@@ -74,13 +74,14 @@ static void compare(const struct policy_input *input, const struct policy_node *
     add(room, "%s %s", role, node->name);
     if (policy_is_other_history(db, of)) {
         add(room,
-            ": GTIDs were reset by hand there or on the target, so what is missing cannot be told: %s.\n",
+            ": GTIDs were reset by hand there or on the target, so what is missing cannot be determined: "
+            "%s.\n",
             db->numbers_since_us > of->numbers_since_us ? "at least all that was written since the reset"
                                                         : "perhaps nothing");
         return;
     }
     if (!fresh)
-        add(room, ", as last heard %llu s ago",
+        add(room, ", as last reported %llu s ago",
             (unsigned long long)((input->now_us - node->reported_us) / 1000000));
     add_lack(target, &theirs, fresh ? "" : "what it wrote after that", room);
 }
@@ -95,7 +96,7 @@ void policy_explain_force(const struct policy_input *input, uint64_t to, char *t
 
     text[0] = '\0';
     if (!db || db->state != MHA__DB_STATE__DB_UP || !position_parse(db->received, &position)) {
-        add(&room, "What %s holds is not known now, so nor is what would be lost.\n",
+        add(&room, "The position of %s is unknown now, so the loss cannot be determined.\n",
             policy_node_name(input, to));
         return;
     }
@@ -103,7 +104,7 @@ void policy_explain_force(const struct policy_input *input, uint64_t to, char *t
     if (old && old != target)
         compare(input, old, db, &position, "  of the last primary", &room);
     else if (!old)
-        add(&room, "  The last primary is no member of the group any more.\n");
+        add(&room, "  The last primary is no longer a member of the group.\n");
     for (unsigned i = 0; i < input->state->sync.count; i++) {
         const struct policy_node *member = policy_find_node(input, input->state->sync.members[i].node);
         if (member && member != old && member != target)
@@ -113,6 +114,6 @@ void policy_explain_force(const struct policy_input *input, uint64_t to, char *t
         add(&room, "%s is in the sync set.\n", target->name);
     else
         add(&room,
-            "%s is not in the sync set: clients may have been told \"committed\" for what is missing.\n",
+            "%s is not in the sync set: the missing transactions may have been acknowledged to clients.\n",
             target->name);
 }

@@ -83,16 +83,15 @@ static void tell_both_sides(const struct policy_input *input, struct policy_outp
             continue;
         theirs = ready_db(input, other);
         if (cannot_be_compared(db) || cannot_be_compared(theirs)) {
-            policy_wait(
-                output,
-                "first start refused: what the server of %s holds cannot be compared (no GTIDs); choose "
-                "with mhactl init --primary NODE --discard-others",
-                cannot_be_compared(db) ? node->name : other->name);
+            policy_wait(output,
+                        "first start refused: the data on %s cannot be compared (no GTIDs); choose with "
+                        "mhactl init --primary NODE --discard-others",
+                        cannot_be_compared(db) ? node->name : other->name);
             return;
         }
         contains(theirs, db, &back);
         policy_wait(output,
-                    "first start refused: %s alone has %.44s, %s alone has %.44s; choose with mhactl init "
+                    "first start refused: only %s has %.44s, only %s has %.44s; choose with mhactl init "
                     "--primary NODE --discard-others",
                     node->name, back.ranges, other->name, lack.ranges);
         return;
@@ -155,11 +154,12 @@ static const char *reason(const struct policy_input *input)
     if (input->state->init.id)
         return "first start: an operator chose it";
     if (input->db->open)
-        return "first start: it serves already, and contains all others";
+        return "first start: it is already serving and has all transactions of the others";
     for (unsigned i = 0; i < input->node_count; i++)
         all_empty = all_empty && (input->nodes[i].arbiter || input->nodes[i].learner ||
                                   policy_fresh_db(input, &input->nodes[i])->empty);
-    return all_empty ? "first start: all servers are empty" : "first start: it contains all others";
+    return all_empty ? "first start: all servers are empty"
+                     : "first start: it has all transactions of the others";
 }
 
 void policy_first_start(const struct policy_input *input, struct policy_output *output)
@@ -208,40 +208,40 @@ bool policy_request_init(const struct policy_input *input, uint64_t node, bool d
     struct position_lack lack;
 
     if (input->raft->role != RAFT_LEADER || !input->raft->ready) {
-        snprintf(error, size, "%s does not lead now; ask again", input->self->name);
+        snprintf(error, size, "%s is not the leader now; try again", input->self->name);
         return false;
     }
     if (input->state->primary.node) {
-        snprintf(error, size, "the cluster has had its first start: %s is the primary; use mhactl switchover",
+        snprintf(error, size, "the cluster is already initialised: %s is the primary; use mhactl switchover",
                  policy_node_name(input, input->state->primary.node));
         return false;
     }
     if (!chosen || chosen->arbiter || chosen->learner) {
-        snprintf(error, size, "no data node of that name that votes; see mhactl status");
+        snprintf(error, size, "no voting data node has that name; see mhactl status");
         return false;
     }
     if (!policy_node_reachable(input, chosen) || !ready_db(input, chosen)) {
         snprintf(error, size, "%s is not usable: its %s", chosen->name,
-                 policy_node_reachable(input, chosen) ? "database is not up" : "agent is not heard");
+                 policy_node_reachable(input, chosen) ? "database is not up" : "agent is unreachable");
         return false;
     }
     if (!discard_others && (other = missing(input)) != NULL) {
         snprintf(error, size,
-                 "what %s holds is not known now: bring it up, or say --discard-others: then what it has "
-                 "alone is %s when it comes",
-                 other->name, input->settings.kind->begins_as_copy ? "given up" : "set aside");
+                 "the position of %s is unknown: bring it up, or add --discard-others: its errant "
+                 "transactions are then %s when it returns",
+                 other->name, input->settings.kind->begins_as_copy ? "discarded" : "saved");
         return false;
     }
     if (!discard_others && (other = not_contained(input, chosen, &lack)) != NULL) {
         bool copies = input->settings.kind->begins_as_copy;
         snprintf(error, size,
-                 "%s holds what %s lacks: %s; say --discard-others if that may go (%s before its server is "
-                 "rebuilt)",
+                 "%s has data that %s lacks: %s; add --discard-others if that may be discarded (%s before "
+                 "its server is rebuilt)",
                  other->name, chosen->name,
                  lack.ranges[0] ? lack.ranges
                  : copies       ? "data of its own"
                                 : "data without GTIDs",
-                 copies ? "dump what you need of it" : "what its binary log has of it is saved");
+                 copies ? "dump what you need of it" : "the part in its binary log is saved");
         return false;
     }
     *command = (struct cluster_command){.kind = COMMAND_INIT, .node = node, .discard_others = discard_others};

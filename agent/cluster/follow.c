@@ -70,7 +70,7 @@ static void start_server(struct policy_tracker *tracker, const struct policy_inp
     if (!input->raft->current) {
         /* The log as far as it is known here may be old, even empty: it does not tell whether the tail may be
          * cut. */
-        policy_wait(output, "the database is down; how it is started depends on what a leader knows");
+        policy_wait(output, "the database is down; waiting for a leader to determine how to start it");
         return;
     }
     if (state->primary.node == input->self->id ||
@@ -80,7 +80,7 @@ static void start_server(struct policy_tracker *tracker, const struct policy_inp
          * pause. Who is no member may have what was acknowledged all the same, and nobody else may have it
          * any more. */
         if (!policy_paused_here(input) && !is_needed_in_place(tracker, input, output)) {
-            policy_wait(output, "the database is down; waiting whether another node is promoted");
+            policy_wait(output, "the database is down; waiting to see whether another node is promoted");
             return;
         }
         output->server_op = SERVER_OP_START_IN_PLACE;
@@ -220,12 +220,12 @@ static void change_over(struct policy_tracker *tracker, const struct policy_inpu
     tell_to_follow(input, output, primary, standing_by);
     if (again) {
         was_told_again(tracker, input, output);
-        policy_wait(output, "following %s again: its %s has given up", primary->name,
+        policy_wait(output, "restarting replication from %s: the %s had stopped", primary->name,
                     db->applier_may_go_on ? "applier" : "receiver");
         return;
     }
     policy_wait(output, "%s",
-                standing_by ? "standing by: commits are not to wait for this node"
+                standing_by ? "standing by: commits do not wait for this node"
                             : "beginning to acknowledge commits");
 }
 
@@ -244,8 +244,8 @@ static void wait_for_rebuild(const struct policy_input *input, struct policy_out
     if (position_parse(theirs->executed, &there) && position_parse(input->db->received, &here))
         position_lack(&there, &here, &lack);
     policy_wait(output,
-                "it holds transactions that the primary %s lacks and is set aside; mhactl rebuild --node %s "
-                "saves them and makes it anew: %s",
+                "it holds transactions that the primary %s lacks and is excluded; mhactl rebuild --node %s "
+                "saves them and rebuilds it: %s",
                 primary->name, input->self->name, lack.ranges);
 }
 
@@ -265,11 +265,10 @@ static bool has_other_history(struct policy_tracker *tracker, const struct polic
         return !input->db->receiving;
     }
     if (policy_freeze(input, output))
-        policy_wait(
-            output,
-            "its transactions are others than %s's of the same numbers: it holds %s without the record of "
-            "epoch %llu; save what you need, then mhactl rebuild --node %s",
-            primary->name, other->position, (unsigned long long)other->epoch, input->self->name);
+        policy_wait(output,
+                    "it has diverged from %s (same GTIDs, different transactions): it holds %s without the "
+                    "record of epoch %llu; save what you need, then run: mhactl rebuild --node %s",
+                    primary->name, other->position, (unsigned long long)other->epoch, input->self->name);
     return true;
 }
 
@@ -284,26 +283,24 @@ static bool has_other_numbers(const struct policy_input *input, struct policy_ou
     if (!policy_freeze(input, output))
         return true;
     if (input->settings.kind->words.rebuild_by_hand)
-        policy_wait(output, "its data are no copy of those on %s: %s", primary->name,
+        policy_wait(output, "its data is not a copy of the data on %s: %s", primary->name,
                     input->settings.kind->words.rebuild_by_hand);
     else if (input->settings.kind->begins_as_copy)
         policy_wait(output,
-                    "its data are no copy of those on %s; dump what you need of them, then put a newly "
-                    "initialised server with the accounts in its place: that gets a copy",
+                    "its data is not a copy of the data on %s; dump what you need, then replace it with a "
+                    "newly initialised server that has the accounts: it then receives a copy",
                     primary->name);
     else if (theirs->tells_numbers)
-        policy_wait(
-            output,
-            "the binary log and GTIDs of %s were reset by hand: the same numbers mean other "
-            "transactions here and on %s; mhactl rebuild --node %s makes its database anew from a copy",
-            db->numbers_since_us > theirs->numbers_since_us ? input->self->name : primary->name,
-            primary->name, input->self->name);
+        policy_wait(output,
+                    "the binary log and GTIDs of %s were reset by hand: the same GTIDs name different "
+                    "transactions here and on %s; run: mhactl rebuild --node %s",
+                    db->numbers_since_us > theirs->numbers_since_us ? input->self->name : primary->name,
+                    primary->name, input->self->name);
     else
-        policy_wait(
-            output,
-            "GTIDs were reset by hand, and the programs on %s are too old to tell whether this node's "
-            "are the same: update mha4rdb there",
-            primary->name);
+        policy_wait(output,
+                    "GTIDs were reset by hand, and mha4rdb on %s is too old to check whether this node has "
+                    "diverged: upgrade mha4rdb there",
+                    primary->name);
     return true;
 }
 
@@ -353,7 +350,7 @@ static bool goes_on(struct policy_tracker *tracker, const struct policy_input *i
     until_us = tracker->own_mark_us + input->settings.election_us / 2;
     if (input->now_us >= until_us)
         return false;
-    policy_wait(output, "comparing what it holds with %s", primary->name);
+    policy_wait(output, "comparing its transactions with those of %s", primary->name);
     policy_again(output, until_us);
     return true;
 }
@@ -369,7 +366,7 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
     if (!theirs || primary->report->term != input->raft->term) {
         if (told)
             return;
-        policy_wait(output, "waiting for a report of %s",
+        policy_wait(output, "waiting for a report from %s",
                     policy_node_name(input, input->state->primary.node));
         return;
     }
@@ -391,7 +388,7 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
     if (!policy_tells_nodes_apart(input, theirs) && cluster_aside_find(input->state, input->self->id) &&
         !cluster_sync_find(&input->state->sync, input->self->id)) {
         if (policy_freeze(input, output))
-            policy_wait(output, "drained: it receives nothing any more");
+            policy_wait(output, "drained: it no longer replicates");
         return;
     }
     if (told) {
@@ -401,11 +398,11 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
     /* What the end of a fence reports still shows the log as it was before. */
     if (db->observed_us <= tracker->fenced_us) {
         output->db_watch = true;
-        policy_wait(output, "waiting for what the database's log holds since it is closed");
+        policy_wait(output, "waiting for the log position after the fence");
         return;
     }
     if (!db->version[0]) {
-        policy_wait(output, "what its database holds is not known yet");
+        policy_wait(output, "the position of its database is not known yet");
         return;
     }
     if (policy_needs_copy(db, theirs) && input->settings.kind->begins_as_copy) {
@@ -415,14 +412,14 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
     if (policy_needs_copy(db, theirs)) {
         policy_wait(output,
                     "it is empty, and %s had data before it was prepared for the cluster, which its log may "
-                    "not have: mhactl rebuild --node %s makes it from a copy",
+                    "not have; to copy it, run: mhactl rebuild --node %s",
                     primary->name, input->self->name);
         return;
     }
     if (policy_is_stranger(db)) {
         policy_wait(output,
-                    "it has databases of its own (%s), and no GTIDs that say whose they are: "
-                    "dump what you need of them, and drop them; then it follows",
+                    "it has databases of its own (%s) and no GTIDs to show their origin: dump what you need, "
+                    "then drop them; it then starts replicating",
                     input->settings.kind->words.list_databases);
         return;
     }
@@ -474,13 +471,12 @@ void policy_follow(struct policy_tracker *tracker, const struct policy_input *in
     if (db->state == MHA__DB_STATE__DB_HUNG && cluster_sync_find(&state->sync, input->self->id) &&
         !(primary_of_this_term(input) && state->primary.opened) &&
         (policy_paused_here(input) || !policy_start_loses_nothing(input))) {
-        policy_wait(output,
-                    "the database hangs, and there is no primary: it is not ended, for what it has only "
-                    "received may be needed");
+        policy_wait(output, "the database hangs, and there is no primary: not killed, as it may hold "
+                            "acknowledged writes that are not applied yet");
         return;
     }
     if (policy_is_starting(tracker, input)) {
-        policy_wait(output, "the database was started and does not answer yet");
+        policy_wait(output, "the database was started and does not respond yet");
         return;
     }
     if (db->state == MHA__DB_STATE__DB_HUNG && (db->left_alone || !policy_ends_hung(input))) {
@@ -507,20 +503,19 @@ void policy_follow(struct policy_tracker *tracker, const struct policy_input *in
         return; /* it serves, and is not ours yet: first_start.c */
     if (db->open && db->foreign && !db->opened_here && !db->empty && !input->state->init.id) {
         policy_wait(output,
-                    "its server accepts writes, has data, and was never this cluster's: it is left as it is; "
-                    "%s if it is to follow",
+                    "its server accepts writes, has data, and never belonged to this cluster: it is left as "
+                    "it is; %s to make it a replica",
                     input->settings.kind->words.close_by_hand);
         return;
     }
     if (db->open) {
-        policy_shut(input, output, "this node does not lead");
+        policy_shut(input, output, "this node is not the leader");
         return;
     }
     if (input->self->outside) {
         /* Nobody knows what it holds, and nothing counts it: it acknowledges and follows no more. */
         if (policy_freeze(input, output))
-            policy_wait(output,
-                        "it is no member of the group: an operator lets it in with mhactl member add");
+            policy_wait(output, "it is not a member of the group: add it with mhactl member add");
         return;
     }
     if (state->primary.node == 0)

@@ -37,12 +37,12 @@ static void promotion_reason(const struct policy_input *input, struct cluster_co
     } else {
         command->change = loses_nothing(input, db) ? MHA__CHANGE_KIND__CHANGE_FAILOVER
                                                    : MHA__CHANGE_KIND__CHANGE_LOSSY_FAILOVER;
-        what = !old || !policy_node_reachable(input, old) ? "its agent is not heard"
+        what = !old || !policy_node_reachable(input, old) ? "its agent is unreachable"
                : policy_dead(db)                          ? "its database is down"
                : policy_disk_trouble(db)                  ? policy_disk_trouble(db)
                : db && db->state != MHA__DB_STATE__DB_UP  ? "its database is not usable"
                /* the election came in the very moment when its silence had been long enough */
-               : old->heard_us <= input->raft->leader_since_us ? "its agent is not heard"
+               : old->heard_us <= input->raft->leader_since_us ? "its agent is unreachable"
                : policy_is_leaving(old)                        ? "its agent is being stopped"
                                                                : "its node lost the leadership";
         if (db && !detail[0] && old->report->vip)
@@ -239,14 +239,14 @@ static void take_over(struct policy_tracker *tracker, const struct policy_input 
         const Mha__DbObservation *old_db = old ? policy_fresh_db(input, old) : NULL;
         if (!policy_closed(old_db)) {
             policy_wait(output,
-                        "forced failover: the fence of %s is not confirmed; if its host is off, say so with "
+                        "forced failover: the fence of %s is not confirmed; if its host is off, confirm with "
                         "--old-primary-is-off",
                         policy_node_name(input, state->primary.node));
             return;
         }
     }
     if (!input->db->read_only && !policy_adopts_open_database(input)) {
-        policy_shut(input, output, "it is to be opened under a new epoch");
+        policy_shut(input, output, "it must be promoted under a new epoch");
         return;
     }
     if (!policy_freeze(input, output)) {
@@ -260,12 +260,12 @@ static void take_over(struct policy_tracker *tracker, const struct policy_input 
     if (!policy_adopts_open_database(input) && input->db->observed_us <= tracker->shut_us &&
         tracker->shut_us) {
         output->db_watch = true;
-        policy_wait(output, "waiting for what the database's log holds since it is closed");
+        policy_wait(output, "waiting for the log position after the fence");
         return;
     }
     if (!input->db->drained) {
         policy_db_op(input, output, DB_OP_DRAIN);
-        policy_wait(output, "applying what was received before opening");
+        policy_wait(output, "applying received transactions before enabling writes");
         let_old_primary_go_before(input, output);
         return;
     }

@@ -67,7 +67,7 @@ void policy_explain_level(const struct policy_input *input, char *text, size_t s
         if (node->arbiter || level >= newest || input->state->level >= newest)
             continue;
         used += (size_t)snprintf(text + used, size - used, "%s%s (%s%s)", used ? ", " : "waiting for ",
-                                 node->name, level ? "its agent is " : "not heard",
+                                 node->name, level ? "its agent is " : "unreachable",
                                  level ? node->report->program_version : "");
     }
 }
@@ -97,7 +97,7 @@ static bool gives_up_powers(const struct policy_tracker *tracker, const struct p
         return true;
     }
     return policy_give_up_powers(tracker, input, output,
-                                 "its program is older than what the cluster has agreed on");
+                                 "its mha4rdb is older than the cluster's feature level");
 }
 
 /* The next primary may need to know what this node has received. Not while it receives from one of this very

@@ -239,7 +239,7 @@ const char *policy_disk_trouble(const Mha__DbObservation *db)
     if (db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL)
         return "its disk is full";
     if (db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_READ_ONLY_FILES)
-        return "its file system takes no writes";
+        return "its file system does not accept writes";
     return NULL;
 }
 

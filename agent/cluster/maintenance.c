@@ -22,7 +22,7 @@ bool policy_request_maintenance(const struct policy_input *input, uint64_t node,
         return policy_request_cancel(input, node, command, error, error_size);
     if (input->state->level < LEVEL_ASIDE_REASON)
         return refuse(error, error_size, "%s",
-                      "not all members can do that yet: mhactl status says whose version is too old");
+                      "not all members support that yet: mhactl status shows which are too old");
     if (!policy_request_drain(input, node, command, error, error_size))
         return false;
     snprintf(command->text, sizeof command->text, CLUSTER_MAINTENANCE);

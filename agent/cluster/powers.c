@@ -119,7 +119,7 @@ void policy_lose_primary(struct policy_tracker *tracker, const struct policy_inp
         output->lease_epoch = 0;
         output->end_lease = true;
         policy_wait(output,
-                    "%s; no other node may be promoted: it was restarted in place and does not answer yet",
+                    "%s; no other node may be promoted: it was restarted in place and does not respond yet",
                     reason);
         return;
     }
@@ -145,6 +145,6 @@ void policy_lose_primary(struct policy_tracker *tracker, const struct policy_inp
         policy_wait(output, "%s; no other node may be promoted: restarting it in place", reason);
     } else if (input->db && input->db->state == MHA__DB_STATE__DB_UP) {
         output->renew_term = true;
-        policy_wait(output, "%s; opening it again under a new epoch", reason);
+        policy_wait(output, "%s; re-enabling writes under a new epoch", reason);
     }
 }

@@ -170,9 +170,11 @@ bool policy_kept_out(const struct policy_input *input, const struct policy_node 
     if (!aside || cluster_sync_find(&input->state->sync, node->id))
         return false;
     if (cluster_aside_maintained(aside))
-        snprintf(why, why_size, "it is in maintenance: mhactl maintenance %s off ends that", node->name);
+        snprintf(why, why_size, "it is in maintenance; to end that, run: mhactl maintenance %s off",
+                 node->name);
     else
-        snprintf(why, why_size, "it is rebuilt or drained: mhactl rebuild --node %s --cancel ends that",
+        snprintf(why, why_size,
+                 "it is being rebuilt or is drained; to end that, run: mhactl rebuild --node %s --cancel",
                  node->name);
     return true;
 }
@@ -183,7 +185,7 @@ static bool refuse_suspect(const struct policy_input *input, const struct policy
     if (node->id != input->state->primary.node)
         return policy_refuse_to_lose(input, node, why, why_size, seen);
     snprintf(why, why_size,
-             "%s; it stays closed. To choose a primary: mhactl failover --to NODE --accept-data-loss", seen);
+             "%s; it stays fenced. To choose a primary: mhactl failover --to NODE --accept-data-loss", seen);
     return false;
 }
 
@@ -205,12 +207,12 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
         return false;
     }
     if (state->primary.node == 0)
-        return refuse(why, why_size, "the cluster has no primary yet: it is made by the first start");
+        return refuse(why, why_size, "the cluster has no primary yet: the first start chooses one");
     if (policy_is_leaving(node))
         return refuse(why, why_size, "its agent is being stopped");
     if (policy_is_too_old(node))
         return refuse(why, why_size,
-                      "its program is older than the cluster's: install the version that the others run");
+                      "its mha4rdb is older than the cluster's: install the version that the others run");
     if (policy_disk_trouble(db) && !(state->force.id && state->force.node == node->id)) {
         snprintf(why, why_size, "%s", policy_disk_trouble(db));
         return false;
@@ -229,7 +231,7 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
     if (input->settings.kind->begins_as_copy &&
         (db->empty || (node->id != state->primary.node && policy_numbers_differ(input, db))) &&
         state->primary.opened)
-        return policy_refuse_to_lose(input, node, why, why_size, "its data are no copy of the cluster's");
+        return policy_refuse_to_lose(input, node, why, why_size, "its data is not a copy of the cluster's");
     /* Who was reset itself has all that it acknowledged; the other way round it lacks what came after. */
     if (node->id != state->primary.node && policy_numbers_differ(input, db) &&
         db->numbers_since_us < policy_last_of_primary(input)->numbers_since_us) {
@@ -351,8 +353,8 @@ bool policy_positions_heard(const struct policy_input *input, const struct polic
         return true;
     if (policy_may_take_back(input, input->self, old_primary_fenced(input)))
         return true;
-    snprintf(why, why_size, "positions of %u of the %u other sync members are needed, %u heard%s", r.needed,
-             r.others, r.heard, old ? "; the old primary holds writes that this node lacks" : "");
+    snprintf(why, why_size, "positions of %u of the %u other sync members are needed, %u reported%s",
+             r.needed, r.others, r.heard, old ? "; the old primary holds writes that this node lacks" : "");
     return false;
 }
 

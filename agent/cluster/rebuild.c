@@ -187,9 +187,9 @@ void policy_rebuild_reason(const struct policy_input *input, char *text, size_t 
 
     snprintf(text, size, "%s",
              aside && aside->by_operator          ? "an operator asked for it"
-             : input->rebuild_unfinished          ? "its last rebuild came to no end"
+             : input->rebuild_unfinished          ? "its last rebuild did not finish"
              : input->db && input->db->trouble[0] ? input->db->trouble
-                                                  : "it held what the primary lacks");
+                                                  : "it had errant transactions");
 }
 
 static void wait_after_vain(const struct policy_tracker *tracker, const struct policy_input *input,
@@ -200,7 +200,8 @@ static void wait_after_vain(const struct policy_tracker *tracker, const struct p
     if (tracker->rebuilds_in_vain > 1)
         snprintf(times, sizeof times, " %u times in a row", tracker->rebuilds_in_vain);
     policy_rebuild_reason(input, reason, sizeof reason);
-    policy_wait(output, "its database was rebuilt%s and needs it again: %s; the next rebuild is in %llu s",
+    policy_wait(output,
+                "its database was rebuilt%s and needs another rebuild: %s; the next rebuild is in %llu s",
                 times, reason, (unsigned long long)((at_us - input->now_us) / 1000000 + 1));
     policy_again(output, at_us);
 }
@@ -214,9 +215,9 @@ static void begin(const struct policy_tracker *tracker, const struct policy_inpu
     if (!donor) {
         policy_wait(output, "to be rebuilt; waiting for its donor %s", policy_node_name(input, aside->donor));
     } else if (input->server_busy) {
-        policy_wait(output, "to be rebuilt; a command that starts its server still runs");
+        policy_wait(output, "to be rebuilt; a command that starts its server is still running");
     } else if (input->now_us < at_us) {
-        policy_wait(output, "to be rebuilt; the last try failed, the next one is in %llu s",
+        policy_wait(output, "to be rebuilt; the last attempt failed, the next one is in %llu s",
                     (unsigned long long)((at_us - input->now_us) / 1000000 + 1));
         policy_again(output, at_us);
     } else if (input->now_us < after_us) {
@@ -226,7 +227,7 @@ static void begin(const struct policy_tracker *tracker, const struct policy_inpu
         output->rebuild_id = aside->id;
         output->rebuild_rate_mb = aside->rate_mb;
         output->rebuild_unsaved = policy_others_have_all(input, input->self->id);
-        policy_wait(output, "its database is made anew from that of %s", donor->name);
+        policy_wait(output, "its database is being rebuilt from %s", donor->name);
     }
 }
 
@@ -273,7 +274,7 @@ bool policy_rebuild_self(const struct policy_tracker *tracker, const struct poli
 
     if (input->rebuilding) {
         policy_wait(output, output->rebuild_cancel ? "ending the rebuild of its database"
-                                                   : "its database is being made anew");
+                                                   : "its database is being rebuilt");
         return true;
     }
     if (wanted && input->raft->current && open_primary(input) &&
@@ -285,11 +286,10 @@ bool policy_rebuild_self(const struct policy_tracker *tracker, const struct poli
     if (!input->rebuild_unfinished)
         return false;
     if (!wanted)
-        policy_wait(
-            output,
-            "a rebuild of its database came to no end, so it may hold less than it says: begin another "
-            "one with mhactl rebuild --node %s",
-            input->self->name);
+        policy_wait(output,
+                    "a rebuild of its database did not finish, so its data may be incomplete; run: mhactl "
+                    "rebuild --node %s",
+                    input->self->name);
     return true;
 }
 
@@ -334,7 +334,7 @@ static void end_if_over(struct policy_tracker *tracker, const struct policy_inpu
     else if (failed[0])
         propose_end(output, aside, "failed: ", failed);
     else
-        propose_end(output, aside, "done: made anew", "");
+        propose_end(output, aside, "done: rebuilt", "");
 }
 
 /* Since when each has been in need. */
@@ -381,9 +381,9 @@ static const char *reason_of(enum policy_need need)
     case NEED_DIVERGED:
         return "it holds transactions that the primary lacks";
     case NEED_PURGED:
-        return "its source's log does not go on from what it has";
+        return "its source's log does not continue from its position";
     case NEED_UNFINISHED:
-        return "its last rebuild came to no end";
+        return "its last rebuild did not finish";
     case NEED_OTHER_NUMBERS:
         return "its GTIDs, or the primary's, were reset by hand";
     case NEED_LOST_LOG:
@@ -470,11 +470,11 @@ static bool fail(char *error, size_t size, const char *format, const char *name,
 static bool open_here(const struct policy_input *input, char *error, size_t size)
 {
     if (input->raft->role != RAFT_LEADER)
-        return fail(error, size, "%s does not lead now; ask again%s", input->self->name, "");
+        return fail(error, size, "%s is not the leader now; try again%s", input->self->name, "");
     if (!policy_serving_here(input) || !input->state->primary.opened || !input->db || !input->db->open)
         return fail(error, size,
-                    "there is no open primary now, whose data a rebuild would need; see mhactl status%s%s",
-                    "", "");
+                    "there is no writable primary now, and a rebuild needs one; see mhactl status%s%s", "",
+                    "");
     return true;
 }
 
@@ -489,10 +489,10 @@ static bool may_set_aside(const struct policy_input *input, uint64_t node, char 
         return fail(error, size, "%s is the primary: move it first with mhactl switchover%s", found->name,
                     "");
     if (aside && cluster_aside_maintained(aside))
-        return fail(error, size, "%s is in maintenance; mhactl maintenance %s off ends that", found->name,
-                    found->name);
+        return fail(error, size, "%s is in maintenance; to end that, run: mhactl maintenance %s off",
+                    found->name, found->name);
     if (aside)
-        return fail(error, size, "%s is %s already; mhactl rebuild --node NODE --cancel ends that",
+        return fail(error, size, "%s is already %s; to end that, run: mhactl rebuild --node NODE --cancel",
                     found->name, aside->kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? "drained" : "rebuilt");
     if (input->state->switchover.id && input->state->switchover.to == node)
         return fail(error, size, "a switchover to %s is under way; wait for its outcome%s", found->name, "");
@@ -510,16 +510,16 @@ bool policy_request_rebuild(const struct policy_input *input, uint64_t node, uin
         return fail(error, error_size, "%s must be rebuilt by hand: %s", target->name,
                     input->settings.kind->words.rebuild_by_hand);
     if (!policy_node_reachable(input, target))
-        return fail(error, error_size, "%s is not heard; is its agent running?%s", target->name, "");
+        return fail(error, error_size, "%s is unreachable; is its agent running?%s", target->name, "");
     if (policy_is_too_old(target))
         return fail(error, error_size,
-                    "%s cannot do that: its program is older than the cluster's; install the version that "
+                    "%s cannot do that: its mha4rdb is older than the cluster's; install the version that "
                     "the others run%s",
                     target->name, "");
     if (donor && (!from || from->arbiter || donor == node))
         return fail(error, error_size, "the donor must be another data node%s%s", "", "");
     if (donor && donor != input->state->primary.node && !follows_primary(input, from))
-        return fail(error, error_size, "%s cannot be the donor: it does not follow the primary closely%s",
+        return fail(error, error_size, "%s cannot be the donor: it is not caught up with the primary%s",
                     from->name, "");
     *command = (struct cluster_command){.kind = COMMAND_ASIDE,
                                         .node = node,
@@ -536,7 +536,7 @@ bool policy_request_cancel(const struct policy_input *input, uint64_t node, stru
     const struct cluster_aside *aside = cluster_aside_find(input->state, node);
 
     if (input->raft->role != RAFT_LEADER)
-        return fail(error, error_size, "%s does not lead now; ask again%s", input->self->name, "");
+        return fail(error, error_size, "%s is not the leader now; try again%s", input->self->name, "");
     if (!aside)
         return fail(error, error_size, "no rebuild of %s is under way%s", policy_node_name(input, node), "");
     if (aside->cancelled)

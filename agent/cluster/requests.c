@@ -85,7 +85,7 @@ static bool waits_for_votes(const struct policy_tracker *tracker, const struct p
     if (!target_us && policy_majority_votes(input))
         return false;
     if (waited_too_long(tracker, input))
-        end_switchover(input, output, "too many members have restarted a moment ago", "");
+        end_switchover(input, output, "too many members have just restarted", "");
     policy_wait(output, "switchover: waiting until %s again, after %s restart",
                 target_us ? target->name : "a majority votes", target_us ? "its" : "their");
     if (target_us)
@@ -128,7 +128,7 @@ bool policy_switchover_step(struct policy_tracker *tracker, const struct policy_
         return true;
     }
     if (!target || !policy_node_reachable(input, target)) {
-        end_switchover(input, output, "the target is not heard", target ? target->name : "");
+        end_switchover(input, output, "the target is unreachable", target ? target->name : "");
         return true;
     }
     if (!cluster_sync_find(&input->state->sync, target->id) && !policy_may_lose(input)) {
@@ -152,7 +152,7 @@ bool policy_switchover_step(struct policy_tracker *tracker, const struct policy_
             if (waited_too_long(tracker, input))
                 end_switchover(input, output, "the target applies too slowly to catch up in time",
                                target->name);
-            policy_wait(output, "switchover: waiting until %s applies as fast as writes come", target->name);
+            policy_wait(output, "switchover: waiting until %s keeps up with the writes", target->name);
             return true;
         }
         if (tracker->closed_since_us == 0)
@@ -194,7 +194,7 @@ bool policy_end_force(struct policy_tracker *tracker, const struct policy_input 
     if (!force->id || output->propose)
         return false;
     if (policy_serving_here(input) && input->db && input->db->open) {
-        outcome = "the old primary serves again";
+        outcome = "the old primary is serving again";
         tracker->force_useless_since_us = 0;
     } else if (target && policy_node_reachable(input, target) &&
                policy_promotable(input, target, why, sizeof why)) {
@@ -215,9 +215,9 @@ bool policy_end_force(struct policy_tracker *tracker, const struct policy_input 
 static bool serving_leader(const struct policy_input *input, char *error, size_t size)
 {
     if (input->raft->role != RAFT_LEADER)
-        return fail(error, size, "%s does not lead now; ask again%s", input->self->name, "");
+        return fail(error, size, "%s is not the leader now; try again%s", input->self->name, "");
     if (!policy_serving_here(input) || !input->state->primary.opened)
-        return fail(error, size, "there is no open primary now; see mhactl status%s%s", "", "");
+        return fail(error, size, "there is no writable primary now; see mhactl status%s%s", "", "");
     return true;
 }
 
@@ -228,13 +228,12 @@ static bool fail_for_no_successor(const struct policy_input *input, char *error,
         const struct cluster_aside *aside = node->id ? cluster_aside_find(input->state, node->id) : NULL;
 
         if (aside && cluster_aside_maintained(aside))
-            return fail(
-                error, error_size,
-                "no node may be promoted: %s is in maintenance, which mhactl maintenance %s off ends; "
-                "see mhactl status for what each waits for",
-                node->name, node->name);
+            return fail(error, error_size,
+                        "no node may be promoted: %s is in maintenance (to end that: mhactl maintenance %s "
+                        "off); see mhactl status for each node's reason",
+                        node->name, node->name);
     }
-    return fail(error, error_size, "no node may be promoted; see mhactl status for what each waits for%s%s",
+    return fail(error, error_size, "no node may be promoted; see mhactl status for each node's reason%s%s",
                 "", "");
 }
 
@@ -257,15 +256,14 @@ bool policy_request_switchover(const struct policy_input *input, uint64_t to, ui
     if (!target && !to)
         return fail_for_no_successor(input, error, error_size);
     if (!target)
-        return fail(error, error_size, "no node of that name; see mhactl status for what each waits for%s%s",
-                    "", "");
+        return fail(error, error_size, "no node of that name; see mhactl status%s%s", "", "");
     if (target->self)
         return fail(error, error_size, "%s is the primary already%s", target->name, "");
     /* First the reason that lasts: the agent and the database of such a node come and go. */
     if (policy_kept_out(input, target, why, sizeof why))
         return fail(error, error_size, "%s cannot become the primary: %s", target->name, why);
     if (!policy_node_reachable(input, target))
-        return fail(error, error_size, "%s is not heard; is its agent running?%s", target->name, "");
+        return fail(error, error_size, "%s is unreachable; is its agent running?%s", target->name, "");
     if (!policy_promotable(input, target, why, sizeof why) && !may_join(input, target))
         return fail(error, error_size, "%s cannot become the primary: %s", target->name, why);
     *command = (struct cluster_command){
@@ -281,7 +279,7 @@ bool policy_request_failover(const struct policy_input *input, uint64_t to, bool
     const Mha__DbObservation *db = target ? policy_fresh_db(input, target) : NULL;
 
     if (input->raft->role != RAFT_LEADER)
-        return fail(error, error_size, "%s does not lead now; ask again%s", input->self->name, "");
+        return fail(error, error_size, "%s is not the leader now; try again%s", input->self->name, "");
     if (input->state->primary.node == 0)
         return fail(error, error_size, "the cluster has not had its first start yet; see mhactl status%s%s",
                     "", "");
@@ -291,10 +289,10 @@ bool policy_request_failover(const struct policy_input *input, uint64_t to, bool
                     policy_node_name(input, input->state->force.node), "");
     if (policy_serving_here(input) && input->db &&
         (input->db->open || (input->state->switchover.id && input->db->state == MHA__DB_STATE__DB_UP)))
-        return fail(error, error_size, "%s is the primary and serves; use mhactl switchover%s",
+        return fail(error, error_size, "%s is the primary and is serving; use mhactl switchover%s",
                     input->self->name, "");
     if (policy_serving_here(input) && target == input->self)
-        return fail(error, error_size, "%s is the primary, and is being opened; see mhactl status%s",
+        return fail(error, error_size, "%s is the primary and is about to accept writes; see mhactl status%s",
                     input->self->name, "");
     if (!target || target->arbiter)
         return fail(error, error_size, "no data node of that name; see mhactl status%s%s", "", "");
@@ -308,31 +306,31 @@ bool policy_request_failover(const struct policy_input *input, uint64_t to, bool
         return fail(error, error_size, "%s is in maintenance; end that first with mhactl maintenance %s off",
                     target->name, target->name);
     if (cluster_aside_find(input->state, to) && !cluster_sync_find(&input->state->sync, to))
-        return fail(error, error_size,
-                    "%s is rebuilt or drained; end that first with mhactl rebuild --node %s --cancel",
-                    target->name, target->name);
+        return fail(
+            error, error_size,
+            "%s is being rebuilt or is drained; end that first with mhactl rebuild --node %s --cancel",
+            target->name, target->name);
     if (!policy_node_reachable(input, target) || !db || db->state != MHA__DB_STATE__DB_UP)
         return fail(error, error_size, "%s is not usable: its %s", target->name,
-                    policy_node_reachable(input, target) ? "database is not up" : "agent is not heard");
+                    policy_node_reachable(input, target) ? "database is not up" : "agent is unreachable");
     if (policy_is_too_old(target))
         return fail(error, error_size,
-                    "%s cannot take over: its program is older than the cluster's; install the version that "
+                    "%s cannot take over: its mha4rdb is older than the cluster's; install the version that "
                     "the others run%s",
                     target->name, "");
     if (policy_stopped_short(input, db)) {
-        snprintf(
-            error, error_size,
-            "%s has received what it cannot apply, and may be the only one that has it. Mend what its "
-            "applier stopped over: the agent starts that again within 16 s. Only if it cannot be mended: "
-            "%s on its server throws all of that away. %s",
-            target->name, input->settings.kind->words.throw_received_away, db->trouble);
+        snprintf(error, error_size,
+                 "%s has received transactions that it cannot apply, and may have the only copy. Correct "
+                 "what stopped its applier: the agent restarts it within 16 s. Only if that is impossible: "
+                 "%s on its server discards them all. %s",
+                 target->name, input->settings.kind->words.throw_received_away, db->trouble);
         return false;
     }
     /* This node's own database is fenced before it is passed over. */
     if (!old_primary_is_off && target != old && !policy_serving_here(input) &&
         !(old && policy_closed(policy_fresh_db(input, old))))
         return fail(error, error_size,
-                    "the fence of the old primary %s is not confirmed; if its host is off, say so with "
+                    "the fence of the old primary %s is not confirmed; if its host is off, confirm with "
                     "--old-primary-is-off%s",
                     policy_node_name(input, input->state->primary.node), "");
     *command = (struct cluster_command){.kind = COMMAND_FORCE,
@@ -362,7 +360,7 @@ bool policy_request_pause(const struct policy_input *input, uint64_t length_us,
 static bool other_files_keep_quorum(const struct policy_input *input, char *error, size_t error_size)
 {
     static const char remedy[] =
-        "a failover may lose acknowledged writes; if that is meant, add --accept-data-loss";
+        "a failover may lose acknowledged writes; to accept that, add --accept-data-loss";
 
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
@@ -371,8 +369,8 @@ static bool other_files_keep_quorum(const struct policy_input *input, char *erro
             continue;
         if (!node->report)
             return fail(error, error_size,
-                        "%s has not been heard; if its agent.conf says durability = available, %s",
-                        node->name, remedy);
+                        "%s has not reported; if its agent.conf says durability = available, %s", node->name,
+                        remedy);
         if (node->report->durability_available_in_file)
             return fail(error, error_size, "agent.conf of %s says durability = available, with which %s",
                         node->name, remedy);
@@ -389,22 +387,21 @@ bool policy_request_settings(const struct policy_input *input, const struct poli
     char upgrade[POLICY_WHY_BYTES];
 
     if (input->raft->role != RAFT_LEADER || !input->raft->ready)
-        return fail(error, error_size, "%s does not lead now; ask again%s", input->self->name, "");
+        return fail(error, error_size, "%s is not the leader now; try again%s", input->self->name, "");
     if (input->state->level < LEVEL_SETTINGS) {
         policy_explain_level(input, upgrade, sizeof upgrade);
-        return fail(error, error_size, "not all members can do that yet: %s%s", upgrade,
+        return fail(error, error_size, "not all members support that yet: %s%s", upgrade,
                     upgrade[0] ? ""
                                : "settings can be changed ten seconds after the cluster's first start or an "
-                                 "upgrade; ask again");
+                                 "upgrade; try again");
     }
     dynamic_apply(&dynamic, change);
     dynamic_override(&dynamic, &after);
     if (after.durability_available && !input->settings.durability_available && !accept_data_loss)
-        return fail(
-            error, error_size,
-            "with durability = available a failover may lose acknowledged writes; if that is meant, add "
-            "--accept-data-loss%s%s",
-            "", "");
+        return fail(error, error_size,
+                    "with durability = available a failover may lose acknowledged writes; to accept that, "
+                    "add --accept-data-loss%s%s",
+                    "", "");
     if (dynamic_has(change->unset & input->state->settings.set, DYNAMIC_DURABILITY) &&
         !input->settings.durability_available && !accept_data_loss &&
         !other_files_keep_quorum(input, error, error_size))
@@ -417,12 +414,13 @@ bool policy_request_resume(const struct policy_input *input, struct cluster_comm
                            size_t error_size)
 {
     if (input->raft->role != RAFT_LEADER)
-        return fail(error, error_size, "%s does not lead now; ask again%s", input->self->name, "");
+        return fail(error, error_size, "%s is not the leader now; try again%s", input->self->name, "");
     if (!input->state->pause.id)
         return fail(error, error_size, "no pause is in force%s%s", "", "");
     /* Only the holder can tell its own enforcers that the pause is over. */
     if (!policy_paused_here(input) || !policy_serving_here(input))
-        return fail(error, error_size, "%s holds the pause and does not lead now: it ends there by itself%s",
+        return fail(error, error_size,
+                    "%s holds the pause and is not the leader now: the pause ends there automatically%s",
                     policy_node_name(input, input->state->pause.holder), "");
     *command = (struct cluster_command){.kind = COMMAND_RESUME, .id = input->state->pause.id};
     return true;
@@ -449,22 +447,21 @@ static bool may_leave(const struct policy_input *input, uint64_t node, bool lost
     const char *name = policy_node_name(input, node);
 
     if (input->raft->role != RAFT_LEADER || !input->raft->ready)
-        return fail(error, error_size, "%s does not lead now; ask again%s", input->self->name, "");
+        return fail(error, error_size, "%s is not the leader now; try again%s", input->self->name, "");
     if (node == 0)
         return true;
     if (state->primary.node == node && !lost)
         return fail(error, error_size, "%s is the primary: move it first with mhactl switchover%s", name, "");
     if (cluster_sync_find(&state->sync, node) && !lost)
         return fail(error, error_size,
-                    "%s is in the sync set: commits are acknowledged by it; stop its agent and database, and "
-                    "once mhactl status shows it out of the sync set, ask again%s",
+                    "%s is in the sync set and acknowledges commits; stop its agent and database, wait until "
+                    "mhactl status shows it out of the sync set, and try again%s",
                     name, "");
     if (would_go_on_acknowledging(input, node))
-        return fail(
-            error, error_size,
-            "%s is told to replicate, and goes on acknowledging commits: stop its agent and database, "
-            "and ask again%s",
-            name, "");
+        return fail(error, error_size,
+                    "%s is set to replicate and would keep acknowledging commits: stop its agent and "
+                    "database, and try again%s",
+                    name, "");
     if (state->switchover.id && state->switchover.to == node)
         return fail(error, error_size, "a switchover to %s is under way; wait for its outcome%s", name, "");
     if (state->force.id && state->force.node == node)
@@ -474,9 +471,11 @@ static bool may_leave(const struct policy_input *input, uint64_t node, bool lost
         return fail(error, error_size, "%s holds a pause; end it first with mhactl resume%s", name, "");
     if (state->pause.id && state->pause.holder == node &&
         input->now_us < input->raft->leader_since_us + state->pause.length_us)
-        return fail(error, error_size, "%s held a pause, which ends by itself; ask again then%s", name, "");
+        return fail(error, error_size, "%s held a pause, which ends automatically; try again then%s", name,
+                    "");
     if (input->proposal_pending && !(found && found->arbiter)) /* it may take that node into the sync set */
-        return fail(error, error_size, "something is being agreed on; ask again in a moment%s%s", "", "");
+        return fail(error, error_size, "another change is being committed; try again in a moment%s%s", "",
+                    "");
     return true;
 }
 

@@ -63,7 +63,7 @@ bool policy_refuse_to_lose(const struct policy_input *input, const struct policy
     if (primary && strcmp(policy_node_role(input, primary), "primary") == 0)
         snprintf(why, why_size, "%s; %s serves", lack, name);
     else if (primary && first_start_goes_on(input, primary))
-        snprintf(why, why_size, "%s; %s is being opened", lack, name);
+        snprintf(why, why_size, "%s; %s is about to accept writes", lack, name);
     else
         snprintf(why, why_size,
                  "%s: bring %s back, or accept the loss with mhactl failover --to %s --accept-data-loss",

@@ -206,8 +206,8 @@ static const char *address_trouble(struct policy_tracker *tracker, const struct 
     if (!input->vip)
         return "its vipd is not running";
     if (input->vip->conflict)
-        return "another host answers for the address";
-    return input->vip->link_up ? "the address cannot be taken" : "the link of the address is down";
+        return "another host responds to the virtual IP";
+    return input->vip->link_up ? "the virtual IP cannot be added" : "the link of the virtual IP is down";
 }
 
 /* Neither its own worker nor a new one gets an answer: whether it serves is not known. */
@@ -234,19 +234,19 @@ static void open_database(struct policy_tracker *tracker, const struct policy_in
     policy_acknowledgers(tracker, input, &who);
     output->db_watch = true;
     if (tracker->opening_fails_since_us && input->now_us < tracker->opening_failed_us + OPEN_AGAIN_US) {
-        policy_wait(output, "the opening failed; trying again");
+        policy_wait(output, "enabling writes failed; trying again");
         policy_again(output, tracker->opening_failed_us + OPEN_AGAIN_US);
     } else if (input->raft->lease_until_us < input->now_us + input->settings.election_us / 4) {
-        policy_wait(output, "opening waits for a lease that does not end at once");
+        policy_wait(output, "waiting for lease renewal before enabling writes");
     } else if (input->proposal_pending)
-        policy_wait(output, "opening waits for the outcome of a proposal: it may be another commit rule");
+        policy_wait(output, "not enabling writes yet: a pending proposal may change the commit rule");
     else if (!policy_rule_is(input, output, acks, &who))
         return;
     else if (!input->db_settled) /* nor may a late statement of an earlier worker undo it */
         policy_set_rule(input, output, DB_OP_SET_COMMIT_RULE, acks, &who);
     else if (acks > 0 && !input->db->acks_enforced)
-        policy_wait(output, "opening waits until the server's commits wait for %u acknowledgement%s", acks,
-                    acks == 1 ? "" : "s");
+        policy_wait(output, "not enabling writes until the server's commits wait for %u acknowledgement%s",
+                    acks, acks == 1 ? "" : "s");
     else if (!epoch_record_held(tracker, input))
         policy_wait(output, "waiting until %u member%s of the sync set hold%s the record of epoch %llu", acks,
                     acks == 1 ? "" : "s", acks == 1 ? "s" : "", (unsigned long long)state->primary.epoch);
@@ -303,7 +303,7 @@ void policy_serve(struct policy_tracker *tracker, const struct policy_input *inp
     if (!trouble && input->stopping && !policy_paused_here(input))
         trouble = "its agent is being stopped";
     if (!trouble && is_passed_over(input))
-        trouble = "an operator makes another node the primary";
+        trouble = "an operator is making another node the primary";
     if (trouble) {
         policy_lose_primary(tracker, input, output, trouble);
         return;
@@ -318,13 +318,14 @@ void policy_serve(struct policy_tracker *tracker, const struct policy_input *inp
         output->vip_leave =
             output->vip_leave || !input->vip; /* vipd does not answer now, and may hold it all the same */
         policy_wait(output, "the database %s%s%s",
-                    policy_is_held_up(db) ? "takes no writes now, and is left alone" : "cannot be observed",
+                    policy_is_held_up(db) ? "does not accept writes now, and is left alone"
+                                          : "cannot be observed",
                     db && db->trouble[0] ? ": " : "", db ? db->trouble : "");
         return;
     }
     if (opening_fails(tracker, input) && !db->open) {
         if (policy_best_other(input)) {
-            policy_lose_primary(tracker, input, output, "its database cannot be opened");
+            policy_lose_primary(tracker, input, output, "its database cannot be made writable");
             return;
         }
         if (policy_join_closed(tracker, input, output))

@@ -112,7 +112,7 @@ static const char *takes_in_one_aside(const struct cluster_state *state, const s
     for (unsigned i = 0; i < new->count; i++)
         if (!cluster_sync_find(&state->sync, new->members[i].node) &&
             cluster_aside_find(state, new->members[i].node))
-            return "it takes in a node that is rebuilt or drained";
+            return "it includes a node that is being rebuilt or is drained";
     return NULL;
 }
 

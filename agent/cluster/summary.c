@@ -10,16 +10,16 @@ const char *policy_node_health(const struct policy_input *input, const struct po
     const Mha__DbObservation *db;
 
     if (!policy_node_reachable(input, node))
-        return node->heard_us ? "not heard" : "never heard";
+        return node->heard_us ? "unreachable" : "never seen";
     if (node->arbiter)
         return "ok";
     if (policy_is_too_old(node))
-        return "its program is older than the cluster's";
+        return "its mha4rdb is older than the cluster's";
     db = policy_fresh_db(input, node);
     if (!db)
         return "no report";
     if (node->report && node->report->durability_available != input->settings.durability_available)
-        return "its durability setting is another one than here";
+        return "its durability setting differs from this node's";
     switch (db->state) {
     case MHA__DB_STATE__DB_DOWN:
         return "database down";
@@ -73,15 +73,15 @@ static void why_writes_wait(const struct policy_input *input, const struct polic
         else if (!db || !db->receiving)
             snprintf(text, size, "%s does not receive from it", node->name);
         else if (!db->acknowledging)
-            snprintf(text, size, "%s gives no acknowledgements", node->name);
+            snprintf(text, size, "%s sends no acknowledgements", node->name);
         else
             continue;
         return;
     }
     snprintf(text, size, "%s",
              policy_fresh_db(input, primary)->acknowledging_clients
-                 ? "its replicas are connected, and do not answer"
-                 : "no replica is connected to it that may acknowledge");
+                 ? "its replicas are connected but do not respond"
+                 : "no replica that may acknowledge is connected to it");
 }
 
 static bool writes_wait(const struct policy_input *input, const struct policy_node *primary, char *text,
@@ -97,7 +97,7 @@ static bool writes_wait(const struct policy_input *input, const struct policy_no
         snprintf(text, size, "%s serves, but writes have waited for an acknowledgement for %llu ms: %s.",
                  primary->name, (unsigned long long)db->acknowledgement_wait_ms, why);
     else
-        snprintf(text, size, "%s is open, but writes have waited for an acknowledgement for %llu s: %s.",
+        snprintf(text, size, "%s is writable, but writes have waited for an acknowledgement for %llu s: %s.",
                  primary->name, (unsigned long long)db->acknowledgement_wait_ms / 1000, why);
     return true;
 }
@@ -113,7 +113,8 @@ static void summarise(const struct policy_input *input, char *text, size_t size)
     if (reachable <= all / 2) {
         used = (size_t)snprintf(
             text, size,
-            "No quorum: %u of %u members are heard here; nothing can be opened. Missing:", reachable, all);
+            "No quorum: %u of %u members are reachable from here; no server can accept writes. Missing:",
+            reachable, all);
         for (unsigned i = 0; i < input->node_count && used < size; i++)
             if (!input->nodes[i].learner && !policy_node_reachable(input, &input->nodes[i]))
                 used += (size_t)snprintf(text + used, size - used, " %s", input->nodes[i].name);
@@ -122,14 +123,14 @@ static void summarise(const struct policy_input *input, char *text, size_t size)
     if (state->primary.node == 0)
         snprintf(text, size, "Waiting for the first start.");
     else if (!open)
-        snprintf(text, size, "No primary is open; the last one was %s (epoch %llu).",
+        snprintf(text, size, "No primary accepts writes; the last one was %s (epoch %llu).",
                  policy_node_name(input, state->primary.node), (unsigned long long)state->primary.epoch);
     else if (writes_wait(input, primary, text, size))
         return;
     else if (state->sync.acks == 0 && input->settings.durability_available)
         snprintf(text, size,
-                 "%s serves; durability is \"available\": commits wait for nobody, and a failover may lose "
-                 "acknowledged writes of up to %llu ms.",
+                 "%s serves; durability is \"available\": commits wait for no replica, and a failover may "
+                 "lose acknowledged writes of up to %llu ms.",
                  primary->name, (unsigned long long)(input->settings.lag_most_us / 1000));
     else if (state->sync.acks == 0)
         snprintf(text, size, "%s serves alone: no other node holds every acknowledged write.", primary->name);
@@ -141,7 +142,7 @@ static void summarise(const struct policy_input *input, char *text, size_t size)
 void policy_summary(const struct policy_input *input, char *text, size_t size)
 {
     if (input->cannot_apply)
-        snprintf(text, size, "Ask another node: what this one knows of the cluster is old. %s.",
+        snprintf(text, size, "Ask another node: this node's view of the cluster is out of date. %s.",
                  input->cannot_apply);
     else
         summarise(input, text, size);

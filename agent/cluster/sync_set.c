@@ -445,8 +445,7 @@ static void keep_members(struct policy_tracker *tracker, const struct policy_inp
         return;
     }
     if (strangers_stay(tracker, input, output)) {
-        policy_propose_lower(input, output,
-                             "fewer acknowledgements: a replica acknowledges that is no member");
+        policy_propose_lower(input, output, "fewer acknowledgements: a non-member is acknowledging");
         return;
     }
     if (extra) {
@@ -484,7 +483,7 @@ bool policy_join_closed(const struct policy_tracker *tracker, const struct polic
             policy_acknowledgers_are(input, output, &who);
             return output->order.op != DB_OP_NONE; /* the opening is tried on meanwhile */
         }
-        policy_propose_join(input, output, &input->nodes[i], ": the primary cannot be opened");
+        policy_propose_join(input, output, &input->nodes[i], ": the primary cannot be made writable");
         return true;
     }
     return false;
@@ -499,7 +498,7 @@ static void wait_for_nobody(const struct policy_input *input, struct policy_outp
         policy_set_rule(input, output, DB_OP_SET_COMMIT_RULE, 0, &who);
         return;
     }
-    policy_propose_lower(input, output, "commits wait for nobody: durability is \"available\"");
+    policy_propose_lower(input, output, "commits wait for no replica: durability is \"available\"");
 }
 
 void policy_keep_sync_set(struct policy_tracker *tracker, const struct policy_input *input,
@@ -531,7 +530,7 @@ void policy_keep_sync_set(struct policy_tracker *tracker, const struct policy_in
     } else if (sync->acks > 0) {
         keep_members(tracker, input, output);
     } else if (input->db->replicas_locked_out) {
-        policy_wait(output, "the server lets no replica connect; setting its commit rule anew");
+        policy_wait(output, "the server refuses all replicas; setting its commit rule again");
         tracker->locked_out_us = input->now_us;
         who.count = 0;
         policy_set_rule(input, output, DB_OP_SET_COMMIT_RULE, 0, &who);

@@ -26,12 +26,12 @@ static const char *member_trouble(const struct policy_input *input, const struct
         return "it is not a member of the group";
     if (aside)
         return aside->kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? "an operator drains it"
-                                                           : "its database is to be made anew";
+                                                           : "its database is to be rebuilt";
     if (!policy_node_reachable(input, node) || (!db && node->reported_us))
-        return "its agent is not heard";
+        return "its agent is unreachable";
     if (policy_is_leaving(node) && input->db &&
         input->db->acknowledging_clients + 1 < input->state->sync.count)
-        return "its agent was stopped, and its server went with it"; /* its host goes down in order */
+        return "its agent was stopped, and its server with it"; /* its host goes down in order */
     *at_once = false;
     if (!db || node->report->term < input->raft->term)
         return "it has not reported in this term";

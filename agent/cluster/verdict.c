@@ -196,7 +196,7 @@ static struct outcome without_primary(const struct assessment *all)
     const struct policy_input *input = all->input;
 
     if (input->state->pause.id)
-        return (struct outcome){"it restarts in place, or nobody takes over before the pause is over", false};
+        return (struct outcome){"it restarts in place, or no node takes over until the pause ends", false};
     if (input->state->sync.acks == 0 && !policy_may_lose(input))
         return (struct outcome){
             "no other node may be promoted: the service stops until it is back, or an operator accepts the "
@@ -224,9 +224,9 @@ static struct outcome without_sync_member(const struct assessment *all, const st
         return (struct outcome){
             "nothing changes for clients: enough others acknowledge, and it leaves the sync set", true};
     if (has_standby(all->input))
-        return (struct outcome){"writes wait until another replica acknowledges in its place, then go on",
+        return (struct outcome){"writes wait until another replica acknowledges in its place, then continue",
                                 true};
-    return (struct outcome){"writes wait until it has left the sync set, then go on", true};
+    return (struct outcome){"writes wait until it has left the sync set, then continue", true};
 }
 
 static struct outcome without(const struct assessment *all, const struct policy_node *node)
@@ -283,14 +283,14 @@ static void describe_redundancy(const struct assessment *all, char *text, size_t
     if (!all->primary)
         append(text, size, "there is no primary");
     else if (all->input->state->pause.id)
-        append(text, size, "during a pause nobody takes over; mhactl resume ends it");
+        append(text, size, "there is no failover during a pause; mhactl resume ends it");
     else if (all->voters == 1)
         append(text, size, "there is no other node");
     else if (!has_spare_vote(all))
-        append(text, size, "%u of %u members are heard, and without one of these nothing could be opened",
+        append(text, size, "%u of %u members are reachable; if one more fails, no server can accept writes",
                all->heard, all->voters);
     else if (all->successors == 0)
-        append(text, size, "nobody could take over from %s", all->primary->name);
+        append(text, size, "no node could take over from %s", all->primary->name);
     else if (has_fault(all) && !is_endangered(all, NULL))
         append(text, size, "a rebuild after a failover may fail");
     else if (!without_primary(all).harmless)
@@ -324,7 +324,7 @@ void verdict_make(const struct policy_input *input, const struct verdict_finding
     }
     if (input->cannot_apply) {
         append(out->redundancy_lost, sizeof out->redundancy_lost,
-               "what this node knows of the cluster is old: ask another");
+               "this node's view of the cluster is out of date: ask another node");
         return;
     }
     out->successors = all.successors;

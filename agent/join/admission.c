@@ -6,7 +6,7 @@
 #include "common/base/config.h"
 #include "common/group/membership.h"
 
-#define ANOTHER_CODE "make another one on %s: mhactl invite%s"
+#define ANOTHER_CODE "create another one on %s: mhactl invite%s"
 
 static const char *option(const struct admission *admission)
 {
@@ -29,12 +29,12 @@ static bool judge_code(const struct admission *admission, const struct admission
                  option(admission));
     else if (admission->arbiter && !asked->arbiter)
         snprintf(error, ADMISSION_TEXT_BYTES,
-                 "this code lets in an arbiter: say --arbiter, or make one for a database host on %s: mhactl "
-                 "invite",
+                 "this code is for an arbiter: add --arbiter, or create one for a database host on %s: "
+                 "mhactl invite",
                  cluster->self);
     else if (!admission->arbiter && asked->arbiter)
         snprintf(error, ADMISSION_TEXT_BYTES,
-                 "this code lets in a database host; make one for an arbiter on %s: mhactl invite --arbiter",
+                 "this code is for a database host; create one for an arbiter on %s: mhactl invite --arbiter",
                  cluster->self);
     return error[0] == '\0';
 }
@@ -46,11 +46,10 @@ static bool judge_host(const struct admission_cluster *cluster, const Mha__JoinR
     unsigned port;
 
     if (asked->version != ADMISSION_VERSION)
-        snprintf(
-            error, ADMISSION_TEXT_BYTES,
-            "mhactl there (%.20s) speaks version %u of joining, and %s version %d; install the same version "
-            "on both",
-            asked->program_version, asked->version, cluster->self, ADMISSION_VERSION);
+        snprintf(error, ADMISSION_TEXT_BYTES,
+                 "mhactl there (%.20s) uses version %u of the join protocol, and %s version %d; install the "
+                 "same version on both",
+                 asked->program_version, asked->version, cluster->self, ADMISSION_VERSION);
     else if (strlen(asked->name) >= GROUP_NAME_BYTES || !group_name_valid(asked->name))
         snprintf(error, ADMISSION_TEXT_BYTES,
                  "\"%.80s\" cannot be a node's name: use letters, digits, \"_\", \".\" and \"-\", %d at "
@@ -88,7 +87,7 @@ static bool judge_place(const struct admission_cluster *cluster, const Mha__Join
                 member->name, member->address);
         else if (same_address)
             snprintf(error, ADMISSION_TEXT_BYTES,
-                     "%s is the address of node \"%s\"; say --node %s if it is that one", member->address,
+                     "%s is the address of node \"%s\"; add --node %s if this is that node", member->address,
                      member->name, member->name);
         if (error[0])
             return false;
@@ -100,8 +99,8 @@ static bool judge_place(const struct admission_cluster *cluster, const Mha__Join
                  asked->arbiter ? "arbiter" : "database host", asked->arbiter ? 1 : cluster->data_most);
     else if (!asked->arbiter && data >= 2 && !cluster->accounts_per_node)
         snprintf(error, ADMISSION_TEXT_BYTES,
-                 "with a third database host each needs a replication account of its own, and all share one; "
-                 "write %%n for the node's name in replication_user on all hosts first, see mha4rdb(7)");
+                 "with a third database host each needs a replication account of its own, but all share one; "
+                 "put %%n for the node's name in replication_user on all hosts first, see mha4rdb(7)");
     return error[0] == '\0';
 }
 

@@ -159,9 +159,9 @@ static void on_leader_answered(void *context, const Mha__ControlReply *reply)
     if (entering->conn) {
         net_conn_set_user(entering->conn, NULL);
         answer_text(entering->conn,
-                    !reply            ? "the cluster's leader did not answer"
+                    !reply            ? "the cluster's leader did not respond"
                     : reply->error[0] ? reply->error
-                                      : "it is being let in",
+                                      : "it is being added",
                     true);
     }
     LIST_REMOVE(entering, entry);
@@ -177,14 +177,14 @@ static void ask_leader(const struct invited *invited, struct net_conn *conn, Mha
 
     if (agent->raft.role == RAFT_LEADER) {
         api_accept(agent, request, error, sizeof error, message, sizeof message);
-        answer_text(conn, error[0] ? error : "it is being let in", true);
+        answer_text(conn, error[0] ? error : "it is being added", true);
         return;
     }
     entering = agent->raft.leader ? calloc(1, sizeof *entering) : NULL;
     if (!entering || !forward_send(join->forwards, agent->raft.leader, request, FORWARD_TIMEOUT_US,
                                    on_leader_answered, entering)) {
         free(entering);
-        answer_text(conn, "no leader of the cluster can be asked now; see mhactl status there", true);
+        answer_text(conn, "no leader of the cluster is reachable; see mhactl status there", true);
         return;
     }
     entering->invited = invited;
@@ -247,7 +247,7 @@ static bool judge(struct invited *invited, struct net_conn *conn, const Mha__Joi
     if (admission_judge(&invited->admission, &cluster, asked, net_conn_peer_address(conn), clock_now_us(),
                         error))
         return true;
-    log_warning("%s comes with a code and is refused: %s", net_conn_peer_address(conn), error);
+    log_warning("%s presented an invitation code and was refused: %s", net_conn_peer_address(conn), error);
     answer_text(conn, error, false);
     return false;
 }

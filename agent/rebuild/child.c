@@ -159,10 +159,10 @@ static void hear_receiver(struct rebuild_child *child, const struct rebuild_line
         break;
     case REBUILD_SAVED:
         if (line->path[0])
-            log_notice("rebuild from %s: %llu transactions that this node has alone are set aside in %s",
-                       child->donor, (unsigned long long)line->transactions, line->path);
+            log_notice("rebuild from %s: this node's %llu errant transactions are saved in %s", child->donor,
+                       (unsigned long long)line->transactions, line->path);
         else
-            log_info("rebuild from %s: nothing is set aside", child->donor);
+            log_info("rebuild from %s: no errant transactions were saved", child->donor);
         return;
     case REBUILD_WANT:
         child->wants = true;
@@ -281,11 +281,11 @@ static void on_ended(evutil_socket_t fd, short what, void *context)
         return;
     }
     if (process->done)
-        log_notice("%s has been given a copy of this node's database", process->other);
+        log_notice("%s has received a copy of this node's database", process->other);
     else
         log_warning("the copy for %s: %s", process->other, process->why);
     if (child->answer)
-        give_answer(child, NULL, process->why[0] ? process->why : "the donor ended at once");
+        give_answer(child, NULL, process->why[0] ? process->why : "the donor exited immediately");
     process_release(process);
 }
 
@@ -313,10 +313,8 @@ enum error_code rebuild_child_new(struct event_base *base, const struct rebuild_
     child->state.donor = child->donor;
     child->state.failed = child->failed;
     if (rebuild_child_unfinished(child))
-        snprintf(
-            child->failed, sizeof child->failed,
-            "a rebuild of this node has not come to its end, so its database may hold less than it says; "
-            "ask for another: mhactl rebuild");
+        snprintf(child->failed, sizeof child->failed,
+                 "a rebuild of this node did not finish, so its data may be incomplete; run: mhactl rebuild");
     *out = child;
     return ERR_OK;
 }
@@ -349,7 +347,7 @@ enum error_code rebuild_child_start(struct rebuild_child *child, const struct re
     if (child->receiver.child.pid)
         return error_set(err, ERR_BUSY, "this node is being rebuilt from %s already", child->donor);
     if (child->donation.child.pid)
-        return error_set(err, ERR_BUSY, "this node is giving its data to %s; ask again when that is done",
+        return error_set(err, ERR_BUSY, "this node is the donor for %s; try again when that is done",
                          child->donation.other);
     code = process_start(&child->receiver, "receive", err);
     if (code != ERR_OK)
@@ -381,8 +379,7 @@ void rebuild_child_offer(struct rebuild_child *child, const char *message, const
         line.address = address;
         line.token = token;
     } else {
-        line.why =
-            "the donor's agent gave an answer that cannot be read; install the same version everywhere";
+        line.why = "the response of the donor's agent cannot be read; install the same version everywhere";
     }
     process_tell(&child->receiver, &line);
 }
@@ -427,7 +424,7 @@ enum error_code rebuild_child_donate(struct rebuild_child *child, const char *to
     if (child->receiver.child.pid || rebuild_child_unfinished(child))
         return error_set(err, ERR_BUSY, "the donor is being rebuilt itself; choose another one");
     if (child->donation.child.pid)
-        return error_set(err, ERR_BUSY, "the donor is giving its data to %s; ask again when that is done",
+        return error_set(err, ERR_BUSY, "the donor is sending a copy to %s; try again when that is done",
                          child->donation.other);
     code = process_start(&child->donation, "donate", err);
     if (code != ERR_OK)
@@ -455,7 +452,7 @@ void rebuild_child_see_recipient(struct rebuild_child *child, bool connected)
     } else if (!child->recipient_gone_us) {
         child->recipient_gone_us = now_us;
     } else if (now_us - child->recipient_gone_us >= RECIPIENT_GONE_US && child->donation.in >= 0) {
-        log_warning("the copy for %s is ended: it is not heard any more", child->donation.other);
+        log_warning("the copy for %s was stopped: that node is unreachable", child->donation.other);
         process_hang_up(&child->donation);
     }
 }

@@ -201,7 +201,7 @@ static void on_last_word(struct vip *vip)
     vip->leased = false;
     note_release(vip);
     /* At once: a lease that is sent here now would be read by nobody, and count as one. */
-    disconnect(vip, "mha4rdb-vipd was stopped, and has removed the address");
+    disconnect(vip, "mha4rdb-vipd was stopped, and has removed the virtual IP");
 }
 
 static void on_state(struct vip *vip, const Mha__VipState *message)
@@ -209,7 +209,7 @@ static void on_state(struct vip *vip, const Mha__VipState *message)
     struct vip_state *state = &vip->state;
 
     if (!state->connected)
-        log_info("vip %s: vipd answers", vip->address);
+        log_info("vip %s: vipd responds", vip->address);
     state->connected = true;
     set_text(state->reason, "");
     state->held = message->held;
@@ -271,13 +271,15 @@ static void on_readable(evutil_socket_t fd, short what, void *context)
             continue;
         }
         if (size <= 0) {
-            disconnect(vip, vip->answered_id ? "mha4rdb-vipd has closed the connection; see its log"
-                                             : "mha4rdb-vipd turns us away; make this user its peer_user");
+            disconnect(vip, vip->answered_id
+                                ? "mha4rdb-vipd has closed the connection; see its log"
+                                : "mha4rdb-vipd refuses this agent; make this user its peer_user");
             return;
         }
         message = mha__vip_state__unpack(NULL, (size_t)size, packet);
         if (!message) {
-            disconnect(vip, "what mha4rdb-vipd says cannot be read; are both of the same version?");
+            disconnect(vip,
+                       "the response of mha4rdb-vipd cannot be read; is it the same version as the agent?");
             return;
         }
         connected = take_message(vip, message);
@@ -352,7 +354,7 @@ enum error_code vip_new(struct event_base *base, const char *socket_path, const 
         vip_free(vip);
         return error_set(err, ERR_NO_MEMORY, "no memory for the connection to mha4rdb-vipd");
     }
-    set_text(vip->state.reason, "mha4rdb-vipd has not answered yet");
+    set_text(vip->state.reason, "mha4rdb-vipd has not responded yet");
     vip->told = vip->state;
     dial(vip);
     *out = vip;

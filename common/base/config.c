@@ -108,7 +108,7 @@ static enum error_code parse(struct config_file *file, const char *text)
     int line = include_line(text);
 
     if (line)
-        return refuse(file, line, "@include is not understood; put all settings into this file");
+        return refuse(file, line, "@include is not supported; put all settings into this file");
     if (config_read_string(&file->config, text))
         return ERR_OK;
     if (config_text_explain(text, &mistake)) {
@@ -148,7 +148,7 @@ enum error_code config_file_open(struct config_file *file, const char *path, str
         code = refuse(file, mistake.line, mistake.text);
     } else {
         mended = config_text_mend(text);
-        code = mended ? parse(file, mended) : refuse(file, 0, "no memory to read it; free some");
+        code = mended ? parse(file, mended) : refuse(file, 0, "out of memory while reading it");
         free(mended);
     }
     free(text);
@@ -293,8 +293,8 @@ void config_get_int(struct config_file *file, const config_setting_t *group, con
         }
         value = config_setting_get_int64(setting);
         if (value == LLONG_MAX || value == LLONG_MIN) { /* or beyond */
-            config_fail(file, setting, "\"%s\" is beyond all bounds; it must be from %lld to %lld", key,
-                        least, most);
+            config_fail(file, setting, "\"%s\" is out of range; it must be from %lld to %lld", key, least,
+                        most);
             return;
         }
         if (value < least || value > most) {
@@ -373,7 +373,7 @@ void config_finish_group(struct config_file *file, const config_setting_t *group
         if (!known[k]) {
             config_fail(
                 file, setting,
-                "\"%s\" is not a setting known here; remove it or mend its spelling, see mha4rdb.conf(5)",
+                "\"%s\" is not a known setting; remove it or correct its spelling, see mha4rdb.conf(5)",
                 name ? name : "(unnamed)");
             return;
         }

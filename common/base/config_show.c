@@ -113,5 +113,5 @@ void config_shown_print(const struct config_shown *shown, const config_setting_t
 {
     print_group(shown, root, 0, out);
     if (shown->incomplete)
-        fputs("# not all of it: there was no memory\n", out);
+        fputs("# incomplete: out of memory\n", out);
 }

@@ -180,11 +180,11 @@ bool config_text_check_encoding(const char *text, size_t size, struct config_mis
     if (zero) {
         for (const char *at = text; at < zero; at++)
             line += *at == '\n';
-        set_mistake(out, line, "a zero byte is no text; put a good copy of the file in place");
+        set_mistake(out, line, "it contains a zero byte; restore a good copy of the file");
         return true;
     }
     if (strchr(text, '\r') && !strchr(text, '\n')) {
-        set_mistake(out, 0, "its lines end in CR alone; save it with the line ends of Unix or Windows");
+        set_mistake(out, 0, "its lines end in CR alone; save it with Unix or Windows line endings");
         return true;
     }
     return false;
@@ -330,12 +330,11 @@ static bool explain_odd(struct reading *reading, const struct token *token)
     size_t quote = other_quote(token->start);
 
     if (token->kind == TOKEN_INVISIBLE) {
-        set_mistake(
-            reading->out, token->line,
-            "an invisible character stands here, as in text copied from a web page; remove it, or type a "
-            "space%s%.*s%s",
-            reading->name.length ? " (at \"" : "", shown(&reading->name), reading->name.start,
-            reading->name.length ? "\")" : "");
+        set_mistake(reading->out, token->line,
+                    "there is an invisible character here, as in text copied from a web page; remove it, or "
+                    "type a space%s%.*s%s",
+                    reading->name.length ? " (at \"" : "", shown(&reading->name), reading->name.start,
+                    reading->name.length ? "\")" : "");
     } else if (token->kind == TOKEN_OTHER_QUOTES) {
         size_t inner = token->length - quote;
         for (size_t i = quote; i < token->length; i++)
@@ -344,9 +343,8 @@ static bool explain_odd(struct reading *reading, const struct token *token)
                 break;
             }
         set_mistake(reading->out, token->line,
-                    "%.*s is in quotes that are not understood here; write it in plain double ones: \"%.*s\"",
-                    shown(token), token->start, inner > SHOWN_MOST ? SHOWN_MOST : (int)inner,
-                    token->start + quote);
+                    "%.*s is in the wrong kind of quotes; use plain double quotes: \"%.*s\"", shown(token),
+                    token->start, inner > SHOWN_MOST ? SHOWN_MOST : (int)inner, token->start + quote);
     } else {
         return false;
     }
@@ -373,10 +371,9 @@ static void explain_word(struct reading *reading, const struct token *word)
     if (digits && digits < word->length &&
         strspn(word->start + digits, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLM"
                                      "NOPQRSTUVWXYZ%") == word->length - digits)
-        set_mistake(
-            reading->out, word->line,
-            "\"%.*s\" is %.*s; write a number without a unit: the setting's name says which one it is in",
-            shown(name), name->start, shown(word), word->start);
+        set_mistake(reading->out, word->line,
+                    "\"%.*s\" is %.*s; write a number without a unit: the setting's name gives the unit",
+                    shown(name), name->start, shown(word), word->start);
     else
         set_mistake(reading->out, word->line, "%.*s needs double quotes; write \"%.*s\"",
                     whole > SHOWN_MOST ? SHOWN_MOST : (int)whole, word->start,
@@ -439,8 +436,7 @@ static bool read_close(struct reading *reading, struct token *token)
     if (expected != *token->start) {
         if (reading->depth)
             set_mistake(reading->out, token->line,
-                        "%c stands here, and the %c of line %d is still open; close it "
-                        "with %c first",
+                        "found %c, but the %c of line %d is still open; close it with %c first",
                         *token->start, reading->open[reading->depth - 1].bracket,
                         reading->open[reading->depth - 1].line, expected);
         else
@@ -469,9 +465,9 @@ static bool read_name(struct reading *reading, struct token *token)
         return false;
     }
     if (token->kind != TOKEN_WORD) {
-        set_mistake(reading->out, token->line, "%.*s stands where a setting begins; write name = value;%s",
-                    shown(token), token->start,
-                    token->kind == TOKEN_STRING ? " without quotes around the name" : "");
+        set_mistake(reading->out, token->line,
+                    "found %.*s where a setting should begin; write name = value;%s", shown(token),
+                    token->start, token->kind == TOKEN_STRING ? " without quotes around the name" : "");
         return false;
     }
     reading->name = *token;
@@ -482,8 +478,8 @@ static bool read_name(struct reading *reading, struct token *token)
     }
     if (!explain_odd(reading, token))
         set_mistake(reading->out, word.line,
-                    "%.*s is followed by no =; write name = value; or make it a comment with #", shown(&word),
-                    word.start);
+                    "%.*s is not followed by =; write name = value; or make it a comment with #",
+                    shown(&word), word.start);
     return false;
 }
 
@@ -531,7 +527,7 @@ bool config_text_explain(const char *text, struct config_mistake *out)
     }
     if (reading.long_string)
         set_mistake(out, reading.long_string,
-                    "the text that begins in this line has no closing quote; write one");
+                    "the string that begins on this line has no closing quote; write one");
     else if (!out->text[0] && token.kind == TOKEN_END && reading.depth)
         set_mistake(out, reading.open[reading.depth - 1].line,
                     "the %c of this line is never closed; \"%.*s\" ends "

@@ -50,9 +50,9 @@ enum error_code trace_open(const char *path, uint64_t bytes_max, struct trace **
     trace->fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (trace->fd < 0 || fstat(trace->fd, &status) != 0 || !S_ISREG(status.st_mode)) {
         error_set(err, ERR_IO,
-                  "the trace %s cannot be opened: %s; make its directory writable, or take \"trace\" "
-                  "out of the configuration",
-                  path, trace->fd < 0 ? strerror(errno) : "it is no file");
+                  "the trace %s cannot be opened: %s; make its directory writable, or remove \"trace\" from "
+                  "the configuration",
+                  path, trace->fd < 0 ? strerror(errno) : "it is not a regular file");
         if (trace->fd >= 0)
             close(trace->fd);
         free(trace->path);
@@ -96,7 +96,7 @@ void trace_flush(struct trace *trace)
         return;
     }
     if (trace->bytes + trace->waiting.size > trace->bytes_max) {
-        end(trace, "it has reached its size");
+        end(trace, "it has reached its size limit");
         return;
     }
     ssize_t written = write(trace->fd, trace->waiting.data, trace->waiting.size);

@@ -35,19 +35,18 @@ static enum error_code propose(struct raft_group *group, const struct group_memb
     case RAFT_OK:
         return ERR_OK;
     case RAFT_NOT_LEADER:
-        return error_set(err, ERR_NOT_LEADER, "this node does not lead the group");
+        return error_set(err, ERR_NOT_LEADER, "this node is not the leader of the group");
     case RAFT_NO_MEMORY:
         return error_set(err, ERR_NO_MEMORY, "no memory for an entry");
     case RAFT_INVALID:
         return error_set(err, ERR_REFUSED,
-                         "that is no change by one member, or it would leave nobody to vote");
+                         "the change must affect exactly one member and leave at least one voter");
     case RAFT_BUSY:
         break;
     }
-    return error_set(
-        err, ERR_BUSY,
-        "the group cannot change now: another change is under way, or too few of its members are "
-        "heard; see mhactl status, and ask again");
+    return error_set(err, ERR_BUSY,
+                     "the group cannot change now: another change is under way, or too few of its members "
+                     "are reachable; see mhactl status, and try again");
 }
 
 /* ---- what the leader does of itself ---- */
@@ -114,7 +113,7 @@ void change_step(struct raft_group *group, uint64_t now_us)
         return;
     code = propose(group, &next, &index, &err);
     if (code && code != ERR_BUSY && code != ERR_NOT_LEADER)
-        log_warning("cluster \"%s\": a member cannot be let in: %s", group->cluster, err.text);
+        log_warning("cluster \"%s\": a member cannot be added: %s", group->cluster, err.text);
 }
 
 /* ---- what an operator asks for ---- */
@@ -136,11 +135,10 @@ static enum error_code check_quorum(const struct raft_group *group, const struct
     }
     if (heard >= needed)
         return ERR_OK;
-    return error_set(
-        err, ERR_BUSY,
-        "of the %u members that would vote then %u are heard, and %u are needed; bring another one "
-        "back first",
-        voters, heard, needed);
+    return error_set(err, ERR_BUSY,
+                     "of the %u members that would then vote, %u are reachable and %u are needed; bring "
+                     "another one back first",
+                     voters, heard, needed);
 }
 
 static enum error_code check_leads(struct raft_group *group, struct raft_status *status, struct error *err)
@@ -151,9 +149,9 @@ static enum error_code check_leads(struct raft_group *group, struct raft_status 
         return error_set(err, ERR_NOT_LEADER, "%s", group_forming(group));
     raft_trace_status(&group->tracer, group->raft, clock_now_us(), status);
     if (status->role != RAFT_LEADER)
-        return error_set(err, ERR_NOT_LEADER, "%s does not lead the group", group->name);
+        return error_set(err, ERR_NOT_LEADER, "%s is not the leader of the group", group->name);
     if (!status->ready)
-        return error_set(err, ERR_BUSY, "%s leads since a moment only; ask again", group->name);
+        return error_set(err, ERR_BUSY, "%s has only just become the leader; try again", group->name);
     return ERR_OK;
 }
 
@@ -165,15 +163,14 @@ static enum error_code check_idle(const struct raft_group *group, const struct r
     const struct group_membership *now = &group->membership;
 
     if (status->membership_index > status->commit_index)
-        return error_set(err, ERR_BUSY, "a change of the members is being agreed on; ask again in a moment");
+        return error_set(err, ERR_BUSY, "a membership change is being committed; try again in a moment");
     if (now->joining.id != 0)
-        return error_set(err, ERR_BUSY, "%s is being let in; ask again in a moment", now->joining.name);
+        return error_set(err, ERR_BUSY, "%s is being added; try again in a moment", now->joining.name);
     for (unsigned i = 0; i < now->count && !waits_for_third(now); i++)
         if (!now->members[i].voter && strcmp(now->members[i].name, name) != 0)
-            return error_set(
-                err, ERR_BUSY,
-                "%s has been let in and has not caught up yet; wait until it votes, or remove it",
-                now->members[i].name);
+            return error_set(err, ERR_BUSY,
+                             "%s has been added and has not caught up yet; wait until it votes, or remove it",
+                             now->members[i].name);
     return ERR_OK;
 }
 
@@ -184,11 +181,10 @@ static enum error_code find_stranger(const struct raft_group *group, const char 
     const struct stranger *stranger = greeting_stranger(group, name, clock_now_us());
 
     if (!stranger)
-        return error_set(
-            err, ERR_REFUSED,
-            "no new %s has presented itself to %s, which leads; start it, with the cluster's key and "
-            "with %s in its `nodes`, and ask again",
-            name, group->name, group->name);
+        return error_set(err, ERR_REFUSED,
+                         "no new %s has connected to %s, the leader; start it with the cluster's key and "
+                         "with %s in its `nodes`, and try again",
+                         name, group->name, group->name);
     memset(out, 0, sizeof *out);
     memcpy(out->name, stranger->name, sizeof out->name);
     memcpy(out->address, stranger->address, sizeof out->address);
@@ -228,13 +224,13 @@ static enum error_code make_change(const struct raft_group *group, enum group_ch
     if (failed)
         return failed;
     if (change == GROUP_REPLACE && is_there(group, old))
-        return error_set(
-            err, ERR_REFUSED,
-            "%s is connected with the identity that it has in the group, and another one presents "
-            "itself under its name; stop one of them, or give it a name of its own",
-            name);
+        return error_set(err, ERR_REFUSED,
+                         "%s is connected with the identity that it has in the group, and another node is "
+                         "using its name; stop one of them, or give it a name of its own",
+                         name);
     if (change == GROUP_REPLACE && old->id == member.id)
-        return error_set(err, ERR_REFUSED, "%s is there with the identity that it has in the group", name);
+        return error_set(err, ERR_REFUSED, "%s is connected with the identity that it has in the group",
+                         name);
     if (change == GROUP_REPLACE && old->arbiter != member.arbiter)
         return error_set(err, ERR_REFUSED, "%s was %s and would be %s; remove the one and add the other",
                          name, old->arbiter ? "an arbiter" : "a data node",
@@ -273,10 +269,9 @@ enum error_code group_change_member(struct raft_group *group, enum group_change 
 
 const char *group_removed(const struct raft_group *group)
 {
-    return group->removed
-               ? "this node was removed from the group, and stays without any power; `mhactl member "
-                 "add` on a member lets it in again"
-               : "";
+    return group->removed ? "this node was removed from the group and is inactive; to add it again, run "
+                            "`mhactl member add` on a member"
+                          : "";
 }
 
 struct group_stalls group_stalls(const struct raft_group *group)
@@ -297,12 +292,11 @@ const char *group_changing(const struct raft_group *group, char *text, size_t si
         const struct group_membership_member *member = &now->members[i];
         if (!member->voter && waits_for_third(now))
             snprintf(text, size,
-                     "%s votes once there is a third member, for two that vote are worse than one; nothing "
-                     "fails over "
-                     "until then: mhactl invite%s",
+                     "%s votes once there is a third member, as two voters are less available than one; "
+                     "nothing fails over until then: mhactl invite%s",
                      member->name, member->arbiter ? "" : " --arbiter");
         else if (!member->voter)
-            snprintf(text, size, "%s has been let in, and votes once it has caught up", member->name);
+            snprintf(text, size, "%s has been added, and votes once it has caught up", member->name);
     }
     return text;
 }

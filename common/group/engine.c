@@ -39,7 +39,7 @@ void engine_not_applied(struct raft_group *group, enum error_code code, const ch
         return;
     }
     snprintf(group->cannot_apply, sizeof group->cannot_apply, "%s", why);
-    log_error("cluster \"%s\": this member votes and stores, and does nothing else: %s", group->cluster, why);
+    log_error("cluster \"%s\": this member only votes and stores the log: %s", group->cluster, why);
     engine_note_change(group);
 }
 
@@ -305,7 +305,7 @@ static void flush(struct raft_group *group)
         /* Not when it is due: after a standstill the messages that wait come first, and set it again. */
         note_delay(group, &group->stood_still, &group->stalls.machine,
                    timer_late_us(group->timer, clock_now_us()),
-                   "the machine was busy or paused: this program stood still for");
+                   "the machine was busy or paused: this program stalled for");
         sync_writes(group);
         apply(group);
         if (!group->failed)
@@ -381,7 +381,7 @@ static enum error_code full_disk(struct raft_group *group, enum error_code faile
         (group->full_logged_us != 0 && now_us - group->full_logged_us < FULL_LOG_INTERVAL_US))
         return failed;
     group->full_logged_us = now_us;
-    log_error("cluster \"%s\": nothing more can be stored but votes: %s", group->cluster, err->text);
+    log_error("cluster \"%s\": only votes can still be stored: %s", group->cluster, err->text);
     return failed;
 }
 
@@ -476,8 +476,7 @@ enum error_code engine_start(struct raft_group *group, struct error *err)
     if (failed)
         return error_set(
             err, ERR_CORRUPT,
-            "what the data directory holds contradicts itself; this member cannot go on with it (see "
-            "--verify-store)");
+            "the data directory is inconsistent; this member cannot use it (see --verify-store)");
     group->membership_dirty = true;
     engine_step(group);
     engine_take_output(group);

@@ -148,7 +148,7 @@ void formation_learn(struct raft_group *group, const char *from, const struct gr
 
     if (group->formed || group->failed || !formation_includes_us(group, membership))
         return;
-    log_info("cluster \"%s\": %s shows the membership of the formed group", group->cluster, from);
+    log_info("cluster \"%s\": %s sent the membership of the formed group", group->cluster, from);
     if (become_formed(group, membership, &err) != ERR_OK)
         engine_fail(group, err.text);
 }
@@ -170,12 +170,12 @@ static enum error_code check_configuration(const struct raft_group *group, struc
         if (member && member->arbiter != node->arbiter)
             return error_set(
                 err, ERR_REFUSED,
-                "the group was formed with \"%s\" as %s, and the configuration says %s; mend `nodes`",
+                "the group was formed with \"%s\" as %s, and the configuration says %s; correct `nodes`",
                 node->name, member->arbiter ? "an arbiter" : "a data node",
                 node->arbiter ? "an arbiter" : "a data node");
         if (!member)
-            log_warning("cluster \"%s\": node \"%s\" is configured, but no member of the group, which was "
-                        "formed without it",
+            log_warning("cluster \"%s\": node \"%s\" is configured, but is not a member of the group, which "
+                        "was formed without it",
                         group->cluster, node->name);
     }
     return ERR_OK;

@@ -95,9 +95,9 @@ static void remember(struct raft_group *group, const struct wire_hello *hello)
 
 /* ---- the judgement ---- */
 
-#define WIPED                                                                                           \
-    "its data directory was wiped or replaced. Put the old one back, or let the new one in by `mhactl " \
-    "member replace %s`"
+#define WIPED                                                                                                \
+    "its data directory was wiped or replaced. Restore the old one, or add the new one with `mhactl member " \
+    "replace %s`"
 
 /* It is ahead of us, and knows us both as members. */
 static bool vouches(const struct raft_group *group, const struct wire_hello *hello)
@@ -138,7 +138,7 @@ static void judge_unformed(const struct raft_group *group, const struct wire_hel
 {
     if (hello->formed && !members_has(&hello->membership, hello->name, hello->id)) {
         snprintf(why, WIRE_REFUSED_BYTES,
-                 "%s is no member of its own group; `mhactl member add %s` lets it in", hello->name,
+                 "%s is not a member of its own group; add it with `mhactl member add %s`", hello->name,
                  hello->name);
     } else if (hello->formed) {
         if (formation_includes_us(group, &hello->membership))
@@ -148,8 +148,8 @@ static void judge_unformed(const struct raft_group *group, const struct wire_hel
                      group->name, group->name);
         else
             snprintf(why, WIRE_REFUSED_BYTES,
-                     "the group of %s was formed without %s; let it in by `mhactl member add %s`",
-                     hello->name, group->name, group->name);
+                     "the group of %s was formed without %s; add it with `mhactl member add %s`", hello->name,
+                     group->name, group->name);
     } else if (!peers_by_name((struct raft_group *)group, hello->name)) {
         snprintf(why, WIRE_REFUSED_BYTES,
                  "%s is not in the `nodes` of %s; make `nodes` the same in all files", hello->name,
@@ -181,8 +181,9 @@ static void judge_member(struct raft_group *group, const struct wire_hello *hell
     if (group_membership_by_name(&group->membership, hello->name))
         snprintf(why, WIRE_REFUSED_BYTES, "%s has a new identity: " WIPED, hello->name, hello->name);
     else
-        snprintf(why, WIRE_REFUSED_BYTES, "%s is no member of the group; let it in by `mhactl member add %s`",
-                 hello->name, hello->name);
+        snprintf(why, WIRE_REFUSED_BYTES,
+                 "%s is not a member of the group; add it with `mhactl member add %s`", hello->name,
+                 hello->name);
     remember(group, hello);
 }
 

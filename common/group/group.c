@@ -38,9 +38,9 @@ static enum error_code open_store(struct raft_group *group, const struct group_c
     recovered = store_recovered(group->store);
     group->id = recovered->id;
     if (recovered->torn_tail_cut)
-        log_notice(
-            "cluster \"%s\": the log's end was torn by a crash and is cut; nothing acknowledged was in it",
-            group->cluster);
+        log_notice("cluster \"%s\": the end of the log was torn by a crash and has been truncated; nothing "
+                   "acknowledged was in it",
+                   group->cluster);
     return ERR_OK;
 }
 
@@ -252,7 +252,7 @@ static enum error_code explain(enum raft_code code, struct error *err)
     case RAFT_OK:
         return ERR_OK;
     case RAFT_NOT_LEADER:
-        return error_set(err, ERR_NOT_LEADER, "this node does not lead the group");
+        return error_set(err, ERR_NOT_LEADER, "this node is not the leader of the group");
     case RAFT_BUSY:
         return error_set(
             err, ERR_BUSY,
@@ -301,7 +301,7 @@ enum error_code group_read(struct raft_group *group, uint64_t *read, struct erro
     if (!failed && group->cannot_apply[0])
         failed = error_set(err, ERR_NEWER, "%s", group->cannot_apply);
     if (!failed && group->reads_open == RAFT_READS_MAX)
-        failed = error_set(err, ERR_BUSY, "%d reads are open already; ask again", RAFT_READS_MAX);
+        failed = error_set(err, ERR_BUSY, "%d reads are open already; try again", RAFT_READS_MAX);
     if (!failed) {
         failed = explain(raft_trace_read(&group->tracer, group->raft, clock_now_us(), read), err);
         group->reads_open += !failed;

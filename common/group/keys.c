@@ -31,11 +31,10 @@ static enum error_code reload_keys(struct raft_group *group, const struct group_
     enum error_code code = keyring_read(settings->key_file, &read, err);
 
     if (code == ERR_OK && count_common(&read, present) == 0)
-        code =
-            error_set(err, ERR_REFUSED,
-                      "%s holds none of the keys that %s runs with, and would cut it off; put the old file "
-                      "back, or restart the program if the file is right",
-                      settings->key_file, settings->node);
+        code = error_set(err, ERR_REFUSED,
+                         "%s holds none of the keys that %s runs with, and would cut it off; restore the old "
+                         "file, or restart the program if the file is right",
+                         settings->key_file, settings->node);
     if (code == ERR_OK &&
         (read.count != present->count || memcmp(read.keys, present->keys, read.count * NET_KEY_BYTES) != 0) &&
         (code = group_set_keys(group, &read, err)) == ERR_OK)

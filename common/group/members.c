@@ -87,7 +87,7 @@ static void tell_change(const struct raft_group *group, const struct group_membe
         if (was && was->voter == now->members[i].voter)
             continue;
         log_notice("cluster \"%s\": entry %" PRIu64 " %s %s (%016" PRIx64 ")", group->cluster,
-                   group->membership_index, now->members[i].voter ? "gives a vote to" : "lets in",
+                   group->membership_index, now->members[i].voter ? "gives a vote to" : "adds",
                    now->members[i].name, now->members[i].id);
     }
 }
@@ -145,7 +145,7 @@ void group_note_members(struct raft_group *group, const char *control_socket)
     snprintf(text, sizeof text, "%u members, entry %" PRIu64 "\n", group->membership.count,
              group->membership_index);
     if (!note_write(path, text))
-        log_warning("%s cannot be written: %s; who keeps `nodes` up to date hears of no change", path,
+        log_warning("%s cannot be written: %s; whatever keeps `nodes` up to date will not be notified", path,
                     strerror(errno));
 }
 
@@ -189,9 +189,8 @@ void members_tick(struct raft_group *group, uint64_t now_us)
         return;
     group->removed = removed;
     if (removed)
-        log_warning(
-            "cluster \"%s\": this node was removed from the group; `mhactl member add %s` on a member "
-            "lets it in again",
-            group->cluster, group->name);
+        log_warning("cluster \"%s\": this node was removed from the group; to add it again, run `mhactl "
+                    "member add %s` on a member",
+                    group->cluster, group->name);
     engine_note_change(group);
 }

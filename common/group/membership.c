@@ -35,9 +35,9 @@ enum error_code group_membership_check(const struct group_membership *membership
     if (!address_valid(member->address))
         return error_set(err, ERR_INVALID, "member %s has no valid address", member->name);
     if (group_membership_by_id(membership, member->id))
-        return error_set(err, ERR_INVALID, "member %016" PRIx64 " is there twice", member->id);
+        return error_set(err, ERR_INVALID, "member %016" PRIx64 " is listed twice", member->id);
     if (group_membership_by_name(membership, member->name))
-        return error_set(err, ERR_INVALID, "member %s is there twice", member->name);
+        return error_set(err, ERR_INVALID, "member %s is listed twice", member->name);
     return ERR_OK;
 }
 

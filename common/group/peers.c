@@ -36,7 +36,7 @@ const char *peers_trouble(const struct peer *peer)
         return "";
     if (peer->trouble[0] != '\0')
         return peer->trouble;
-    return net_link_up(peer->link) ? "connected, its greeting is awaited" : net_link_trouble(peer->link);
+    return net_link_up(peer->link) ? "connected, waiting for its greeting" : net_link_trouble(peer->link);
 }
 
 bool peers_send(struct raft_group *group, uint64_t to, const struct wire_bytes *bytes)
@@ -87,7 +87,7 @@ static void on_answer(struct peer *peer, const struct wire_hello *hello)
     greeting_judge(group, hello, why);
     peer->without_us_index = greeting_lacks_us(group, hello);
     if (why[0] == '\0' && strcmp(hello->name, peer->name) != 0)
-        snprintf(why, sizeof why, "%s answers there; mend its address in `nodes`", hello->name);
+        snprintf(why, sizeof why, "%s responds there; correct its address in `nodes`", hello->name);
     /* Our own judgement first: it names the remedy from this side. */
     if (why[0] != '\0' || hello->refused[0] != '\0') {
         refuse_answer(peer, why[0] ? why : hello->refused);
@@ -120,7 +120,8 @@ static void on_link_frame(void *context, struct net_link *link, const uint8_t *d
         return;
     }
     if (frame.kind != WIRE_HELLO || peer->welcomed)
-        refuse_answer(peer, "it answers our greeting with something else; is its version the same as ours?");
+        refuse_answer(peer,
+                      "it sent an unexpected response to our greeting; is its version the same as ours?");
     else
         on_answer(peer, &frame.hello);
     wire_free_frame(&frame);
@@ -153,15 +154,16 @@ static void on_greeting(struct raft_group *group, struct net_conn *conn, const s
 
     greeting_judge(group, hello, why);
     if (why[0] == '\0' && strcmp(hello->to, group->name) != 0)
-        snprintf(why, sizeof why, "%s looks for \"%s\", and %s answers here; mend the address there",
-                 hello->name, hello->to, group->name);
+        snprintf(why, sizeof why,
+                 "%s expects \"%s\" at this address, but this is %s; correct the address there", hello->name,
+                 hello->to, group->name);
     if (why[0] == '\0' && hello->formed) /* before our answer, which then says that we are formed */
         formation_learn(group, hello->name, &hello->membership);
     peer = peers_by_name(group, hello->name);
     if (group->failed)
         return;
     if (why[0] == '\0' && !peer)
-        snprintf(why, sizeof why, "%s is no member", hello->name);
+        snprintf(why, sizeof why, "%s is not a member", hello->name);
     if (greeting_pack(group, "", why, &bytes)) {
         net_conn_send(conn, bytes.data, bytes.size);
         free(bytes.data);
@@ -223,7 +225,7 @@ static void on_frame(void *context, struct net_conn *conn, const uint8_t *data, 
     }
     if ((frame.kind == WIRE_HELLO) != (peer == NULL)) {
         refusals_log(&group->refusals, clock_now_us(), net_conn_peer_address(conn),
-                     "it greets at the wrong time; is its version the same as ours?");
+                     "it sent a greeting at the wrong time; is its version the same as ours?");
         if (peer)
             peer->conn = NULL;
         net_conn_close(conn);

@@ -127,18 +127,18 @@ static void check_nodes(struct config_file *file, const config_setting_t *nodes,
         arbiters += out->nodes[i].arbiter && !out->nodes[i].joins;
     }
     if (count == arbiters)
-        config_fail(file, nodes, "\"nodes\" has no data node; name at least one node that is no arbiter");
+        config_fail(file, nodes, "\"nodes\" has no data node; name at least one node that is not an arbiter");
     else if (arbiters > 1)
         config_fail(file, nodes, "\"nodes\" has %u arbiters; one is enough, and more are not possible",
                     arbiters);
     else if (count == 2)
         config_fail(file, nodes,
-                    "\"nodes\" has 2 members, of which neither alone is a majority; add an arbiter (arbiter "
-                    "= true) or a "
-                    "third data node");
+                    "\"nodes\" has 2 members, so neither is a majority on its own; add an arbiter (arbiter = "
+                    "true) or a third data node");
     else if (count % 2 == 0)
         config_fail(file, nodes,
-                    "\"nodes\" has %u members, and an even number bears no more failures than one less; %s",
+                    "\"nodes\" has %u members, and an even number tolerates no more failures than one member "
+                    "fewer; %s",
                     count, arbiters ? "leave the arbiter out" : "add an arbiter or leave one out");
 }
 
@@ -215,7 +215,7 @@ void trace_settings_read(struct config_file *file, const config_setting_t *root,
     config_get_string(file, root, "trace", "", out->path, sizeof out->path);
     if (!file->failed && out->path[0] && out->path[0] != '/')
         config_fail(file, config_setting_get_member(root, "trace"),
-                    "trace \"%s\" is no whole path; begin it with /", out->path);
+                    "trace \"%s\" is not an absolute path; begin it with /", out->path);
     config_get_int(file, root, "trace_mb", false, 256, 1, 65536, &megabytes);
     out->bytes_max = (uint64_t)megabytes * 1024 * 1024;
 }

@@ -194,7 +194,7 @@ void snapshots_compact(struct raft_group *group)
         engine_fail(group, err.text);
         return;
     }
-    log_info("cluster \"%s\": snapshot up to entry %" PRIu64 ", %zu bytes; the log starts anew",
+    log_info("cluster \"%s\": snapshot up to entry %" PRIu64 ", %zu bytes; the log is compacted",
              group->cluster, group->applied_index, bytes.size);
     group->snapshot_index = group->applied_index;
     group->snapshot_membership = group->applied_membership;

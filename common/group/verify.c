@@ -80,7 +80,7 @@ static void print_log(const struct contents *contents, FILE *out)
                 log->entries[log->entry_count - 1].index);
     else
         fprintf(out, "log         no entries, ");
-    fprintf(out, "%u segment%s of together %" PRIu64 " bytes\n", log->segment_count,
+    fprintf(out, "%u segment%s, %" PRIu64 " bytes in total\n", log->segment_count,
             log->segment_count == 1 ? "" : "s", log->segment_bytes);
     wal_segment_name(log->last_number, name);
     if (log->torn_tail)
@@ -147,8 +147,8 @@ static enum error_code unfit(const char *dir, struct error *err)
     struct error what = *err;
 
     return error_set(err, ERR_CORRUPT,
-                     "%s: %.200s; is it from a newer version of this program? Else " STORE_AS_NEW_MEMBER, dir,
-                     what.text);
+                     "%s: %.200s; is it from a newer version of this program? Otherwise " STORE_AS_NEW_MEMBER,
+                     dir, what.text);
 }
 
 int group_verify_store(const char *dir, FILE *out, FILE *errors)

@@ -248,7 +248,7 @@ enum error_code wire_unpack_frame(const void *data, size_t size, struct wire_fra
     codec_allocator_init(&allocator, size);
     frame = mha__peer_frame__unpack(&allocator.protobuf, size, data);
     if (!frame)
-        return error_set(err, ERR_INVALID, "%zu bytes that are no frame", size);
+        return error_set(err, ERR_INVALID, "%zu bytes that are not a frame", size);
     code = frame_from_proto(frame, out, err);
     if (code) {
         mha__peer_frame__free_unpacked(frame, NULL);

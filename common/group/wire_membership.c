@@ -111,7 +111,7 @@ enum error_code wire_unpack_membership(const void *data, size_t size, struct gro
     codec_allocator_init(&allocator, size);
     message = mha__membership__unpack(&allocator.protobuf, size, data);
     if (!message)
-        return error_set(err, ERR_INVALID, "%zu bytes that are no membership", size);
+        return error_set(err, ERR_INVALID, "%zu bytes that are not a membership", size);
     code = wire_membership_from_proto(message, out, err);
     mha__membership__free_unpacked(message, NULL);
     return code;
@@ -144,7 +144,7 @@ enum error_code wire_unpack_snapshot(const void *data, size_t size, struct wire_
     codec_allocator_init(&allocator, size);
     message = mha__snapshot__unpack(&allocator.protobuf, size, data);
     if (!message)
-        return error_set(err, ERR_INVALID, "%zu bytes that are no snapshot", size);
+        return error_set(err, ERR_INVALID, "%zu bytes that are not a snapshot", size);
     code = wire_membership_from_proto(message->membership, &out->membership, err);
     if (code) {
         mha__snapshot__free_unpacked(message, NULL);

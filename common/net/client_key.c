@@ -75,18 +75,18 @@ enum error_code client_key_read(const char *path, char identity[NET_IDENTITY_BYT
                          strerror(errno));
     if (fstat(fd, &facts) == 0 && facts.st_mode & S_IRWXO) {
         close(fd);
-        return error_set(err, ERR_INVALID, "key %s may be used by everybody on this machine; chmod 0600 %s",
-                         path, path);
+        return error_set(err, ERR_INVALID,
+                         "key %s is accessible to every user of this machine; run: chmod 0600 %s", path,
+                         path);
     }
     got = read(fd, line, sizeof line - 1);
     close(fd);
     line[got > 0 ? got : 0] = '\0';
     sound = got > 0 && client_key_parse(line, identity, key);
     OPENSSL_cleanse(line, sizeof line);
-    return sound
-               ? ERR_OK
-               : error_set(err, ERR_INVALID,
-                           "%s is no key of a person's or a program's; it holds one line, which `mhactl key "
-                           "derive` on a database host has printed",
-                           path);
+    return sound ? ERR_OK
+                 : error_set(err, ERR_INVALID,
+                             "%s is not a key for a person or program; such a file holds one line, printed "
+                             "by `mhactl key derive` on a database host",
+                             path);
 }

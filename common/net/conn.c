@@ -257,7 +257,7 @@ static void on_hello(evutil_socket_t fd, short what, void *context)
         lose(conn, NET_LEFT_UNKNOWN);
         break;
     case HELLO_FOREIGN:
-        lose(conn, "it does not begin as our programs do: only TLS 1.3 with a key is spoken here");
+        lose(conn, "it is not an mha4rdb program: only TLS 1.3 with a key is accepted here");
         break;
     case HELLO_WHOLE:
         event_del(conn->hello);
@@ -308,7 +308,7 @@ void net_conn_accept(struct net *net, int fd, const struct sockaddr *address, so
     sockets_address_text(address, size, conn->address);
     if (net->stranger_count >= NET_STRANGERS_MAX) {
         struct net_conn *oldest = TAILQ_FIRST(&net->strangers);
-        lose(oldest, "too many connections are open that have not said who they are, and it is the oldest");
+        lose(oldest, "too many unauthenticated connections are open, and this is the oldest");
     }
     conn->state = CONN_STRANGER;
     TAILQ_INSERT_TAIL(&net->strangers, conn, entry);

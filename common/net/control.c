@@ -285,7 +285,7 @@ static enum error_code make_room(const struct sockaddr_un *address, struct error
                          "control socket %s is served by another process; stop it or name another path",
                          address->sun_path);
     if (unlink(address->sun_path) != 0 && errno != ENOENT)
-        return error_set(err, ERR_IO, "control socket %s: a dead one cannot be removed: %s",
+        return error_set(err, ERR_IO, "control socket %s: a stale one cannot be removed: %s",
                          address->sun_path, strerror(errno));
     return ERR_OK;
 }
@@ -306,9 +306,10 @@ static enum error_code make_socket(const struct sockaddr_un *address, bool publi
     }
     if (fd >= 0)
         close(fd);
-    return error_set(err, ERR_IO,
-                     "control socket %s cannot be made: %s; its directory must exist and be ours to write",
-                     address->sun_path, strerror(failed));
+    return error_set(
+        err, ERR_IO,
+        "control socket %s cannot be created: %s; its directory must exist and be writable by this user",
+        address->sun_path, strerror(failed));
 }
 
 static enum error_code open_control(struct event_base *base, const char *path, bool public,

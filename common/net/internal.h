@@ -16,8 +16,7 @@
 
 /* Frames taken from one connection before the others get their turn. */
 #define NET_FRAMES_PER_TURN 64
-#define NET_LEFT_UNKNOWN \
-    "it closed the connection before it had said who it is (a port scan or a health check?)"
+#define NET_LEFT_UNKNOWN "it closed the connection before identifying itself (a port scan or a health check?)"
 
 TAILQ_HEAD(net_conn_list, net_conn);
 LIST_HEAD(net_link_list, net_link);

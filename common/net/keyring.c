@@ -82,8 +82,8 @@ enum error_code net_key_read(const char *path, uint8_t key[NET_KEY_BYTES], struc
         close(fd);
         return error_set(
             err, ERR_INVALID,
-            "key file %s has mode %04o: others than its owner and group have access; chmod 0640 %s", path,
-            (unsigned)facts.st_mode & 07777u, path);
+            "key file %s has mode %04o: users other than its owner and group have access; run: chmod 0640 %s",
+            path, (unsigned)facts.st_mode & 07777u, path);
     }
     got = read(fd, text, sizeof text);
     close(fd);

@@ -72,7 +72,7 @@ static void log_trouble(struct net_link *link)
     if (strcmp(link->logged, link->trouble) == 0 ||
         (link->logged_us && now_us - link->logged_us < LOG_INTERVAL_US))
         return;
-    log_info("%s, cluster \"%s\": no connection: %s; dialling on", link->address, link->group->cluster,
+    log_info("%s, cluster \"%s\": no connection: %s; still trying", link->address, link->group->cluster,
              link->trouble);
     memcpy(link->logged, link->trouble, sizeof link->logged);
     link->logged_us = now_us;
@@ -265,7 +265,7 @@ static void connect_if_known(struct net_link *link)
     else if (link->question)
         link->state = LINK_RESOLVING;
     else
-        fail(link, "no address to dial");
+        fail(link, "no address to connect to");
 }
 
 static void on_resolved(void *context, struct evutil_addrinfo *found, const char *why)
@@ -280,7 +280,7 @@ static void on_resolved(void *context, struct evutil_addrinfo *found, const char
         link->unresolved[0] = '\0';
     } else {
         snprintf(link->unresolved, sizeof link->unresolved,
-                 "the name \"%s\" cannot be resolved: %s; a line in /etc/hosts would do", link->host, why);
+                 "the name \"%s\" cannot be resolved: %s; add it to DNS or /etc/hosts", link->host, why);
         if (link->state == LINK_UP)
             log_info("%s, cluster \"%s\": connected by its last known address: %s", link->address,
                      link->group->cluster, link->unresolved);
@@ -312,8 +312,8 @@ static void on_timer(evutil_socket_t fd, short what, void *context)
         fail(link, strerror(ETIMEDOUT));
         return;
     case LINK_HANDSHAKE:
-        fail(link, "it accepted the connection, but did not finish the handshake in time; is it hanging, or "
-                   "no member?");
+        fail(link, "it accepted the connection, but did not finish the handshake in time; is it hung, or not "
+                   "a member?");
         return;
     case LINK_RESOLVING: /* the question has a time limit of its own */
     case LINK_UP:
@@ -352,7 +352,7 @@ enum error_code net_link_new(struct net_group *group, const char *address, void 
     link->fd = -1;
     link->backoff_us = BACKOFF_LEAST_US;
     link->user = user;
-    snprintf(link->trouble, sizeof link->trouble, "not dialled yet");
+    snprintf(link->trouble, sizeof link->trouble, "no connection attempted yet");
     link->timer = evtimer_new(group->net->base, on_timer, link);
     if (!set_address(link, address)) {
         net_link_free(link);
@@ -426,7 +426,7 @@ void net_link_redial(struct net_link *link)
     if (link->state == LINK_RESOLVING)
         return;
     if (link->state == LINK_UP)
-        snprintf(link->trouble, sizeof link->trouble, "dialled again, as the keys have changed");
+        snprintf(link->trouble, sizeof link->trouble, "reconnecting, as the keys have changed");
     drop_connection(link);
     wait_and_dial(link, 0);
 }

@@ -57,7 +57,7 @@ static void on_found(int failed, struct evutil_addrinfo *found, void *context)
     net_timer_set(question->timer, 0); /* until the next turn of the loop evdns may still use its base */
     if (question->answer)
         question->answer(question->context, found,
-                         failed == EVUTIL_EAI_CANCEL ? "no name server answers"
+                         failed == EVUTIL_EAI_CANCEL ? "no name server responds"
                                                      : evutil_gai_strerror(failed));
     else if (found)
         evutil_freeaddrinfo(found);

@@ -345,7 +345,7 @@ enum error_code net_group_new_derived(struct net *net, net_derive derive,
     struct net_group *group = group_new(net, "", callbacks, context);
 
     if (!group)
-        return error_set(err, ERR_NO_MEMORY, "no memory for those who ask from other machines");
+        return error_set(err, ERR_NO_MEMORY, "no memory for remote clients");
     group->derive = derive;
     *out = group;
     return ERR_OK;

@@ -41,7 +41,7 @@ void refusals_log(struct refusals *refusals, uint64_t now_us, const char *addres
     refusals->kept[oldest].key = key;
     refusals->kept[oldest].logged_us = now_us;
     if (refusals->logged++ == REFUSALS_PER_MINUTE)
-        log_warning("more connections are refused than are logged; the rest of this minute is left out");
+        log_warning("too many refused connections to log; no more are logged this minute");
     else
         log_warning("connection with %s refused: %s", address, reason);
 }

@@ -132,7 +132,7 @@ static enum error_code wait_for(struct net_stream *stream, int result, const cha
     default:
         tls_error = ERR_peek_error();
         if (ERR_GET_REASON(tls_error) == SSL_R_UNEXPECTED_EOF_WHILE_READING)
-            return error_set(err, ERR_IO, "%s %s: it closed the connection before its end", what,
+            return error_set(err, ERR_IO, "%s %s: it closed the connection prematurely", what,
                              stream->address);
         return error_set(err, ERR_IO, "%s %s: TLS error: %s", what, stream->address,
                          ERR_reason_error_string(tls_error) ? ERR_reason_error_string(tls_error) : "unknown");
@@ -290,7 +290,7 @@ static enum error_code read_all(struct net_stream *stream, uint8_t *data, size_t
         if (code != ERR_OK)
             return code;
         if (got == 0)
-            return error_set(err, ERR_IO, "%s ended the connection before its answer; see its log",
+            return error_set(err, ERR_IO, "%s closed the connection without responding; see its log",
                              stream->address);
         data += got;
         size -= got;
@@ -310,7 +310,7 @@ enum error_code net_stream_receive_frame(struct net_stream *stream, size_t size_
     for (unsigned i = 0; i < sizeof header; i++)
         *size = *size << 8 | header[i];
     if (*size == 0 || *size > size_max)
-        return error_set(err, ERR_INVALID, "%s answers with %zu bytes, which is no answer", stream->address,
+        return error_set(err, ERR_INVALID, "%s sent an invalid response of %zu bytes", stream->address,
                          *size);
     *data = malloc(*size);
     if (!*data)
@@ -329,7 +329,7 @@ enum error_code net_stream_finish(struct net_stream *stream, struct error *err)
 
     ERR_clear_error();
     if (SSL_shutdown(stream->ssl) < 0)
-        return error_set(err, ERR_IO, "the end cannot be told to %s", stream->address);
+        return error_set(err, ERR_IO, "cannot signal the end of the stream to %s", stream->address);
     code = net_stream_read(stream, &byte, 1, &got, err);
     return code == ERR_IO ? ERR_OK : code; /* however it hangs up, it has read all before */
 }

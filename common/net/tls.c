@@ -127,7 +127,7 @@ enum error_code tls_context_new(SSL_CTX **out, struct error *err)
         SSL_CTX_free(context);
         return error_set(
             err, ERR_INTERNAL,
-            "TLS 1.3 is not to be had from this OpenSSL (%s); its system-wide policy may forbid %s",
+            "TLS 1.3 is not available in this OpenSSL (%s); its system-wide policy may forbid %s",
             ERR_reason_error_string(ERR_peek_last_error()), TLS_CIPHERSUITE);
     }
     SSL_CTX_set_options(context, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
@@ -217,11 +217,10 @@ static void explain_client(int reason, char why[TLS_WHY_BYTES])
                  "it does not accept this key, as the cluster has another client key now; ask for a new one, "
                  "which `mhactl key derive` makes on a database host");
     else
-        snprintf(
-            why, TLS_WHY_BYTES,
-            "what answers there does not know keys of people (TLS error %d); mha4rdb-remote listens on port "
-            "%d: is the address right?",
-            reason, CLIENT_KEY_PORT);
+        snprintf(why, TLS_WHY_BYTES,
+                 "the service there does not accept client keys (TLS error %d); mha4rdb-remote listens on "
+                 "port %d: is the address right?",
+                 reason, CLIENT_KEY_PORT);
 }
 
 static void explain_dialled(int reason, bool invited, char why[TLS_WHY_BYTES])
@@ -232,8 +231,7 @@ static void explain_dialled(int reason, bool invited, char why[TLS_WHY_BYTES])
         if (invited) {
             snprintf(why, TLS_WHY_BYTES,
                      "it does not know this code: another member made it, or it is too old, or the agent "
-                     "there has "
-                     "been restarted; say `mhactl invite` there for a new one");
+                     "there has been restarted; run `mhactl invite` there for a new one");
             return;
         }
         snprintf(why, TLS_WHY_BYTES,
@@ -245,11 +243,11 @@ static void explain_dialled(int reason, bool invited, char why[TLS_WHY_BYTES])
         return;
     case SSL_R_CERTIFICATE_VERIFY_FAILED:
         snprintf(why, TLS_WHY_BYTES,
-                 "it answers with a certificate instead of the cluster's key; is the address right?");
+                 "it responds with a certificate instead of the cluster's key; is the address right?");
         return;
     default:
-        snprintf(why, TLS_WHY_BYTES, "what answers is not a member (TLS error %d); is the address right?",
-                 reason);
+        snprintf(why, TLS_WHY_BYTES,
+                 "the service there is not a member (TLS error %d); is the address right?", reason);
     }
 }
 
@@ -263,26 +261,25 @@ void tls_explain(const struct tls_peer *peer, unsigned long error, char why[TLS_
     } else if (peer->dialled) {
         explain_dialled(reason, invitation_is_identity(net_group_cluster(peer->group)), why);
     } else if (peer->unknown_identity && invitation_is_identity(peer->identity)) {
-        snprintf(
-            why, TLS_WHY_BYTES,
-            "it comes with a code to join that is not known here, or not any more; `mhactl invite` makes a "
-            "new one");
+        snprintf(why, TLS_WHY_BYTES,
+                 "it presented an invitation code that is unknown here or has expired; `mhactl invite` "
+                 "creates a new one");
     } else if (peer->unknown_identity) {
         snprintf(why, TLS_WHY_BYTES,
                  "it asks for cluster \"%s\", which is not served here; make `cluster` the same in both "
-                 "files, or mend "
-                 "the address there",
+                 "files, or correct the address there",
                  peer->identity);
     } else if (reason == SSL_R_BINDER_DOES_NOT_VERIFY && client_identity_parse(peer->identity, &client)) {
         snprintf(why, TLS_WHY_BYTES,
-                 "its key is not that of \"%s\" here: it was derived of another client key", peer->identity);
+                 "its key is not that of \"%s\" here: it was derived from another client key",
+                 peer->identity);
     } else if (reason == SSL_R_BINDER_DOES_NOT_VERIFY) {
         snprintf(why, TLS_WHY_BYTES, NET_OTHER_KEY " cluster \"%s\"; mhactl check says which one to replace",
                  peer->identity);
     } else {
         const char *text = ERR_reason_error_string(error);
         snprintf(why, TLS_WHY_BYTES,
-                 "it is not a member: TLS 1.3 with a cluster's key is the only language here (%s)",
+                 "it is not a member: only TLS 1.3 with a cluster's key is accepted here (%s)",
                  text ? text : "no reason given");
     }
 }

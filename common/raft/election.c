@@ -455,7 +455,7 @@ const char *raft_election_waits_for(const struct raft *raft)
     if (raft->lease_hold_us > raft->now_us)
         return "the end of its own last lease";
     if (raft->role == RAFT_PRECANDIDATE)
-        return "a majority that hears no leader and would vote for it";
+        return "a majority that sees no leader and would vote for it";
     if (raft->role == RAFT_CANDIDATE)
         return raft->hard_write > raft->write_done ? "its disk, to write its vote"
                                                    : "the votes of a majority";

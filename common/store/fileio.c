@@ -24,7 +24,7 @@ enum error_code fileio_error(struct error *err, const char *action, const char *
     bool full = fileio_is_full(result);
 
     return error_set(err, full ? ERR_BUSY : ERR_IO, "%s: %s: %s%s", path, action, strerror(-result),
-                     full ? "; make room on the disk" : "");
+                     full ? "; free some disk space" : "");
 }
 
 int fileio_write(const struct files *files, int handle, const void *bytes, size_t size, uint64_t offset)
@@ -53,7 +53,7 @@ static enum error_code read_open_file(const struct files *files, int handle, con
     if (length < 0)
         return fileio_error(err, "cannot be examined", path, (int)length);
     if ((uint64_t)length > most)
-        return error_set(err, ERR_CORRUPT, "%s: is larger than it can be", path);
+        return error_set(err, ERR_CORRUPT, "%s: is larger than allowed", path);
     *out = malloc(length ? (size_t)length : 1);
     if (!*out)
         return error_set(err, ERR_NO_MEMORY, "%s: no memory for its %lld bytes", path, (long long)length);
@@ -153,7 +153,7 @@ enum error_code sealed_write(const struct folder *folder, const char *name,
     handle = files->open(files->context, path, O_RDWR | O_CREAT | O_TRUNC, 0600);
     if (handle < 0) {
         free(bytes);
-        return fileio_error(err, "cannot be made", path, handle);
+        return fileio_error(err, "cannot be created", path, handle);
     }
     result = fileio_write(files, handle, bytes, SEALED_HEADER_BYTES + size, 0);
     free(bytes);
@@ -191,17 +191,17 @@ enum error_code sealed_read(const struct folder *folder, const char *name,
     memcpy(&length, bytes + SEALED_MAGIC_BYTES, sizeof length);
     memcpy(&crc, bytes + SEALED_CRC_OFFSET, sizeof crc);
     if (memcmp(bytes, magic, SEALED_MAGIC_BYTES) != 0) {
-        what = "does not begin as such a file does; is it from a newer version?";
+        what = "has an unknown header; is it from a newer version?";
         goto damaged;
     }
     if (le32toh(length) != whole - SEALED_HEADER_BYTES) {
         offset = SEALED_MAGIC_BYTES;
-        what = "the length there is not that of the file";
+        what = "the stored length does not match the file";
         goto damaged;
     }
     if (le32toh(crc) != sealed_crc(bytes, whole - SEALED_HEADER_BYTES)) {
         offset = SEALED_CRC_OFFSET;
-        what = "the checksum there is not that of the file";
+        what = "the stored checksum does not match the file";
         goto damaged;
     }
     *size = whole - SEALED_HEADER_BYTES;

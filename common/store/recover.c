@@ -194,7 +194,7 @@ static enum error_code check_header(const struct scan *scan, const struct segmen
     if (header->snapshot_next > have)
         return damaged(err, scan->folder, name, "byte 40: the snapshot that it builds on is missing");
     if (scan->started && header->first_sequence != scan->log->last_sequence + 1)
-        return damaged(err, scan->folder, name, "byte 24: the segment before it is not whole");
+        return damaged(err, scan->folder, name, "byte 24: the segment before it is incomplete");
     return ERR_OK;
 }
 
@@ -224,7 +224,7 @@ static enum error_code scan_segment(struct scan *scan, uint64_t number, const ch
     enum error_code code;
 
     if (size < SEGMENT_HEADER_BYTES || !segment_header_decode(bytes, &header))
-        return damaged(err, scan->folder, name, "byte 0: no whole header");
+        return damaged(err, scan->folder, name, "byte 0: incomplete header");
     if (size < header.size) {
         char what[96];
         snprintf(what, sizeof what, "ends at byte %zu, and had %" PRIu64, size, header.size);
@@ -287,7 +287,7 @@ static enum error_code read_header(const struct folder *folder, const char *name
     if (count < 0)
         return fileio_error(err, "cannot be read", path, (int)count);
     if (count != sizeof bytes || !segment_header_decode(bytes, out))
-        return damaged(err, folder, name, "byte 0: no whole header");
+        return damaged(err, folder, name, "byte 0: incomplete header");
     return ERR_OK;
 }
 

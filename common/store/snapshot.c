@@ -68,11 +68,11 @@ enum error_code snapshot_reserve(const struct folder *folder, size_t size, struc
     folder_join(folder, SNAPSHOT_FILE FILEIO_NEW_SUFFIX, path);
     handle = files->open(files->context, path, O_RDWR | O_CREAT | O_TRUNC, 0600);
     if (handle < 0)
-        return fileio_error(err, "cannot be made", path, handle);
+        return fileio_error(err, "cannot be created", path, handle);
     result = files->allocate(files->context, handle, SEALED_HEADER_BYTES + size);
     files->close(files->context, handle);
     if (result != 0)
-        code = fileio_error(err, "cannot be made", path, result);
+        code = fileio_error(err, "cannot be created", path, result);
     fileio_remove(folder, SNAPSHOT_FILE FILEIO_NEW_SUFFIX, NULL); /* if not now, then at the next start */
     return code;
 }

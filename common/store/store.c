@@ -39,7 +39,7 @@ static enum error_code open_folder(struct store *store, const char *dir, struct 
     strcpy(store->folder.path, dir);
     result = files->make_dir(files->context, dir);
     if (result != 0)
-        return error_set(err, ERR_IO, "%s: cannot be made: %s", dir, strerror(-result));
+        return error_set(err, ERR_IO, "%s: cannot be created: %s", dir, strerror(-result));
     folder_join(&store->folder, LOCK_FILE, path);
     store->lock = files->open(files->context, path, O_RDWR | O_CREAT, 0600);
     if (store->lock < 0)
@@ -176,9 +176,9 @@ static void check_batch(const struct store *store, const struct raft_hard_state 
 
 static enum error_code check_alive(const struct store *store, struct error *err)
 {
-    return store->failed
-               ? error_set(err, ERR_IO, "%s: failed before; the process must start again", store->folder.path)
-               : ERR_OK;
+    return store->failed ? error_set(err, ERR_IO, "%s: failed earlier; the process must be restarted",
+                                     store->folder.path)
+                         : ERR_OK;
 }
 
 static enum error_code final(struct store *store, enum error_code code)

@@ -74,7 +74,7 @@ static enum error_code final(struct wal *wal, enum error_code code)
 
 static enum error_code check(const struct wal *wal, struct error *err)
 {
-    return wal->failed ? error_set(err, ERR_IO, "%s: the log failed before; the process must start again",
+    return wal->failed ? error_set(err, ERR_IO, "%s: the log failed earlier; the process must be restarted",
                                    wal->folder->path)
                        : ERR_OK;
 }
@@ -207,7 +207,7 @@ static enum error_code segment_write(struct wal *wal, struct segment_header *hea
     handle = segment_make(wal, path, size);
     if (handle < 0) {
         fileio_remove(wal->folder, new_name, NULL); /* if not now, then at the next start */
-        return fileio_error(err, "cannot be made", path, handle);
+        return fileio_error(err, "cannot be created", path, handle);
     }
     result = fileio_write(files, handle, encoded, sizeof encoded, 0);
     if (result == 0)

@@ -164,7 +164,7 @@ def leave_a_tail(cluster, primary, statements):
 def way_back(node):
     """What its agent has logged of how its server ended and started, and of what it then held: on one line, as a summary of failures shows it."""
     telling = re.compile(r"fenced|killed|starting the database (in|to)|does not come up|failover|switchover|lacks|gone back|GTIDs|trouble:|error:|"
-                         r"is to be|set aside")
+                         r"is to be|errant transactions")
     lines = [line for line in node.host.log("agent").splitlines() if telling.search(line)]
     return " | ".join(line[11:23] + line.partition("]")[2] for line in lines[-20:])
 
@@ -173,7 +173,7 @@ def rejoin(cluster, old):
     """The old primary comes back by itself, in sync, on the data that it had. Where a start does not cut off what nobody acknowledged,
     that is set aside, and only then the data are another server's. PostgreSQL's WAL can go beyond the fork without a commit in it."""
     cluster.wait_in_sync(60)
-    no_commit = old.server.KIND == "postgresql" and "nothing is set aside" in old.host.log("agent")
+    no_commit = old.server.KIND == "postgresql" and "no errant transactions were saved" in old.host.log("agent")
     assert not old.server.made_anew() or (not old.server.CUTS_TAIL and set_aside(old)) or no_commit, \
         "%s was rebuilt: %s" % (old.name, way_back(old))
 

@@ -35,7 +35,7 @@ def test_it_is_refused_while_no_replica_is_there(make_cluster, kind):
     cluster.wait_acknowledged(wire.now_ns(), 60)
     kill_database(primary)
     wait_for("the server is refused to the agent", lambda: "ALTER USER" in cluster.mhactl("status", node=primary).stdout, 20)
-    assert "the primary is open" not in cluster.mhactl("check", node=primary).stdout
+    assert "although the primary accepts writes" not in cluster.mhactl("check", node=primary).stdout
     server = primary.host.status("database")
     for _ in range(50):
         assert primary.host.status("database") == server, "it was ended: nobody can mend the account"

@@ -74,7 +74,7 @@ def gave(node, target):
         return "received replication command: BASE_BACKUP" in node.host.log("database")
     if node.server.KIND == "mysql":
         return "[Clone] Plugin Clone reported: 'Server:" in node.host.log("database")
-    return "%s has been given a copy" % target.name in node.host.log("agent")
+    return "%s has received a copy" % target.name in node.host.log("agent")
 
 
 @pytest.mark.full
@@ -91,7 +91,7 @@ def test_two_hosts_are_cut_off_together(cluster):
     new = cluster.wait_primary(30, but=primary)
     assert new in rest
     cluster.wait_acknowledged(event, 30, count=20)
-    assert last_change(cluster)["from"] == primary.name and "is not heard" in last_change(cluster)["reason"]
+    assert last_change(cluster)["from"] == primary.name and "is unreachable" in last_change(cluster)["reason"]
     away = next(n for n in rest if n is not new)
     if waits_for_two(cluster):
         wait_for("those that are cut off are out of it", lambda: rule(cluster) == (names(*rest), 2), 30)

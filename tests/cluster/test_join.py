@@ -64,7 +64,7 @@ def test_a_code_is_for_one_host_and_gives_what_its_kind_needs(cluster, hosts):
     assert "of kind \"mariadb\"" in refused["error"] and not refused["key"]
     assert "another name with --node" in ask(cluster, one, code, name="db1")["error"]
     assert "cannot be a node's name" in ask(cluster, one, code, name="a b")["error"]
-    assert "lets in a database host" in ask(cluster, one, code, arbiter=True)["error"]
+    assert "is for a database host" in ask(cluster, one, code, arbiter=True)["error"]
     assert cluster.mhactl("key", "rotate", node=cluster["db1"]).returncode == 0
     refused = ask(cluster, one, code)
     assert "key is being replaced" in refused["error"] and not refused["key"]
@@ -84,7 +84,7 @@ def test_a_code_is_for_one_host_and_gives_what_its_kind_needs(cluster, hosts):
 
     # an arbiter's host gets no password, whatever it says it is
     code = invite(cluster, "--arbiter")
-    assert "lets in an arbiter" in ask(cluster, other, code)["error"]
+    assert "is for an arbiter" in ask(cluster, other, code)["error"]
     answer = ask(cluster, other, code, arbiter=True)
     assert answer["error"] == "" and answer["key"] == cluster.key.strip()
     assert answer["agent_password"] == answer["replication_password"] == answer["vip"] == ""

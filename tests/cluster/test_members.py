@@ -72,7 +72,7 @@ def test_logs_stay_small(cluster):
     grow(cluster, 20)
     away.host.kill("agent")
     grow(cluster, ENTRIES + 20)
-    wait_for("a snapshot on the primary's node", lambda: "; the log starts anew" in primary.host.log("agent"), 20)
+    wait_for("a snapshot on the primary's node", lambda: "; the log is compacted" in primary.host.log("agent"), 20)
     wait_for("it is with the arbiter", lambda: "has come from the leader" in cluster.arbiter.host.log("arbiter"), 20)
     for node in (primary, cluster.arbiter):
         assert log_bytes(node) <= LOG_BYTES_MAX

@@ -23,7 +23,7 @@ def test_a_wrong_password_at_the_first_start(make_cluster, kind):
     cluster = make_cluster(kind=kind)
     node = cluster.data[0]
     node.host.file("etc/db.password", "mistyped \n", cluster.run.users.agent, 0o600)
-    assert "db.password: the password begins or ends with a blank" in check_file(node).stderr
+    assert "db.password: the password begins or ends with a space" in check_file(node).stderr
     node.host.start("database")
     wait_for("its server is there", lambda: os.path.exists(node.server.socket))
     cluster.start()

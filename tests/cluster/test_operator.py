@@ -378,7 +378,7 @@ def test_member_leaves_drained(cluster):
         refused = cluster.mhactl("member", "remove", primary.name, "--drain", node=asked)
         assert refused.returncode == 1 and "is the primary" in refused.stderr, refused
     done = cluster.mhactl("member", "remove", replica.name, "--drain", node=primary)
-    assert done.returncode == 0 and "no member any more" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 0 and "is no longer a member" in done.stdout, done.stdout + done.stderr
     cluster.wait_acknowledged(wire.now_ns(), 20)
     assert cluster.primary() is primary
     wait_for("it says so", lambda: "was removed" in cluster.mhactl("status", node=replica).stdout, 20)

@@ -163,7 +163,7 @@ def test_passing_states_raise_no_alarm(make_cluster, kind):
         wait_everywhere(cluster, "its health says so", lambda s: "vipd" in member(s, old)["health"], MINUTE_S)
         wait_everywhere(cluster, "the others are enough", lambda s: s["redundant"], 20)
     for node in cluster.data:
-        assert "the regular check finds" not in node.host.log("agent")
+        assert "the periodic check" not in node.host.log("agent")
 
 
 @pytest.mark.full

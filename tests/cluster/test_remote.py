@@ -99,9 +99,9 @@ def people_on_other_machines(cluster):
     assert status.returncode == 0 and json.loads(status.stdout)["primary"]["node"] == old.name, status
     for arguments in (["history"], ["member", "list"], ["check"], ["version"]):
         assert olga.mhactl(*arguments).stdout, arguments
-    assert "your key is an observer's" in olga.refused("switchover")
+    assert "your key has the observer role" in olga.refused("switchover")
     assert noted(cluster, r"olga@%s \(observer, by key\) asks for a switchover" % cluster.client.address)
-    assert noted(cluster, r"a switchover, asked for by olga@\S+: not done: this is for an operator")
+    assert noted(cluster, r"a switchover, asked for by olga@\S+: not done: this needs the operator role")
 
     # A key that was withdrawn opens nothing, not even the status.
     assert 'the key "joe" was revoked' in joe.refused("status")
@@ -109,7 +109,7 @@ def people_on_other_machines(cluster):
     assert 'the key is for "other"' in Person(cluster, "operator", "jane", of="other").refused("status")
 
     # Who operates moves the primary, with a reason, and does no more than that; one host that is not there is in nobody's way.
-    assert "do it as root on a database host" in jane.refused("member", "remove", new.name)
+    assert "run the command as root on a database host" in jane.refused("member", "remove", new.name)
     seen = olga.watch()
     new.host.stop("remote")
     result = jane.mhactl("switchover", "--to", new.name, "--reason", "new kernel", nodes=[new, old])

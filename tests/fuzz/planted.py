@@ -11,7 +11,7 @@ import sys
 
 # target: (file, what stands there, what is planted)
 PLANTED = {
-    "agent": ("agent/cluster/follow.c", 'policy_shut(input, output, "this node does not lead");', "policy_db_op(input, output, DB_OP_OPEN);"),
+    "agent": ("agent/cluster/follow.c", 'policy_shut(input, output, "this node is not the leader");', "policy_db_op(input, output, DB_OP_OPEN);"),
     "cluster": ("agent/cluster/codec_parts.c", "|| message->n_members > CLUSTER_SYNC_MAX", ""),
     "config": ("common/base/config.c", "if (strlen(text) >= size) {", "if (strlen(text) > size) {"),
     "dbworker": ("agent/dbworker.c", "    waiting->id = 0;\n", ""),

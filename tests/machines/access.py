@@ -190,8 +190,8 @@ def open_to_others(day, *_):
 
 def roles_from_afar(day, old, new):
     afar(day, "olga", "check", 0)
-    afar(day, "olga", "switchover", 1, "your key is an observer's")
-    afar(day, "jane", "invite", 1, "this is for an admin")
+    afar(day, "olga", "switchover", 1, "your key has the observer role")
+    afar(day, "jane", "invite", 1, "this needs the admin role")
     afar(day, "olga", "status --confirmed", 0, endpoints=new.name + "," + old.name)
     afar(day, "jane", "switchover --reason 'from afar'", 0)
     wait_for("the history names her", lambda: last_author(day) == "jane@192.0.2.13 (from afar)", 10, 0.2)

@@ -146,7 +146,7 @@ class PostgreSQL(Day):
     def look_after(self, status):
         """An old primary that was killed under load may hold commits that nobody acknowledged, and then waits for its operator."""
         for node in (status or {}).get("nodes", ()):
-            if "is set aside; mhactl rebuild --node " + node["name"] in str(status):
+            if "is excluded; mhactl rebuild --node " + node["name"] in str(status):
                 self.db1.try_("mhactl", "rebuild", "--node", node["name"])
 
     def other_server(self, *_):

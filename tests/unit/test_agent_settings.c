@@ -170,7 +170,7 @@ static void test_mistakes(void)
         const char *text, *says;
     } table[] = {
         {1, "cluster = 5;", "must be a string"},
-        {1, "clustre = \"shop\";", "\"clustre\" is not a setting known here"},
+        {1, "clustre = \"shop\";", "\"clustre\" is not a known setting"},
         {2, "node = \"db9\";", "db9"},
         {2, "node = \"arb\";", "runs mha4rdb-arbiter"},
         {3, "key_file = \"/nowhere/key\";", "/nowhere/key"},
@@ -199,11 +199,11 @@ static void test_mistakes(void)
         {13, "rebuild = { donate = \"d\"; };", "\"donate\" without \"receive\""},
         {13, "rebuild = { receive = \"d\"; };", "\"receive\" without \"donate\""},
         {13, "rebuild = { donate = \"d\"; receive = \"r\"; port = 0; };", "from 1 to 65535"},
-        {13, "rebuild = { donate = \"d\"; receive = \"r\"; port = 7420; };", "where this agent does"},
-        {13, "rebuild = { donate = \"d\"; receive = \"r\"; port = 3306; };", "where the database does"},
+        {13, "rebuild = { donate = \"d\"; receive = \"r\"; port = 7420; };", "which this agent uses"},
+        {13, "rebuild = { donate = \"d\"; receive = \"r\"; port = 3306; };", "which the database uses"},
         {13, "rebuild = { rate_mb = 100001; };", "from 0 to 100000"},
         {13, "rebuild = { timeout_s = 9; };", "from 10 to 86400"},
-        {13, "rebuild = { speed = 9; };", "\"speed\" is not a setting known here"},
+        {13, "rebuild = { speed = 9; };", "\"speed\" is not a known setting"},
         {13, "rebuild = ( 9 );", "must be a group"},
         {15, "  host = \"192.0.2.11:3306\"; user = \"mha4rdb\";", "host = \"192.0.2.11\"; port = 3306;"},
         {15, "  host = \"0.0.0.0\"; user = \"mha4rdb\";", "nobody can dial"},
@@ -288,7 +288,7 @@ static void test_mysql_mistakes(void)
     good[13] = "database = { kind = \"mysql\"; socket = \"/tmp/m.sock\";";
     expect(13, "rebuild = { donate = \"d\"; receive = \"r\"; };", "CLONE");
     expect(16, "  password_file = \"%P\"; replication_user = \"account_of_mha4rdb_that_is@\";",
-           "the server takes 32");
+           "the server allows 32");
     good[13] = kind;
 }
 
@@ -304,7 +304,7 @@ static void test_rebuilds_of_postgresql(void)
     CU_ASSERT_EQUAL(read_with(13, "rejoin = \"auto\"; rebuild = { receive = \"r\"; };", &settings, &err),
                     ERR_OK);
     expect(13, "rejoin = \"auto\";", "needs the command \"receive\"");
-    expect(13, "rebuild = { donate = \"d\"; receive = \"r\"; };", "take \"donate\" out");
+    expect(13, "rebuild = { donate = \"d\"; receive = \"r\"; };", "remove \"donate\"");
     good[13] = kind;
     good[14] = place;
     good[17] = start;

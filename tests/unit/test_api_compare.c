@@ -382,7 +382,7 @@ static void test_disks(void)
     facts[DB2].disk_free_mb = COMPARE_DISK_FREE_MB;
     expect_nothing();
     facts[DB2].disk_free_mb--;
-    EXPECT("db2", false, "disk", "make room on the disk of /var/lib/mha4rdb/agent");
+    EXPECT("db2", false, "disk", "free some space on the disk of /var/lib/mha4rdb/agent");
     make_healthy();
     facts[ARB].data_dir = s("/var/lib/mha4rdb/arbiter");
     EXPECT("arb", false, "disk", "0 MB are free where the arbiter keeps its log");
@@ -400,7 +400,7 @@ static void test_vipd(void)
     make_healthy();
     vips[DB1].trouble = s("another host, 02:00:00:00:00:07, answers for the address on eth0");
     vips[DB1].conflict = true;
-    EXPECT("db1", true, "VIP", "take the address away from the host that answers");
+    EXPECT("db1", true, "VIP", "remove the virtual IP from the host that responds");
     make_healthy();
     vips[DB2].prefix_length = 32;
     EXPECT("db2", false, "VIP", "address = \"192.0.2.10/24\"");
@@ -417,13 +417,13 @@ static void test_holders(void)
     vips[DB1].held = false;
     EXPECT("db2", true, "VIP", "192.0.2.10 is here, and the primary is db1");
     vips[DB2].held = false;
-    EXPECT("", true, "VIP", "no node holds 192.0.2.10, and yet somebody answers at its port 3306");
+    EXPECT("", true, "VIP", "no node holds 192.0.2.10, but another host responds on its port 3306");
     facts[DB1].vip_reached = facts[DB2].vip_reached = false;
-    EXPECT("db1", true, "VIP", "192.0.2.10 is on no node, though the primary is open");
+    EXPECT("db1", true, "VIP", "192.0.2.10 is on no node, although the primary accepts writes");
     nodes[DB2].reply = NULL; /* it may be there */
-    EXPECT("db2", true, "agent", "does not answer");
+    EXPECT("db2", true, "agent", "does not respond");
     facts[DB1].vip_reached = true;
-    EXPECT("db2", true, "agent", "does not answer");
+    EXPECT("db2", true, "agent", "does not respond");
     make_healthy();
     input.primary_open = false; /* nobody should hold it */
     vips[DB1].held = false;

@@ -118,7 +118,7 @@ static void test_mistakes(void)
         {"key = ( );", ASK_GROUP, 1, "must be a group"},
         {"key = { };", ASK_LIST, 1, "must be a list; write key = ( { ... }, { ... } );"},
         {"a = 1;\nkey = 2;\nkeyy = 3;", ASK_FINISH, 3,
-         "\"keyy\" is not a setting known here; remove it or mend its spelling"},
+         "\"keyy\" is not a known setting; remove it or correct its spelling"},
     };
 
     for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {

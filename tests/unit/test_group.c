@@ -516,7 +516,7 @@ static void tells_that_it_stood_still(void)
     log_set_level(LOG_LEVEL_WARNING);
     text = capture(stand_still);
     log_set_level(LOG_LEVEL_ERROR);
-    CU_ASSERT_PTR_NOT_NULL(strstr(text, "the machine was busy or paused: this program stood still for "));
+    CU_ASSERT_PTR_NOT_NULL(strstr(text, "the machine was busy or paused: this program stalled for "));
     CU_ASSERT_PTR_NOT_NULL(strstr(text, "the disk is busy or slow: syncing the log took "));
 }
 

@@ -391,13 +391,13 @@ static void guards(void)
     CU_ASSERT_EQUAL(group_change_member(other->group, GROUP_REMOVE, "xarb", &err), ERR_NOT_LEADER);
     change(nodes, 3, GROUP_REMOVE, leader(nodes, 3)->name, "leads the group");
     change(nodes, 3, GROUP_ADD, "xarb", "is a member already");
-    change(nodes, 3, GROUP_REPLACE, "xarb", "no new xarb has presented itself");
-    change(nodes, 3, GROUP_ADD, "db9", "no new db9 has presented itself");
+    change(nodes, 3, GROUP_REPLACE, "xarb", "no new xarb has connected");
+    change(nodes, 3, GROUP_ADD, "db9", "no new db9 has connected");
     change(nodes, 3, GROUP_REMOVE, "db9", "no member is called \"db9\"");
     close_node(&nodes[2]);
     run_ms(2 * ELECTION_US / 1000);
     other = follower(nodes);
-    change(nodes, 3, GROUP_REMOVE, other->name, "1 are heard, and 2 are needed");
+    change(nodes, 3, GROUP_REMOVE, other->name, "1 are reachable and 2 are needed");
     wanted_voters = 3;
     CU_ASSERT(all_have_voters(nodes, 2));
     change(nodes, 3, GROUP_REMOVE, "xarb", NULL); /* the dead one may go */
@@ -422,7 +422,7 @@ static void outlives_its_leader(void)
     old = leader(nodes, 3);
     next = follower(nodes);
     change(nodes, 3, GROUP_REPLACE, "xarb", NULL);
-    change(nodes, 3, GROUP_REMOVE, next->name, "ask again");
+    change(nodes, 3, GROUP_REMOVE, next->name, "try again");
     run_ms(100);
     CU_ASSERT(!group_settled(old->group)); /* let in, and not there */
     hand_over(nodes, 3, next);

@@ -78,10 +78,10 @@ static void as_what_the_code_says(void)
     struct admission admission = begin(false);
 
     request.arbiter = true;
-    is_refused(&admission, "lets in a database host");
+    is_refused(&admission, "is for a database host");
     admission = begin(true);
     request.arbiter = false;
-    is_refused(&admission, "lets in an arbiter");
+    is_refused(&admission, "is for an arbiter");
     request.arbiter = true;
     CU_ASSERT(comes(&admission, "192.0.2.13:40000", 0));
 }

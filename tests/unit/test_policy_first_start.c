@@ -67,7 +67,7 @@ static void test_by_itself(void)
     w.report[C].term = TERM;
     has(A, "0-2-10"); /* of two that hold the same, rather itself */
     expect_first(A);
-    CU_ASSERT_STRING_EQUAL(w.out.command.text, "first start: it contains all others");
+    CU_ASSERT_STRING_EQUAL(w.out.command.text, "first start: it has all transactions of the others");
 }
 
 static void test_unclear(void)
@@ -75,7 +75,7 @@ static void test_unclear(void)
     before_the_first_start(3);
     has(A, "0-1-7,0-2-3");
     has(B, "0-2-10");
-    expect_nobody("refused: a alone has 0-1-4 to 0-1-7, b alone has 0-2-8 to 0-2-10");
+    expect_nobody("refused: only a has 0-1-4 to 0-1-7, only b has 0-2-8 to 0-2-10");
     has(B, "");
     expect_nobody("cannot be compared");
     has(B, "0-2-3");
@@ -109,7 +109,8 @@ static void test_a_pair_that_serves(void)
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
     w.raft.ready = true;
     decide();
-    CU_ASSERT_STRING_EQUAL(w.out.command.text, "first start: it serves already, and contains all others");
+    CU_ASSERT_STRING_EQUAL(w.out.command.text,
+                           "first start: it is already serving and has all transactions of the others");
     applied();
     decide(); /* the lease comes first, then the record, with clients at work */
     CU_ASSERT_EQUAL(w.out.lease_epoch, TERM);
@@ -172,12 +173,12 @@ static void test_an_operator_chooses(void)
     has(A, "0-1-7,0-2-3");
     has(B, "0-2-10");
     CU_ASSERT_TRUE(refused(policy_request_init(&w.input, A, false, &command, error, sizeof error), error,
-                           "b holds what a lacks: 0-2-8 to 0-2-10"));
+                           "b has data that a lacks: 0-2-8 to 0-2-10"));
     CU_ASSERT_TRUE(refused(policy_request_init(&w.input, 9, true, &command, error, sizeof error), error,
-                           "no data node"));
+                           "no voting data node"));
     w.db[C].state = MHA__DB_STATE__DB_DOWN;
     CU_ASSERT_TRUE(refused(policy_request_init(&w.input, A, false, &command, error, sizeof error), error,
-                           "what c holds is not known"));
+                           "the position of c is unknown"));
     CU_ASSERT_TRUE(refused(policy_request_init(&w.input, C, true, &command, error, sizeof error), error,
                            "c is not usable"));
     CU_ASSERT_TRUE(policy_request_init(&w.input, B, true, &command, error, sizeof error));
@@ -189,7 +190,7 @@ static void test_an_operator_chooses(void)
     expect_first(A);
     applied();
     CU_ASSERT_TRUE(refused(policy_request_init(&w.input, A, true, &command, error, sizeof error), error,
-                           "has had its first start"));
+                           "is already initialised"));
     /* what the others have alone is set aside though rejoin is manual, until all follow */
     CU_ASSERT_TRUE(w.state.init.discard_others);
     w.state.primary.opened = true;

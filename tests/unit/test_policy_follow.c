@@ -314,7 +314,7 @@ static void test_another_history(void)
     decide();
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
     CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "without the record of epoch 3"));
-    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "then mhactl rebuild --node c"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "then run: mhactl rebuild --node c"));
     w.db[C].written_epoch = 3; /* it has that record */
     decide();
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FOLLOW);

@@ -329,10 +329,10 @@ static void test_address_trouble_is_reported_first(void)
     w.vip.held = false;
     w.vip.conflict = true;
     decide();
-    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "lets no replica connect"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "refuses all replicas"));
     later(E_US);
     decide();
-    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "another host answers for the address"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "another host responds to the virtual IP"));
 }
 
 int main(void)

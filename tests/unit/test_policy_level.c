@@ -97,7 +97,7 @@ static void test_explained(void)
     CU_ASSERT_STRING_EQUAL(text, "waiting for b (its agent is 0.1.0)");
     w.nodes[B - 1].heard_us = 0;
     policy_explain_level(&w.input, text, sizeof text);
-    CU_ASSERT_STRING_EQUAL(text, "waiting for b (not heard)");
+    CU_ASSERT_STRING_EQUAL(text, "waiting for b (unreachable)");
     w.state.level = 2;
     policy_explain_level(&w.input, text, sizeof text);
     CU_ASSERT_STRING_EQUAL(text, "");

@@ -479,23 +479,23 @@ static void test_what_would_be_lost(void)
     w.db[A].received = w.db[A].executed = (char *)"0-1-14"; /* as last heard */
     w.db[C].received = w.db[C].executed = (char *)"0-1-11";
     expect_explained(
-        "of the last primary a, as last heard 2 s ago: 4 transactions are missing: 0-1-11 to 0-1-14, and "
+        "of the last primary a, as last reported 2 s ago: 4 transactions are missing: 0-1-11 to 0-1-14, and "
         "what it wrote after that");
     expect_explained("of the sync member c: 1 transaction is missing: 0-1-11 to 0-1-11.");
     expect_explained("b is in the sync set");
     w.db[A].received = w.db[A].executed = (char *)"0-1-10";
     expect_explained(
-        "of the last primary a, as last heard 2 s ago: nothing is missing, but for what it wrote after");
+        "of the last primary a, as last reported 2 s ago: nothing is missing, except what it wrote after");
     w.nodes[A - 1].report = NULL;
     sync_is(1, 0);
-    expect_explained("of the last primary a: nothing is known");
+    expect_explained("of the last primary a: what it held is unknown");
     snprintf(w.state.primary.written, sizeof w.state.primary.written, "0-1-13");
     expect_explained(
-        "of the last primary a, as it told every 10 s while it was alone: 3 transactions are missing: "
+        "of the last primary a, as it reported every 10 s while it was alone: 3 transactions are missing: "
         "0-1-11 to 0-1-13, and what it wrote after that.");
-    expect_explained("b is not in the sync set: clients may have been told");
+    expect_explained("b is not in the sync set: the missing transactions may have been acknowledged");
     w.db[B].state = MHA__DB_STATE__DB_DOWN;
-    expect_explained("What b holds is not known now");
+    expect_explained("The position of b is unknown now");
 }
 
 /* Handed over to: who may campaign now, and who says itself that it may be promoted. */

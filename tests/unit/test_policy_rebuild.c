@@ -266,7 +266,7 @@ static void test_the_end_is_told(void)
     w.report[C].aside_over = w.state.asides[0].id;
     decide();
     CU_ASSERT_TRUE(w.out.propose && w.out.command.kind == COMMAND_ASIDE_END);
-    CU_ASSERT_STRING_EQUAL(w.out.command.text, "done: made anew");
+    CU_ASSERT_STRING_EQUAL(w.out.command.text, "done: rebuilt");
     state.failed = (char *)"the donor is gone";
     decide();
     CU_ASSERT_STRING_EQUAL(w.out.command.text, "failed: the donor is gone");
@@ -354,10 +354,10 @@ static void test_requests(void)
         refused(policy_request_cancel(&w.input, C, &command, error, sizeof error), error, "already"));
     w.nodes[B - 1].heard_us = NOW_US - 2 * E_US;
     CU_ASSERT_TRUE(refused(policy_request_rebuild(&w.input, B, 0, 0, &command, error, sizeof error), error,
-                           "b is not heard"));
+                           "b is unreachable"));
     w.db[A].open = false;
     CU_ASSERT_TRUE(refused(policy_request_rebuild(&w.input, B, 0, 0, &command, error, sizeof error), error,
-                           "no open primary"));
+                           "no writable primary"));
 }
 
 static bool refused_for_maintenance(void)
@@ -408,7 +408,7 @@ static void test_maintenance(void)
                            "mhactl maintenance c off"));
     w.db[B].state = MHA__DB_STATE__DB_DOWN;
     CU_ASSERT_TRUE(refused(policy_request_switchover(&w.input, 0, 0, &command, error, sizeof error), error,
-                           "c is in maintenance, which mhactl maintenance c off ends"));
+                           "c is in maintenance (to end that: mhactl maintenance c off)"));
     w.db[B].state = MHA__DB_STATE__DB_UP;
     decide();
     CU_ASSERT_FALSE(w.out.propose);
@@ -492,7 +492,7 @@ static void test_removed(void)
     w.db[C].frozen_term = TERM;
     decide();
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
-    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "no member of the group"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "not a member of the group"));
     w.db[C].open = true;
     w.db[C].fenced = w.db[C].read_only = false;
     decide();

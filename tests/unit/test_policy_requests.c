@@ -248,7 +248,7 @@ static void test_the_last_primary_is_replaced_once_it_is_gone(void)
     w.state.pause = (struct cluster_pause){.id = 4, .holder = A, .length_us = 60 * E_US};
     w.raft.leader_since_us = NOW_US - 59 * E_US;
     CU_ASSERT_FALSE(policy_may_be_replaced(&w.input, A, error, sizeof error));
-    CU_ASSERT_PTR_NOT_NULL(strstr(error, "ends by itself"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error, "ends automatically"));
     w.raft.leader_since_us = NOW_US - 60 * E_US;
     CU_ASSERT_TRUE(policy_may_be_replaced(&w.input, A, error, sizeof error));
 }

@@ -262,7 +262,7 @@ static void test_address_refused(void)
     w.db[A].acks = 0;
     decide();
     CU_ASSERT_FALSE(w.out.end_lease); /* nobody else may: go on without, and say so */
-    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "address"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "virtual IP"));
 }
 
 /* The address is there, and nobody can reach it. */
@@ -275,7 +275,7 @@ static void test_link_of_the_address_is_down(void)
     later(E_US + 1);
     decide();
     CU_ASSERT_TRUE(w.out.end_lease);
-    CU_ASSERT_STRING_EQUAL(w.out.order.reason, "the link of the address is down");
+    CU_ASSERT_STRING_EQUAL(w.out.order.reason, "the link of the virtual IP is down");
 }
 
 /* A stranger has the address, or the network is down for both: moving would only end everybody's sessions. */

@@ -117,7 +117,7 @@ static void test_the_promise_is_given_up_only_by_name(void)
     CU_ASSERT(!granted(&quorum, NULL, false) && strstr(error, "agent.conf of b says"));
     CU_ASSERT(granted(&quorum, NULL, true) && granted(&quorum, "quorum", false));
     w.nodes[B - 1].report = NULL;
-    CU_ASSERT(!granted(&quorum, NULL, false) && strstr(error, "b has not been heard"));
+    CU_ASSERT(!granted(&quorum, NULL, false) && strstr(error, "b has not reported"));
 }
 
 static bool is_known(uint32_t number, uint32_t value, uint32_t unset)

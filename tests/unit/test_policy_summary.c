@@ -69,11 +69,11 @@ static void test_writes_wait(void)
     w.db[B].receiving = true;
     w.db[B].acknowledging = false;
     describe();
-    CU_ASSERT_PTR_NOT_NULL(strstr(summary, "for 12 s: b gives no acknowledgements."));
+    CU_ASSERT_PTR_NOT_NULL(strstr(summary, "for 12 s: b sends no acknowledgements."));
     w.db[B].trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
     w.db[B].trouble = (char *)"a slot is unused";
     describe();
-    CU_ASSERT_PTR_NOT_NULL(strstr(summary, "for 12 s: b gives no acknowledgements."));
+    CU_ASSERT_PTR_NOT_NULL(strstr(summary, "for 12 s: b sends no acknowledgements."));
 }
 
 int main(void)

@@ -242,7 +242,8 @@ static void test_a_stranger_acknowledges(void)
     began_us = w.input.now_us;
     do {
         CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
-        CU_ASSERT_EQUAL(strstr(w.out.waiting_for, "2 replicas acknowledge to this server and 1 may") != NULL,
+        CU_ASSERT_EQUAL(strstr(w.out.waiting_for, "2 replicas acknowledge to this server, but only 1 may") !=
+                            NULL,
                         w.input.now_us >= began_us + 2500000);
         later(500000);
         decide();

@@ -422,7 +422,8 @@ static void test_first_member_is_prepared(void)
     w.db[A].acknowledging_clients = 2; /* somebody whom nobody knows */
     operated(NULL);
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
-    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "2 replicas acknowledge to this server and 1 may"));
+    CU_ASSERT_PTR_NOT_NULL(
+        strstr(w.out.waiting_for, "2 replicas acknowledge to this server, but only 1 may"));
     w.db[A].acknowledging_clients = 1;
     operated(NULL);
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_SET_COMMIT_RULE);
@@ -501,11 +502,11 @@ static void test_adapter_that_does_not_tell(void)
     decide();
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
     CU_ASSERT_FALSE(w.out.propose);
-    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "does not tell who may acknowledge"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "does not report which replicas may acknowledge"));
     w.nodes[C - 1].learner = true; /* it follows, and acknowledges, like any other */
     decide();
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
-    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "does not tell who may acknowledge"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "does not report which replicas may acknowledge"));
     w.nodes[C - 1].learner = false;
     w.nodes[C - 1].arbiter = true;
     decide();

@@ -126,7 +126,7 @@ static void test_full_disk(void)
         entries++;
     CU_ASSERT_EQUAL(model.stopped_by, ERR_BUSY);
     CU_ASSERT(entries > 0);
-    CU_ASSERT_PTR_NOT_NULL(strstr(model.error.text, "make room"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(model.error.text, "free some disk space"));
     CU_ASSERT_EQUAL(store_reserve(store, 1, 100, &err), ERR_BUSY);
     CU_ASSERT_EQUAL(model_append(&model, store, 2, 1, entries + 1, 8),
                     ERR_BUSY); /* not even its hard state was written */

@@ -121,7 +121,7 @@ static void test_first_start(void)
 
     fill(disk);
     CU_ASSERT_EQUAL(model_open(disk, &store, &err), ERR_IO);
-    CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "make room"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "free some disk space"));
     memory_set_capacity(disk, MODEL_SEGMENT_BYTES + 200); /* for the log and the identity */
     store_close(open_again(disk));
     memory_set_capacity(disk, UINT64_MAX);

@@ -135,7 +135,7 @@ static void test_the_address_cannot_be_taken(void)
     CU_ASSERT_STRING_EQUAL(verdict.health[B - 1], "VIP: eth0 is down");
     CU_ASSERT_PTR_NOT_NULL(
         strstr(verdict.if_one_fails, "If a fails: no other node is fit to take over; b: VIP: eth0 is down."));
-    CU_ASSERT_STRING_EQUAL(verdict.redundancy_lost, "nobody could take over from a; b: VIP: eth0 is down");
+    CU_ASSERT_STRING_EQUAL(verdict.redundancy_lost, "no node could take over from a; b: VIP: eth0 is down");
 }
 
 static void test_a_server_that_lacks_what_was_counted_on(void)

@@ -393,7 +393,7 @@ static void test_refused(void)
     raft.n_entries = RAFT_APPEND_ENTRIES_MAX + 1;
     assert_refused(&frame, "65 entries");
     raft.n_entries = ENTRIES_HUGE; /* wants more memory than its size is worth */
-    assert_refused(&frame, "no frame");
+    assert_refused(&frame, "not a frame");
 
     frame.body_case = MHA__PEER_FRAME__BODY_APPLICATION;
     frame.application.data = large;

@@ -130,7 +130,7 @@ def test_10_disk_of_all_full(cluster):
     old, new, _gap = fail_over(cluster, fill_disk, 60)
     assert not cluster.has_vip(old)
     wait_for("the full node says so", lambda: told(cluster, old, ["full", "No space"]), 20)
-    assert "make room on the disk of" in cluster.mhactl("check", node=new).stdout
+    assert "free some space on the disk of" in cluster.mhactl("check", node=new).stdout
     third = next(n for n in cluster.nodes.values() if n not in (old, new))
     third.power_off()
     old.host.kill("agent")
@@ -411,7 +411,7 @@ def test_17_mended_by_an_operator(cluster):
     primary = cluster.begin()
     replica = cluster.other(primary)
     replica.server.unlogged("RENAME TABLE shop.writes TO shop.hidden")
-    wait_for("it is said", lambda: "nobody takes over" in words(cluster), 10)
+    wait_for("it is said", lambda: "no other node is fit to take over" in words(cluster), 10)
     cluster.wait_acknowledged(wire.now_ns(), 10, count=20)
     primary.power_off()
     no_primary_for(cluster, [replica], 3000)

@@ -31,7 +31,7 @@ def test_02_power_loss(cluster):
     assert gap < 3 * ELECTION_MS
     old.power_on()
     rejoin(cluster, old)
-    recorded(cluster, "failover", old, new, ["its agent is not heard"])
+    recorded(cluster, "failover", old, new, ["its agent is unreachable"])
     assert cluster.judge() == []
 
 

@@ -43,7 +43,7 @@ def test_04_partition(cluster):
     assert not late, "the cut-off side acknowledged %d writes" % len(late)
     old.host.uncut()
     rejoin(cluster, old)
-    recorded(cluster, "failover", old, new, ["its agent is not heard"])
+    recorded(cluster, "failover", old, new, ["its agent is unreachable"])
     assert cluster.judge() == []
 
 
@@ -193,7 +193,7 @@ def test_25_link_of_the_address_down(cluster):
     old, new, gap = fail_over(cluster, lambda old: cluster.switch.ip_batch("link set %s-eth1 down\n" % old.name))
     assert "NO-CARRIER" in old.host.run_command("ip", "link", "show", "eth1").stdout
     assert gap < 3 * ELECTION_MS
-    recorded(cluster, "failover", old, new, ["interface eth1 is down", "the link of the address is down"])
+    recorded(cluster, "failover", old, new, ["interface eth1 is down", "the link of the virtual IP is down"])
     rejoin(cluster, old)
     assert cluster.judge() == []
 
@@ -225,7 +225,7 @@ def test_25_another_host_holds_it(cluster):
     wait_for("the conflict is reported", lambda: squatter.mac in logs(cluster, "vipd") and VIP in logs(cluster, "vipd"), 20)
     sleep_ms(2 * ELECTION_MS)
     assert not any(cluster.has_vip(n) for n in cluster.data), "it was fought over"
-    wait_for("the status names it", lambda: any(word in words(cluster) for word in ("address", VIP)), 20)
+    wait_for("the status names it", lambda: any(word in words(cluster) for word in ("address", "virtual IP", VIP)), 20)
     squatter.ip_batch("address del %s/24 dev eth0\n" % VIP)
     cluster.wait_primary(30)
     cluster.wait_in_sync(60)

@@ -24,7 +24,7 @@ def test_07_agent_killed(cluster):
     assert old.server.closed()
     old.host.start("agent")
     rejoin(cluster, old)
-    recorded(cluster, "failover", old, new, ["its agent is not heard"])
+    recorded(cluster, "failover", old, new, ["its agent is unreachable"])
     assert cluster.judge() == []
 
 
@@ -48,7 +48,7 @@ def test_07_agent_stopped(cluster):
     assert old.server.closed()
     old.host.signal("agent", signal.SIGCONT)
     rejoin(cluster, old)
-    recorded(cluster, "failover", old, new, ["its agent is not heard"])
+    recorded(cluster, "failover", old, new, ["its agent is unreachable"])
     assert cluster.primary() is new
     assert cluster.judge() == []
 
@@ -173,7 +173,7 @@ def test_08_vipd_dead_on_the_target(cluster):
 
 @scenario(8, EIGHT, quick=("mariadb-2",))
 def test_08_kernel_refuses_the_address(cluster):
-    best_target_fails(cluster, refuse_address, "the link of the address is down")
+    best_target_fails(cluster, refuse_address, "the link of the virtual IP is down")
 
 
 def kill_both(old):
@@ -197,7 +197,7 @@ def test_33_agent_and_vipd_killed(cluster):
     for daemon in old.daemons:
         old.host.start(daemon)
     rejoin(cluster, old)
-    recorded(cluster, "failover", old, new, ["its agent is not heard"])
+    recorded(cluster, "failover", old, new, ["its agent is unreachable"])
     assert cluster.judge() == []
 
 
@@ -222,9 +222,9 @@ def test_24_host_paused(cluster):
     old.host.uncut()
     old.host.resume()
     rejoin(cluster, old)
-    recorded(cluster, "failover", old, new, ["its agent is not heard"])
+    recorded(cluster, "failover", old, new, ["its agent is unreachable"])
     assert cluster.primary() is new
-    assert "has said nothing" not in old.host.log("agent"), "its dbworker stood still with it, and was killed for it"
+    assert " ms: killed" not in old.host.log("agent"), "its dbworker stood still with it, and was killed for it"
     late = [t for t in cluster.sights().tries[old.name] if t.sent > resumed]
     assert not late, "a client there was acknowledged %d writes after the pause" % len(late)
     assert cluster.judge(only_kernel_since=(old.name, still_since)) == []

@@ -31,8 +31,8 @@ def test_auto(cluster):
     wait_for("what it had alone is found: " + words(cluster, replica), lambda: set_aside(replica, "errant"), 60)
     cluster.wait_in_sync(120)
     log = replica.host.log("agent")
-    assert "%s is to be made anew" % replica.name in log and "rebuild: done" in log
-    assert "transactions that this node has alone are set aside in " + set_aside(replica, "errant")[0] in log
+    assert "%s is to be rebuilt" % replica.name in log and "rebuild: done" in log
+    assert "errant transactions are saved in " + set_aside(replica, "errant")[0] in log
     assert [change["kind"] for change in history(cluster)] == ["first start"], "a rebuild is no change of primary"
     assert has_errant(replica) is False
     assert not cluster.primary() is replica
@@ -153,5 +153,5 @@ def test_out_of_reach_is_no_reason_for_a_rebuild(cluster):
     sleep_ms(12000)  # longer than an agent waits before it has a node made anew
     cluster.switch.unblock()
     cluster.wait_in_sync(60)
-    assert replica.server.pid() == server and "made anew" not in primary.host.log("agent")
+    assert replica.server.pid() == server and "to be rebuilt" not in primary.host.log("agent")
     assert cluster.judge() == []

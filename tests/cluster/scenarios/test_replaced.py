@@ -16,7 +16,7 @@ def test_wiped_arbiter_is_replaced(cluster):
     other = cluster.other(primary)
     before = {m["name"]: m["id"] for m in listed(cluster, primary)["members"]}
     refused = member(cluster, "replace", "arb")
-    assert refused.returncode == 1 and "presented itself" in refused.stderr, refused
+    assert refused.returncode == 1 and "has connected to" in refused.stderr, refused
     wipe(cluster.arbiter)
     wait_stranger(cluster, primary, "arb")
     status = cluster.mhactl("status", node=primary).stdout

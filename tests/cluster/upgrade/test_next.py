@@ -44,7 +44,7 @@ def test_todays_programs_put_back(make_cluster):
         assert refused.returncode == 1 and "install the version" in refused.stderr, refused
     for node in (primary, replica):
         found = cluster.mhactl("check", node=node)
-        assert found.returncode == 1 and "neither follows nor takes over" in found.stdout, found
+        assert found.returncode == 1 and "can neither replicate nor take over" in found.stdout, found
     assert cluster.mhactl("switchover", "--to", replica.name, node=primary).returncode == 1
     assert cluster.primary() is primary
 

@@ -40,4 +40,4 @@ cluster A B X
         | 2.49 B has the address
         | 2.49 - B serves
         expect serves B
-        expect waits A set aside      # its tail was kept, by that hand
+        expect waits A is excluded      # its tail was kept, by that hand

@@ -34,7 +34,7 @@ cluster A B X copy=2s
         | 2.50 - request: failed: cancelled
         | 2.50 - B is no longer rebuilt
         expect no-aside B
-        expect waits B a rebuild of its database came to no end within 1s
+        expect waits B a rebuild of its database did not finish within 1s
         rebuild B
         expect sync A B within 10s
         | 2.50 - B is to be rebuilt

@@ -18,7 +18,7 @@ cluster A B X available=2s
         | 1.44 A has the address
         | 1.44 - A serves
 +2s     expect sync A
-        expect says A commits wait for nobody, and a failover may lose acknowledged writes
+        expect says A commits wait for no replica, and a failover may lose acknowledged writes
         replication to B 300ms
 +2s     mark
         off A

@@ -11,7 +11,7 @@ cluster A B X mysql
         | 1.00 A leads term 1
         | 1.40 A server starts in place
         | 1.41 B server starts in place
-        expect waits A first start refused: A alone has
+        expect waits A first start refused: only A has
         init A refused
         init B discard-others
         expect serves B within 5s
