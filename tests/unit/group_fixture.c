@@ -1,4 +1,4 @@
-#include "replica_fixture.h"
+#include "group_fixture.h"
 
 #include <CUnit/Basic.h>
 #include <dirent.h>

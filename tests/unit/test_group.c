@@ -8,7 +8,7 @@
 
 #include "capture.h"
 #include "common/group/wire.h"
-#include "replica_fixture.h"
+#include "group_fixture.h"
 
 static void forms_elects_applies(void)
 {

@@ -8,7 +8,7 @@
 
 #include "common/group/wire.h"
 #include "common/store/verify.h"
-#include "replica_fixture.h"
+#include "group_fixture.h"
 
 /* More than the hard limit: no quiet moment is needed. */
 #define MANY (2 * GROUP_COMPACT_ENTRIES + 50)

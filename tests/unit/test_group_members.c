@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica_fixture.h"
+#include "group_fixture.h"
 
 static bool all_settled(struct node *nodes, unsigned count)
 {

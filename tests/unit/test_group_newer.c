@@ -3,7 +3,7 @@
 #include <CUnit/Basic.h>
 #include <string.h>
 
-#include "replica_fixture.h"
+#include "group_fixture.h"
 
 static bool first_is_stuck(struct node *nodes, unsigned count)
 {

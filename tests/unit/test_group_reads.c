@@ -1,7 +1,7 @@
 /* Linearizable reads: answered from the loop, once each, or known to be lost. */
 #include <CUnit/Basic.h>
 
-#include "replica_fixture.h"
+#include "group_fixture.h"
 
 static bool read_answered(struct node *nodes, unsigned count)
 {

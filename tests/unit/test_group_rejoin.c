@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/group/internal.h"
-#include "replica_fixture.h"
+#include "group_fixture.h"
 
 static bool wiped_is_seen(struct node *nodes, unsigned count)
 {

@@ -3,7 +3,7 @@
 #include <CUnit/Basic.h>
 #include <string.h>
 
-#include "replica_fixture.h"
+#include "group_fixture.h"
 
 #define MANY 200 /* few enough that nobody makes a snapshot */
 #define LARGE_BYTES (32 * 1024)
