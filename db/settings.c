@@ -81,8 +81,8 @@ static void check_replication_user(struct config_file *file, const config_settin
         return;
     if (percent && (percent[1] != 'n' || strchr(percent + 1, '%')))
         config_fail(file, at,
-                    "\"replication_user\" is \"%s\"; \"%%n\" stands for the node's name, may be there once, "
-                    "and no other %% may, as in \"mha4rdb_%%n\"",
+                    "\"replication_user\" is \"%s\"; \"%%n\" stands for the node's name, may appear once, "
+                    "and no other %% is allowed, as in \"mha4rdb_%%n\"",
                     out->replication_user);
     else if (strcmp(out->replication_user, "%n") == 0)
         config_fail(file, at,
@@ -94,7 +94,7 @@ static void check_replication_user(struct config_file *file, const config_settin
                     "own, with nothing but "
                     "REPLICATION SLAVE");
     else if (strlen(out->replication_user) > out->kind->user_bytes_most)
-        config_fail(file, at, "\"replication_user\" has %zu characters; the server takes %u",
+        config_fail(file, at, "\"replication_user\" has %zu characters; the server accepts at most %u",
                     strlen(out->replication_user), out->kind->user_bytes_most);
 }
 
@@ -112,8 +112,8 @@ static void check_host(struct config_file *file, const config_setting_t *group, 
                     out->host, (int)(colon - out->host), out->host, colon + 1);
     else if (strcmp(out->host, "0.0.0.0") == 0 || strcmp(out->host, "::") == 0)
         config_fail(file, at,
-                    "\"host\" is \"%s\", where a server may listen, but nobody can dial; give the address of "
-                    "this host by which the other nodes reach its server",
+                    "\"host\" is \"%s\", which a server can listen on but clients cannot connect to; give "
+                    "the address at which the other nodes reach its server",
                     out->host);
     else if (inet_pton(AF_INET, out->host, &number) != 1 && inet_pton(AF_INET6, out->host, &number) != 1)
         config_fail(file, at,

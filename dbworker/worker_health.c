@@ -126,7 +126,7 @@ static bool hangs(const struct worker *worker, uint64_t now_us, struct hang *out
     *out = (struct hang){.kind = MHA__DB_TROUBLE__DB_TROUBLE_NONE};
     if (look_us >= look_timeout_us(worker, now_us) || (look_us && worker->stands_still) ||
         waits_for_room(worker, worker->unanswered_us, now_us)) {
-        snprintf(out->text, sizeof out->text, "it accepts, but has not answered a %s for %llu ms%s",
+        snprintf(out->text, sizeof out->text, "it has not responded to a %s for %llu ms%s",
                  worker->probe_write ? "write" : "query", (unsigned long long)look_us / 1000,
                  standstill_words[worker->stands_still]);
         take_reason(worker, worker->unanswered_us, now_us, out);
@@ -135,7 +135,7 @@ static bool hangs(const struct worker *worker, uint64_t now_us, struct hang *out
     if (!commits_are_its_work(worker))
         return false;
     if (log_us >= timeout_us(worker) || (log_us && waits_for_room(worker, worker->log_asked_us, now_us))) {
-        snprintf(out->text, sizeof out->text, "commits wait for its binary log since %llu ms",
+        snprintf(out->text, sizeof out->text, "commits have been waiting for its binary log for %llu ms",
                  (unsigned long long)log_us / 1000);
         take_reason(worker, worker->log_asked_us, now_us, out);
         if (out->kind == MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL ||

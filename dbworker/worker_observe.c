@@ -235,7 +235,7 @@ static void seen_not_ready(struct worker *worker)
         return;
     if (worker->right.writable != WRITABLE_NO && !right_leaves_alone(&worker->right, &seen) &&
         (worker->right.writable == WRITABLE_YES || seen.opened_here)) {
-        worker_fence(worker, "the server shuts down", 0);
+        worker_fence(worker, "the server is shutting down", 0);
         return;
     }
     answered(worker);
@@ -272,7 +272,7 @@ static void seen_lost(struct worker *worker)
         if (waits)
             answered(worker);
         else
-            worker_fence(worker, "the server does not listen any more", 0);
+            worker_fence(worker, "the server is no longer listening", 0);
         if ((waits || worker->right.writable == WRITABLE_NO) && worker->state != MHA__DB_STATE__DB_DOWN) {
             worker->has_view = false;
             worker_set_state(worker, MHA__DB_STATE__DB_DOWN, "nothing listens on its socket");

@@ -256,4 +256,4 @@ def test_a_look_that_runs_into_a_lock_is_no_shutdown(make_worker, server):
         for _ in range(3):
             seen = worker.fresh()
             assert seen["state"] == "DB_UP" and seen["open"] and seen["written_epoch"] == 3
-    assert worker.up()["open"] and "shuts down" not in worker.tail()
+    assert worker.up()["open"] and "is shutting down" not in worker.tail()

@@ -544,7 +544,7 @@ def test_a_stopped_process_is_hung_and_up_again_once(server, worker):
     worker.open(3)
     server.process.send_signal(signal.SIGSTOP)
     seen = worker.wait(lambda o: o["state"] == "DB_HUNG")
-    assert seen["trouble_kind"] == "DB_TROUBLE_NONE" and "not answered" in seen["trouble"]
+    assert seen["trouble_kind"] == "DB_TROUBLE_NONE" and "not responded" in seen["trouble"]
     server.process.send_signal(signal.SIGCONT)
     worker.up(4)
     stays(worker, 1, lambda o: o["state"] == "DB_UP")
@@ -558,7 +558,7 @@ def test_who_had_to_be_killed_is_down_for_what_it_hung_in(server, worker):
     server.process.send_signal(signal.SIGSTOP)
     worker.wait(lambda o: o["state"] == "DB_HUNG")
     seen = worker.ask("fence", reason="a test")["observation"]
-    assert seen["state"] == "DB_DOWN" and seen["trouble"].startswith("killed: it accepts, but has not answered a "), seen
+    assert seen["state"] == "DB_DOWN" and seen["trouble"].startswith("killed: it has not responded to a "), seen
     server.start()
     worker.up(20)
     server.kill()

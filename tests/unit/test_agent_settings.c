@@ -206,8 +206,8 @@ static void test_mistakes(void)
         {13, "rebuild = { speed = 9; };", "\"speed\" is not a known setting"},
         {13, "rebuild = ( 9 );", "must be a group"},
         {15, "  host = \"192.0.2.11:3306\"; user = \"mha4rdb\";", "host = \"192.0.2.11\"; port = 3306;"},
-        {15, "  host = \"0.0.0.0\"; user = \"mha4rdb\";", "nobody can dial"},
-        {16, "  password_file = \"%P\"; replication_user = \"r_@_@\";", "may be there once"},
+        {15, "  host = \"0.0.0.0\"; user = \"mha4rdb\";", "clients cannot connect to"},
+        {16, "  password_file = \"%P\"; replication_user = \"r_@_@\";", "may appear once"},
         {16, "  password_file = \"%P\"; replication_user = \"@\";", "\"%n\" alone"},
         {16, "  password_file = \"%P\"; replication_user = \"mha4rdb\";", "same account"},
     };
@@ -269,7 +269,7 @@ static void test_long_accounts(void)
     expect(16, line, "of \"standby\" would be");
     memset(name, 'x', 129);
     snprintf(line, sizeof line, "  password_file = \"%%P\"; replication_user = \"%s\";", name);
-    expect(16, line, "has 129 characters; the server takes 128");
+    expect(16, line, "has 129 characters; the server accepts at most 128");
 }
 
 static void test_account_of_the_agent(void)

@@ -191,7 +191,7 @@ static void test_mistakes(void)
         {"kill = 9;", "must be a string"},
         {"paswort_file = \"x\";", "paswort_file"},
         {"host = \"db1:3306\";", "host = \"db1\"; port = 3306;"},
-        {"host = \"::\";", "nobody can dial"},
+        {"host = \"::\";", "clients cannot connect to"},
         {"replication_user = \"repl_%s\";", "stands for the node's name"},
         {"replication_user = \"repl%\";", "stands for the node's name"},
     };

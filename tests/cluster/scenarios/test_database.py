@@ -35,8 +35,8 @@ def test_09_database_stopped(cluster):
 
     old, new, gap = fail_over(cluster, act)
     assert gap < NOTICED_MS + 3 * ELECTION_MS
-    assert "it accepts, but has not answered a " in old.host.log("agent"), "what was seen is not in the log"
-    recorded(cluster, "failover", old, new, ["it accepts, but has not answered a "])
+    assert "it has not responded to a " in old.host.log("agent"), "what was seen is not in the log"
+    recorded(cluster, "failover", old, new, ["it has not responded to a "])
     rejoin(cluster, old)
     assert cluster.judge() == []
 
@@ -53,7 +53,7 @@ def test_09_disk_hangs(cluster):
     cluster.begin()
     old, new, gap = fail_over(cluster, freeze_disk)
     assert gap < NOTICED_MS + 4 * ELECTION_MS
-    recorded(cluster, "failover", old, new, ["it accepts, but has not answered a ", "commits wait for its binary log"])
+    recorded(cluster, "failover", old, new, ["it has not responded to a ", "commits have been waiting for its binary log"])
     sleep_ms(2000)
     assert not cluster.has_vip(old)
     old.disk.thaw()
@@ -175,7 +175,7 @@ def test_10_file_system_read_only(cluster):
     cluster.begin()
     old, new, _gap = fail_over(cluster, lambda old: old.disk.fail(), 60)
     assert not cluster.has_vip(old)
-    recorded(cluster, "failover", old, new, ["read-only", "does not listen any more", "the server shuts down", "its process has ended"])
+    recorded(cluster, "failover", old, new, ["read-only", "is no longer listening", "the server is shutting down", "its process has ended"])
     repaired(cluster, old)
 
 
