@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """What the code's tables name and what the manual documents are the same: the keys of the configuration files (mha4rdb.conf(5)), the verbs
 and options of mhactl (its usage text and mhactl(1)), the gate's routes (mha4rdb-gate(8)) and its metrics (mha4rdb-metrics(7)), which the
-alerts and the dashboard ask for, the events and variables of hooks (mha4rdb-hooks(8)), and the findings (docs/troubleshooting.md). The
-README's figures are those of docs/figures.md. Part of `make lint`; prints what is missing where."""
+alerts and the dashboard ask for, the events and variables of hooks (mha4rdb-hooks(8)), and the findings and health texts
+(docs/troubleshooting.md). The README's figures are those of docs/figures.md. Part of `make lint`; prints what is missing where."""
 
 import glob
 import re
@@ -110,6 +110,20 @@ def check_findings():
     compare("the finding", code, "docs/troubleshooting.md", set(documented))
 
 
+def check_health():
+    """The texts that the two functions choose from are documented, and the code has each text that is. `...` stands for any part."""
+    rows = re.findall(r"^\| (`.*?) \|", section("docs/troubleshooting.md", "Health"), re.M)
+    documented = set(re.findall(r"`(.*?)`", " ".join(rows)))
+    paths = [path for folder in ("agent", "client", "common", "db", "dbworker") for path in glob.glob(f"{folder}/**/*.[ch]", recursive=True)]
+    code = re.sub(r'"\s+"', "", "".join(map(read, paths)))
+    for function in ("policy_node_health", "status_trouble_name"):
+        body = re.search(rf"^const char \*{function}\([^;{{]*\{{\n(.*?)^\}}", code, re.M | re.S).group(1)
+        texts = set(re.findall(r'"(.*?)"', body)) - {""}
+        missing.extend(f'the health text "{text}" is not in docs/troubleshooting.md' for text in sorted(texts - documented))
+    missing.extend(f'the health text "{text}" is in docs/troubleshooting.md alone'
+                   for text in sorted(documented) if any(part.strip(" .") not in code for part in text.split("...")))
+
+
 def check_figures():
     """The README has a row for each event, and docs/figures.md a column."""
     headline = section("README.md", "Headline figures")
@@ -134,6 +148,7 @@ check_routes()
 check_hooks()
 check_library()
 check_findings()
+check_health()
 check_figures()
 for line in missing:
     print(f"check-manual: {line}", file=sys.stderr)
