@@ -20,7 +20,7 @@ struct look {
     bool master_enabled, wait_alone, after_sync, slave_enabled;
     uint64_t master_timeout;
     struct semi_sync_status status;
-    struct group_status replica;
+    struct replica_status replica;
 };
 
 static enum error_code look_at_variables(struct session *session, struct look *look, struct db_view *view,
@@ -98,7 +98,7 @@ static void count_own_writes(const struct look *look, const struct position *rec
 
 static enum error_code judge_replica(const struct look *look, struct db_view *view, struct error *err)
 {
-    const struct group_status *replica = &look->replica;
+    const struct replica_status *replica = &look->replica;
     struct position received = look->executed, io = {.kind = received.kind};
 
     view->has_source = replica->configured;

@@ -39,7 +39,7 @@ struct mariadb_own_look {
     uint32_t server_id;
     struct mariadb_log_place place;
     const struct position *applied; /* gtid_slave_pos */
-    const struct group_status *replica;
+    const struct replica_status *replica;
 };
 /* Reads in the log what is new there of a closed server's own, and takes out of `executed` what changed no
  * data. ERR_TIMEOUT: the table is locked, and has not been read yet. */
@@ -47,7 +47,7 @@ enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *ow
                                  const struct mariadb_own_look *look, struct position *executed,
                                  struct error *err);
 /* The applier has stopped at a number that such a transaction has taken. */
-bool mariadb_may_pass(const struct group_status *status, const struct mariadb_unchanged *unchanged,
+bool mariadb_may_pass(const struct replica_status *status, const struct mariadb_unchanged *unchanged,
                       const struct position *executed, const struct position *applied);
 /* It goes on behind that. */
 enum error_code mariadb_pass(struct adapter *adapter, struct session *session, bool receiver_runs,

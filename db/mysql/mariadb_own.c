@@ -355,13 +355,13 @@ static bool has_number(const struct position *position, const struct position_it
 /* ---- the applier ---- */
 
 /* An applier of several threads may say 1964, as one of them met the other error. */
-static bool stopped_at_a_number(const struct group_status *status)
+static bool stopped_at_a_number(const struct replica_status *status)
 {
     return !status->applying && (status->applier_errno == ER_GTID_STRICT_OUT_OF_ORDER ||
                                  status->applier_errno == ER_PRIOR_COMMIT_FAILED);
 }
 
-bool mariadb_may_pass(const struct group_status *status, const struct mariadb_unchanged *unchanged,
+bool mariadb_may_pass(const struct replica_status *status, const struct mariadb_unchanged *unchanged,
                       const struct position *executed, const struct position *applied)
 {
     if (!stopped_at_a_number(status))
@@ -431,7 +431,7 @@ enum error_code mariadb_pass(struct adapter *adapter, struct session *session, b
                              struct error *err)
 {
     uint64_t until_us = clock_now_us() + PASS_US, pause_us = 500;
-    struct group_status status;
+    struct replica_status status;
     struct error ignored;
     char before[VIEW_POSITION_BYTES], now[VIEW_POSITION_BYTES];
     enum error_code code =

@@ -65,7 +65,7 @@ enum error_code mariadb_executed(struct session *session, struct position *out, 
  * then STOP does not. KILL alone proves nothing: Slave_IO_Running stays Yes. */
 static enum error_code stop_receiver(struct session *session, struct adapter_call *call, struct error *err)
 {
-    struct group_status status;
+    struct replica_status status;
     enum error_code code = sql_replica_status(session, &status, err);
 
     for (int i = 0; code == ERR_OK && status.receiver_runs; i++) {
@@ -92,7 +92,7 @@ static enum error_code stop_receiver(struct session *session, struct adapter_cal
 /* Those of named connections, which an operator set up: one from another member would go on receiving, and
  * acknowledging, from a source that is none any more. */
 static enum error_code stop_others(struct session *session, struct adapter_call *call,
-                                   struct group_status *status, struct error *err)
+                                   struct replica_status *status, struct error *err)
 {
     enum error_code code = ERR_OK;
 
@@ -113,7 +113,7 @@ static enum error_code stop_others(struct session *session, struct adapter_call 
 /* The applier runs before the receiver is touched. With both threads stopped a START of either throws away
  * what was received but not applied (Gtid_IO_Pos goes back, tried), unless it goes on in the relay log. */
 static enum error_code start_applier(struct adapter *adapter, struct session *session,
-                                     const struct group_status *status, struct error *err)
+                                     const struct replica_status *status, struct error *err)
 {
     struct mariadb_unchanged unchanged;
     struct position positions[3];
@@ -202,7 +202,7 @@ static void expect_to_follow(struct session *session)
 enum error_code mariadb_freeze(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     struct session *session;
-    struct group_status status;
+    struct replica_status status;
     enum error_code code = sql_ops(adapter, &session, err);
 
     if (code == ERR_OK)
@@ -228,7 +228,7 @@ static void own_account(const struct db_settings *settings, bool standing_by, ch
 /* `before`: how it replicated. Whom we set up has been no primary since: what its own log has beyond its
  * position is nothing that a source could go on from. */
 static enum error_code change_source(struct adapter *adapter, struct session *session, const char *host,
-                                     unsigned port, bool standing_by, const struct group_status *before,
+                                     unsigned port, bool standing_by, const struct replica_status *before,
                                      struct error *err)
 {
     const struct db_settings *settings = adapter->settings;
@@ -287,7 +287,7 @@ static enum error_code set_up(struct session *session, struct error *err)
  * verifies the certificate (tried on 10.11): the source is asked before. By the account of who stands by, as
  * the node's own may be locked there. */
 static enum error_code demand_tls(const struct adapter *adapter, struct session *session,
-                                  const struct group_status *status, const char *host, unsigned port,
+                                  const struct replica_status *status, const char *host, unsigned port,
                                   struct error *err)
 {
     char user[DB_TEXT_BYTES];
@@ -312,7 +312,7 @@ static enum error_code demand_tls(const struct adapter *adapter, struct session 
 
 /* It receives as it is to; whether it applies is another matter. */
 static enum error_code receives_well(struct adapter *adapter, struct session *session,
-                                     const struct group_status *status, const char *host, unsigned port,
+                                     const struct replica_status *status, const char *host, unsigned port,
                                      bool standing_by, bool *out, struct error *err)
 {
     char user[DB_TEXT_BYTES];
@@ -336,7 +336,7 @@ enum error_code mariadb_follow(struct adapter *adapter, struct adapter_call *cal
     unsigned port = call->order->port;
     bool standing_by = call->order->standing_by, counted_on = call->order->counted_on;
     struct session *session;
-    struct group_status status;
+    struct replica_status status;
     bool well = false;
     enum error_code code = sql_ops(adapter, &session, err);
 

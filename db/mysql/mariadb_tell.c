@@ -81,7 +81,7 @@ static void leave_out_what_is_in_no_log(struct position *received, const struct 
  * alone is no proof: after a restart of the server it is, for a moment, that of a relay log which the restart
  * has discarded. Nor is it all that is held, in the moment after a connection when the source has named its
  * file and no place in it yet: ERR_BUSY. */
-static enum error_code place_is_held(MYSQL *mysql, const struct group_status *status,
+static enum error_code place_is_held(MYSQL *mysql, const struct replica_status *status,
                                      const struct position *held, struct error *err)
 {
     char file[2 * sizeof status->log_file + 1], query[sizeof file + 128];
@@ -112,7 +112,7 @@ static enum error_code place_is_held(MYSQL *mysql, const struct group_status *st
     return code;
 }
 
-static enum error_code tell(const struct db_settings *settings, const struct group_status *status,
+static enum error_code tell(const struct db_settings *settings, const struct replica_status *status,
                             const struct position *held, const char *prepare, uint32_t server_id,
                             struct error *err)
 {
@@ -136,7 +136,7 @@ static enum error_code tell(const struct db_settings *settings, const struct gro
 enum error_code mariadb_tell(struct adapter *adapter, struct error *err)
 {
     struct session *session = &adapter->sessions[LINE_LOG];
-    struct group_status status;
+    struct replica_status status;
     struct position held, received;
     char own[DB_TEXT_BYTES];
     uint64_t server_id;

@@ -20,7 +20,7 @@ struct look {
     bool received_is_durable;
     struct semi_sync_status status;
     struct mysqld_rule rule;
-    struct group_status replica;
+    struct replica_status replica;
 };
 
 enum column {
@@ -112,7 +112,7 @@ static void judge_rule(const struct look *look, struct db_view *view)
 
 static void judge_trouble(const struct adapter *adapter, const struct look *look, struct db_view *view)
 {
-    const struct group_status *replica = &look->replica;
+    const struct replica_status *replica = &look->replica;
 
     if (!look->log_bin || !look->gtid_mode) {
         view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
@@ -144,7 +144,7 @@ static void judge_trouble(const struct adapter *adapter, const struct look *look
 static enum error_code judge_replica(struct adapter *adapter, struct look *look, struct db_view *view,
                                      struct error *err)
 {
-    const struct group_status *replica = &look->replica;
+    const struct replica_status *replica = &look->replica;
     struct position received, retrieved;
     enum error_code code;
 

@@ -35,7 +35,8 @@
 #define HEARTBEAT_S "1"
 
 /* SQL_THREAD keeps what was received, in whatever order the threads are started and stopped. */
-static enum error_code start_applier(struct session *session, struct group_status *status, struct error *err)
+static enum error_code start_applier(struct session *session, struct replica_status *status,
+                                     struct error *err)
 {
     enum error_code code;
 
@@ -47,7 +48,7 @@ static enum error_code start_applier(struct session *session, struct group_statu
 
 static enum error_code stop_receiver(struct session *session, struct adapter_call *call, struct error *err)
 {
-    struct group_status status;
+    struct replica_status status;
     enum error_code code = sql_replica_status(session, &status, err);
 
     for (int i = 0; code == ERR_OK && (status.receiver_runs || status.other_runs); i++) {
@@ -65,7 +66,7 @@ static enum error_code stop_receiver(struct session *session, struct adapter_cal
 enum error_code mysqld_freeze(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     struct session *session;
-    struct group_status status;
+    struct replica_status status;
     enum error_code code = sql_ops(adapter, &session, err);
 
     if (code == ERR_OK)
@@ -93,7 +94,7 @@ struct target {
 };
 
 /* It receives as it is to; whether it applies is another matter. */
-static enum error_code receives_well(struct session *session, const struct group_status *status,
+static enum error_code receives_well(struct session *session, const struct replica_status *status,
                                      const struct target *target, bool *out, struct error *err)
 {
     struct semi_sync_status semi_sync;
@@ -140,7 +141,7 @@ static enum error_code change_source(struct adapter *adapter, struct session *se
 /* The applier runs, the receiver alone gets another source. Should it end meanwhile, a change of the source
  * drops what it has not applied: there is none where the source stays. */
 static enum error_code change_receiver(struct adapter *adapter, struct session *session,
-                                       const struct group_status *status, const struct target *target,
+                                       const struct replica_status *status, const struct target *target,
                                        struct error *err)
 {
     bool stays = target->counted_on && status->tls == target->tls &&
@@ -184,7 +185,7 @@ enum error_code mysqld_kill_threads(struct session *session, enum statement stat
 static enum error_code stop_replica(struct session *session, struct error *err)
 {
     uint64_t until_us = clock_now_us() + KILL_APPLIER_US, pause_us = 500;
-    struct group_status status;
+    struct replica_status status;
     enum error_code code = sql_replica_status(session, &status, err);
 
     while (code == ERR_OK && status.applying && clock_now_us() < until_us) {
@@ -237,7 +238,7 @@ static void note_writer(void *context, MYSQL_ROW row)
  * transaction, as it does when the server was stopped under load, the applier takes the end of the file for
  * an event of the source's, waits for the rest of the transaction before it, and never goes on; and nothing
  * says so (tried on 9.7). */
-static enum error_code has_old_number(struct session *session, const struct group_status *status, bool *out,
+static enum error_code has_old_number(struct session *session, const struct replica_status *status, bool *out,
                                       struct error *err)
 {
     uint64_t writer = 0, own = 0;
@@ -257,7 +258,7 @@ static enum error_code has_old_number(struct session *session, const struct grou
 }
 
 static enum error_code point_to(struct adapter *adapter, struct session *session, struct adapter_call *call,
-                                struct group_status *status, const struct target *target, struct error *err)
+                                struct replica_status *status, const struct target *target, struct error *err)
 {
     enum error_code code = ERR_OK;
 
@@ -286,7 +287,7 @@ enum error_code mysqld_follow(struct adapter *adapter, struct adapter_call *call
                             .counted_on = order->counted_on,
                             .tls = adapter->settings->replication_tls};
     struct session *session;
-    struct group_status status;
+    struct replica_status status;
     bool well = false, renumbered = false;
     enum error_code code = sql_ops(adapter, &session, err);
 

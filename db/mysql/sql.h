@@ -210,7 +210,7 @@ struct adapter {
 #define RULE_TIMEOUT_MS "1000000000000"
 #define RULE_TIMEOUT_MS_LEAST 4000000000ULL
 
-struct group_status {
+struct replica_status {
     bool configured;
     bool receiver_runs; /* in any state: connected, connecting */
     bool receiving;
@@ -382,9 +382,9 @@ enum error_code sql_prepare_fence(struct adapter *adapter, struct error *err);
 
 /* What an error number of the receiver's means. */
 Mha__DbTrouble sql_receiver_trouble(unsigned number, const char *text);
-enum error_code sql_replica_status(struct session *session, struct group_status *out, struct error *err);
+enum error_code sql_replica_status(struct session *session, struct replica_status *out, struct error *err);
 /* log_file and log_position as one number that grows; 0: it has read nothing. */
-uint64_t sql_received_log(const struct group_status *replica);
+uint64_t sql_received_log(const struct replica_status *replica);
 /* How a kind of server says it, for statements to paste: before and behind the other connection's name. */
 struct sql_words {
     const char *start_applier, *stop_other[2], *reset_other[2];
@@ -392,14 +392,14 @@ struct sql_words {
 };
 extern const struct sql_words mariadb_words, mysqld_words;
 /* What is wrong with a replica, into the view. */
-void sql_judge_replica(const struct group_status *replica, const struct sql_words *words,
+void sql_judge_replica(const struct replica_status *replica, const struct sql_words *words,
                        struct db_view *view);
 /* ERR_REFUSED, and how the other connection is ended. */
-enum error_code sql_refuse_other(const struct group_status *replica, const struct sql_words *words,
+enum error_code sql_refuse_other(const struct replica_status *replica, const struct sql_words *words,
                                  struct error *err);
 /* Received by this node's own account and acknowledged, or by the account of those who give none: its
  * receiver `acknowledges`, or `gives_none` and will not. */
-void sql_judge_account(const struct db_settings *settings, const struct group_status *replica,
+void sql_judge_account(const struct db_settings *settings, const struct replica_status *replica,
                        bool acknowledges, bool gives_none, struct db_view *view);
 
 /* sql_relay_log.c */
@@ -412,10 +412,10 @@ enum error_code sql_apply_relay_log(struct adapter *adapter, struct session *ses
 
 /* All that it received is applied, as the places in the source's log tell it: a MySQL server whose GTIDs were
  * reset by hand does not know any more which ones it has applied. */
-bool sql_applied_to_the_end(struct adapter *adapter, const struct group_status *status);
+bool sql_applied_to_the_end(struct adapter *adapter, const struct replica_status *status);
 /* All that it received is applied. */
 enum error_code sql_is_drained(struct adapter *adapter, struct session *session,
-                               const struct group_status *status, bool *out, struct error *err);
+                               const struct replica_status *status, bool *out, struct error *err);
 enum error_code sql_drain_until(struct adapter *adapter, struct session *session, struct adapter_call *call,
                                 uint64_t deadline_us, struct error *err);
 /* An applier that was told to stay behind does so no more, where something is left to apply. Only with the

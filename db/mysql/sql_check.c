@@ -164,7 +164,7 @@ static enum error_code check_replication(struct adapter *adapter, struct session
                                          struct db_findings *out, struct error *err)
 {
     const struct sql_words *words = adapter->sql->words;
-    struct group_status status;
+    struct replica_status status;
     char remedy[512];
     enum error_code code = sql_replica_status(session, &status, err);
 
@@ -236,7 +236,7 @@ static enum error_code check_transactions(struct adapter *adapter, struct sessio
 /* What keeps a replica from taking over. */
 static enum error_code check_target(struct session *session, struct db_findings *out, struct error *err)
 {
-    struct group_status status;
+    struct replica_status status;
     enum error_code code = sql_replica_status(session, &status, err);
 
     if (code != ERR_OK || !status.configured)

@@ -12,7 +12,7 @@
 #define END_CLIENTS_US 1000000
 
 /* The receiver must stand still. It may have stopped within a transaction: then the places never meet. */
-bool sql_applied_to_the_end(struct adapter *adapter, const struct group_status *status)
+bool sql_applied_to_the_end(struct adapter *adapter, const struct replica_status *status)
 {
     return atomic_load(&adapter->numbers_since_us) && !status->receiver_runs && status->applying &&
            strstr(status->applier_state, "has read all relay log") && status->applied_log_position &&
@@ -22,7 +22,7 @@ bool sql_applied_to_the_end(struct adapter *adapter, const struct group_status *
 
 /* All that it received is applied. */
 enum error_code sql_is_drained(struct adapter *adapter, struct session *session,
-                               const struct group_status *status, bool *out, struct error *err)
+                               const struct replica_status *status, bool *out, struct error *err)
 {
     struct position executed, received;
     enum error_code code = adapter->sql->executed(session, &executed, err);
@@ -41,7 +41,7 @@ enum error_code sql_drain_until(struct adapter *adapter, struct session *session
                                 uint64_t deadline_us, struct error *err)
 {
     for (;;) {
-        struct group_status status;
+        struct replica_status status;
         bool drained = false;
         char waited[32];
         enum error_code code = sql_replica_status(session, &status, err);
@@ -84,7 +84,7 @@ static enum error_code free_applier(struct adapter *adapter, struct session *ses
 
 enum error_code sql_end_delay(struct adapter *adapter, struct session *session, struct error *err)
 {
-    struct group_status status;
+    struct replica_status status;
     bool drained = false;
     enum error_code code = sql_replica_status(session, &status, err);
 

@@ -17,7 +17,7 @@
 
 static enum error_code end_replication(struct adapter *adapter, struct session *session, struct error *err)
 {
-    struct group_status status;
+    struct replica_status status;
     bool drained;
     enum error_code code = sql_replica_status(session, &status, err);
 

@@ -35,7 +35,7 @@ static void note_event(void *context, MYSQL_ROW row)
 /* MariaDB's appliers commit the transactions of one domain in their order, but go ahead in another one, and
  * the place is that behind the last of all: behind one that is missing, perhaps. There is none if only one
  * domain is behind, and its next transaction comes next. (MySQL's passes over what it has.) */
-static enum error_code place_is_sure(struct session *session, const struct group_status *status,
+static enum error_code place_is_sure(struct session *session, const struct replica_status *status,
                                      const struct position *executed, struct error *err)
 {
     struct position received;
@@ -78,7 +78,7 @@ static enum error_code place_is_sure(struct session *session, const struct group
 
 enum error_code sql_apply_relay_log(struct adapter *adapter, struct session *session, struct error *err)
 {
-    struct group_status status;
+    struct replica_status status;
     struct position executed;
     char place[32];
     enum error_code code = session_run(session, STATEMENT_APPLIER_STOP, NO_ARGUMENTS, err);

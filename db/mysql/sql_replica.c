@@ -57,7 +57,7 @@ Mha__DbTrouble sql_receiver_trouble(unsigned number, const char *text)
 }
 
 /* Servers with filters hold less than their position says; the columns of all filters begin alike. */
-static void note_filter(MYSQL_RES *result, MYSQL_ROW row, struct group_status *out)
+static void note_filter(MYSQL_RES *result, MYSQL_ROW row, struct replica_status *out)
 {
     MYSQL_FIELD *fields = mysql_fetch_fields(result);
 
@@ -68,7 +68,7 @@ static void note_filter(MYSQL_RES *result, MYSQL_ROW row, struct group_status *o
 }
 
 /* Its name is "" for the one that the agent sets up. */
-static bool is_other(MYSQL_RES *result, MYSQL_ROW row, struct group_status *out)
+static bool is_other(MYSQL_RES *result, MYSQL_ROW row, struct replica_status *out)
 {
     char name[sizeof out->other], running[32];
 
@@ -86,7 +86,7 @@ static bool is_other(MYSQL_RES *result, MYSQL_ROW row, struct group_status *out)
  * the reason is what people need. */
 static void note_reason(void *context, MYSQL_ROW row)
 {
-    struct group_status *out = context;
+    struct replica_status *out = context;
     const char *reason = row[1] ? strstr(row[1], "; ") : NULL;
 
     if (!row[0] || !row[1] || !row[1][0])
@@ -97,7 +97,7 @@ static void note_reason(void *context, MYSQL_ROW row)
 
 /* MySQL's coordinator says only that a worker failed, and where to look. Whoever may not look there is left
  * with that. */
-static void find_reason(struct session *session, struct group_status *out)
+static void find_reason(struct session *session, struct replica_status *out)
 {
     struct error err;
 
@@ -105,7 +105,7 @@ static void find_reason(struct session *session, struct group_status *out)
         session_ask_rows(session, STATEMENT_APPLIER_REASON, NO_ARGUMENTS, note_reason, out, &err);
 }
 
-enum error_code sql_replica_status(struct session *session, struct group_status *out, struct error *err)
+enum error_code sql_replica_status(struct session *session, struct replica_status *out, struct error *err)
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
@@ -158,7 +158,7 @@ enum error_code sql_replica_status(struct session *session, struct group_status 
     return ERR_OK;
 }
 
-uint64_t sql_received_log(const struct group_status *replica)
+uint64_t sql_received_log(const struct replica_status *replica)
 {
     const char *number = strrchr(replica->log_file, '.');
 
@@ -172,7 +172,7 @@ static bool waits_for_space(const char *state)
     return strcmp(state, "Waiting for disk space") == 0;
 }
 
-enum error_code sql_refuse_other(const struct group_status *replica, const struct sql_words *words,
+enum error_code sql_refuse_other(const struct replica_status *replica, const struct sql_words *words,
                                  struct error *err)
 {
     return error_set(err, ERR_REFUSED,
@@ -190,7 +190,7 @@ static bool may_go_on(unsigned number)
     return number == 1594 || number == 13121 || number == ER_LOCK_WAIT_TIMEOUT || number == ER_LOCK_DEADLOCK;
 }
 
-void sql_judge_replica(const struct group_status *replica, const struct sql_words *words,
+void sql_judge_replica(const struct replica_status *replica, const struct sql_words *words,
                        struct db_view *view)
 {
     struct error text;
@@ -236,7 +236,7 @@ void sql_judge_replica(const struct group_status *replica, const struct sql_word
     }
 }
 
-void sql_judge_account(const struct db_settings *settings, const struct group_status *replica,
+void sql_judge_account(const struct db_settings *settings, const struct replica_status *replica,
                        bool acknowledges, bool gives_none, struct db_view *view)
 {
     char own[DB_TEXT_BYTES], standby[DB_TEXT_BYTES];
