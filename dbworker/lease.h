@@ -1,4 +1,4 @@
-/* lease.h - the right to write, as a value: when it ends, when its fence must begin, what it is bound to.
+/* lease.h - the permit to write, as a value: when it ends, when its fence must begin, what it is bound to.
  * Pure: no clock, no I/O.
  *
  * A lease names an epoch and a deadline of this host's CLOCK_BOOTTIME. An *opening* binds the server's
@@ -44,7 +44,7 @@ bool lease_is_paused(const struct lease *lease, uint64_t now_us);
 /* The server is (being) opened under `epoch`; false: no live lease of that epoch. */
 bool lease_open(struct lease *lease, uint64_t now_us, uint64_t epoch);
 void lease_close(struct lease *lease);
-/* When the opening's right ends; 0: there is none. */
+/* When the opening's permit ends; 0: there is none. */
 uint64_t lease_open_until_us(const struct lease *lease);
 
 /* F: what a fence costs. Its gentle part (the largest of the recent ones and half as much again, at least

@@ -1,7 +1,7 @@
 /* start_note.h - what a server is that cannot be looked at: by what was seen of it before.
  *
- * Whether it is the cluster's own: only then may it be closed or killed (right.h). It is once it has let the
- * agent in and had an epoch record, and until it is seen without one.
+ * Whether it is the cluster's own: only then may it be closed or killed (write_permit.h). It is once it has
+ * let the agent in and had an epoch record, and until it is seen without one.
  *
  * Whether it is open: servers boot closed by their configuration, and the agent alone opens them. So one of
  * ours that was not opened since its start is closed, though it lets nobody of ours in.

@@ -13,8 +13,8 @@
 /* Exits with 0 if an end is asked for and nothing needs to be enforced any more. */
 static void end_if_done(struct worker *worker)
 {
-    struct right_seen seen = worker_seen(worker);
-    const char *why = right_is_over(&worker->right, &seen, clock_now_us());
+    struct permit_facts seen = worker_seen(worker);
+    const char *why = permit_is_over(&worker->permit, &seen, clock_now_us());
 
     if (!why)
         return; /* worker_judge waits for the lease's end, or fences */
@@ -28,7 +28,7 @@ static void end_if_done(struct worker *worker)
 /* The agent died: keep the lease's deadline (worker_judge), then end. */
 static void agent_gone(struct worker *worker)
 {
-    log_notice("the agent is gone%s", worker->right.writable == WRITABLE_NO
+    log_notice("the agent is gone%s", worker->permit.writable == WRITABLE_NO
                                           ? ""
                                           : "; the database will be fenced when its lease expires");
     event_free(worker->agent_event);
@@ -36,7 +36,7 @@ static void agent_gone(struct worker *worker)
     close(worker->agent_fd);
     worker->agent_fd = -1;
     worker->pending.id = 0;
-    right_agent_gone(&worker->right);
+    permit_agent_gone(&worker->permit);
     worker_judge(worker);
     end_if_done(worker);
 }
@@ -44,7 +44,7 @@ static void agent_gone(struct worker *worker)
 static void told_to_stop(struct worker *worker, const char *by)
 {
     log_notice("stop requested by %s", by);
-    right_stop(&worker->right);
+    permit_stop(&worker->permit);
     worker_judge(worker);
     end_if_done(worker);
 }
@@ -72,11 +72,11 @@ static void handle_request(struct worker *worker, const Mha__DbRequest *request)
 {
     switch (request->body_case) {
     case MHA__DB_REQUEST__BODY_LEASE:
-        if (!right_renew(&worker->right, clock_now_us(), request->lease->epoch, request->lease->deadline_us,
-                         request->lease->paused))
+        if (!permit_renew(&worker->permit, clock_now_us(), request->lease->epoch, request->lease->deadline_us,
+                          request->lease->paused))
             log_warning("refused a lease of epoch %llu: epoch %llu has already been seen",
                         (unsigned long long)request->lease->epoch,
-                        (unsigned long long)worker->right.lease.epoch_seen);
+                        (unsigned long long)worker->permit.lease.epoch_seen);
         worker_keep_pause_note(worker);
         break; /* judged once all that waits is read: only the newest counts */
     case MHA__DB_REQUEST__BODY_WATCH:
@@ -130,8 +130,8 @@ static void take_pause_note(struct worker *worker, const char *lock_path)
 {
     pause_note_open(&worker->note, lock_path);
     if (worker->note.epoch)
-        right_renew(&worker->right, clock_now_us(), worker->note.epoch, worker->note.deadline_us, true);
-    if (lease_is_paused(&worker->right.lease, clock_now_us()))
+        permit_renew(&worker->permit, clock_now_us(), worker->note.epoch, worker->note.deadline_us, true);
+    if (lease_is_paused(&worker->permit.lease, clock_now_us()))
         log_notice("the cluster is paused: the lease of epoch %llu lasts another %llu ms",
                    (unsigned long long)worker->note.epoch,
                    (unsigned long long)(worker->note.deadline_us - clock_now_us()) / 1000);

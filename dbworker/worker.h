@@ -1,9 +1,9 @@
-/* worker.h - mha4rdb-dbworker: one database's observer and the enforcer of the right to write to it.
+/* worker.h - mha4rdb-dbworker: one database's observer and the enforcer of the permit to write to it.
  *
  * The main thread runs the loop and never blocks: the agent's socket, the deadlines, the pidfd of the server,
  * the `kill` command. What blocks runs in threads (task.h), one per line of the adapter.
  *
- * Who may write is decided in one place, right.c, which is pure; worker_fence.c carries it out.
+ * Who may write is decided in one place, write_permit.c, which is pure; worker_fence.c carries it out.
  *
  * The files, each of which calls only those above it:
  *   worker_state.c    what they know of each other
@@ -36,11 +36,11 @@
 #include "dbworker.pb-c.h"
 #include "dbworker/pace.h"
 #include "dbworker/pause_note.h"
-#include "dbworker/right.h"
 #include "dbworker/standstill.h"
 #include "dbworker/start_note.h"
 #include "dbworker/task.h"
 #include "dbworker/trouble.h"
+#include "dbworker/write_permit.h"
 
 #define WORKER_MESSAGE_BYTES 65536
 /* How often a server that is down is asked whether it listens again: one connect(2), refused by the kernel.
@@ -271,7 +271,7 @@ struct worker {
     uint64_t source_epoch;
     uint64_t frozen_term;
     uint64_t frozen_us; /* looks that began before this may have missed what was received last */
-    char position[VIEW_POSITION_BYTES]; /* of the epoch record right.record_epoch */
+    char position[VIEW_POSITION_BYTES]; /* of the epoch record permit.record_epoch */
 
     /* operations */
     struct task ops_task;
@@ -300,7 +300,7 @@ struct worker {
     bool would_not_start; /* by the last check that was completed */
 
     /* who may write, and the fence */
-    struct right right;
+    struct write_permit permit;
     uint64_t listened_us; /* all that the agent had sent by then is known */
     struct pause_note note;
     struct timer *lease_timer;
@@ -324,8 +324,8 @@ struct worker {
 void worker_set_state(struct worker *worker, Mha__DbState state, const char *trouble);
 /* DB_OP_NONE: no operation runs. */
 enum db_op worker_running(const struct worker *worker);
-/* What right.c is asked with. */
-struct right_seen worker_seen(const struct worker *worker);
+/* What write_permit.c is asked with. */
+struct permit_facts worker_seen(const struct worker *worker);
 /* The running operation is to end the server: that it goes away is no failure. */
 bool worker_stops_server(const struct worker *worker);
 /* The running operation makes the next look slow: that one is not to be the one that its answer waits for. */

@@ -36,7 +36,7 @@ static void on_written(void *context)
 /* Of what the lease had left when it was renewed more than three quarters are left. */
 static bool lease_is_fresh(const struct worker *worker, uint64_t now_us)
 {
-    const struct lease *lease = &worker->right.lease;
+    const struct lease *lease = &worker->permit.lease;
 
     return lease->open_until_us > now_us + lease->open_window_us / 4 * 3;
 }
@@ -50,7 +50,7 @@ static void on_timer(void *arg)
 
     timer_set(commits->timer, now_us + LOOK_US);
     if (task_busy(&commits->task) || worker->state != MHA__DB_STATE__DB_UP || !worker->has_view ||
-        worker->view_is_old || view->read_only || view->acks == 0 || worker->right.fencing ||
+        worker->view_is_old || view->read_only || view->acks == 0 || worker->permit.fencing ||
         worker->running.id || worker->pending.id || now_us < commits->moved_us + IDLE_US ||
         now_us < commits->asked_us + IDLE_US || view->waiting_commits || !lease_is_fresh(worker, now_us))
         return;

@@ -56,7 +56,7 @@ static void on_disk_timer(void *arg)
     if (task_busy(&disk->task))
         return;
     if (worker->state != MHA__DB_STATE__DB_UP || !worker->has_view || !worker->view.read_only ||
-        worker->view.foreign || worker->right.fencing) {
+        worker->view.foreign || worker->permit.fencing) {
         disk->well_us = 0;
         return;
     }

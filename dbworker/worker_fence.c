@@ -79,11 +79,11 @@ static void run_kill_command(struct worker *worker)
 }
 
 /* The gentle rung has failed or has had its time. */
-static struct right_step kill_server(struct worker *worker)
+static struct permit_step kill_server(struct worker *worker)
 {
-    struct right_step step = right_kill(&worker->right, clock_now_us());
+    struct permit_step step = permit_kill(&worker->permit, clock_now_us());
 
-    if (step.action == RIGHT_KILLS) {
+    if (step.action == PERMIT_KILLS) {
         log_error("the database is killed: %s", worker->fence_code == ERR_OK
                                                     ? "read-only was not confirmed in time"
                                                     : worker->fence_error.text);
@@ -131,7 +131,7 @@ static void expel_job(void *context)
 
 void worker_expel(struct worker *worker)
 {
-    if (task_busy(&worker->fence_task) || worker->right.fencing || !worker->kind->expel)
+    if (task_busy(&worker->fence_task) || worker->permit.fencing || !worker->kind->expel)
         return;
     worker->fence_job = FENCE_JOB_EXPEL;
     task_run(&worker->fence_task, expel_job, worker);
@@ -150,7 +150,7 @@ static void expelled(struct worker *worker)
 
 void worker_prepare_fence(struct worker *worker)
 {
-    if (task_busy(&worker->fence_task) || worker->right.fencing)
+    if (task_busy(&worker->fence_task) || worker->permit.fencing)
         return;
     worker->fence_job = FENCE_JOB_PREPARE;
     worker->prepared_us = clock_now_us();
@@ -162,7 +162,7 @@ static void run_fence_job(struct worker *worker)
     if (task_busy(&worker->fence_task))
         return; /* its end starts it */
     worker->fence_job = FENCE_JOB_FENCE;
-    worker->fence_job_number = worker->right.fence_number;
+    worker->fence_job_number = worker->permit.fence_number;
     worker->fence_code = ERR_OK;
     task_run(&worker->fence_task, fence_job, worker);
 }
@@ -173,9 +173,9 @@ static void on_fence_done(void *context)
 
     if (worker->fence_job == FENCE_JOB_EXPEL)
         expelled(worker);
-    if (!worker->right.fencing)
+    if (!worker->permit.fencing)
         return;
-    if (worker->fence_job != FENCE_JOB_FENCE || worker->fence_job_number != worker->right.fence_number) {
+    if (worker->fence_job != FENCE_JOB_FENCE || worker->fence_job_number != worker->permit.fence_number) {
         /* it was busy with something else */
         run_fence_job(worker);
         return;
@@ -190,7 +190,7 @@ static void on_fence_done(void *context)
         worker_server_gone(worker);
         return;
     }
-    right_closed(&worker->right, worker->server.incarnation, clock_now_us());
+    permit_closed(&worker->permit, worker->server.incarnation, clock_now_us());
     worker->view.read_only = true;
     worker_note_open(worker, 0);
     fence_ended(worker, "read-only, no client sessions left");
@@ -200,9 +200,9 @@ static void on_fence_done(void *context)
 static void on_fence_timer(void *arg)
 {
     struct worker *worker = arg;
-    struct right_step step;
+    struct permit_step step;
 
-    if (!worker->right.fencing)
+    if (!worker->permit.fencing)
         return;
     if (!worker_locate(worker)) {
         worker_server_gone(worker);
@@ -218,13 +218,13 @@ static void on_fence_timer(void *arg)
 
 void worker_keep_pause_note(struct worker *worker)
 {
-    pause_note_set(&worker->note, worker->right.pause_epoch, worker->right.pause_deadline_us);
+    pause_note_set(&worker->note, worker->permit.pause_epoch, worker->permit.pause_deadline_us);
 }
 
-/* right.c has put an end to it. */
+/* write_permit.c has put an end to it. */
 static void fence_ended(struct worker *worker, const char *how)
 {
-    uint64_t now_us = clock_now_us(), took_us = now_us - worker->right.fence_began_us;
+    uint64_t now_us = clock_now_us(), took_us = now_us - worker->permit.fence_began_us;
 
     timer_set(worker->fence_timer, 0);
     worker_keep_pause_note(worker);
@@ -237,7 +237,7 @@ static void fence_ended(struct worker *worker, const char *how)
         worker->look_again = true;
 }
 
-static void begin_fence(struct worker *worker, const struct right_step *step)
+static void begin_fence(struct worker *worker, const struct permit_step *step)
 {
     snprintf(worker->fence_reason, sizeof worker->fence_reason, "%s", step->reason);
     log_notice("the database is fenced: %s", worker->fence_reason);
@@ -263,29 +263,29 @@ static void begin_fence(struct worker *worker, const struct right_step *step)
 
 /* ---- who may write ---- */
 
-static void carry_out(struct worker *worker, const struct right_step *step)
+static void carry_out(struct worker *worker, const struct permit_step *step)
 {
     uint64_t id = worker->fence_asked;
 
     switch (step->action) {
-    case RIGHT_WAITS:
+    case PERMIT_WAITS:
         timer_set(worker->lease_timer, step->at_us);
         break;
-    case RIGHT_FENCES:
+    case PERMIT_FENCES:
         begin_fence(worker, step);
         break;
-    case RIGHT_IS_FENCED:
+    case PERMIT_IS_FENCED:
         fence_ended(worker, "the server's process is gone");
         break;
-    case RIGHT_SPARES_CLOSED:
+    case PERMIT_SPARES_CLOSED:
         worker_report(worker, clock_now_us());
         break;
-    case RIGHT_SPARES_ENDED:
+    case PERMIT_SPARES_ENDED:
         worker->fence_asked = 0;
         worker_answer_error(worker, id,
                             "it refuses the agent's account, and was already killed once for that");
         break;
-    case RIGHT_SPARES_FOREIGN:
+    case PERMIT_SPARES_FOREIGN:
         worker->fence_asked = 0;
         worker_answer_error(
             worker, id,
@@ -298,22 +298,22 @@ static void carry_out(struct worker *worker, const struct right_step *step)
 
 void worker_fence(struct worker *worker, const char *reason, uint64_t id)
 {
-    struct right_seen seen = worker_seen(worker);
-    struct right_step step;
+    struct permit_facts seen = worker_seen(worker);
+    struct permit_step step;
 
     if (id) {
         /* the agent asks for one at a time: again only once it has given the last one up */
         worker_answer_error(worker, worker->fence_asked, "superseded by a newer request");
         worker->fence_asked = id;
     }
-    step = right_fence(&worker->right, &seen, clock_now_us(), reason && reason[0] ? reason : "on request");
+    step = permit_fence(&worker->permit, &seen, clock_now_us(), reason && reason[0] ? reason : "on request");
     carry_out(worker, &step);
 }
 
 /* An opening that an earlier worker made, or that goes on under another epoch. */
 static void note_opening(struct worker *worker, uint64_t before)
 {
-    uint64_t epoch = worker->right.lease.open_epoch;
+    uint64_t epoch = worker->permit.lease.open_epoch;
 
     if (epoch == 0 || epoch == before)
         return;
@@ -327,24 +327,24 @@ static void note_opening(struct worker *worker, uint64_t before)
 
 void worker_judge(struct worker *worker)
 {
-    struct right_seen seen = worker_seen(worker);
-    uint64_t before = worker->right.lease.open_epoch;
-    struct right_step step = right_next(&worker->right, &seen, clock_now_us());
+    struct permit_facts seen = worker_seen(worker);
+    uint64_t before = worker->permit.lease.open_epoch;
+    struct permit_step step = permit_next(&worker->permit, &seen, clock_now_us());
 
-    atomic_store(&worker->call.writable_until_us, worker->right.writable_until_us);
+    atomic_store(&worker->call.writable_until_us, worker->permit.writable_until_us);
     note_opening(worker, before);
     carry_out(worker, &step);
 }
 
 void worker_server_gone(struct worker *worker)
 {
-    struct right_seen seen = worker_seen(worker);
+    struct permit_facts seen = worker_seen(worker);
 
     /* Where the first process was killed alone, the others go on with their clients, and keep the next server
      * from starting. */
     if (worker->settings.kind->has_children && seen.attached && worker->has_view &&
-        !right_leaves_alone(&worker->right, &seen) && worker->right.writable != WRITABLE_NO &&
-        !worker->right.fencing && !worker_stops_server(worker) && worker->kill_pid == 0)
+        !permit_spares_server(&worker->permit, &seen) && worker->permit.writable != WRITABLE_NO &&
+        !worker->permit.fencing && !worker_stops_server(worker) && worker->kill_pid == 0)
         run_kill_command(worker);
     worker_forget_server(worker);
     worker_judge(worker);

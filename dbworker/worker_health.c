@@ -57,8 +57,8 @@ struct hang {
 
 static bool commits_are_its_work(const struct worker *worker)
 {
-    return worker->has_view && !worker->view.read_only && worker->right.writable != WRITABLE_NO &&
-           !worker->right.fencing;
+    return worker->has_view && !worker->view.read_only && worker->permit.writable != WRITABLE_NO &&
+           !worker->permit.fencing;
 }
 
 /* How long the log has owed an answer, and not for the reason that commits wait for an acknowledgement: the
@@ -378,7 +378,7 @@ void worker_ask_log(struct worker *worker)
 
     if (worker->view.waiting_commits)
         worker->waited_us = now_us;
-    if (task_busy(&worker->log_task) || worker->right.fencing)
+    if (task_busy(&worker->log_task) || worker->permit.fencing)
         return;
     if (wants_to_tell(worker, now_us)) {
         /* what was received before this moment is told; what comes later is asked for */
@@ -403,7 +403,7 @@ bool worker_see_intruder(struct worker *worker, const struct earlier_look *befor
      * the cluster's is no intruder. */
     if (before->read_only && !view->foreign && view->read_only && view->own_writes > before->own_writes &&
         !view->own_writes_received && worker->running.id == 0 && before->began_us > worker->operation_us &&
-        before->began_us > worker->right.settled_us && !worker->right.fencing) {
+        before->began_us > worker->permit.settled_us && !worker->permit.fencing) {
         if (!intruded_lately(worker, now_us)) {
             log_error("the database is read-only, but was written to");
             snprintf(worker->intruder, sizeof worker->intruder,
@@ -423,8 +423,8 @@ void worker_see_let_go(struct worker *worker, const struct earlier_look *before)
     const struct db_view *view = &worker->view;
 
     if (before->acks == 0 || view->acks == 0 || view->let_go <= before->let_go || worker->running.id ||
-        before->began_us <= worker->operation_us || before->began_us <= worker->right.settled_us ||
-        worker->right.fencing)
+        before->began_us <= worker->operation_us || before->began_us <= worker->permit.settled_us ||
+        worker->permit.fencing)
         return;
     log_error("%llu commits: %s", (unsigned long long)(view->let_go - before->let_go), LET_GO);
     worker->let_go_us = clock_now_us();

@@ -106,7 +106,7 @@ static void on_login_timer(void *arg)
     if (task_busy(&login->task))
         return;
     login->logs_in =
-        worker->server.pidfd >= 0 && worker->state != MHA__DB_STATE__DB_DOWN && !worker->right.fencing;
+        worker->server.pidfd >= 0 && worker->state != MHA__DB_STATE__DB_DOWN && !worker->permit.fencing;
     if (!login->logs_in && memcmp(&worker->starts, &worker->starts_saved, sizeof worker->starts) == 0)
         return;
     login->starts = worker->starts_saved = worker->starts;
@@ -181,8 +181,8 @@ static void note_whose(struct worker *worker, bool ours)
 
 void worker_note_record(struct worker *worker)
 {
-    /* as right_leaves_alone has it: a record that was just written may be younger than the look */
-    note_whose(worker, !worker->view.foreign || worker->right.lease.open_epoch != 0);
+    /* as permit_spares_server has it: a record that was just written may be younger than the look */
+    note_whose(worker, !worker->view.foreign || worker->permit.lease.open_epoch != 0);
 }
 
 void worker_note_open(struct worker *worker, uint64_t epoch)
@@ -214,17 +214,17 @@ static void judge_unseen(struct worker *worker)
         return; /* somebody else's may be open or closed */
     switch (start_note_judge(&worker->starts, worker->server.incarnation)) {
     case START_CLOSED:
-        right_presume(&worker->right, worker->server.incarnation, false);
+        permit_presume(&worker->permit, worker->server.incarnation, false);
         break;
     case START_OPENED:
-        right_presume(&worker->right, worker->server.incarnation,
-                      true); /* worker_judge looks for its lease */
+        permit_presume(&worker->permit, worker->server.incarnation,
+                       true); /* worker_judge looks for its lease */
         break;
     case START_BOOTS_OPEN:
         if (worker->starts.killed)
             break; /* somebody has started it, to mend the account */
         worker->starts.killed = true;
-        right_presume(&worker->right, worker->server.incarnation, true);
+        permit_presume(&worker->permit, worker->server.incarnation, true);
         break;
     default:
         break;
@@ -235,13 +235,13 @@ void worker_seen_refused(struct worker *worker, const char *why)
 {
     struct fresh_login *login = &worker->login;
     bool news = worker->state != MHA__DB_STATE__DB_REFUSED;
-    struct right_seen seen;
+    struct permit_facts seen;
 
     worker_set_state(worker, MHA__DB_STATE__DB_REFUSED, login->text[0] ? login->text : why);
     worker->view_is_old = true;
     worker->refused_until_us = clock_now_us() + LOGIN_INTERVAL_US;
     seen = worker_seen(worker);
-    if (right_is_unseen(&worker->right, &seen))
+    if (permit_is_unseen(&worker->permit, &seen))
         judge_unseen(worker);
     if (news)
         timer_set(login->timer, clock_now_us());
@@ -249,17 +249,18 @@ void worker_seen_refused(struct worker *worker, const char *why)
 
 void worker_report_refusal(const struct worker *worker, Mha__DbObservation *out)
 {
-    const struct right_seen seen = worker_seen(worker);
+    const struct permit_facts seen = worker_seen(worker);
     bool kept_down = worker->starts.killed && worker->state == MHA__DB_STATE__DB_DOWN;
 
     out->left_alone =
         kept_down || (worker->starts.killed && worker->state == MHA__DB_STATE__DB_REFUSED) ||
         ((worker->state == MHA__DB_STATE__DB_REFUSED || worker->state == MHA__DB_STATE__DB_HUNG) &&
-         right_leaves_alone(&worker->right, &seen));
+         permit_spares_server(&worker->permit, &seen));
     if (worker->state == MHA__DB_STATE__DB_REFUSED) {
         out->trouble_kind = worker->login.text[0] ? MHA__DB_TROUBLE__DB_TROUBLE_ACCOUNT_REFUSED
                                                   : MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-        out->fenced = !worker->right.fencing && right_is_fenced(&worker->right, worker->server.incarnation);
+        out->fenced =
+            !worker->permit.fencing && permit_is_fenced(&worker->permit, worker->server.incarnation);
     } else if (kept_down) {
         out->trouble = (char *)KEPT_DOWN;
     }

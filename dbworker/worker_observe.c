@@ -116,8 +116,8 @@ void worker_look(struct worker *worker)
     /* a row at the normal pace is enough, however quick the watch; not while an operation locks out writes on
      * purpose */
     worker->probe_write = worker->has_view && !worker->view.read_only && !worker->records.foreign &&
-                          worker->right.writable == WRITABLE_YES &&
-                          !right_changes_writability(worker_running(worker)) && !worker->right.fencing &&
+                          worker->permit.writable == WRITABLE_YES &&
+                          !permit_changes_writability(worker_running(worker)) && !worker->permit.fencing &&
                           now_us >= worker->wrote_us + MS_TO_US(worker->settings.probe_interval_ms);
     if (worker->probe_write)
         worker->wrote_us = now_us;
@@ -164,7 +164,7 @@ static void remember_write(struct worker *worker)
 static void seen_up(struct worker *worker)
 {
     bool first = !worker->has_view;
-    struct right_seen seen;
+    struct permit_facts seen;
     struct earlier_look before = {
         .read_only = worker->view.read_only,
         .acks = worker->view.acks,
@@ -195,7 +195,7 @@ static void seen_up(struct worker *worker)
         worker_prepare_doubt(worker);
     }
     seen = worker_seen(worker);
-    if (right_look(&worker->right, &seen, worker->probe_began_us, first, worker->view.read_only) &&
+    if (permit_look(&worker->permit, &seen, worker->probe_began_us, first, worker->view.read_only) &&
         worker->starts.epoch)
         worker_note_open(worker, 0);
     remember_write(worker);
@@ -227,14 +227,14 @@ static void seen_busy(struct worker *worker)
 /* It starts, or shuts down. What is open there is ended, not waited for. */
 static void seen_not_ready(struct worker *worker)
 {
-    const struct right_seen seen = worker_seen(worker);
+    const struct permit_facts seen = worker_seen(worker);
     bool news = worker->state != MHA__DB_STATE__DB_DOWN || !worker->not_ready;
 
     timer_set(worker->probe_timer, clock_now_us() + WORKER_DOWN_INTERVAL_US);
     if (worker_stops_server(worker))
         return;
-    if (worker->right.writable != WRITABLE_NO && !right_leaves_alone(&worker->right, &seen) &&
-        (worker->right.writable == WRITABLE_YES || seen.opened_here)) {
+    if (worker->permit.writable != WRITABLE_NO && !permit_spares_server(&worker->permit, &seen) &&
+        (worker->permit.writable == WRITABLE_YES || seen.opened_here)) {
         worker_fence(worker, "the server is shutting down", 0);
         return;
     }
@@ -267,13 +267,13 @@ static void seen_lost(struct worker *worker)
         worker_report(worker, worker->probe_began_us);
     } else if (listening == SERVER_SILENT && !worker_stops_server(worker)) {
         /* It is on its way down. What is open there is ended, not waited for. */
-        const struct right_seen seen = worker_seen(worker);
-        bool waits = worker->right.writable == WRITABLE_NO || right_leaves_alone(&worker->right, &seen);
+        const struct permit_facts seen = worker_seen(worker);
+        bool waits = worker->permit.writable == WRITABLE_NO || permit_spares_server(&worker->permit, &seen);
         if (waits)
             answered(worker);
         else
             worker_fence(worker, "the server is no longer listening", 0);
-        if ((waits || worker->right.writable == WRITABLE_NO) && worker->state != MHA__DB_STATE__DB_DOWN) {
+        if ((waits || worker->permit.writable == WRITABLE_NO) && worker->state != MHA__DB_STATE__DB_DOWN) {
             worker->has_view = false;
             worker_set_state(worker, MHA__DB_STATE__DB_DOWN, "nothing listens on its socket");
             worker_report(worker, clock_now_us());

@@ -15,9 +15,9 @@
 
 static bool is_known_as_ours(const struct worker *worker)
 {
-    const struct right_seen seen = worker_seen(worker);
+    const struct permit_facts seen = worker_seen(worker);
 
-    return seen.ours || seen.opened_here || worker->right.lease.open_epoch;
+    return seen.ours || seen.opened_here || worker->permit.lease.open_epoch;
 }
 
 /* An open server whose commits wait for a replica without a time limit may be our former primary with a dump
@@ -44,7 +44,8 @@ static void explain_closing(struct worker *worker)
 {
     struct db_view *view = &worker->view;
 
-    if (view->foreign || worker->source_epoch || worker->right.record_epoch || worker->right.lease.open_epoch)
+    if (view->foreign || worker->source_epoch || worker->permit.record_epoch ||
+        worker->permit.lease.open_epoch)
         worker->why_closed[0] = '\0';
     else if (!view->read_only && !view->half_closed && view->record_author[0] && !is_known_as_ours(worker))
         snprintf(worker->why_closed, sizeof worker->why_closed,
@@ -63,7 +64,7 @@ void worker_see_records(struct worker *worker, bool first)
 {
     struct worker_records *records = &worker->records;
     struct db_view *view = &worker->view;
-    const struct lease *lease = &worker->right.lease;
+    const struct lease *lease = &worker->permit.lease;
     bool ahead = view->written_epoch > lease->epoch_seen;
 
     if (has_foreign_records(worker)) {

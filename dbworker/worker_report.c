@@ -32,11 +32,11 @@ static void fill_from_view(struct worker *worker, Mha__DbObservation *out)
     out->version = view->version;
     out->read_only = view->read_only;
     /* Somebody has half closed what is to be open: it is opened again. Anywhere else it is to be closed. */
-    out->open = !view->read_only && !(view->half_closed && lease_open_until_us(&worker->right.lease));
+    out->open = !view->read_only && !(view->half_closed && lease_open_until_us(&worker->permit.lease));
     out->empty = view->empty;
     out->started_to_follow = view->started_to_follow;
     out->written_epoch = view->written_epoch;
-    if (view->written_epoch && view->written_epoch == worker->right.record_epoch)
+    if (view->written_epoch && view->written_epoch == worker->permit.record_epoch)
         out->written_epoch_position = worker->position;
     out->acks = view->acks;
     out->acks_enforced = view->acks_enforced;
@@ -63,7 +63,7 @@ static void fill_from_view(struct worker *worker, Mha__DbObservation *out)
     out->acknowledging = view->acknowledging;
     out->executed = view->executed;
     out->received = view->received;
-    out->fenced = view->read_only && right_is_fenced(&worker->right, worker->server.incarnation);
+    out->fenced = view->read_only && permit_is_fenced(&worker->permit, worker->server.incarnation);
 }
 
 void worker_fill_observation(struct worker *worker, uint64_t observed_us, Mha__DbObservation *out)
@@ -72,7 +72,7 @@ void worker_fill_observation(struct worker *worker, uint64_t observed_us, Mha__D
     out->observed_us = observed_us;
     out->state = worker->state;
     out->incarnation = worker->server.incarnation;
-    out->fence_cost_us = lease_fence_cost_us(&worker->right.lease);
+    out->fence_cost_us = lease_fence_cost_us(&worker->permit.lease);
     out->trouble = worker->state_text;
     out->shuts_down = worker->server.pidfd >= 0 && worker->server.incarnation == worker->shutdown_incarnation;
     if (worker->has_view)
@@ -84,7 +84,7 @@ void worker_fill_observation(struct worker *worker, uint64_t observed_us, Mha__D
         out->trouble = worker->trouble.text;
     }
     if (worker->state == MHA__DB_STATE__DB_DOWN) {
-        out->fenced = !worker->right.fencing;
+        out->fenced = !worker->permit.fencing;
         out->ending = worker->remains.pidfd >= 0 || worker->not_ready ||
                       (worker->settings.kind->has_children && worker->kill_pid > 0);
         out->log_lost = worker->cannot_start[0] != '\0';
@@ -139,7 +139,7 @@ void worker_report(struct worker *worker, uint64_t observed_us)
 
     worker_fill_observation(worker, observed_us, &observation);
     reply.observation = &observation;
-    if (worker->fence_asked && !worker->right.fencing) {
+    if (worker->fence_asked && !worker->permit.fencing) {
         reply.id = worker->fence_asked;
     } else if (worker->answering.id &&
                (observed_us >= worker->answering_us || worker->state != MHA__DB_STATE__DB_UP)) {

@@ -38,18 +38,18 @@ static void ops_job(void *context)
 /* Why it cannot begin, or NULL. */
 static const char *refusal(struct worker *worker, const struct operation *operation, char *text, size_t size)
 {
-    switch (right_refuses(&worker->right, clock_now_us(), operation->order.op, operation->order.epoch,
-                          worker->frozen_term)) {
-    case RIGHT_SAW_NEWER:
+    switch (permit_refuses(&worker->permit, clock_now_us(), operation->order.op, operation->order.epoch,
+                           worker->frozen_term)) {
+    case PERMIT_SAW_NEWER:
         snprintf(text, size, "refused: epoch %llu is older than %llu, which has already been seen",
                  (unsigned long long)operation->order.epoch,
-                 (unsigned long long)worker->right.lease.epoch_seen);
+                 (unsigned long long)worker->permit.lease.epoch_seen);
         return text;
-    case RIGHT_IS_FROZEN:
+    case PERMIT_IS_FROZEN:
         snprintf(text, size, "refused: frozen for term %llu, which is newer than epoch %llu",
                  (unsigned long long)worker->frozen_term, (unsigned long long)operation->order.epoch);
         return text;
-    case RIGHT_NO_LEASE:
+    case PERMIT_NO_LEASE:
         snprintf(text, size, "refused: there is no live lease of epoch %llu",
                  (unsigned long long)operation->order.epoch);
         return text;
@@ -80,7 +80,7 @@ static void begin(struct worker *worker)
     worker->call.deadline_us =
         now_us + patience_operation_us(operation->order.op, operation->order.timeout_us);
     worker->call.order = &operation->order;
-    worker->call.leased = lease_lives(&worker->right.lease, now_us, operation->order.epoch);
+    worker->call.leased = lease_lives(&worker->permit.lease, now_us, operation->order.epoch);
     worker->call.foreign_records = worker->records.foreign;
     worker->call.needs_fence = false;
     worker->call.ending = 0;
@@ -89,7 +89,7 @@ static void begin(struct worker *worker)
     timer_set(worker->ops_timer, worker->call.deadline_us + PATIENCE_ALLOWANCE_US);
     if (operation->order.op == DB_OP_FOLLOW)
         worker->frozen_term = 0;
-    right_operation_begins(&worker->right, now_us, operation->order.op, operation->order.epoch);
+    permit_operation_begins(&worker->permit, now_us, operation->order.op, operation->order.epoch);
     if (operation->order.op == DB_OP_OPEN) {
         worker_note_open(worker, operation->order.epoch);
         worker->opening = worker->starts_saved = worker->starts;
@@ -105,7 +105,7 @@ void worker_next_operation(struct worker *worker)
     char text[256];
     const char *why;
 
-    if (worker->pending.id == 0 || worker->running.id || worker->answering.id || worker->right.fencing)
+    if (worker->pending.id == 0 || worker->running.id || worker->answering.id || worker->permit.fencing)
         return;
     if (!worker_reclaim_ops_line(worker))
         return;
@@ -190,8 +190,8 @@ static void on_ops_done(void *context)
         succeeded(worker, &operation);
     else
         failed(worker, &operation);
-    right_operation_ended(&worker->right, worker->server.incarnation, now_us, operation.order.op,
-                          operation.order.epoch, worker->ops_code == ERR_OK);
+    permit_operation_ended(&worker->permit, worker->server.incarnation, now_us, operation.order.op,
+                           operation.order.epoch, worker->ops_code == ERR_OK);
     worker->answering = operation;
     worker->answering_us = now_us;
     worker->answering_failed = worker->ops_code != ERR_OK;

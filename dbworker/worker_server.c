@@ -17,7 +17,7 @@ static void forget_incarnation(struct worker *worker)
     worker->wrote_us = worker->refused_until_us = 0;
     worker->starts.complete = true;
     worker_forget_health(worker);
-    right_server_replaced(&worker->right);
+    permit_server_replaced(&worker->permit);
 }
 
 static void on_server_gone(evutil_socket_t fd, short what, void *arg)
@@ -85,10 +85,10 @@ bool worker_locate(struct worker *worker)
  * ended by itself but here: what it hung in is no longer to be seen, nor is why it was fenced. */
 static void describe_end(const struct worker *worker, bool known, char *text, size_t size)
 {
-    if (worker->right.killing)
+    if (worker->permit.killing)
         snprintf(text, size, "killed: %s",
                  worker->state == MHA__DB_STATE__DB_HUNG ? worker->hung_text : worker->fence_reason);
-    else if (known && worker->right.fencing && worker->settings.kind->closes_by_stopping)
+    else if (known && worker->permit.fencing && worker->settings.kind->closes_by_stopping)
         snprintf(text, size, "stopped: %s", worker->fence_reason);
     else if (known)
         snprintf(text, size, "its process has ended");
@@ -122,18 +122,18 @@ void worker_forget_server(struct worker *worker)
     worker->has_view = worker->numbers.seen = false;
     worker->source_epoch = 0;
     worker->frozen_term = 0;
-    right_server_gone(&worker->right);
+    permit_server_gone(&worker->permit);
     worker_set_state(worker, MHA__DB_STATE__DB_DOWN, text);
 }
 
 static void on_death_timer(void *arg)
 {
     struct worker *worker = arg;
-    bool owes = worker->unanswered_us != 0 || worker->right.killing;
+    bool owes = worker->unanswered_us != 0 || worker->permit.killing;
 
     /* Of a killed server with many threads the kernel tells only once the last one has ended, 50 ms later on
      * a busy host. While it serves, nobody waits that long. */
-    if (worker->server.pidfd < 0 || (!owes && worker->right.writable == WRITABLE_NO))
+    if (worker->server.pidfd < 0 || (!owes && worker->permit.writable == WRITABLE_NO))
         return;
     if (server_process_is_dead(&worker->server)) {
         worker->server_gone(worker);

@@ -30,9 +30,9 @@ bool worker_looks_meanwhile(const struct worker *worker)
     return worker->settings.kind->slow_after_promotion && worker_running(worker) == DB_OP_PROMOTE;
 }
 
-struct right_seen worker_seen(const struct worker *worker)
+struct permit_facts worker_seen(const struct worker *worker)
 {
-    return (struct right_seen){
+    return (struct permit_facts){
         .state = worker->state,
         .attached = worker->server.pidfd >= 0,
         .incarnation = worker->server.incarnation,

@@ -53,8 +53,8 @@ static bool is_needed(const struct worker *worker, enum upkeep_job job)
     switch (job) {
     case UPKEEP_RECORD:
         return records->wrong_since_us && worker->view_us >= records->wrong_since_us + SETTLE_US &&
-               !worker->view.read_only && records->newest == worker->right.lease.open_epoch &&
-               lease_lives(&worker->right.lease, clock_now_us(), records->newest);
+               !worker->view.read_only && records->newest == worker->permit.lease.open_epoch &&
+               lease_lives(&worker->permit.lease, clock_now_us(), records->newest);
     case UPKEEP_NOTES: /* an open server's probe writes them */
         return worker->kind->write_notes && worker->view.read_only && worker->numbers.overwritten;
     default:
@@ -109,7 +109,7 @@ void worker_keep_up(struct worker *worker)
     struct worker_upkeep *upkeep = &worker->upkeep;
     struct db_view *view = &worker->view;
     /* super_read_only, when it is switched on again, waits for the applier's statement */
-    bool idle = !worker->running.id && !worker->pending.id && !worker->right.fencing &&
+    bool idle = !worker->running.id && !worker->pending.id && !worker->permit.fencing &&
                 worker->view_us > worker->operation_us && (view->drained || view->lag_ms == 0);
 
     for (enum upkeep_job job = 0; job < UPKEEP_JOBS && !view->foreign; job++) {

@@ -9,7 +9,7 @@ stories-rewrite: $(STORY_TESTS) ## write the traces of now into the stories; the
 	git diff --stat -- tests/sim/stories tests/sim/policy; exit $$failed
 
 REPLAY := $(BUILD)/tests/sim/replay_trace
-$(REPLAY): $(BUILD)/tests/replay/main.o $(BUILD)/vipd/lease.o $(RIGHT_O) $(POSTGRES_VALUES_O) $(SIM_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
+$(REPLAY): $(BUILD)/tests/replay/main.o $(BUILD)/vipd/lease.o $(PERMIT_O) $(POSTGRES_VALUES_O) $(SIM_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 
 replay: $(REPLAY) ## give a trace to the pure code again and show the first difference (TRACE=file)

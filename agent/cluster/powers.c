@@ -27,7 +27,8 @@ static bool address_given_up(const struct policy_input *input)
            (input->now_us >= vip_leased_until_us(input) && !(input->vip && input->vip->held));
 }
 
-/* Of a server that is not this cluster's nobody's right to write is ours to end (dbworker/right.h). */
+/* Of a server that is not this cluster's nobody's permit to write is ours to end
+ * (dbworker/write_permit.h). */
 static bool is_ours_to_fence(const Mha__DbObservation *db)
 {
     return !db || db->opened_here || !(db->left_alone || db->foreign);

@@ -35,15 +35,15 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t max_size, unsi
 
 void worker_judge(struct worker *of)
 {
-    FUZZ_CHECK(of->right.lease.epoch_seen >= epoch_seen, "the highest epoch seen never goes back (I5)");
-    epoch_seen = of->right.lease.epoch_seen;
+    FUZZ_CHECK(of->permit.lease.epoch_seen >= epoch_seen, "the highest epoch seen never goes back (I5)");
+    epoch_seen = of->permit.lease.epoch_seen;
 }
 
 void worker_fence(struct worker *of, const char *reason, uint64_t id)
 {
     (void)id;
     FUZZ_CHECK(strlen(reason) <= DBWORKER_REQUEST_BYTES_MAX, "a reason is bounded by its packet");
-    right_server_gone(&of->right);
+    permit_server_gone(&of->permit);
 }
 
 void worker_keep_pause_note(struct worker *of)
@@ -103,7 +103,7 @@ void task_run(struct task *task, task_job job, void *context)
                    memchr(worker.running.order.node, 0, sizeof worker.running.order.node),
                "its texts end");
     if (worker.running.order.op == DB_OP_OPEN)
-        FUZZ_CHECK(lease_lives(&worker.right.lease, clock_now_us(), worker.running.order.epoch),
+        FUZZ_CHECK(lease_lives(&worker.permit.lease, clock_now_us(), worker.running.order.epoch),
                    "nothing is opened without a live lease of its epoch (I6)");
     if (worker.running.order.op >= DB_OP_FOLLOW)
         FUZZ_CHECK(worker.running.order.epoch >= epoch_seen, "nothing is done for an older epoch (I5)");
@@ -232,7 +232,7 @@ static void play(struct fuzz_input *input, int fd)
             read_answers(fd);
         }
         if (step.control & 2)
-            worker.right.fencing = !worker.right.fencing;
+            worker.permit.fencing = !worker.permit.fencing;
     }
 }
 
@@ -268,7 +268,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     else if (listening)
         __lsan_enable();
     listening = false;
-    FUZZ_CHECK(!worker.right.ending || worker.right.told_to_stop,
+    FUZZ_CHECK(!worker.permit.ending || worker.permit.told_to_stop,
                "it ends when it is told to, and for nothing else");
     timer_free(worker.ops_timer);
     timer_free(worker.check_timer);

@@ -29,7 +29,7 @@ PLANTED = {
     "vip": ("agent/vip/vip.c", "if (strcmp(message->address, vip->address) != 0)", "if (0)"),
     "vipd": ("vipd/lease.c", "if (epoch == 0 || epoch < lease->epoch)", "if (epoch == 0)"),
     "wal": ("common/store/recover.c", "if (i > 0 && entry.index != message->entries[i - 1]->index + 1)", "if (0)"),
-    "worker": ("dbworker/right.c", "    if (op == DB_OP_OPEN && !lease_lives", "    if (0 && !lease_lives"),
+    "worker": ("dbworker/write_permit.c", "    if (op == DB_OP_OPEN && !lease_lives", "    if (0 && !lease_lives"),
 }
 
 

@@ -8,7 +8,7 @@
  *   rebuild.c           mha4rdb-rebuild
  *   replication.c       receiver, relay log, applier, acknowledgements between servers
  *   dbworker*.c         mha4rdb-dbworker: looks, operations and fence; who may write, and when
- *                       the fence begins, is the real dbworker/right.c
+ *                       the fence begins, is the real dbworker/write_permit.c
  *   vip.c               mha4rdb-vipd and the kernel's address; vipd/lease.c is the real one
  *   cluster.c           hosts, processes, the network between agents, faults; cluster_events.c their events
  *   clients.c           who writes and reads

@@ -87,7 +87,7 @@ bool worker_locate(struct cluster *cluster, unsigned host)
     if (worker->incarnation != before && before != 0) {
         worker->has_view = false;
         worker->source_epoch = worker->frozen_term = 0;
-        right_server_replaced(&worker->right);
+        permit_server_replaced(&worker->permit);
     }
     return true;
 }
@@ -102,7 +102,7 @@ void worker_server_gone(struct cluster *cluster, unsigned host)
     worker_set_timer(cluster, host, &worker->hung_timer, 0, NULL);
     worker->has_view = false;
     worker->source_epoch = worker->frozen_term = 0;
-    right_server_gone(&worker->right);
+    permit_server_gone(&worker->permit);
     set_state(cluster, host, MHA__DB_STATE__DB_DOWN, "its process has ended");
     worker_judge(cluster, host);
     worker_report(cluster, host, now_us);
@@ -201,7 +201,7 @@ static void seen_up(struct cluster *cluster, unsigned host)
 {
     struct worker_model *worker = worker_of(cluster, host);
     bool first = !worker->has_view;
-    struct right_seen seen;
+    struct permit_facts seen;
 
     answered(cluster, host);
     if (first || worker->sampled.read_only || worker->sampled.waiting == 0 ||
@@ -214,7 +214,7 @@ static void seen_up(struct cluster *cluster, unsigned host)
     if (cluster->hosts[host].server->disk_hangs)
         worker->stalled_us = cluster_clock_us(cluster, host);
     worker->has_view = true;
-    worker->ours = !worker->view.foreign || worker->right.lease.open_epoch;
+    worker->ours = !worker->view.foreign || worker->permit.lease.open_epoch;
     if (!worker->view.receiver_stopped)
         worker->frozen_term = 0;
     worker->answers_again = patience_judge(worker->state, 0, worker->hung_us, cluster_clock_us(cluster, host),
@@ -224,7 +224,7 @@ static void seen_up(struct cluster *cluster, unsigned host)
     else
         set_state(cluster, host, MHA__DB_STATE__DB_UP, "");
     seen = worker_seen(cluster, host);
-    right_look(&worker->right, &seen, worker->probe_began_us, first, worker->view.read_only);
+    permit_look(&worker->permit, &seen, worker->probe_began_us, first, worker->view.read_only);
 }
 
 /* Nobody of ours is let in. What the server is then is known of who opened it, if anybody did since its start
@@ -232,15 +232,15 @@ static void seen_up(struct cluster *cluster, unsigned host)
 static void seen_refused(struct cluster *cluster, unsigned host)
 {
     struct worker_model *worker = worker_of(cluster, host);
-    struct right_seen seen;
+    struct permit_facts seen;
 
     answered(cluster, host);
     if (worker->state != MHA__DB_STATE__DB_REFUSED)
         counts_add(&cluster->world->counts, COUNT_ACCOUNT_REFUSED, 1);
     set_state(cluster, host, MHA__DB_STATE__DB_REFUSED, "it refuses the agent's account");
     seen = worker_seen(cluster, host);
-    if (right_is_unseen(&worker->right, &seen) && worker->ours)
-        right_presume(&worker->right, worker->incarnation, !cluster->hosts[host].server->read_only);
+    if (permit_is_unseen(&worker->permit, &seen) && worker->ours)
+        permit_presume(&worker->permit, worker->incarnation, !cluster->hosts[host].server->read_only);
 }
 
 static void on_probe_done(struct cluster *cluster, unsigned host, const void *data)
@@ -347,8 +347,8 @@ void worker_look(struct cluster *cluster, unsigned host)
         expect_answer(cluster, host);
     }
     worker->probe_write =
-        worker->has_view && !worker->view.read_only && worker->right.writable == WRITABLE_YES &&
-        !right_changes_writability(worker_seen(cluster, host).running) && !worker->right.fencing;
+        worker->has_view && !worker->view.read_only && worker->permit.writable == WRITABLE_YES &&
+        !permit_changes_writability(worker_seen(cluster, host).running) && !worker->permit.fencing;
     worker->probing = true;
     cluster_after(cluster, host, PROCESS_WORKER, cluster_op_delay_us(cluster), on_probe_sampled,
                   &worker->incarnation, sizeof worker->incarnation);
@@ -363,8 +363,8 @@ struct lease_message {
 
 void worker_keep_note(struct worker_model *worker)
 {
-    worker->note_epoch = worker->right.pause_epoch;
-    worker->note_deadline_us = worker->right.pause_deadline_us;
+    worker->note_epoch = worker->permit.pause_epoch;
+    worker->note_deadline_us = worker->permit.pause_deadline_us;
 }
 
 static void on_lease(struct cluster *cluster, unsigned host, const void *data)
@@ -372,8 +372,8 @@ static void on_lease(struct cluster *cluster, unsigned host, const void *data)
     const struct lease_message *message = data;
     struct worker_model *worker = worker_of(cluster, host);
 
-    right_renew(&worker->right, cluster_clock_us(cluster, host), message->epoch, message->deadline_us,
-                message->paused);
+    permit_renew(&worker->permit, cluster_clock_us(cluster, host), message->epoch, message->deadline_us,
+                 message->paused);
     worker_keep_note(worker);
     worker_judge(cluster, host);
 }
@@ -434,7 +434,7 @@ static void on_stop(struct cluster *cluster, unsigned host, const void *data)
     struct worker_model *worker = worker_of(cluster, host);
 
     (void)data;
-    right_stop(&worker->right);
+    permit_stop(&worker->permit);
     worker_judge(cluster, host);
     worker_end_if_done(cluster, host);
 }
@@ -448,10 +448,10 @@ void worker_send_stop(struct cluster *cluster, unsigned host)
 
 void worker_end_if_done(struct cluster *cluster, unsigned host)
 {
-    struct right_seen seen = worker_seen(cluster, host);
+    struct permit_facts seen = worker_seen(cluster, host);
 
     if (!cluster_up(cluster, host, PROCESS_WORKER) ||
-        !right_is_over(&worker_of(cluster, host)->right, &seen, cluster_clock_us(cluster, host)))
+        !permit_is_over(&worker_of(cluster, host)->permit, &seen, cluster_clock_us(cluster, host)))
         return;
     cluster_trace(cluster, host, "dbworker: ends");
     cluster_kill(cluster, host, PROCESS_WORKER);
@@ -463,7 +463,7 @@ static void on_end_of_file(struct cluster *cluster, unsigned host, const void *d
 
     (void)data;
     worker->pending.id = 0;
-    right_agent_gone(&worker->right);
+    permit_agent_gone(&worker->permit);
     worker_judge(cluster, host);
     worker_end_if_done(cluster, host);
 }
@@ -496,8 +496,8 @@ void worker_spawn(struct cluster *cluster, unsigned host)
     worker->swept_below = before.swept_below;
     worker->last_statement = before.last_statement;
     if (before.note_epoch)
-        right_renew(&worker->right, cluster_clock_us(cluster, host), before.note_epoch,
-                    before.note_deadline_us, true);
+        permit_renew(&worker->permit, cluster_clock_us(cluster, host), before.note_epoch,
+                     before.note_deadline_us, true);
     worker->note_epoch = before.note_epoch;
     worker->note_deadline_us = before.note_deadline_us;
     worker->ours = before.ours;

@@ -1,13 +1,13 @@
 /* dbworker.h - the model of mha4rdb-dbworker, after dbworker: what it looks at and when, what it
  * remembers, one operation at a time in statements that take time and may outlive it. Who may write and when
  * the fence begins, how long an operation may take and when a server hangs decides the product's own code
- * (dbworker/right.c, patience.c).
+ * (dbworker/write_permit.c, patience.c).
  *
  * All instants are of the host's clock.  */
 #ifndef MHA_SIM_DBWORKER_H
 #define MHA_SIM_DBWORKER_H
 
-#include "dbworker/right.h"
+#include "dbworker/write_permit.h"
 #include "tests/sim/database.h"
 
 struct worker_request {
@@ -56,7 +56,7 @@ struct worker_rule {
 };
 
 struct worker_model {
-    struct right right;
+    struct write_permit permit;
     uint64_t agent_life;     /* of the agent that it belongs to */
     uint64_t waits_since_us; /* commits do, with none answered since; 0: they do not */
     uint64_t replied_us;     /* when the agent gets the last reply */
@@ -81,7 +81,7 @@ struct worker_model {
 
     uint64_t source_epoch, frozen_term;
     struct worker_rule rule;
-    char position[512]; /* of the epoch record right.record_epoch */
+    char position[512]; /* of the epoch record permit.record_epoch */
 
     struct worker_request running, pending, answering;
     uint64_t answering_us;
@@ -154,8 +154,8 @@ bool worker_is_shut_out(struct cluster *cluster, unsigned host);
 void worker_end_if_done(struct cluster *cluster, unsigned host);
 void worker_judge(struct cluster *cluster, unsigned host);
 void worker_fence(struct cluster *cluster, unsigned host, const char *reason, uint64_t id);
-/* What right.c is asked with. */
-struct right_seen worker_seen(struct cluster *cluster, unsigned host);
+/* What write_permit.c is asked with. */
+struct permit_facts worker_seen(struct cluster *cluster, unsigned host);
 void worker_take_request(struct cluster *cluster, unsigned host, const struct worker_request *request);
 void worker_next_operation(struct cluster *cluster, unsigned host);
 void worker_operation_lost(struct cluster *cluster, unsigned host);

@@ -1,4 +1,4 @@
-/* What the product's own dbworker/right.c decides, carried out on the model of a server; as
+/* What the product's own dbworker/write_permit.c decides, carried out on the model of a server; as
  * dbworker/worker_fence.c does on a real one. */
 #include <string.h>
 
@@ -12,11 +12,11 @@ static struct worker_model *worker_of(struct cluster *cluster, unsigned host)
     return cluster->hosts[host].worker;
 }
 
-struct right_seen worker_seen(struct cluster *cluster, unsigned host)
+struct permit_facts worker_seen(struct cluster *cluster, unsigned host)
 {
     const struct worker_model *worker = worker_of(cluster, host);
 
-    return (struct right_seen){
+    return (struct permit_facts){
         .state = worker->state,
         .attached = worker->attached,
         .incarnation = worker->incarnation,
@@ -31,7 +31,7 @@ struct right_seen worker_seen(struct cluster *cluster, unsigned host)
 
 /* ---- the fence ---- */
 
-/* right.c has put an end to it. */
+/* write_permit.c has put an end to it. */
 static void fence_ended(struct cluster *cluster, unsigned host)
 {
     struct worker_model *worker = worker_of(cluster, host);
@@ -61,18 +61,18 @@ static void on_killed(struct cluster *cluster, unsigned host, const void *data)
 static void on_fence_timer(struct cluster *cluster, unsigned host, const void *data)
 {
     struct worker_model *worker = worker_of(cluster, host);
-    struct right_step step;
+    struct permit_step step;
 
     if (!worker_timer_is_due(cluster, host, &worker->fence_timer, on_fence_timer, data) ||
-        !worker->right.fencing)
+        !worker->permit.fencing)
         return;
     if (!worker_locate(cluster, host)) {
         worker_server_gone(cluster, host);
         return;
     }
-    step = right_kill(&worker->right, cluster_clock_us(cluster, host));
+    step = permit_kill(&worker->permit, cluster_clock_us(cluster, host));
     worker_set_timer(cluster, host, &worker->fence_timer, step.at_us, on_fence_timer);
-    if (step.action != RIGHT_KILLS)
+    if (step.action != PERMIT_KILLS)
         return;
     cluster_trace(cluster, host, "dbworker: the fence takes too long: SIGKILL");
     cluster_after(cluster, host, PROCESS_KERNEL, KILL_US, on_killed,
@@ -84,7 +84,7 @@ static void on_fence_step(struct cluster *cluster, unsigned host, const void *da
     struct worker_model *worker = worker_of(cluster, host);
     struct server *server = cluster->hosts[host].server;
 
-    if (!worker->right.fencing || worker->right.fence_number != *(const unsigned *)data)
+    if (!worker->permit.fencing || worker->permit.fence_number != *(const unsigned *)data)
         return;
     if (cluster_runs(cluster, host, PROCESS_SERVER) && worker->incarnation == server->incarnation &&
         !worker_is_shut_out(cluster, host)) {
@@ -92,7 +92,7 @@ static void on_fence_step(struct cluster *cluster, unsigned host, const void *da
             if (!cluster_up(cluster, host, PROCESS_SERVER))
                 return; /* its end is seen soon */
             worker->swept_below = worker->last_statement + 1;
-            right_closed(&worker->right, worker->incarnation, cluster_clock_us(cluster, host));
+            permit_closed(&worker->permit, worker->incarnation, cluster_clock_us(cluster, host));
             worker->view.read_only = true;
             cluster_trace(cluster, host, "dbworker: fenced");
             fence_ended(cluster, host);
@@ -102,7 +102,7 @@ static void on_fence_step(struct cluster *cluster, unsigned host, const void *da
     cluster_after(cluster, host, PROCESS_WORKER, WORKER_POLL_US, on_fence_step, data, sizeof(unsigned));
 }
 
-static void begin_fence(struct cluster *cluster, unsigned host, const struct right_step *step)
+static void begin_fence(struct cluster *cluster, unsigned host, const struct permit_step *step)
 {
     struct worker_model *worker = worker_of(cluster, host);
 
@@ -114,7 +114,7 @@ static void begin_fence(struct cluster *cluster, unsigned host, const struct rig
     }
     worker_set_timer(cluster, host, &worker->fence_timer, step->at_us, on_fence_timer);
     cluster_after(cluster, host, PROCESS_WORKER, cluster_op_delay_us(cluster), on_fence_step,
-                  &worker->right.fence_number, sizeof worker->right.fence_number);
+                  &worker->permit.fence_number, sizeof worker->permit.fence_number);
 }
 
 /* ---- who may write ---- */
@@ -128,26 +128,26 @@ static void on_lease_timer(struct cluster *cluster, unsigned host, const void *d
     worker_judge(cluster, host);
 }
 
-static void carry_out(struct cluster *cluster, unsigned host, const struct right_step *step)
+static void carry_out(struct cluster *cluster, unsigned host, const struct permit_step *step)
 {
     struct worker_model *worker = worker_of(cluster, host);
 
     switch (step->action) {
-    case RIGHT_WAITS:
+    case PERMIT_WAITS:
         worker_set_timer(cluster, host, &worker->lease_timer, step->at_us, on_lease_timer);
         break;
-    case RIGHT_FENCES:
+    case PERMIT_FENCES:
         begin_fence(cluster, host, step);
         break;
-    case RIGHT_IS_FENCED:
+    case PERMIT_IS_FENCED:
         fence_ended(cluster, host);
         break;
-    case RIGHT_SPARES_CLOSED:
-    case RIGHT_SPARES_ENDED:
+    case PERMIT_SPARES_CLOSED:
+    case PERMIT_SPARES_ENDED:
         worker_answer(cluster, host, worker->fence_asked, "");
         worker->fence_asked = 0;
         break;
-    case RIGHT_SPARES_FOREIGN:
+    case PERMIT_SPARES_FOREIGN:
         worker_answer(cluster, host, worker->fence_asked, "it was never this cluster's");
         worker->fence_asked = 0;
         break;
@@ -159,20 +159,20 @@ static void carry_out(struct cluster *cluster, unsigned host, const struct right
 void worker_fence(struct cluster *cluster, unsigned host, const char *reason, uint64_t id)
 {
     struct worker_model *worker = worker_of(cluster, host);
-    struct right_seen seen = worker_seen(cluster, host);
-    struct right_step step;
+    struct permit_facts seen = worker_seen(cluster, host);
+    struct permit_step step;
 
     worker_answer(cluster, host, worker->fence_asked, "given up for a newer request");
     worker->fence_asked = id;
-    step = right_fence(&worker->right, &seen, cluster_clock_us(cluster, host), reason);
+    step = permit_fence(&worker->permit, &seen, cluster_clock_us(cluster, host), reason);
     carry_out(cluster, host, &step);
 }
 
 void worker_judge(struct cluster *cluster, unsigned host)
 {
-    struct right_seen seen = worker_seen(cluster, host);
-    struct right_step step =
-        right_next(&worker_of(cluster, host)->right, &seen, cluster_clock_us(cluster, host));
+    struct permit_facts seen = worker_seen(cluster, host);
+    struct permit_step step =
+        permit_next(&worker_of(cluster, host)->permit, &seen, cluster_clock_us(cluster, host));
 
     carry_out(cluster, host, &step);
 }

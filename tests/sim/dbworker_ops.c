@@ -30,7 +30,7 @@ static void ended(struct cluster *cluster, unsigned host, bool failed)
     worker->running.id = 0;
     cluster_trace(cluster, host, "dbworker: operation %d %s%s", operation.op, failed ? "failed: " : "done",
                   failed ? worker->error : "");
-    if (failed && operation.op == DB_OP_CLOSE && !worker->right.fencing)
+    if (failed && operation.op == DB_OP_CLOSE && !worker->permit.fencing)
         worker_closing_ends(cluster, host);
     if (!failed) {
         if (operation.op == DB_OP_FREEZE) {
@@ -41,8 +41,8 @@ static void ended(struct cluster *cluster, unsigned host, bool failed)
             worker->source_epoch = 0;
         }
     }
-    right_operation_ended(&worker->right, worker->incarnation, now_us, operation.op, operation.epoch,
-                          !failed);
+    permit_operation_ended(&worker->permit, worker->incarnation, now_us, operation.op, operation.epoch,
+                           !failed);
     worker->answering = operation;
     worker->answering_us = now_us;
     worker->answering_failed = failed;
@@ -151,7 +151,7 @@ static void begin_statement(struct cluster *cluster, unsigned host, uint64_t del
         .number = ++worker->last_statement, .request = worker->running, .stage = worker->stage};
 
     worker->statement = statement.number;
-    statement.checked = cluster_clock_us(cluster, host) < worker->right.writable_until_us &&
+    statement.checked = cluster_clock_us(cluster, host) < worker->permit.writable_until_us &&
                         server_epoch(cluster->hosts[host].server) == worker->running.epoch;
     if (cluster->faults.statement_hangs_us[host] > 0) {
         counts_add(&cluster->world->counts, COUNT_STATEMENT_HUNG, 1);
@@ -171,13 +171,14 @@ static void on_ops_timer(struct cluster *cluster, unsigned host, const void *dat
 static const char *refusal(struct cluster *cluster, unsigned host, const struct worker_request *request)
 {
     struct worker_model *worker = worker_of(cluster, host);
-    static const char *const refusals[] = {[RIGHT_SAW_NEWER] = "refused: a newer epoch was seen",
-                                           [RIGHT_IS_FROZEN] = "refused: frozen for a newer term",
-                                           [RIGHT_NO_LEASE] = "refused: there is no live lease of its epoch"};
-    enum right_refusal why = right_refuses(&worker->right, cluster_clock_us(cluster, host), request->op,
-                                           request->epoch, worker->frozen_term);
+    static const char *const refusals[] = {[PERMIT_SAW_NEWER] = "refused: a newer epoch was seen",
+                                           [PERMIT_IS_FROZEN] = "refused: frozen for a newer term",
+                                           [PERMIT_NO_LEASE] =
+                                               "refused: there is no live lease of its epoch"};
+    enum permit_refusal why = permit_refuses(&worker->permit, cluster_clock_us(cluster, host), request->op,
+                                             request->epoch, worker->frozen_term);
 
-    if (why != RIGHT_GRANTS)
+    if (why != PERMIT_GRANTS)
         return refusals[why];
     if (worker->state == MHA__DB_STATE__DB_DOWN || !worker->attached)
         return "the database is down";
@@ -204,7 +205,7 @@ static void begin(struct cluster *cluster, unsigned host)
         worker->swept_below = worker->last_statement + 1;
         worker->swept = true;
     }
-    right_operation_begins(&worker->right, now_us, operation->op, operation->epoch);
+    permit_operation_begins(&worker->permit, now_us, operation->op, operation->epoch);
     if (operation->op == DB_OP_OPEN) {
         worker->ours = true;
         worker_judge(cluster, host);
@@ -219,7 +220,7 @@ void worker_next_operation(struct cluster *cluster, unsigned host)
     struct worker_model *worker = worker_of(cluster, host);
     const char *why;
 
-    if (worker->pending.id == 0 || worker->running.id || worker->answering.id || worker->right.fencing)
+    if (worker->pending.id == 0 || worker->running.id || worker->answering.id || worker->permit.fencing)
         return;
     worker->running = worker->pending;
     worker->pending.id = 0;

@@ -194,7 +194,7 @@ static enum worker_outcome open_server(struct cluster *cluster, unsigned host)
 
     if (server->postgres.standby || server_epoch(server) != worker->running.epoch)
         return worker_fail(worker, "it is not promoted for this epoch");
-    if (cluster_clock_us(cluster, host) >= worker->right.writable_until_us)
+    if (cluster_clock_us(cluster, host) >= worker->permit.writable_until_us)
         return worker_fail(worker, "the lease has run out meanwhile");
     if (!server->read_only)
         return OUTCOME_DONE;

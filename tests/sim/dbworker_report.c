@@ -34,7 +34,7 @@ static void fill_observation(struct cluster *cluster, unsigned host, uint64_t ob
     out->observed_us = observed_us;
     out->state = worker->state;
     out->incarnation = worker->attached || worker->incarnation ? worker->incarnation : 0;
-    out->fence_cost_us = lease_fence_cost_us(&worker->right.lease);
+    out->fence_cost_us = lease_fence_cost_us(&worker->permit.lease);
     out->trouble = worker->trouble;
     if (worker->has_view) {
         out->version = (char *)"simulated";
@@ -46,7 +46,7 @@ static void fill_observation(struct cluster *cluster, unsigned host, uint64_t ob
         out->written_epoch = view->written_epoch;
         out->numbers_since_us = view->numbers_since_us;
         out->tells_numbers = true;
-        if (view->written_epoch && view->written_epoch == worker->right.record_epoch)
+        if (view->written_epoch && view->written_epoch == worker->permit.record_epoch)
             out->written_epoch_position = worker->position;
         out->acks = view->acks;
         out->acks_enforced = view->acks_enforced;
@@ -86,11 +86,11 @@ static void fill_observation(struct cluster *cluster, unsigned host, uint64_t ob
             out->trouble = view->trouble;
         if (view->not_in_log)
             out->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_NOT_IN_LOG;
-        out->fenced = view->read_only && right_is_fenced(&worker->right, worker->incarnation);
+        out->fenced = view->read_only && permit_is_fenced(&worker->permit, worker->incarnation);
     }
     out->shuts_down = worker->attached && worker->incarnation == worker->shutdown_incarnation;
     if (worker->state == MHA__DB_STATE__DB_DOWN)
-        out->fenced = !worker->right.fencing;
+        out->fenced = !worker->permit.fencing;
     if (worker->state == MHA__DB_STATE__DB_HUNG) {
         out->silent_ms = worker->silent_us / 1000 + 1;
         out->answers_again = worker->answers_again;
@@ -99,11 +99,11 @@ static void fill_observation(struct cluster *cluster, unsigned host, uint64_t ob
         out->disk_well_ms =
             observed_us > worker->stalled_us ? (observed_us - worker->stalled_us) / 1000 + 1 : 1;
     if (worker->state == MHA__DB_STATE__DB_REFUSED || worker->state == MHA__DB_STATE__DB_HUNG) {
-        struct right_seen seen = worker_seen(cluster, host);
-        out->left_alone = right_leaves_alone(&worker->right, &seen);
+        struct permit_facts seen = worker_seen(cluster, host);
+        out->left_alone = permit_spares_server(&worker->permit, &seen);
     }
     if (worker->state == MHA__DB_STATE__DB_REFUSED)
-        out->fenced = !worker->right.fencing && right_is_fenced(&worker->right, worker->incarnation);
+        out->fenced = !worker->permit.fencing && permit_is_fenced(&worker->permit, worker->incarnation);
 }
 
 /* A socket keeps its order: no reply overtakes the one before it. */

@@ -200,7 +200,7 @@ static enum worker_outcome open_server(struct cluster *cluster, unsigned host)
 
     if (server_epoch(server) != worker->running.epoch)
         return worker_fail(worker, "the newest epoch record is another: promote first");
-    if (cluster_clock_us(cluster, host) >= worker->right.writable_until_us)
+    if (cluster_clock_us(cluster, host) >= worker->permit.writable_until_us)
         return worker_fail(worker, "the lease has run out meanwhile");
     if (server->read_only) {
         server->opening++;

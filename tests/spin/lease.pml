@@ -11,7 +11,7 @@
  *   END, RELEASE, TRANSFER
  *                    common/raft/lease.c, transfer.c  raft_end_lease, raft_released, raft_transfer
  *   RESTART          common/raft/raft.c        raft_new: restart_hold_us, the persisted promise
- *   enforcers        vipd/lease.c, dbworker/lease.c and right.c: they keep a deadline, whatever becomes of the agent
+ *   enforcers        vipd/lease.c, dbworker/lease.c and write_permit.c: they keep a deadline, whatever becomes of the agent
  *
  * Abstractions. Time is ticks; timers count down. A node's clock may be slow or fast by one tick once (SLOW, FAST: a
  * tick that it misses, or has twice), and the margin is 2 ticks, one for each of two clocks. Time itself has no bound. Messages are never lost on their own and never hurry: a heartbeat may be heard, and its echo counted,

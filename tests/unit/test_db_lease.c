@@ -1,4 +1,4 @@
-/* The right to write as a value: renewals, epochs, when a fence begins. */
+/* The permit to write as a value: renewals, epochs, when a fence begins. */
 #include <CUnit/Basic.h>
 #include <string.h>
 
