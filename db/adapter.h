@@ -1,20 +1,20 @@
 /* adapter.h - what the worker asks of a database, whichever it is. One table of functions per kind; mariadb.c
  * is the first, and db/postgres/postgres.h says where PostgreSQL's differs from what follows.
  *
- * All of it blocks, and each call names its line: a thread of the worker with a connection of its own. The
- * probe line looks, the ops line does what the agent asks, the fence line is kept connected so that a fence
- * depends neither on a free slot nor on the others. The log line asks what waits for whoever writes the
- * server's log, as every commit does; the doubt line asks why another one is not answered. The sweep line
- * is a second one of the fence's thread, where an adapter ends sessions while its fence line waits; the
- * check line looks for what stands in the way, beside all operations; the login line logs in anew, again and
- * again; the disk line writes on closed servers; the probe write and nudge lines are the
- * probe's, for statements that it does not wait for. The tend line is connected now and then, for what may
- * take its time.
+ * All of it blocks, and each call names its connection, which belongs to one thread of the worker. The
+ * probe connection observes, the ops connection does what the agent asks, the fence connection is kept open
+ * so that a fence depends neither on a free slot nor on the others. The log connection asks what waits for
+ * whoever writes the server's log, as every commit does; the doubt connection asks why another one is not
+ * answered. The sweep connection is a second one of the fence's thread, where an adapter ends sessions while
+ * its fence connection waits; the check connection looks for what stands in the way, beside all operations;
+ * the login connection logs in anew, again and again; the disk connection writes on closed servers; the probe
+ * write and nudge connections are the probe's, for statements that it does not wait for. The tend connection
+ * is opened now and then, for what may take its time.
  *
  * No late statements (design, section 5): a statement that its caller has given up may still run in the
- * server. So before the first statement of the ops line, before every opening, and in every fence, all
- * sessions of the agent's own account that are not on a line's list are killed and seen gone. A fence ends
- * the ops line's session in the same way.
+ * server. So before the first statement of the ops connection, before every opening, and in every fence, all
+ * sessions of the agent's own account that are not on a connection's list are killed and seen gone. A fence
+ * ends the ops connection's session in the same way.
  *
  * Errors are in English with the remedy, fit for the operator. */
 #ifndef MHA_DB_ADAPTER_H
@@ -40,27 +40,27 @@
 #define FINDINGS_MAX 48
 #define ACKNOWLEDGERS_MAX 16
 
-enum adapter_line {
-    LINE_PROBE,
-    LINE_OPS,
-    LINE_CHECK,
-    LINE_LOGIN,
-    LINE_DISK,
-    LINE_COMMITS,
-    LINE_FENCE,
-    LINE_SWEEP,
-    LINE_LOG,
-    LINE_DOUBT,
-    LINE_PROBE_WRITE,
-    LINE_NUDGE,
-    LINE_NUDGE_LAST = LINE_NUDGE + 2,
-    LINE_TEND,
-    LINE_RECORD,  /* connected while the epoch record is restored */
-    LINE_RESERVE, /* by which the others get a connection on a full server; of whichever thread needs one */
-    LINE_COUNT
+enum adapter_connection {
+    CONN_PROBE,
+    CONN_OPS,
+    CONN_CHECK,
+    CONN_LOGIN,
+    CONN_DISK,
+    CONN_COMMITS,
+    CONN_FENCE,
+    CONN_SWEEP,
+    CONN_LOG,
+    CONN_DOUBT,
+    CONN_PROBE_WRITE,
+    CONN_NUDGE,
+    CONN_NUDGE_LAST = CONN_NUDGE + 2,
+    CONN_TEND,
+    CONN_RECORD,  /* connected while the epoch record is restored */
+    CONN_RESERVE, /* by which the others get a connection on a full server; of whichever thread needs one */
+    CONN_COUNT
 };
 
-struct adapter; /* one database, with one session per line */
+struct adapter; /* one database, with one session per connection */
 
 /* Why a server owes an answer. */
 struct doubt {
@@ -226,10 +226,10 @@ struct adapter_kind {
 
     /* ---- from any thread ---- */
 
-    /* The call that blocks on `line` returns soon, with an error; its statement may go on in the server. */
-    void (*interrupt)(struct adapter *adapter, enum adapter_line line);
-    /* While refused, `line` may not connect. */
-    void (*refuse)(struct adapter *adapter, enum adapter_line line, bool refused);
+    /* The call that blocks on `conn` returns soon, with an error; its statement may go on in the server. */
+    void (*interrupt)(struct adapter *adapter, enum adapter_connection conn);
+    /* While refused, `conn` may not connect. */
+    void (*refuse)(struct adapter *adapter, enum adapter_connection conn, bool refused);
 
     /* What is noted beside the probe's row from now on; `unnoted`: on a closed server by the next operation,
      * for the mark is new. */
@@ -237,14 +237,14 @@ struct adapter_kind {
     /* The number of the log's current file, as the last answer of ask_log had it; 0: none had. */
     uint64_t (*log_file)(struct adapter *adapter);
 
-    /* ---- probe line ---- */
+    /* ---- probe connection ---- */
 
     /* `write`: if the server is writable, write a row too that no log sees. ERR_OK: the view is filled in.
      * ERR_BUSY: it lives but has no connection free. ERR_REFUSED: it answers, but not to our account. ERR_IO:
      * lost or not listening. ERR_TIMEOUT with view->not_ready, which is always set: it counts as down. */
     enum error_code (*probe)(struct adapter *adapter, bool write, struct db_view *view, struct error *err);
 
-    /* ---- log line ---- */
+    /* ---- log connection ---- */
 
     /* Answered once nobody who writes the server's log is at work: it hangs as commits do where the log's
      * device is full or hangs. NULL: this adapter has no such question. */
@@ -253,7 +253,7 @@ struct adapter_kind {
      * since its acknowledgement was lost, goes on. NULL: this server does so itself when it connects. */
     enum error_code (*tell)(struct adapter *adapter, struct error *err);
 
-    /* ---- login line ---- */
+    /* ---- login connection ---- */
 
     /* Logs in anew with `password`, looks whether the account has its rights, and leaves. ERR_REFUSED: it
      * could not, or has not; the text has the way out. Anything else but ERR_OK: it cannot be told. */
@@ -262,26 +262,26 @@ struct adapter_kind {
      * for the primary makes the other once the node's acknowledgements are to count. */
     enum error_code (*login_as_replica)(struct adapter *adapter, const char *host, unsigned port,
                                         bool standing_by, struct error *err);
-    /* All lines log in anew before they are used next: rights count from then on. */
+    /* All connections log in anew before they are used next: rights count from then on. */
     void (*renew)(struct adapter *adapter);
 
-    /* ---- disk line ---- */
+    /* ---- disk connection ---- */
 
     /* Has a closed server write something to its disk that no log sees. Any error that it answers says
      * nothing about the disk. */
     enum error_code (*write_closed)(struct adapter *adapter, struct error *err);
-    /* ---- tend line ---- */
+    /* ---- tend connection ---- */
     /* Now and then, while it is up: whether replicas can read the file that its log is written to, and a new
      * one begun if they cannot. What is still wrong then the next looks tell. NULL: ask_log sees to that. */
     enum error_code (*tend)(struct adapter *adapter, struct error *err);
     bool tend_learns_disks; /* those that `doubt` tells of */
 
-    /* ---- commits line ---- */
+    /* ---- commits connection ---- */
 
     /* Writes a row that is logged, as a client would: done once it is acknowledged. */
     enum error_code (*write_logged)(struct adapter *adapter, struct error *err);
 
-    /* ---- record line ---- */
+    /* ---- record connection ---- */
 
     /* On an open primary: logs that the table of epochs holds this record, and no other. NULL: no dump
      * replaces it. */
@@ -291,17 +291,17 @@ struct adapter_kind {
     /* For an operator: statements that remove a dump's records from a closed server, and open it. */
     const char *disown_records;
 
-    /* ---- doubt line ---- */
+    /* ---- doubt connection ---- */
 
     /* Why the server owes an answer. Asks nothing that waits for a disk or a lock. NULL: this adapter
      * cannot tell. */
     enum error_code (*doubt)(struct adapter *adapter, struct doubt *out, struct error *err);
 
-    /* ---- fence line ---- */
+    /* ---- fence connection ---- */
 
     /* Be connected, so that the next fence is quick. */
     enum error_code (*prepare_fence)(struct adapter *adapter, struct error *err);
-    /* Read-only, then all clients' sessions and our own ops line ended and seen gone by
+    /* Read-only, then all clients' sessions and our own ops connection ended and seen gone by
      * `deadline_us`. ERR_TIMEOUT or ERR_IO: not in time, the server must be killed. No session is killed
      * before read-only is confirmed: that would let a commit that waits for its acknowledgement go.
      * Acknowledgements stay demanded throughout. */
@@ -313,7 +313,7 @@ struct adapter_kind {
      * whose they were, "" if none was there. NULL: it is no matter of accounts. */
     enum error_code (*expel)(struct adapter *adapter, char *who, size_t size, struct error *err);
 
-    /* ---- ops line ---- */
+    /* ---- ops connection ---- */
 
     adapter_operation *operations[DB_OPS];
     /* Between two operations, unlogged, on a closed server too; NULL: not needed. The one makes the account
@@ -321,7 +321,7 @@ struct adapter_kind {
     enum error_code (*make_account)(struct adapter *adapter, const char *node, struct error *err);
     enum error_code (*write_notes)(struct adapter *adapter, struct error *err);
 
-    /* ---- check line ---- */
+    /* ---- check connection ---- */
 
     enum error_code (*check)(struct adapter *adapter, struct adapter_call *call,
                              const struct check_request *request, struct db_findings *out, struct error *err);

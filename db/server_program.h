@@ -1,5 +1,5 @@
 /* server_program.h - the program that a running server was started from, run once more by the worker for
- * what it prints. It blocks; for the check line. */
+ * what it prints. It blocks; for the check connection. */
 #ifndef MHA_DB_SERVER_PROGRAM_H
 #define MHA_DB_SERVER_PROGRAM_H
 

@@ -1,7 +1,7 @@
 /* worker.h - mha4rdb-dbworker: one database's observer and the enforcer of the permit to write to it.
  *
  * The main thread runs the loop and never blocks: the agent's socket, the deadlines, the pidfd of the server,
- * the `kill` command. What blocks runs in threads (task.h), one per line of the adapter.
+ * the `kill` command. What blocks runs in threads (task.h), one per connection of the adapter.
  *
  * Who may write is decided in one place, write_permit.c, which is pure; worker_fence.c carries it out.
  *
@@ -245,7 +245,7 @@ struct worker {
     struct task doubt_task;
     struct timer *doubt_timer;
     uint64_t doubt_began_us;
-    uint64_t doubted_us; /* when the last answer of the doubt line was asked for; 0: none */
+    uint64_t doubted_us; /* when the last answer of the doubt connection was asked for; 0: none */
     struct doubt doubt;
     uint64_t log_grew_us;       /* when its disk was last seen at work while the log owed an answer */
     enum error_code doubt_code; /* the job's results */
@@ -430,8 +430,8 @@ bool worker_upkeep_start(struct worker *worker);
 void worker_take_members(struct worker *worker, const Mha__DbMembers *members);
 /* After every look: begins what is needed. What has failed goes into the view. */
 void worker_keep_up(struct worker *worker);
-/* For an operation. false: the ops line is not free yet, and will be soon. */
-bool worker_reclaim_ops_line(struct worker *worker);
+/* For an operation. false: the ops connection is not free yet, and will be soon. */
+bool worker_reclaim_ops_conn(struct worker *worker);
 
 /* ---- worker_server.c ---- */
 

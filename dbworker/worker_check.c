@@ -1,5 +1,5 @@
-/* The agent's checks, on a line of their own: they log in at other hosts and try locks, and a failover must
- * not wait for that. Nothing that they do changes anything. */
+/* The agent's checks, on a connection of their own: they log in at other hosts and try locks, and a failover
+ * must not wait for that. Nothing that they do changes anything. */
 #include <stdio.h>
 #include <string.h>
 
@@ -83,7 +83,7 @@ static void on_check_timer(void *arg)
     struct worker *worker = arg;
 
     atomic_store(&worker->check_call.stop, STOP_DEADLINE);
-    worker->kind->interrupt(worker->adapter, LINE_CHECK);
+    worker->kind->interrupt(worker->adapter, CONN_CHECK);
 }
 
 static bool has_found(const struct db_findings *findings, enum finding what)
@@ -150,7 +150,7 @@ void worker_check(struct worker *worker, uint64_t id, const Mha__DbCheck *check)
     }
     if (worker->checking.regular) {
         atomic_store(&worker->check_call.stop, STOP_NEWER);
-        worker->kind->interrupt(worker->adapter, LINE_CHECK);
+        worker->kind->interrupt(worker->adapter, CONN_CHECK);
     }
     worker_answer_error(worker, worker->check_pending.id, "superseded by a newer request");
     worker->check_pending = order;

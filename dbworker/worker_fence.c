@@ -228,7 +228,7 @@ static void fence_ended(struct worker *worker, const char *how)
 
     timer_set(worker->fence_timer, 0);
     worker_keep_pause_note(worker);
-    worker->kind->refuse(worker->adapter, LINE_OPS, false);
+    worker->kind->refuse(worker->adapter, CONN_OPS, false);
     log_notice("fenced in %llu.%03llu ms: %s", (unsigned long long)took_us / 1000,
                (unsigned long long)took_us % 1000, how);
     worker_report(worker, now_us);
@@ -244,7 +244,7 @@ static void begin_fence(struct worker *worker, const struct permit_step *step)
     worker->fence_code = ERR_OK;
     worker->fence_deadline_us = step->at_us;
     worker_stop_operation(worker, STOP_FENCE);
-    worker->kind->refuse(worker->adapter, LINE_OPS, true);
+    worker->kind->refuse(worker->adapter, CONN_OPS, true);
     if (!worker_locate(worker)) {
         worker_server_gone(worker);
         return;

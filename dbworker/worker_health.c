@@ -8,8 +8,8 @@
  * - A file system that hangs (fsfreeze): an unlogged write hangs too, if InnoDB's log is there.
  * - One that has become read-only, or fails: under InnoDB's log the server aborts itself; under the binary
  * log alone every commit is refused, and all else goes on. So beside the looks
- * the log line asks what waits for whoever writes the log, and the doubt line asks for the reason as soon as
- * an answer is late. */
+ * the log connection asks what waits for whoever writes the log, and the doubt connection asks for the reason
+ * as soon as an answer is late. */
 #include <stdio.h>
 #include <string.h>
 
@@ -71,9 +71,9 @@ static uint64_t log_late_us(const struct worker *worker, uint64_t now_us)
         worker->waited_us > worker->log_asked_us ? worker->waited_us : worker->log_asked_us, now_us);
 }
 
-/* The reason that the doubt line has found for what is late since `since_us`. Where there is room again and
- * the server does not look, another node may take over at once; without one, a restart helps: no full disk.
- */
+/* The reason that the doubt connection has found for what is late since `since_us`. Where there is room again
+ * and the server does not look, another node may take over at once; without one, a restart helps: no full
+ * disk. */
 static void take_reason(const struct worker *worker, uint64_t since_us, uint64_t now_us, struct hang *out)
 {
     const struct doubt *doubt = &worker->doubt;

@@ -1,7 +1,7 @@
 /* Whether the agent would be let in now, and what a server is that does not let it in.
  *
- * All lines keep their connections for as long as the server runs, so that a password that was changed, an
- * account that expired, was locked or lost its rights, or one that went with a dump that was loaded shows
+ * All connections keep their connections for as long as the server runs, so that a password that was changed,
+ * an account that expired, was locked or lost its rights, or one that went with a dump that was loaded shows
  * only at the server's next start: and then a server that is closed and one that is open look alike. So a
  * login is made anew every few seconds, with the password that stands in its file by then, and what it finds
  * is a trouble while there is time. How open a server is that lets nobody of ours in tells the note of its

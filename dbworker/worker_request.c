@@ -107,7 +107,7 @@ void worker_next_operation(struct worker *worker)
 
     if (worker->pending.id == 0 || worker->running.id || worker->answering.id || worker->permit.fencing)
         return;
-    if (!worker_reclaim_ops_line(worker))
+    if (!worker_reclaim_ops_conn(worker))
         return;
     worker->running = worker->pending;
     worker->pending.id = 0;

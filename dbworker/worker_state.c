@@ -56,5 +56,5 @@ void worker_stop_operation(struct worker *worker, enum adapter_stop stop)
     /* A drain looks at the flag between its slices; a close, and anything under a fence, may sit in one
      * statement. */
     if (stop != STOP_NEWER || worker->running.order.op == DB_OP_CLOSE)
-        worker->kind->interrupt(worker->adapter, LINE_OPS);
+        worker->kind->interrupt(worker->adapter, CONN_OPS);
 }

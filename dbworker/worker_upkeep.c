@@ -2,7 +2,7 @@
  * after a dump has replaced them, and each member's replication account, long before a failure calls for it.
  *
  * The record is logged, so it has a connection of its own, and nobody waits for it. The other two are not
- * logged, and have to get past super_read_only: they borrow the ops line between two operations. */
+ * logged, and have to get past super_read_only: they borrow the ops connection between two operations. */
 #include <stdio.h>
 #include <string.h>
 
@@ -14,7 +14,8 @@
 #define SETTLE_US 3000000
 #define AGAIN_US 500000
 #define FAILED_AGAIN_US 5000000
-/* How long an operation waits for the ops line of a closed server; a lock is waited for half as long. */
+/* How long an operation waits for the ops connection of a closed server; a lock is waited for half as
+ * long. */
 #define BORROW_US 2000000
 
 void worker_take_members(struct worker *worker, const Mha__DbMembers *members)
@@ -128,7 +129,7 @@ void worker_keep_up(struct worker *worker)
     }
 }
 
-bool worker_reclaim_ops_line(struct worker *worker)
+bool worker_reclaim_ops_conn(struct worker *worker)
 {
     const struct worker_upkeep *upkeep = &worker->upkeep;
 
@@ -136,7 +137,7 @@ bool worker_reclaim_ops_line(struct worker *worker)
         return true;
     /* Commits may be waiting for the operation. A closed server would be left half closed. */
     if (!worker->view.read_only || clock_now_us() >= upkeep->began_us + BORROW_US)
-        worker->kind->interrupt(worker->adapter, LINE_OPS);
+        worker->kind->interrupt(worker->adapter, CONN_OPS);
     return false;
 }
 

@@ -189,7 +189,7 @@ static enum error_code write_probe(struct adapter *adapter, struct session *sess
 
 static enum error_code probe(struct adapter *adapter, bool write, struct db_view *view, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_PROBE];
+    struct session *session = &adapter->sessions[CONN_PROBE];
     struct look look;
     enum error_code code;
 

@@ -24,7 +24,7 @@ enum error_code mariadb_read_only(struct adapter *adapter, struct session *sessi
     /* read_only does not bind our account, and a statement that waits for a client's lock would run as soon
      * as that client is ended. Not earlier: a KILL lets go the commits that wait for an acknowledgement with
      * it. */
-    return code == ERR_OK ? sql_end_record_line(adapter, session, deadline_us, err) : code;
+    return code == ERR_OK ? sql_end_record_conn(adapter, session, deadline_us, err) : code;
 }
 
 enum error_code mariadb_writable(struct session *session, struct error *err)
@@ -41,7 +41,7 @@ enum error_code mariadb_writable(struct session *session, struct error *err)
 
 enum error_code mariadb_fence(struct adapter *adapter, uint64_t deadline_us, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_FENCE];
+    struct session *session = &adapter->sessions[CONN_FENCE];
     bool reconnected = !session_connected(session), read_only, all_dying;
     enum error_code code;
 

@@ -1,4 +1,4 @@
-/* What the log line and the doubt line ask. */
+/* What the log connection and the doubt connection ask. */
 #include <mysqld_error.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -65,7 +65,7 @@ static bool goes_on_in_next_file(struct session *session, const char *file)
  * without a log until it is restarted: commits wait for no acknowledgement then, and log_bin still says 1. */
 enum error_code mariadb_ask_log(struct adapter *adapter, enum log_answer *answer, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_LOG];
+    struct session *session = &adapter->sessions[CONN_LOG];
     char file[400], place[32], end[sizeof adapter->log_end];
     uint64_t configured = 0;
     enum error_code code = session_connect(session, err);
@@ -95,7 +95,7 @@ enum error_code mariadb_ask_log(struct adapter *adapter, enum log_answer *answer
 
 enum error_code mariadb_write_closed(struct adapter *adapter, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_DISK];
+    struct session *session = &adapter->sessions[CONN_DISK];
     enum error_code code = session_connect(session, err);
     char now[32];
 
@@ -108,7 +108,7 @@ enum error_code mariadb_write_closed(struct adapter *adapter, struct error *err)
 /* Tried on 10.11: who finds no room looks again after a minute, however soon there is some. */
 enum error_code mariadb_doubt(struct adapter *adapter, struct doubt *out, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_DOUBT];
+    struct session *session = &adapter->sessions[CONN_DOUBT];
     unsigned long full = 0, commits = 0;
     MYSQL_RES *result;
     MYSQL_ROW row;
@@ -140,7 +140,7 @@ enum error_code mariadb_doubt(struct adapter *adapter, struct doubt *out, struct
 /* KILL HARD by number: an account's name alone would reach the sessions of its less privileged hosts. */
 enum error_code mariadb_expel(struct adapter *adapter, char *who, size_t size, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_FENCE];
+    struct session *session = &adapter->sessions[CONN_FENCE];
     MYSQL_RES *result;
     MYSQL_ROW row;
     enum error_code code = session_connect(session, err);

@@ -135,7 +135,7 @@ static enum error_code tell(const struct db_settings *settings, const struct rep
 
 enum error_code mariadb_tell(struct adapter *adapter, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_LOG];
+    struct session *session = &adapter->sessions[CONN_LOG];
     struct replica_status status;
     struct position held, received;
     char own[DB_TEXT_BYTES];

@@ -221,14 +221,14 @@ static void judge_held_write(struct adapter *adapter, struct db_view *view)
 static enum error_code write_probe(struct adapter *adapter, struct session *session, struct db_view *view,
                                    struct error *err)
 {
-    struct session *writer = &adapter->sessions[LINE_PROBE_WRITE];
+    struct session *writer = &adapter->sessions[CONN_PROBE_WRITE];
     bool held = false;
     enum error_code code = ERR_OK;
 
     if (!session_connected(writer)) {
         code = session_connect(writer, err);
         if (code == ERR_REFUSED || code == ERR_BUSY)
-            return ERR_OK; /* the look itself went well, and the login line says what this is */
+            return ERR_OK; /* the look itself went well, and the login connection says what this is */
         if (code == ERR_OK)
             code = session_run(writer, STATEMENT_PROBE_SETUP, NO_ARGUMENTS, err);
         adapter->probe_writing = false;
@@ -264,7 +264,7 @@ static enum error_code write_probe(struct adapter *adapter, struct session *sess
 
 static enum error_code probe(struct adapter *adapter, bool write, struct db_view *view, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_PROBE];
+    struct session *session = &adapter->sessions[CONN_PROBE];
     struct look look;
     unsigned admissions;
     enum error_code code;

@@ -66,7 +66,7 @@ enum error_code mysqld_read_only(struct adapter *adapter, struct session *sessio
             sql_end_sessions(adapter, session, VICTIMS_STRANGERS, clock_now_us() + STRANGERS_US, NULL, err);
     if (code != ERR_OK)
         return code;
-    if (session->line == LINE_OPS)
+    if (session->conn == CONN_OPS)
         adapter->swept_session = session->mysql;
     return error_set(err, ERR_TIMEOUT, "super_read_only could not be set in time");
 }
@@ -105,24 +105,24 @@ enum error_code mysqld_admit(struct adapter *adapter, struct session *session, b
 
 static enum error_code connect_both(struct adapter *adapter, struct error *err)
 {
-    enum error_code code = session_connect(&adapter->sessions[LINE_FENCE], err);
+    enum error_code code = session_connect(&adapter->sessions[CONN_FENCE], err);
 
-    return code == ERR_OK ? session_connect(&adapter->sessions[LINE_SWEEP], err) : code;
+    return code == ERR_OK ? session_connect(&adapter->sessions[CONN_SWEEP], err) : code;
 }
 
 enum error_code mysqld_prepare_fence(struct adapter *adapter, struct error *err)
 {
-    static const enum adapter_line lines[] = {LINE_FENCE, LINE_SWEEP};
+    static const enum adapter_connection conns[] = {CONN_FENCE, CONN_SWEEP};
     enum error_code code;
     bool read_only;
 
-    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++)
-        if (session_is_outdated(&adapter->sessions[lines[i]]))
-            session_close(&adapter->sessions[lines[i]]);
+    for (size_t i = 0; i < sizeof conns / sizeof conns[0]; i++)
+        if (session_is_outdated(&adapter->sessions[conns[i]]))
+            session_close(&adapter->sessions[conns[i]]);
     code = connect_both(adapter, err);
     /* an idle one may have been cut by somebody */
-    for (size_t i = 0; code == ERR_OK && i < sizeof lines / sizeof lines[0]; i++) {
-        struct session *session = &adapter->sessions[lines[i]];
+    for (size_t i = 0; code == ERR_OK && i < sizeof conns / sizeof conns[0]; i++) {
+        struct session *session = &adapter->sessions[conns[i]];
         if (sql_is_read_only(session, &read_only, err) == ERR_IO)
             code = session_connect(session, err);
     }
@@ -132,7 +132,7 @@ enum error_code mysqld_prepare_fence(struct adapter *adapter, struct error *err)
 /* Read-only under way on the one session, everybody ended from the other. */
 static enum error_code close_and_sweep(struct adapter *adapter, uint64_t deadline_us, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_FENCE], *sweep = &adapter->sessions[LINE_SWEEP];
+    struct session *session = &adapter->sessions[CONN_FENCE], *sweep = &adapter->sessions[CONN_SWEEP];
     uint64_t pause_us = 500;
     enum error_code code = send_read_only(session, deadline_us, err);
 
@@ -154,7 +154,7 @@ static enum error_code close_and_sweep(struct adapter *adapter, uint64_t deadlin
 
 enum error_code mysqld_fence(struct adapter *adapter, uint64_t deadline_us, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_FENCE], *sweep = &adapter->sessions[LINE_SWEEP];
+    struct session *session = &adapter->sessions[CONN_FENCE], *sweep = &adapter->sessions[CONN_SWEEP];
     bool reconnected = !session_connected(session) || !session_connected(sweep), all_dying, read_only;
     enum error_code code;
 

@@ -1,4 +1,4 @@
-/* What the log line and the doubt line ask. */
+/* What the log connection and the doubt connection ask. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +9,7 @@
  * log aborts itself (binlog_error_action), but for a full disk, where it waits. */
 enum error_code mysqld_ask_log(struct adapter *adapter, enum log_answer *answer, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_LOG];
+    struct session *session = &adapter->sessions[CONN_LOG];
     enum error_code code = session_connect(session, err);
 
     *answer = LOG_HOLDS_ALL;
@@ -24,7 +24,7 @@ enum error_code mysqld_ask_log(struct adapter *adapter, enum log_answer *answer,
  * nobody has written anything (tried on 9.7). */
 enum error_code mysqld_write_closed(struct adapter *adapter, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_DISK];
+    struct session *session = &adapter->sessions[CONN_DISK];
     enum error_code code = session_connect(session, err);
 
     return code == ERR_OK ? session_run(session, STATEMENT_SYNC_ENGINES, NO_ARGUMENTS, err) : code;
@@ -43,7 +43,7 @@ static const char *const reasons[] = {"Waiting for global read lock", "Waiting f
  * on. */
 enum error_code mysqld_doubt(struct adapter *adapter, struct doubt *out, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_DOUBT];
+    struct session *session = &adapter->sessions[CONN_DOUBT];
     size_t best = REASONS;
     const char *full;
     bool has_room;

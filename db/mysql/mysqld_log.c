@@ -140,7 +140,7 @@ static enum error_code mend(struct adapter *adapter, struct session *session, st
 
 enum error_code mysqld_tend(struct adapter *adapter, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_TEND];
+    struct session *session = &adapter->sessions[CONN_TEND];
     struct files files;
     enum error_code code = session_connect(session, err);
     bool wrong = false;

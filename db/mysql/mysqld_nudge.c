@@ -23,8 +23,8 @@ static struct session *settle(struct adapter *adapter)
     struct session *free_one = NULL;
     struct error ignored;
 
-    for (int line = LINE_NUDGE; line <= LINE_NUDGE_LAST; line++) {
-        struct session *session = &adapter->sessions[line];
+    for (int conn = CONN_NUDGE; conn <= CONN_NUDGE_LAST; conn++) {
+        struct session *session = &adapter->sessions[conn];
         if (session_connected(session) && session_answered(session, 0)) {
             session_finish(session, STATEMENT_NUDGE, &ignored);
             session_close(session);
@@ -55,7 +55,7 @@ void mysqld_nudge(struct adapter *adapter, const struct db_view *view, const str
         !session)
         return;
     nudging->nudged_us = now_us;
-    number = (int)session->line - LINE_NUDGE;
+    number = (int)session->conn - CONN_NUDGE;
     snprintf(row, sizeof row, "%d", number);
     if (session_connect(session, &ignored) == ERR_OK &&
         session_send(session, number % 2 ? STATEMENT_NUDGE_WITHOUT_TABLE : STATEMENT_NUDGE, ARGUMENTS(row),

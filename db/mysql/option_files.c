@@ -37,8 +37,8 @@ static const char *const left_out[] = {"basedir",
                                        "log_error_suppression_list",
                                        NULL};
 
-/* The verdict on the options that were read last; the check line's alone. Only a good one is used again: a
- * plugin that is installed since can make an option known. */
+/* The verdict on the options that were read last; the check connection's alone. Only a good one is used
+ * again: a plugin that is installed since can make an option known. */
 static struct {
     bool known;
     uint64_t of;

@@ -12,8 +12,8 @@
 #include "db/adapter.h"
 #include "db/mysql/session.h"
 
-/* On the check line, which is connected; adds at most one finding. `fatal`: a mistake is. Errors are the
- * session's. */
+/* On the check connection, which is connected; adds at most one finding. `fatal`: a mistake is. Errors are
+ * the session's. */
 enum error_code option_files_check(struct session *session, struct adapter_call *call, pid_t server,
                                    bool fatal, struct db_findings *out, struct error *err);
 

@@ -28,25 +28,25 @@ void sessions_init(struct sessions *list)
     memset(list, 0, sizeof *list);
     pthread_mutex_init(&list->lock, NULL);
     pthread_mutex_init(&list->reserve_lock, NULL);
-    for (int i = 0; i < LINE_COUNT; i++)
+    for (int i = 0; i < CONN_COUNT; i++)
         list->entries[i].fd = -1;
 }
 
-void sessions_interrupt(struct sessions *list, enum adapter_line line)
+void sessions_interrupt(struct sessions *list, enum adapter_connection conn)
 {
     pthread_mutex_lock(&list->lock);
-    if (list->entries[line].fd >= 0)
-        shutdown(list->entries[line].fd, SHUT_RDWR);
+    if (list->entries[conn].fd >= 0)
+        shutdown(list->entries[conn].fd, SHUT_RDWR);
     pthread_mutex_unlock(&list->lock);
 }
 
-void sessions_refuse(struct sessions *list, enum adapter_line line, bool refused)
+void sessions_refuse(struct sessions *list, enum adapter_connection conn, bool refused)
 {
     pthread_mutex_lock(&list->lock);
     if (refused)
-        list->refused |= 1u << line;
+        list->refused |= 1u << conn;
     else
-        list->refused &= ~(1u << line);
+        list->refused &= ~(1u << conn);
     pthread_mutex_unlock(&list->lock);
 }
 
@@ -58,12 +58,12 @@ static bool is_hung_up(int fd)
     return poll(&poll_fd, 1, 0) > 0;
 }
 
-bool sessions_ids(struct sessions *list, unsigned long ids[LINE_COUNT])
+bool sessions_ids(struct sessions *list, unsigned long ids[CONN_COUNT])
 {
     bool settled = true;
 
     pthread_mutex_lock(&list->lock);
-    for (int i = 0; i < LINE_COUNT; i++) {
+    for (int i = 0; i < CONN_COUNT; i++) {
         ids[i] = is_hung_up(list->entries[i].fd) ? 0 : list->entries[i].id;
         settled = settled && !list->entries[i].connecting;
     }
@@ -71,14 +71,14 @@ bool sessions_ids(struct sessions *list, unsigned long ids[LINE_COUNT])
     return settled;
 }
 
-/* false: this line may not connect. */
+/* false: this connection may not connect. */
 static bool begin_connect(struct session *session)
 {
-    struct session_entry *entry = &session->list->entries[session->line];
+    struct session_entry *entry = &session->list->entries[session->conn];
     bool refused;
 
     pthread_mutex_lock(&session->list->lock);
-    refused = (session->list->refused & (1u << session->line)) != 0;
+    refused = (session->list->refused & (1u << session->conn)) != 0;
     *entry = (struct session_entry){.connecting = !refused, .fd = -1};
     pthread_mutex_unlock(&session->list->lock);
     return !refused;
@@ -86,7 +86,7 @@ static bool begin_connect(struct session *session)
 
 static void set_entry(struct session *session, unsigned long id, int fd)
 {
-    struct session_entry *entry = &session->list->entries[session->line];
+    struct session_entry *entry = &session->list->entries[session->conn];
 
     pthread_mutex_lock(&session->list->lock);
     *entry = (struct session_entry){.id = id, .fd = fd};
@@ -94,9 +94,9 @@ static void set_entry(struct session *session, unsigned long id, int fd)
 }
 
 void session_init(struct session *session, const struct db_settings *settings, struct sessions *list,
-                  enum adapter_line line)
+                  enum adapter_connection conn)
 {
-    *session = (struct session){.settings = settings, .list = list, .line = line};
+    *session = (struct session){.settings = settings, .list = list, .conn = conn};
 }
 
 bool session_connected(const struct session *session)
@@ -198,14 +198,14 @@ enum error_code session_try_connect(struct session *session, struct error *err)
 
     /* a fence takes the connection that it has: sql_prepare_fence renews it */
     if (session->mysql &&
-        (!session_is_outdated(session) || session->line == LINE_FENCE || session->line == LINE_SWEEP))
+        (!session_is_outdated(session) || session->conn == CONN_FENCE || session->conn == CONN_SWEEP))
         return ERR_OK;
     session_close(session);
     session->last_errno = 0;
     session->logins = atomic_load(&session->list->logins);
-    /* other lines wait for the reserve, and nobody interrupts it */
+    /* other connections wait for the reserve, and nobody interrupts it */
     mysql =
-        connection_new(CONNECT_TIMEOUT_S, session->line == LINE_RESERVE ? CONNECT_TIMEOUT_S : READ_TIMEOUT_S);
+        connection_new(CONNECT_TIMEOUT_S, session->conn == CONN_RESERVE ? CONNECT_TIMEOUT_S : READ_TIMEOUT_S);
     if (!mysql)
         return error_set(err, ERR_NO_MEMORY, "no memory for a connection");
     if (!begin_connect(session)) {

@@ -43,20 +43,20 @@ struct session_entry {
 
 struct sessions {
     pthread_mutex_t lock;
-    struct session_entry entries[LINE_COUNT];
-    unsigned refused;              /* bit per line: it may not connect now (a fence is under way) */
+    struct session_entry entries[CONN_COUNT];
+    unsigned refused;              /* bit per connection: it may not connect now (a fence is under way) */
     atomic_uint logins;            /* see sessions_renew */
     atomic_bool processlist_moved; /* the server has no DIALECT_PROCESSLIST any more */
     /* session_reserve.c */
     pthread_mutex_t reserve_lock; /* of the next two; taken before `lock` */
-    struct session *reserve;      /* that of LINE_RESERVE; NULL: there is none */
+    struct session *reserve;      /* that of CONN_RESERVE; NULL: there is none */
     uint64_t reserve_again_us;    /* it could not connect, and does not try before */
 };
 
 struct session {
     const struct db_settings *settings;
     struct sessions *list;
-    enum adapter_line line;
+    enum adapter_connection conn;
     const char *password;   /* NULL: that of the settings */
     unsigned logins;        /* of the list, when it connected */
     MYSQL *mysql;           /* NULL: not connected */
@@ -72,18 +72,18 @@ bool session_open_library(void);
 
 void sessions_init(struct sessions *list);
 /* From any thread: the thread that waits on this session's socket returns at once, with an error. */
-void sessions_interrupt(struct sessions *list, enum adapter_line line);
+void sessions_interrupt(struct sessions *list, enum adapter_connection conn);
 /* The account has been mended, and global rights count from the next login on: each session_connect from now
  * on makes a new connection once. */
 void sessions_renew(struct sessions *list);
-/* While refused, session_connect of that line fails. */
-void sessions_refuse(struct sessions *list, enum adapter_line line, bool refused);
-/* Copies the ids, 0 for a line that is not connected any more; false: one is just connecting, so that an
- * unknown id may be ours. */
-bool sessions_ids(struct sessions *list, unsigned long ids[LINE_COUNT]);
+/* While refused, session_connect of that connection fails. */
+void sessions_refuse(struct sessions *list, enum adapter_connection conn, bool refused);
+/* Copies the ids, 0 for a connection that is not connected any more; false: one is just connecting, so that
+ * an unknown id may be ours. */
+bool sessions_ids(struct sessions *list, unsigned long ids[CONN_COUNT]);
 
 void session_init(struct session *session, const struct db_settings *settings, struct sessions *list,
-                  enum adapter_line line);
+                  enum adapter_connection conn);
 /* What a login that failed with error `number` means. ERR_REFUSED: the server refuses the account, whatever
  * the reason (a password, an expiry, a lock, a plugin, TLS); ERR_BUSY: it lives, and has no connection free;
  * ERR_IO: anything else. */

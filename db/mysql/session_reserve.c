@@ -69,7 +69,7 @@ static enum error_code connect_over_limit(struct session *helper, struct session
             break;
         raised = before;
         if (raised.per_user)
-            raised.per_user += LINE_COUNT;
+            raised.per_user += CONN_COUNT;
         if (session_ask_rows(helper, STATEMENT_CONNECTED, NO_ARGUMENTS, read_connected, &raised, &ignored) !=
                 ERR_OK ||
             !swap_limits(helper, &before, &raised))
@@ -111,14 +111,14 @@ enum error_code session_connect(struct session *session, struct error *err)
     if (!list->reserve)
         return code;
     /* each look sees to it, and each new connection but a fence's, which is in a hurry */
-    if (code == ERR_OK && (session->line == LINE_PROBE ||
-                           (!was_connected && session->line != LINE_FENCE && session->line != LINE_SWEEP))) {
+    if (code == ERR_OK && (session->conn == CONN_PROBE ||
+                           (!was_connected && session->conn != CONN_FENCE && session->conn != CONN_SWEEP))) {
         keep_reserve(session);
         return session_connected(session) ? ERR_OK
                                           : error_set(err, ERR_IO, "the connection to the server was lost");
     }
     /* what is only done now and then can wait */
-    if (!is_full(session, code) || session->line == LINE_LOGIN || session->line == LINE_TEND)
+    if (!is_full(session, code) || session->conn == CONN_LOGIN || session->conn == CONN_TEND)
         return code;
     pthread_mutex_lock(&list->reserve_lock);
     code = connect_over_limit(list->reserve, session, err);

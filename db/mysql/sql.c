@@ -47,30 +47,30 @@ struct adapter *sql_create(const struct sql_kind *kind, const struct db_settings
     adapter->sql = kind;
     adapter->settings = settings;
     sessions_init(&adapter->list);
-    for (int i = 0; i < LINE_COUNT; i++)
-        session_init(&adapter->sessions[i], settings, &adapter->list, (enum adapter_line)i);
-    adapter->sessions[LINE_PROBE].round = &adapter->look;
-    adapter->list.reserve = &adapter->sessions[LINE_RESERVE];
+    for (int i = 0; i < CONN_COUNT; i++)
+        session_init(&adapter->sessions[i], settings, &adapter->list, (enum adapter_connection)i);
+    adapter->sessions[CONN_PROBE].round = &adapter->look;
+    adapter->list.reserve = &adapter->sessions[CONN_RESERVE];
     return adapter;
 }
 
 void sql_destroy(struct adapter *adapter)
 {
-    for (int i = 0; i < LINE_COUNT; i++)
+    for (int i = 0; i < CONN_COUNT; i++)
         session_close(&adapter->sessions[i]);
     pthread_mutex_destroy(&adapter->list.lock);
     pthread_mutex_destroy(&adapter->list.reserve_lock);
     free(adapter);
 }
 
-void sql_interrupt(struct adapter *adapter, enum adapter_line line)
+void sql_interrupt(struct adapter *adapter, enum adapter_connection conn)
 {
-    sessions_interrupt(&adapter->list, line);
+    sessions_interrupt(&adapter->list, conn);
 }
 
-void sql_refuse(struct adapter *adapter, enum adapter_line line, bool refused)
+void sql_refuse(struct adapter *adapter, enum adapter_connection conn, bool refused)
 {
-    sessions_refuse(&adapter->list, line, refused);
+    sessions_refuse(&adapter->list, conn, refused);
 }
 
 void sql_renew(struct adapter *adapter)
@@ -103,7 +103,7 @@ bool sql_table_missing(const struct session *session)
 
 enum error_code sql_ops_unswept(struct adapter *adapter, struct session **out, struct error *err)
 {
-    struct session *session = *out = &adapter->sessions[LINE_OPS];
+    struct session *session = *out = &adapter->sessions[CONN_OPS];
 
     if (session_connected(session) && session_answered(session, 0))
         session_close(session); /* nothing was asked: it has been ended */
@@ -124,13 +124,13 @@ enum error_code sql_wait_briefly(struct session *session, bool brief, struct err
 
 enum error_code sql_write_logged(struct adapter *adapter, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_COMMITS];
+    struct session *session = &adapter->sessions[CONN_COMMITS];
     uint64_t closed = 0;
     enum error_code code = session_connect(session, err);
 
     if (code == ERR_OK)
         code = sql_wait_briefly(session, true, err); /* a close would wait for it */
-    /* MariaDB's read_only does not bind our account: see sql_end_record_line. */
+    /* MariaDB's read_only does not bind our account: see sql_end_record_conn. */
     if (code == ERR_OK)
         code = session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err);
     if (code == ERR_OK)

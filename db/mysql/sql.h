@@ -176,19 +176,20 @@ struct sql_tables {
 
 struct adapter {
     const struct sql_kind *sql;
-    struct db_findings login_findings; /* the login line's */
+    struct db_findings login_findings; /* the login connection's */
     const struct db_settings *settings;
     struct sessions list;
-    struct session sessions[LINE_COUNT];
-    struct round look;         /* the probe line's */
-    char log_end[512];         /* what the log line was told last */
-    unsigned log_end_missing;  /* so many answers in a row named a place that the log's file does not have */
-    const void *swept_session; /* the ops line's connection that has seen the strangers gone; only compared */
-    char folders[DOUBT_FOLDERS][DB_PATH_BYTES]; /* where the server writes; the doubt line's */
+    struct session sessions[CONN_COUNT];
+    struct round look;        /* the probe connection's */
+    char log_end[512];        /* what the log connection was told last */
+    unsigned log_end_missing; /* so many answers in a row named a place that the log's file does not have */
+    const void
+        *swept_session; /* the ops connection's session that has seen the strangers gone; only compared */
+    char folders[DOUBT_FOLDERS][DB_PATH_BYTES]; /* where the server writes; the doubt connection's */
     dev_t disks[DB_DISKS_MAX];                  /* the same; all 0: one is not known */
     atomic_bool was_full;                       /* MySQL: one of them, since its log was written on last */
     atomic_bool log_is_gone;                    /* MySQL: see mysqld_log.c */
-    bool probe_writing;                         /* MySQL: LINE_PROBE_WRITE has a write under way */
+    bool probe_writing;                         /* MySQL: CONN_PROBE_WRITE has a write under way */
     char probe_waits[128];              /* MySQL: its state, when it was last seen to wait for a lock */
     uint64_t probe_locked_us;           /* since when its table is locked; 0: it is not */
     uint64_t accounts_locked_us;        /* the same of the table of accounts */
@@ -200,7 +201,7 @@ struct adapter {
     struct mariadb_start start;         /* the probe's thread */
     atomic_uint admissions;             /* changes of `admit`: odd while the agent may write */
     atomic_uint_fast64_t numbers_since_us, noted_logged; /* see note_numbers */
-    atomic_uint_fast64_t log_file; /* the number of its current file, as the log line was told last */
+    atomic_uint_fast64_t log_file; /* the number of its current file, as the log connection was told last */
     atomic_bool numbers_unnoted;   /* and the table does not have it yet */
 };
 
@@ -246,8 +247,8 @@ struct replica_status {
 
 struct adapter *sql_create(const struct sql_kind *kind, const struct db_settings *settings);
 void sql_destroy(struct adapter *adapter);
-void sql_interrupt(struct adapter *adapter, enum adapter_line line);
-void sql_refuse(struct adapter *adapter, enum adapter_line line, bool refused);
+void sql_interrupt(struct adapter *adapter, enum adapter_connection conn);
+void sql_refuse(struct adapter *adapter, enum adapter_connection conn, bool refused);
 void sql_renew(struct adapter *adapter);
 /* A pause in a loop that asks the server again; the server offers nothing to wait on. */
 void sql_pause_us(uint64_t us);
@@ -263,7 +264,7 @@ bool sql_is_replication_user(const struct db_settings *settings, const char *use
 bool sql_no_such_session(const struct session *session);
 /* The last statement failed because what it names does not exist. */
 bool sql_table_missing(const struct session *session);
-/* The ops line, connected, for what is done between two operations: nobody needs to be ended before. */
+/* The ops connection, open, for what is done between two operations: nobody needs to be ended before. */
 enum error_code sql_ops_unswept(struct adapter *adapter, struct session **out, struct error *err);
 /* Until it is called with `brief` false, the session waits for a lock for a second at most. One that cannot
  * be set back is closed. */
@@ -293,7 +294,7 @@ bool sql_probe_may_be_written(struct adapter *adapter, struct session *session);
 void sql_read_log_file(void *context, MYSQL_ROW row);
 uint64_t sql_log_file(struct adapter *adapter);
 void sql_note_numbers(struct adapter *adapter, uint64_t since_us, bool unnoted, uint64_t logged);
-/* On the ops line: writes that down where the probe writes nothing, for the server is closed. */
+/* On the ops connection: writes that down where the probe writes nothing, for the server is closed. */
 void sql_write_numbers(struct adapter *adapter, struct session *session);
 /* The same between two operations. */
 enum error_code sql_write_notes(struct adapter *adapter, struct error *err);
@@ -315,7 +316,7 @@ enum error_code sql_semi_sync_status(const struct sql_status_names *names, struc
                                      struct semi_sync_status *out, struct error *err);
 /* For a look at a server that has no GTID: whether it has no schema of its owner's either. */
 enum error_code sql_look_for_schemas(struct session *session, struct db_view *view, struct error *err);
-/* Connects the probe line, and the reserve beside it. */
+/* Connects the probe connection, and the reserve beside it. */
 enum error_code sql_connect_probe(struct adapter *adapter, struct error *err);
 /* session_ask_rows, of a question that does not wait for a lock on our tables. ERR_TIMEOUT: one is held.
  * MySQL says the same when it was only slow, so it is asked again; more often where there is no `known`
@@ -340,8 +341,8 @@ bool sql_judge_refused_write(const struct session *session, struct db_view *view
 
 /* sql_space.c */
 
-/* The doubt line, which learns where the server writes when it connects: in trouble no variable can be had.
- */
+/* The doubt connection, which learns where the server writes when it connects: in trouble no variable can be
+ * had. */
 enum error_code sql_doubt_connect(struct adapter *adapter, struct session *session, struct error *err);
 /* One of those folders that has no room left; NULL: none is known to have none. `has_room`: all of them have
  * some. */
@@ -357,23 +358,24 @@ void sql_doubt_disks(const struct adapter *adapter, struct doubt *out);
 
 /* sql_sessions.c */
 
-/* The ops line, connected, with no stranger left. */
+/* The ops connection, open, with no stranger left. */
 enum error_code sql_ops(struct adapter *adapter, struct session **out, struct error *err);
 enum sql_victims {
-    VICTIMS_BUSY_STRANGERS,  /* sessions of our own account on no line that do more than commit */
+    VICTIMS_BUSY_STRANGERS,  /* sessions of our own account on no connection that do more than commit */
     VICTIMS_STRANGERS,       /* and those that only do that */
-    VICTIMS_RECORD,          /* and our record and commits lines, which no other kind includes */
+    VICTIMS_RECORD,          /* and our record and commits connections, which no other kind includes */
     VICTIMS_CLIENTS,         /* the strangers, and sessions of all other accounts */
-    VICTIMS_CLIENTS_AND_OPS, /* and our own ops line: a fence */
+    VICTIMS_CLIENTS_AND_OPS, /* and our own ops connection: a fence */
 };
 /* Ends them and sees them gone; those that come later are not waited for. ERR_TIMEOUT: some are left;
  * `all_dying` (may be NULL) says whether each of them is at least killed already: such a one rolls back, and
  * writes no more. A large transaction takes minutes for that, so clients are not waited for then. */
 enum error_code sql_end_sessions(struct adapter *adapter, struct session *session, enum sql_victims victims,
                                  uint64_t deadline_us, bool *all_dying, struct error *err);
-/* On a server that has just become read-only: the sessions of the record and commits lines, which write to
- * the log, are ended and seen gone. One that connects later finds the server closed, and writes nothing. */
-enum error_code sql_end_record_line(struct adapter *adapter, struct session *session, uint64_t deadline_us,
+/* On a server that has just become read-only: the sessions of the record and commits connections, which write
+ * to the log, are ended and seen gone. One that connects later finds the server closed, and writes
+ * nothing. */
+enum error_code sql_end_record_conn(struct adapter *adapter, struct session *session, uint64_t deadline_us,
                                     struct error *err);
 enum error_code sql_is_read_only(struct session *session, bool *out, struct error *err);
 enum error_code sql_prepare_fence(struct adapter *adapter, struct error *err);

@@ -64,7 +64,7 @@ static enum error_code visit_accounts(struct adapter *adapter, struct session *s
     MYSQL_RES *result;
     MYSQL_ROW row;
     /* only the first look waits for a lock on their table */
-    bool locked = session == &adapter->sessions[LINE_PROBE] && adapter->accounts_locked_us;
+    bool locked = session == &adapter->sessions[CONN_PROBE] && adapter->accounts_locked_us;
     enum error_code code;
 
     db_replication_prefix(adapter->settings, prefix, sizeof prefix);

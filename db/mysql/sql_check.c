@@ -388,7 +388,7 @@ static enum error_code check_all(struct adapter *adapter, struct session *sessio
 enum error_code sql_check(struct adapter *adapter, struct adapter_call *call,
                           const struct check_request *request, struct db_findings *out, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_CHECK];
+    struct session *session = &adapter->sessions[CONN_CHECK];
     const char *file = adapter->settings->password_file;
     char password[DB_TEXT_BYTES] = "", remedy[512];
     enum error_code code = file[0] ? password_read(file, password, sizeof password, err) : ERR_OK;

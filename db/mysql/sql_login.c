@@ -28,7 +28,7 @@ enum error_code sql_fresh_login(struct adapter *adapter, struct session *session
 
 enum error_code sql_login(struct adapter *adapter, const char *password, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_LOGIN];
+    struct session *session = &adapter->sessions[CONN_LOGIN];
     struct db_findings *findings = &adapter->login_findings;
     enum error_code code;
 

@@ -90,7 +90,7 @@ enum error_code sql_look_for_schemas(struct session *session, struct db_view *vi
 
 enum error_code sql_connect_probe(struct adapter *adapter, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_PROBE];
+    struct session *session = &adapter->sessions[CONN_PROBE];
 
     if (!session_connected(session)) /* it may be another start of the server */
         adapter->tables = (struct sql_tables){.epoch_known = false};

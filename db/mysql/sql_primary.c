@@ -52,7 +52,7 @@ static enum error_code create_schema(struct session *session, struct error *err)
 }
 
 /* A logged statement. With `only_open` not on a closed server: each may wait long for its acknowledgement,
- * and MariaDB's read_only does not bind our account (see sql_end_record_line). */
+ * and MariaDB's read_only does not bind our account (see sql_end_record_conn). */
 static enum error_code run_step(struct session *session, bool only_open, enum statement statement,
                                 const char *const *arguments, struct error *err)
 {
@@ -418,7 +418,7 @@ enum error_code sql_restore_record(struct adapter *adapter, uint64_t epoch, cons
 {
     static const enum statement steps[] = {STATEMENT_CREATE_SCHEMA, STATEMENT_CREATE_EPOCH,
                                            STATEMENT_CREATE_PROBE};
-    struct session *session = &adapter->sessions[LINE_RECORD];
+    struct session *session = &adapter->sessions[CONN_RECORD];
     char number[32], author[DB_AUTHOR_BYTES];
     enum error_code code = session_connect(session, err);
 

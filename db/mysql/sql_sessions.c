@@ -16,17 +16,17 @@ struct sweep {
     unsigned long horizon; /* sessions with a higher id came later: not ours to wait for; 0: not known yet */
     unsigned left;         /* those to be ended that are still there */
     unsigned dying;        /* of them, killed already */
-    bool unsettled;        /* a line is just connecting: an unknown session of our account may be it */
+    bool unsettled;        /* a connection is just connecting: an unknown session of our account may be it */
     char someone[USER_BYTES];
     unsigned user_count;
     char users[USERS_PER_SWEEP][USER_BYTES]; /* whom KILL USER has served in this pass */
 };
 
-static bool is_ours(const unsigned long ids[LINE_COUNT], unsigned long id, enum sql_victims victims)
+static bool is_ours(const unsigned long ids[CONN_COUNT], unsigned long id, enum sql_victims victims)
 {
-    for (int i = 0; i < LINE_COUNT; i++)
-        if (ids[i] == id && (i != LINE_OPS || victims != VICTIMS_CLIENTS_AND_OPS) &&
-            ((i != LINE_RECORD && i != LINE_COMMITS) || victims != VICTIMS_RECORD))
+    for (int i = 0; i < CONN_COUNT; i++)
+        if (ids[i] == id && (i != CONN_OPS || victims != VICTIMS_CLIENTS_AND_OPS) &&
+            ((i != CONN_RECORD && i != CONN_COMMITS) || victims != VICTIMS_RECORD))
             return true;
     return false;
 }
@@ -100,7 +100,7 @@ static bool some_sleep(MYSQL_RES *sessions)
 static enum error_code sweep_once(struct adapter *adapter, struct session *session, enum sql_victims victims,
                                   struct sweep *sweep, struct error *err)
 {
-    unsigned long ids[LINE_COUNT], highest = 0;
+    unsigned long ids[CONN_COUNT], highest = 0;
     bool settled, one_by_one;
     MYSQL_RES *result;
     MYSQL_ROW row;
@@ -110,7 +110,7 @@ static enum error_code sweep_once(struct adapter *adapter, struct session *sessi
         return code;
     sweep->left = sweep->dying = sweep->user_count = 0;
     sweep->unsettled = false;
-    /* After the list: a line that connected meanwhile is known by now, or still connecting. */
+    /* After the list: a connection that connected meanwhile is known by now, or still connecting. */
     settled = sessions_ids(&adapter->list, ids);
     one_by_one = some_sleep(result);
     while (code == ERR_OK && (row = mysql_fetch_row(result))) {
@@ -178,13 +178,13 @@ enum error_code sql_end_sessions(struct adapter *adapter, struct session *sessio
                      sweep.someone[0] ? sweep.someone : "of the agent's own account");
 }
 
-enum error_code sql_end_record_line(struct adapter *adapter, struct session *session, uint64_t deadline_us,
+enum error_code sql_end_record_conn(struct adapter *adapter, struct session *session, uint64_t deadline_us,
                                     struct error *err)
 {
-    unsigned long ids[LINE_COUNT];
+    unsigned long ids[CONN_COUNT];
 
     sessions_ids(&adapter->list, ids);
-    return ids[LINE_RECORD] || ids[LINE_COMMITS]
+    return ids[CONN_RECORD] || ids[CONN_COMMITS]
                ? sql_end_sessions(adapter, session, VICTIMS_RECORD, deadline_us, NULL, err)
                : ERR_OK;
 }
@@ -200,7 +200,7 @@ enum error_code sql_is_read_only(struct session *session, bool *out, struct erro
 
 enum error_code sql_ops(struct adapter *adapter, struct session **out, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_OPS];
+    struct session *session = &adapter->sessions[CONN_OPS];
     bool swept = adapter->swept_session == session->mysql && session->mysql && !session_is_outdated(session);
     bool read_only;
     enum error_code code = ERR_OK;
@@ -229,7 +229,7 @@ enum error_code sql_ops(struct adapter *adapter, struct session **out, struct er
 
 enum error_code sql_prepare_fence(struct adapter *adapter, struct error *err)
 {
-    struct session *session = &adapter->sessions[LINE_FENCE];
+    struct session *session = &adapter->sessions[CONN_FENCE];
     bool read_only;
     enum error_code code;
 

@@ -11,7 +11,7 @@
 /* By default the server ends a session that is idle for ten minutes (guc.cpp, session_timeout). */
 #define PLAIN_OPTIONS "-c session_timeout=0 -c statement_timeout=0 -c search_path=pg_catalog"
 #define OWN_OPTIONS PLAIN_OPTIONS " -c synchronous_commit=local -c default_transaction_read_only=off"
-/* Only the probe line deletes, and so it never waits for a row. */
+/* Only the probe connection deletes, and so it never waits for a row. */
 #define PROBE_WRITE "DELETE FROM mha4rdb.probe; " GAUSS_WRITE
 
 static bool open_library(void)
@@ -22,7 +22,7 @@ static bool open_library(void)
 static void destroy(struct adapter *adapter)
 {
     if (adapter)
-        pg_lines_end(adapter->lines);
+        pg_conns_end(adapter->conns);
     free(adapter);
 }
 
@@ -31,12 +31,12 @@ static struct adapter *create(const struct db_settings *settings)
     struct adapter *adapter = calloc(1, sizeof *adapter);
     bool made = adapter != NULL;
 
-    for (unsigned i = 0; adapter && i < LINE_COUNT; i++) {
-        bool plain = i == LINE_CHECK || i == LINE_SWEEP; /* they read the server's own settings */
-        const char *name = i == LINE_OPS ? "mha4rdb operations" : plain ? "" : "mha4rdb probe";
+    for (unsigned i = 0; adapter && i < CONN_COUNT; i++) {
+        bool plain = i == CONN_CHECK || i == CONN_SWEEP; /* they read the server's own settings */
+        const char *name = i == CONN_OPS ? "mha4rdb operations" : plain ? "" : "mha4rdb probe";
 
-        made = pg_session_init(&adapter->lines[i], settings, name) && made;
-        adapter->lines[i].options = plain ? PLAIN_OPTIONS : OWN_OPTIONS;
+        made = pg_session_init(&adapter->conns[i], settings, name) && made;
+        adapter->conns[i].options = plain ? PLAIN_OPTIONS : OWN_OPTIONS;
     }
     if (!made) {
         destroy(adapter);
@@ -47,19 +47,19 @@ static struct adapter *create(const struct db_settings *settings)
     return adapter;
 }
 
-static void interrupt(struct adapter *adapter, enum adapter_line line)
+static void interrupt(struct adapter *adapter, enum adapter_connection conn)
 {
-    pg_lines_interrupt(adapter->lines, line);
+    pg_conns_interrupt(adapter->conns, conn);
 }
 
-static void refuse(struct adapter *adapter, enum adapter_line line, bool refused)
+static void refuse(struct adapter *adapter, enum adapter_connection conn, bool refused)
 {
-    atomic_store(&adapter->lines[line].refused, refused);
+    atomic_store(&adapter->conns[conn].refused, refused);
 }
 
 static void renew(struct adapter *adapter)
 {
-    pg_lines_renew(adapter->lines);
+    pg_conns_renew(adapter->conns);
 }
 
 /* ---- views ---- */
@@ -145,7 +145,7 @@ static void make_view(struct adapter *adapter, const struct gauss_look *look, st
 
 static enum error_code probe(struct adapter *adapter, bool write, struct db_view *view, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_PROBE];
+    struct pg_session *session = &adapter->conns[CONN_PROBE];
     struct gauss_look look;
     enum error_code code = gauss_look(session, &look, err);
 
@@ -161,10 +161,10 @@ static enum error_code probe(struct adapter *adapter, bool write, struct db_view
     return ERR_OK;
 }
 
-static enum error_code run_on(struct adapter *adapter, enum adapter_line line, const char *statement,
+static enum error_code run_on(struct adapter *adapter, enum adapter_connection conn, const char *statement,
                               struct error *err)
 {
-    struct pg_session *session = &adapter->lines[line];
+    struct pg_session *session = &adapter->conns[conn];
     enum error_code code = gauss_connect(session, NULL, err);
 
     return code == ERR_OK ? pg_run(session, statement, NULL, err) : code;
@@ -178,23 +178,23 @@ static enum error_code write_closed(struct adapter *adapter, struct error *err)
 
 static enum error_code write_logged(struct adapter *adapter, struct error *err)
 {
-    return run_on(adapter, LINE_COMMITS, GAUSS_WAIT "; " GAUSS_WRITE, err);
+    return run_on(adapter, CONN_COMMITS, GAUSS_WAIT "; " GAUSS_WRITE, err);
 }
 
 static enum error_code prepare_fence(struct adapter *adapter, struct error *err)
 {
     enum error_code code;
 
-    adapter->lines[LINE_FENCE].deadline_us = clock_now_us() + LOGIN_US;
-    code = run_on(adapter, LINE_FENCE, "SELECT 1", err);
-    return code == ERR_IO ? run_on(adapter, LINE_FENCE, "SELECT 1", err) : code;
+    adapter->conns[CONN_FENCE].deadline_us = clock_now_us() + LOGIN_US;
+    code = run_on(adapter, CONN_FENCE, "SELECT 1", err);
+    return code == ERR_IO ? run_on(adapter, CONN_FENCE, "SELECT 1", err) : code;
 }
 
 /* ---- logins ---- */
 
 static enum error_code login(struct adapter *adapter, const char *password, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_LOGIN];
+    struct pg_session *session = &adapter->conns[CONN_LOGIN];
     struct gauss_look look;
     enum error_code code;
 

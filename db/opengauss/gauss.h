@@ -24,7 +24,7 @@
 #include <pthread.h>
 
 #include "db/adapter.h"
-#include "db/postgres/lines.h"
+#include "db/postgres/connections.h"
 #include "db/postgres/rule.h"
 #include "db/postgres/session.h"
 #include "db/postgres/timeline.h"
@@ -92,8 +92,8 @@ struct gauss_memory {
 
 struct adapter {
     const struct db_settings *settings;
-    struct pg_session lines[LINE_COUNT]; /* sweep and nudge are the ops thread's */
-    uint64_t swept;                      /* the connection of the ops line that is the only one */
+    struct pg_session conns[CONN_COUNT]; /* sweep and nudge are the ops thread's */
+    uint64_t swept;                      /* the generation of the ops connection that is the only one */
     pthread_mutex_t lock;
     struct gauss_memory memory; /* under `lock` */
 };
@@ -115,7 +115,7 @@ struct gauss_memory *gauss_memory_enter(struct adapter *adapter, const struct ga
 void gauss_memory_leave(struct adapter *adapter);
 struct gauss_memory gauss_recall(struct adapter *adapter, const struct gauss_look *look);
 
-/* The ops line is connected, and no session of an earlier connection of it is left. */
+/* The ops connection is open, and no session of an earlier connection of it is left. */
 enum error_code gauss_connect_alone(struct adapter *adapter, struct error *err);
 /* Begins an operation: that, and a first look. ERR_REFUSED: its role is neither Primary nor Standby. */
 enum error_code gauss_begin(struct adapter *adapter, struct adapter_call *call, struct gauss_look *look,
@@ -125,7 +125,7 @@ enum error_code gauss_look_again(struct adapter *adapter, struct adapter_call *c
                                  struct error *err);
 /* Returns once every thread has been signalled to read the configuration in which `name` is `value`. */
 enum error_code gauss_set(struct pg_session *session, const char *name, const char *value, struct error *err);
-/* A command of agent.conf, within the ops line's deadline. ERR_REFUSED: it has failed. */
+/* A command of agent.conf, within the ops connection's deadline. ERR_REFUSED: it has failed. */
 enum error_code gauss_run(struct adapter *adapter, const char *command, struct error *err);
 /* The same for one that ends the server; returns once it has ended. */
 enum error_code gauss_end_server(struct adapter *adapter, const char *command, struct error *err);
@@ -150,7 +150,7 @@ enum error_code gauss_fence(struct adapter *adapter, uint64_t deadline_us, struc
 
 /* ---- gauss_check.c ---- */
 
-/* ERR_REFUSED: the first setting under which the promise would not hold. Uses the sweep line. */
+/* ERR_REFUSED: the first setting under which the promise would not hold. Uses the sweep connection. */
 enum error_code gauss_require_settings(struct adapter *adapter, struct error *err);
 /* The port at which the server's replconninfo has `host`. ERR_REFUSED: at none, or at several. */
 enum error_code gauss_find_channel(struct pg_session *session, const char *host, unsigned *port,

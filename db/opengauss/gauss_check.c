@@ -94,7 +94,7 @@ static enum error_code find_settings(struct pg_check *check, bool all)
 enum error_code gauss_require_settings(struct adapter *adapter, struct error *err)
 {
     struct db_findings found = {0};
-    struct pg_check check = {.session = &adapter->lines[LINE_SWEEP], .out = &found, .err = err};
+    struct pg_check check = {.session = &adapter->conns[CONN_SWEEP], .out = &found, .err = err};
     enum error_code code = gauss_connect(check.session, NULL, err);
 
     if (code == ERR_OK)
@@ -173,7 +173,7 @@ enum error_code gauss_check(struct adapter *adapter, struct adapter_call *call,
                             const struct check_request *request, struct db_findings *out, struct error *err)
 {
     struct pg_check check = {
-        .session = &adapter->lines[LINE_CHECK], .request = request, .out = out, .err = err};
+        .session = &adapter->conns[CONN_CHECK], .request = request, .out = out, .err = err};
     enum error_code code;
 
     memset(out, 0, sizeof *out);

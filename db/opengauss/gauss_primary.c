@@ -64,7 +64,7 @@ static enum error_code await_primary(struct adapter *adapter, struct adapter_cal
     memcpy(started, look->started, sizeof started);
     do /* sessions may be ended on the way */
         code = gauss_look_again(adapter, call, look, err);
-    while (code == ERR_IO ? !atomic_load(&adapter->lines[LINE_OPS].refused)
+    while (code == ERR_IO ? !atomic_load(&adapter->conns[CONN_OPS].refused)
                           : code == ERR_OK && strcmp(started, look->started) == 0 &&
                                 (look->standby || strcmp(look->role, "Primary") != 0));
     if (code == ERR_OK && strcmp(started, look->started) != 0)
@@ -75,7 +75,7 @@ static enum error_code await_primary(struct adapter *adapter, struct adapter_cal
 static enum error_code end_recovery(struct adapter *adapter, struct adapter_call *call,
                                     struct gauss_look *look, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS];
+    struct pg_session *session = &adapter->conns[CONN_OPS];
     enum error_code code = gauss_stop_receiving(adapter, call, look, err); /* at a first start nobody has */
     struct gauss_memory *memory;
 
@@ -112,7 +112,7 @@ static enum error_code write_record(struct adapter *adapter, struct adapter_call
         snprintf(statement, sizeof statement, /* no node's name has a quote in it */
                  "INSERT INTO mha4rdb.epoch (epoch, node, begins) VALUES (%" PRIu64 ", '%s', '%s')",
                  order->epoch, order->node, lsn);
-        code = pg_run(&adapter->lines[LINE_OPS], statement, NULL, err);
+        code = pg_run(&adapter->conns[CONN_OPS], statement, NULL, err);
     }
     /* A position names an epoch only once its record has been replayed. */
     lsn_format(begins + 1, lsn, sizeof lsn);
@@ -206,7 +206,7 @@ enum error_code gauss_close(struct adapter *adapter, struct adapter_call *call, 
 /* Only a standby is left running. The server is one process, so nothing outlives the worker's SIGKILL. */
 enum error_code gauss_fence(struct adapter *adapter, uint64_t deadline_us, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_FENCE];
+    struct pg_session *session = &adapter->conns[CONN_FENCE];
     enum error_code code = ERR_IO;
     int64_t standby = 0;
 

@@ -65,7 +65,7 @@ static enum error_code set_names(struct pg_session *session, const char *text, s
 static enum error_code outlast_statements(struct adapter *adapter, const struct gauss_look *look,
                                           struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS];
+    struct pg_session *session = &adapter->conns[CONN_OPS];
     struct gauss_memory memory = gauss_recall(adapter, look);
     char statement[sizeof OLD_STATEMENTS + GAUSS_WORD_BYTES];
     uint64_t end_us = clock_now_us() + STATEMENTS_US;
@@ -94,7 +94,7 @@ static enum error_code outlast_statements(struct adapter *adapter, const struct 
 /* Under a rule that nobody can answer. The commit is left waiting. */
 static enum error_code see_commit_wait(struct adapter *adapter, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS], *nudge = &adapter->lines[LINE_NUDGE];
+    struct pg_session *session = &adapter->conns[CONN_OPS], *nudge = &adapter->conns[CONN_NUDGE];
     char statement[sizeof IS_WAITING + 24];
     int64_t pid = 0, waits = 0;
     enum error_code code = gauss_connect(nudge, NULL, err);
@@ -117,13 +117,13 @@ static enum error_code see_commit_wait(struct adapter *adapter, struct error *er
 /* From `text` and back to it, also where the proof fails. */
 static enum error_code prove(struct adapter *adapter, const char *text, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS];
+    struct pg_session *session = &adapter->conns[CONN_OPS];
     uint64_t deadline_us = session->deadline_us, end_us = clock_now_us() + PROOF_US;
     bool holds = pg_rule_is_closed(text);
     enum error_code code, restored = ERR_OK;
     struct error later;
 
-    session->deadline_us = adapter->lines[LINE_NUDGE].deadline_us =
+    session->deadline_us = adapter->conns[CONN_NUDGE].deadline_us =
         end_us < deadline_us ? end_us : deadline_us;
     code = holds ? ERR_OK : set_names(session, RULE_HOLD, err);
     if (code == ERR_OK)
@@ -157,7 +157,7 @@ static bool forget(struct adapter *adapter, const struct gauss_look *look, const
 enum error_code gauss_enforce(struct adapter *adapter, const struct gauss_look *look,
                               const struct pg_rule *wanted, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS];
+    struct pg_session *session = &adapter->conns[CONN_OPS];
     char text[GAUSS_RULE_BYTES] = RULE_CLOSED;
     struct gauss_memory *memory;
     enum error_code code = ERR_OK;

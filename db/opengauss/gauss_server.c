@@ -31,7 +31,7 @@ struct gauss_memory gauss_recall(struct adapter *adapter, const struct gauss_loo
 
 enum error_code gauss_connect_alone(struct adapter *adapter, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS];
+    struct pg_session *session = &adapter->conns[CONN_OPS];
     enum error_code code = gauss_connect(session, NULL, err);
 
     return code == ERR_OK ? pg_end_earlier(session, &adapter->swept, GAUSS_POLL_US, err) : code;
@@ -41,14 +41,14 @@ static enum error_code look_alone(struct adapter *adapter, struct gauss_look *lo
 {
     enum error_code code = gauss_connect_alone(adapter, err);
 
-    return code == ERR_OK ? gauss_look(&adapter->lines[LINE_OPS], look, err) : code;
+    return code == ERR_OK ? gauss_look(&adapter->conns[CONN_OPS], look, err) : code;
 }
 
 enum error_code gauss_begin(struct adapter *adapter, struct adapter_call *call, struct gauss_look *look,
                             struct error *err)
 {
-    bool was_connected = adapter->lines[LINE_OPS].connection != NULL;
-    enum error_code code = pg_lines_begin(adapter->lines, call, err);
+    bool was_connected = adapter->conns[CONN_OPS].connection != NULL;
+    enum error_code code = pg_conns_begin(adapter->conns, call, err);
 
     if (code != ERR_OK)
         return code;
@@ -71,7 +71,7 @@ enum error_code gauss_look_again(struct adapter *adapter, struct adapter_call *c
     enum error_code code = pg_check_stop(call, err);
 
     if (code == ERR_OK)
-        code = pg_pause(&adapter->lines[LINE_OPS], GAUSS_POLL_US, err);
+        code = pg_pause(&adapter->conns[CONN_OPS], GAUSS_POLL_US, err);
     return code == ERR_OK ? look_alone(adapter, look, err) : code;
 }
 
@@ -115,7 +115,7 @@ enum error_code gauss_run(struct adapter *adapter, const char *command, struct e
     if (code != ERR_OK)
         return code;
     while (code == ERR_OK && !child_reap(&child, how, sizeof how, &well))
-        code = pg_pause(&adapter->lines[LINE_OPS], GAUSS_POLL_US, err);
+        code = pg_pause(&adapter->conns[CONN_OPS], GAUSS_POLL_US, err);
     if (code != ERR_OK) {
         child_discard(&child);
         return error_prefix(err, "%.200s", command);
@@ -126,7 +126,7 @@ enum error_code gauss_run(struct adapter *adapter, const char *command, struct e
 
 enum error_code gauss_end_server(struct adapter *adapter, const char *command, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS];
+    struct pg_session *session = &adapter->conns[CONN_OPS];
     struct server_process server;
     enum error_code code;
 

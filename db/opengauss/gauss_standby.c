@@ -33,7 +33,7 @@ static enum error_code rule_out_promotion(struct adapter *adapter, const struct 
 enum error_code gauss_stop_receiving(struct adapter *adapter, struct adapter_call *call,
                                      struct gauss_look *look, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS];
+    struct pg_session *session = &adapter->conns[CONN_OPS];
     enum error_code code = ERR_OK;
 
     while (code == ERR_OK && look->standby && !look->frozen) {
@@ -77,7 +77,7 @@ enum error_code gauss_drain(struct adapter *adapter, struct adapter_call *call, 
 /* The port is compared with remoteport of replconninfo (walreceiverfuncs.cpp, SetWalRcvConninfo). */
 enum error_code gauss_follow(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS];
+    struct pg_session *session = &adapter->conns[CONN_OPS];
     const char *host = call->order->host;
     char statement[DB_TEXT_BYTES + 64];
     struct gauss_look look;

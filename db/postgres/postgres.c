@@ -13,10 +13,10 @@
 #define LOGIN_US 5000000
 #define STOPPED_PAUSE_US 10000
 
-/* application_name: operators see it, and pg_begin tells the ops line of an earlier worker by it. */
-static const char *line_name(enum adapter_line line)
+/* application_name: operators see it, and pg_begin tells the ops connection of an earlier worker by it. */
+static const char *conn_name(enum adapter_connection conn)
 {
-    return line == LINE_OPS ? "mha4rdb operations" : line == LINE_FENCE ? "mha4rdb fence" : "mha4rdb probe";
+    return conn == CONN_OPS ? "mha4rdb operations" : conn == CONN_FENCE ? "mha4rdb fence" : "mha4rdb probe";
 }
 
 static bool open_library(void)
@@ -27,7 +27,7 @@ static bool open_library(void)
 static void destroy(struct adapter *adapter)
 {
     if (adapter) {
-        pg_lines_end(adapter->lines);
+        pg_conns_end(adapter->conns);
         pg_session_end(&adapter->source);
     }
     free(adapter);
@@ -36,38 +36,38 @@ static void destroy(struct adapter *adapter)
 static struct adapter *create(const struct db_settings *settings)
 {
     struct adapter *adapter = calloc(1, sizeof *adapter);
-    bool made = adapter && pg_session_init(&adapter->source, settings, line_name(LINE_TEND));
+    bool made = adapter && pg_session_init(&adapter->source, settings, conn_name(CONN_TEND));
 
-    for (unsigned i = 0; adapter && i < LINE_COUNT; i++)
-        made = pg_session_init(&adapter->lines[i], settings, line_name(i)) && made;
+    for (unsigned i = 0; adapter && i < CONN_COUNT; i++)
+        made = pg_session_init(&adapter->conns[i], settings, conn_name(i)) && made;
     if (!made) {
         destroy(adapter);
         return NULL;
     }
-    pg_session_limit_lock_waits(&adapter->lines[LINE_PROBE], true);
-    pg_session_limit_lock_waits(&adapter->lines[LINE_OPS], false);
+    pg_session_limit_lock_waits(&adapter->conns[CONN_PROBE], true);
+    pg_session_limit_lock_waits(&adapter->conns[CONN_OPS], false);
     adapter->settings = settings;
     pthread_mutex_init(&adapter->lock, NULL);
     pthread_mutex_init(&adapter->operating, NULL);
     pg_records_init(&adapter->records, settings->lock_path);
-    for (unsigned i = 0; i < LINE_COUNT; i++)
+    for (unsigned i = 0; i < CONN_COUNT; i++)
         adapter->known[i].records = &adapter->records;
     return adapter;
 }
 
-static void interrupt(struct adapter *adapter, enum adapter_line line)
+static void interrupt(struct adapter *adapter, enum adapter_connection conn)
 {
-    pg_lines_interrupt(adapter->lines, line);
+    pg_conns_interrupt(adapter->conns, conn);
 }
 
-static void refuse(struct adapter *adapter, enum adapter_line line, bool refused)
+static void refuse(struct adapter *adapter, enum adapter_connection conn, bool refused)
 {
-    atomic_store(&adapter->lines[line].refused, refused);
+    atomic_store(&adapter->conns[conn].refused, refused);
 }
 
 static void renew(struct adapter *adapter)
 {
-    pg_lines_renew(adapter->lines);
+    pg_conns_renew(adapter->conns);
 }
 
 /* ---- looks ---- */
@@ -148,8 +148,8 @@ static void view_standby(const struct pg_known *known, const struct pg_look *loo
 
 static void make_view(struct adapter *adapter, const struct pg_look *look, struct db_view *view)
 {
-    const struct pg_known *known = &adapter->known[LINE_PROBE];
-    struct pg_memory *memory = pg_memory_enter(adapter, LINE_PROBE);
+    const struct pg_known *known = &adapter->known[CONN_PROBE];
+    struct pg_memory *memory = pg_memory_enter(adapter, CONN_PROBE);
 
     memset(view, 0, sizeof *view);
     memcpy(view->version, known->version, sizeof view->version);
@@ -185,7 +185,7 @@ static void make_view(struct adapter *adapter, const struct pg_look *look, struc
  * writes. */
 static enum error_code write_probe(struct adapter *adapter, struct db_view *view, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_PROBE];
+    struct pg_session *session = &adapter->conns[CONN_PROBE];
     enum error_code code = pg_run(session, PG_EMPTY_WRITE, NULL, err);
 
     if (code == ERR_REFUSED && !pg_met_lock(session, code)) {
@@ -195,7 +195,7 @@ static enum error_code write_probe(struct adapter *adapter, struct db_view *view
         return ERR_OK;
     }
     if (code == ERR_OK &&
-        pg_mention_full_disk(&adapter->known[LINE_PROBE], view->trouble, sizeof view->trouble))
+        pg_mention_full_disk(&adapter->known[CONN_PROBE], view->trouble, sizeof view->trouble))
         view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL;
     return code;
 }
@@ -204,16 +204,16 @@ static enum error_code write_probe(struct adapter *adapter, struct db_view *view
  * both right. It counts as down meanwhile, and nothing but the probe talks to such a server. */
 static enum error_code stop_paused(struct adapter *adapter, struct error *err)
 {
-    if (pg_refuse_recovery_target(&adapter->known[LINE_PROBE], err) == ERR_OK)
+    if (pg_refuse_recovery_target(&adapter->known[CONN_PROBE], err) == ERR_OK)
         error_set(err, ERR_TIMEOUT, "it has paused while replaying its own WAL; its log says why");
     log_warning("stopping the standby to restart it: %s", err->text);
-    pg_run(&adapter->lines[LINE_PROBE], PG_STOP_STANDBY, NULL, &(struct error){0});
+    pg_run(&adapter->conns[CONN_PROBE], PG_STOP_STANDBY, NULL, &(struct error){0});
     return ERR_TIMEOUT;
 }
 
 static enum error_code observe(struct adapter *adapter, bool write, struct db_view *view, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_PROBE];
+    struct pg_session *session = &adapter->conns[CONN_PROBE];
     enum error_code code = ERR_OK;
     struct pg_look look;
 
@@ -221,10 +221,10 @@ static enum error_code observe(struct adapter *adapter, bool write, struct db_vi
     while (code == ERR_OK && server_process_is_stopped(pg_session_postmaster(session)))
         code = pg_pause(session, STOPPED_PAUSE_US, err);
     if (code == ERR_OK)
-        code = pg_look(session, &adapter->known[LINE_PROBE], &look, err);
+        code = pg_look(session, &adapter->known[CONN_PROBE], &look, err);
     view->not_ready = code == ERR_OK ? look.starting : code == ERR_IO && session->not_ready;
     if (code == ERR_REFUSED)
-        blame_full_disk(session, &adapter->known[LINE_PROBE], err);
+        blame_full_disk(session, &adapter->known[CONN_PROBE], err);
     if (code != ERR_OK)
         return view->not_ready ? ERR_TIMEOUT : code;
     if (look.starting && look.paused)
@@ -238,7 +238,7 @@ static enum error_code observe(struct adapter *adapter, bool write, struct db_vi
 
 static enum error_code probe(struct adapter *adapter, bool write, struct db_view *view, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_PROBE];
+    struct pg_session *session = &adapter->conns[CONN_PROBE];
     enum error_code code = observe(adapter, write, view, err);
 
     if (code == ERR_OK)
@@ -249,10 +249,10 @@ static enum error_code probe(struct adapter *adapter, bool write, struct db_view
     return pg_explain_lock(session, code, err);
 }
 
-static enum error_code run_on(struct adapter *adapter, enum adapter_line line, const char *statement,
+static enum error_code run_on(struct adapter *adapter, enum adapter_connection conn, const char *statement,
                               struct error *err)
 {
-    struct pg_session *session = &adapter->lines[line];
+    struct pg_session *session = &adapter->conns[conn];
     enum error_code code = pg_connect(session, NULL, err);
 
     return code == ERR_OK ? pg_run(session, statement, NULL, err) : code;
@@ -260,18 +260,18 @@ static enum error_code run_on(struct adapter *adapter, enum adapter_line line, c
 
 static enum error_code write_closed(struct adapter *adapter, struct error *err)
 {
-    return run_on(adapter, LINE_DISK, "SELECT mha4rdb.write_file()", err);
+    return run_on(adapter, CONN_DISK, "SELECT mha4rdb.write_file()", err);
 }
 
 static enum error_code write_logged(struct adapter *adapter, struct error *err)
 {
-    return run_on(adapter, LINE_COMMITS, PG_WAITING_WRITE, err);
+    return run_on(adapter, CONN_COMMITS, PG_WAITING_WRITE, err);
 }
 
 static enum error_code tend(struct adapter *adapter, struct error *err)
 {
     struct pg_look look;
-    enum error_code code = pg_look(&adapter->lines[LINE_TEND], &adapter->known[LINE_TEND], &look, err);
+    enum error_code code = pg_look(&adapter->conns[CONN_TEND], &adapter->known[CONN_TEND], &look, err);
 
     pg_housekeeping(adapter, code, &look);
     if (code != ERR_OK) {
@@ -286,23 +286,23 @@ static enum error_code prepare_fence(struct adapter *adapter, struct error *err)
 {
     enum error_code code;
 
-    adapter->lines[LINE_FENCE].deadline_us = clock_now_us() + LOGIN_US;
-    code = run_on(adapter, LINE_FENCE, "SELECT", err);
-    return code == ERR_IO ? run_on(adapter, LINE_FENCE, "SELECT", err) : code;
+    adapter->conns[CONN_FENCE].deadline_us = clock_now_us() + LOGIN_US;
+    code = run_on(adapter, CONN_FENCE, "SELECT", err);
+    return code == ERR_IO ? run_on(adapter, CONN_FENCE, "SELECT", err) : code;
 }
 
 /* ---- logins ---- */
 
 static enum error_code login(struct adapter *adapter, const char *password, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_LOGIN];
+    struct pg_session *session = &adapter->conns[CONN_LOGIN];
     enum error_code code;
     struct pg_look look;
     size_t used;
 
     session->deadline_us = clock_now_us() + LOGIN_US;
     code = pg_connect(session, password, err);
-    if (code == ERR_REFUSED && !blame_full_disk(session, &adapter->known[LINE_LOGIN], err)) {
+    if (code == ERR_REFUSED && !blame_full_disk(session, &adapter->known[CONN_LOGIN], err)) {
         used = strlen(err->text);
         snprintf(
             err->text + used, sizeof err->text - used,
@@ -310,7 +310,7 @@ static enum error_code login(struct adapter *adapter, const char *password, stru
             " %s scram-sha-256",
             adapter->settings->user, adapter->settings->user);
     } else if (code == ERR_OK) {
-        code = pg_look(session, &adapter->known[LINE_LOGIN], &look, err);
+        code = pg_look(session, &adapter->known[CONN_LOGIN], &look, err);
     }
     atomic_store(&adapter->login_hangs, code == ERR_TIMEOUT);
     pg_session_close(session);
@@ -320,7 +320,7 @@ static enum error_code login(struct adapter *adapter, const char *password, stru
 static enum error_code login_as_replica(struct adapter *adapter, const char *host, unsigned port,
                                         bool standing_by, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_LOGIN];
+    struct pg_session *session = &adapter->conns[CONN_LOGIN];
     enum error_code code;
 
     (void)standing_by;
@@ -333,7 +333,7 @@ static enum error_code login_as_replica(struct adapter *adapter, const char *hos
 static enum error_code check(struct adapter *adapter, struct adapter_call *call,
                              const struct check_request *request, struct db_findings *out, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_CHECK];
+    struct pg_session *session = &adapter->conns[CONN_CHECK];
 
     memset(out, 0, sizeof *out);
     pg_session_resume(session);
@@ -361,7 +361,7 @@ static enum error_code operate(struct adapter *adapter, struct adapter_call *cal
 
     pthread_mutex_lock(&adapter->operating);
     code = operations[call->order->op](adapter, call, err);
-    code = pg_explain_lock(&adapter->lines[LINE_OPS], code, err);
+    code = pg_explain_lock(&adapter->conns[CONN_OPS], code, err);
     pthread_mutex_unlock(&adapter->operating);
     return code;
 }

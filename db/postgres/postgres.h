@@ -18,7 +18,7 @@
 #include <pthread.h>
 
 #include "db/adapter.h"
-#include "db/postgres/lines.h"
+#include "db/postgres/connections.h"
 #include "db/postgres/look.h"
 #include "db/postgres/record.h"
 #include "db/postgres/rule.h"
@@ -47,19 +47,19 @@ struct pg_memory {
 
 struct adapter {
     const struct db_settings *settings;
-    struct pg_session lines[LINE_COUNT]; /* sweep and nudge are the ops thread's here */
-    struct pg_known known[LINE_COUNT];
+    struct pg_session conns[CONN_COUNT]; /* sweep and nudge are the ops thread's here */
+    struct pg_known known[CONN_COUNT];
     struct pg_records records;
-    pthread_mutex_t
-        operating;  /* held by whoever uses the ops thread's lines: the tend thread keeps them connected */
-    uint64_t swept; /* the connection of the ops line that is the only one */
+    pthread_mutex_t operating;    /* held by whoever uses the ops thread's connections: the tend thread keeps
+                                     them connected */
+    uint64_t swept;               /* the generation of the ops connection that is the only one */
     uint64_t password_started_us; /* the start of the server that has been given the replication password */
-    unsigned stuck_in_a_row;      /* the tend line's */
+    unsigned stuck_in_a_row;      /* the tend connection's */
     uint64_t stalled_at;          /* the same: what it had received when only its receiver last failed */
     struct pg_session source;     /* the tend thread's second one, to a standby's source */
     /* the same: when the disks were asked for, and of which start */
     uint64_t disks_asked_us, disks_started_us;
-    atomic_bool login_hangs; /* the login line's last one was not answered */
+    atomic_bool login_hangs; /* the login connection's last one was not answered */
     /* the probe's: when it last asked for the cause of that, and what it found */
     uint64_t lock_asked_us;
     char lock_text[VIEW_TEXT_BYTES];
@@ -72,11 +72,11 @@ struct adapter {
 
 /* ---- postgres_server.c ---- */
 
-/* Locked until pg_memory_leave, and empty if it was of another start than `line` has looked at last. */
-struct pg_memory *pg_memory_enter(struct adapter *adapter, enum adapter_line line);
+/* Locked until pg_memory_leave, and empty if it was of another start than `conn` has looked at last. */
+struct pg_memory *pg_memory_enter(struct adapter *adapter, enum adapter_connection conn);
 void pg_memory_leave(struct adapter *adapter);
 
-/* The ops line is connected, and no session of an earlier connection of it is left. */
+/* The ops connection is open, and no session of an earlier connection of it is left. */
 enum error_code pg_connect_alone(struct adapter *adapter, struct error *err);
 /* Begins an operation: that, and a first look. */
 enum error_code pg_begin(struct adapter *adapter, struct adapter_call *call, struct pg_look *look,
@@ -105,7 +105,7 @@ bool pg_is_closed(const struct pg_look *look);
 
 /* true: the disk of its data is full, which is added to `text`. */
 bool pg_mention_full_disk(const struct pg_known *known, char *text, size_t size);
-/* After a look on the tend line; asks the server once in a long while, and may wait for its disk. */
+/* After a look on the tend connection; asks the server once in a long while, and may wait for its disk. */
 void pg_learn_disks(struct adapter *adapter);
 /* Only the disks, as they were learnt last. */
 enum error_code pg_doubt(struct adapter *adapter, struct doubt *out, struct error *err);
@@ -114,12 +114,13 @@ enum error_code pg_doubt(struct adapter *adapter, struct doubt *out, struct erro
 
 /* ERR_BUSY, with the cause, if the session's last statement gave up on a lock; else `code`. */
 enum error_code pg_explain_lock(const struct pg_session *session, enum error_code code, struct error *err);
-/* On the probe line: names the lock that logins wait for in `view`, unless that has worse trouble. */
+/* On the probe connection: names the lock that logins wait for in `view`, unless that has worse trouble. */
 void pg_report_lock(struct adapter *adapter, struct db_view *view);
 
 /* ---- postgres_housekeeping.c ---- */
 
-/* After a look on the tend line, which has ended with `looked`. What is wrong shows in the next views. */
+/* After a look on the tend connection, which has ended with `looked`. What is wrong shows in the next
+ * views. */
 void pg_housekeeping(struct adapter *adapter, enum error_code looked, const struct pg_look *look);
 /* The cluster's slots that nobody uses: those that are invalid, which their standbys then create again; or
  * `all`, as on a former primary, where they would hold WAL for ever. */
@@ -137,7 +138,7 @@ adapter_operation pg_freeze, pg_drain, pg_follow;
 /* Of pg_freeze, after pg_begin. */
 enum error_code pg_stop_receiving(struct adapter *adapter, struct adapter_call *call, struct pg_look *look,
                                   struct error *err);
-/* Now and then, after a look on the tend line. */
+/* Now and then, after a look on the tend connection. */
 enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_look *look, struct error *err);
 /* ERR_REFUSED, with the remedy: this standby has a recovery target. Resuming replay there ends recovery,
  * without what was received since; a promotion before it makes the server crash. */

@@ -9,7 +9,7 @@
 #include "db/postgres/postgres.h"
 
 /* An operation that begins meanwhile waits no longer than this. */
-#define OPS_LINE_US 2000000
+#define OPS_CONN_US 2000000
 #define ARCHIVE_CALL_US 5000000
 
 struct report {
@@ -20,31 +20,31 @@ struct report {
 /* ---- the sessions of operations ---- */
 
 /* false: an operation has them. */
-static bool borrow_ops_lines(struct adapter *adapter)
+static bool borrow_ops_conns(struct adapter *adapter)
 {
-    struct adapter_call call = {.deadline_us = clock_now_us() + OPS_LINE_US};
+    struct adapter_call call = {.deadline_us = clock_now_us() + OPS_CONN_US};
 
     if (pthread_mutex_trylock(&adapter->operating) != 0)
         return false;
-    pg_lines_begin(adapter->lines, &call, NULL);
+    pg_conns_begin(adapter->conns, &call, NULL);
     return true;
 }
 
 /* The agent's role is no superuser: once clients have taken every connection, it gets none either. */
 static void keep_connected(struct adapter *adapter, struct report *report)
 {
-    static const enum adapter_line needed[] = {LINE_OPS, LINE_NUDGE};
+    static const enum adapter_connection needed[] = {CONN_OPS, CONN_NUDGE};
     enum error_code code = ERR_OK;
     struct error err;
 
-    if (!borrow_ops_lines(adapter))
+    if (!borrow_ops_conns(adapter))
         return;
     for (size_t i = 0; i < sizeof needed / sizeof needed[0] && code == ERR_OK; i++)
-        if (pg_session_settle(&adapter->lines[needed[i]]))
-            code = pg_connect(&adapter->lines[needed[i]], NULL, &err);
+        if (pg_session_settle(&adapter->conns[needed[i]]))
+            code = pg_connect(&adapter->conns[needed[i]], NULL, &err);
     /* What a session learns at its first look, a restore may have taken away by the time of an operation. */
-    if (code == ERR_OK && adapter->known[LINE_OPS].connection != adapter->lines[LINE_OPS].connections)
-        pg_look(&adapter->lines[LINE_OPS], &adapter->known[LINE_OPS], &(struct pg_look){0}, &err);
+    if (code == ERR_OK && adapter->known[CONN_OPS].connection != adapter->conns[CONN_OPS].connections)
+        pg_look(&adapter->conns[CONN_OPS], &adapter->known[CONN_OPS], &(struct pg_look){0}, &err);
     pthread_mutex_unlock(&adapter->operating);
     if (code != ERR_BUSY)
         return;
@@ -56,14 +56,14 @@ static void keep_connected(struct adapter *adapter, struct report *report)
         err.text);
 }
 
-/* For members that have no record yet. On the ops line, so that no switchover is under way. */
+/* For members that have no record yet. On the ops connection, so that no switchover is under way. */
 static void restore_record(struct adapter *adapter, const struct pg_look *look)
 {
     struct error err;
 
-    if (!pg_record_is_missing(&adapter->lines[LINE_TEND], look) || !borrow_ops_lines(adapter))
+    if (!pg_record_is_missing(&adapter->conns[CONN_TEND], look) || !borrow_ops_conns(adapter))
         return;
-    if (pg_record_insert(&adapter->lines[LINE_OPS], look->epoch, look->timeline_base, adapter->settings->node,
+    if (pg_record_insert(&adapter->conns[CONN_OPS], look->epoch, look->timeline_base, adapter->settings->node,
                          &err) == ERR_OK)
         log_notice("mha4rdb.epoch was missing the row of epoch %" PRIu64 ": it has been added", look->epoch);
     pthread_mutex_unlock(&adapter->operating);
@@ -132,7 +132,7 @@ static void archive_owed(struct adapter *adapter, struct report *report)
     PGresult *row;
 
     snprintf(timeline, sizeof timeline, "%08" PRIX32, pg_records_get(&adapter->records).primary_on);
-    if (pg_query(&adapter->lines[LINE_TEND], segments_owed, PG_PARAMETERS(timeline), &row, &err) != ERR_OK)
+    if (pg_query(&adapter->conns[CONN_TEND], segments_owed, PG_PARAMETERS(timeline), &row, &err) != ERR_OK)
         return;
     if (!PQgetisnull(row, 0, 1)) {
         if (start_archiving(&adapter->source, PQgetvalue(row, 0, 2), &err) != ERR_OK)
@@ -153,7 +153,7 @@ static void archive_owed(struct adapter *adapter, struct report *report)
 
 static void keep_house(struct adapter *adapter, const struct pg_look *look, struct report *report)
 {
-    struct pg_session *session = &adapter->lines[LINE_TEND];
+    struct pg_session *session = &adapter->conns[CONN_TEND];
     struct error err;
 
     pg_records_save(&adapter->records);

@@ -30,7 +30,7 @@ enum error_code pg_explain_lock(const struct pg_session *session, enum error_cod
 
 void pg_report_lock(struct adapter *adapter, struct db_view *view)
 {
-    struct pg_session *session = &adapter->lines[LINE_PROBE];
+    struct pg_session *session = &adapter->conns[CONN_PROBE];
     char *text = adapter->lock_text;
     struct error err;
 

@@ -28,7 +28,7 @@
 
 static void remember_opening(struct adapter *adapter, const struct pg_rule *rule)
 {
-    struct pg_memory *memory = pg_memory_enter(adapter, LINE_OPS);
+    struct pg_memory *memory = pg_memory_enter(adapter, CONN_OPS);
 
     memory->opening = *rule;
     memory->has_opening = true;
@@ -63,21 +63,21 @@ enum error_code pg_set_commit_rule(struct adapter *adapter, struct adapter_call 
 static enum error_code skip_timelines(struct adapter *adapter, uint64_t epoch, const struct pg_look *look,
                                       struct error *err)
 {
-    uint32_t highest = adapter->known[LINE_OPS].highest;
+    uint32_t highest = adapter->known[CONN_OPS].highest;
     uint32_t wanted = timeline_for_epoch(epoch, pg_look_base(look, epoch), highest);
     char first[16], last[16];
 
     snprintf(first, sizeof first, "%" PRIu32, highest + 1);
     snprintf(last, sizeof last, "%" PRIu32, wanted - 1);
     return wanted == highest + 1 ? ERR_OK
-                                 : pg_run(&adapter->lines[LINE_OPS], "SELECT mha4rdb.skip_timelines($1, $2)",
+                                 : pg_run(&adapter->conns[CONN_OPS], "SELECT mha4rdb.skip_timelines($1, $2)",
                                           PG_PARAMETERS(first, last), err);
 }
 
 static enum error_code end_recovery(struct adapter *adapter, struct adapter_call *call, struct pg_look *look,
                                     struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS];
+    struct pg_session *session = &adapter->conns[CONN_OPS];
     bool was_closed = pg_rule_is_closed(look->standby_names);
     enum error_code code =
         was_closed ? ERR_OK : pg_set(session, "synchronous_standby_names", RULE_CLOSED, err);
@@ -90,7 +90,7 @@ static enum error_code end_recovery(struct adapter *adapter, struct adapter_call
         code = skip_timelines(adapter, call->order->epoch, look, err);
     if (code != ERR_OK)
         return code;
-    pg_memory_enter(adapter, LINE_OPS)->closed_here = true;
+    pg_memory_enter(adapter, CONN_OPS)->closed_here = true;
     pg_memory_leave(adapter);
     /* Its own wait looks ten times a second. */
     code = pg_run(session, "SELECT pg_promote(false) WHERE pg_is_in_recovery()", NULL, err);
@@ -98,11 +98,11 @@ static enum error_code end_recovery(struct adapter *adapter, struct adapter_call
      * slow. */
     for (bool replays = true; code == ERR_OK && replays; replays = look->standby)
         if ((code = pg_pause(session, PG_POLL_US, err)) == ERR_OK)
-            code = pg_look(session, &adapter->known[LINE_OPS], look, err);
+            code = pg_look(session, &adapter->known[CONN_OPS], look, err);
     if (code != ERR_OK)
         return code;
     /* It has had that rule since its start, or since it was told to follow. */
-    memory = pg_memory_enter(adapter, LINE_OPS);
+    memory = pg_memory_enter(adapter, CONN_OPS);
     memory->backends_wait = was_closed;
     snprintf(memory->proven, sizeof memory->proven, "%s", was_closed ? RULE_CLOSED : "");
     pg_memory_leave(adapter);
@@ -114,7 +114,7 @@ static enum error_code write_record(struct adapter *adapter, struct adapter_call
 {
     uint64_t lsn;
     char text[24];
-    enum error_code code = pg_record_write(&adapter->lines[LINE_OPS], &adapter->known[LINE_OPS], look,
+    enum error_code code = pg_record_write(&adapter->conns[CONN_OPS], &adapter->known[CONN_OPS], look,
                                            call->order->epoch, call->order->node, &lsn, err);
 
     if (code != ERR_OK)
@@ -137,7 +137,7 @@ enum error_code pg_promote(struct adapter *adapter, struct adapter_call *call, s
                          "the database holds the record of epoch %" PRIu64 ", which is newer than %" PRIu64,
                          look.epoch, call->order->epoch);
     if (code == ERR_OK && look.standby &&
-        (code = pg_refuse_recovery_target(&adapter->known[LINE_OPS], err)) == ERR_OK)
+        (code = pg_refuse_recovery_target(&adapter->known[CONN_OPS], err)) == ERR_OK)
         code = end_recovery(adapter, call, &look, err);
     if (code == ERR_OK)
         code = write_record(adapter, call, &look, err);
@@ -162,7 +162,7 @@ enum error_code pg_open(struct adapter *adapter, struct adapter_call *call, stru
         return error_set(err, ERR_REFUSED, "the lease has expired in the meantime");
     if (!pg_is_closed(&look))
         return ERR_OK;
-    memory = *pg_memory_enter(adapter, LINE_OPS);
+    memory = *pg_memory_enter(adapter, CONN_OPS);
     pg_memory_leave(adapter);
     if (!memory.has_opening)
         return error_set(err, ERR_REFUSED, "no commit rule has been set for this start of the server");
@@ -238,7 +238,7 @@ enum error_code pg_close(struct adapter *adapter, struct adapter_call *call, str
     if (code != ERR_OK || look.standby)
         return code;
     if (call->order->target[0])
-        return hand_over(&adapter->lines[LINE_OPS], call, err);
+        return hand_over(&adapter->conns[CONN_OPS], call, err);
     if (!pg_is_closed(&look)) {
         struct pg_rule rule;
         pg_rule_parse(look.standby_names, &rule);
@@ -252,7 +252,7 @@ enum error_code pg_close(struct adapter *adapter, struct adapter_call *call, str
 /* Only a standby is left running: of any other server an opening may be on its way, whatever it shows. */
 enum error_code pg_fence(struct adapter *adapter, uint64_t deadline_us, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_FENCE];
+    struct pg_session *session = &adapter->conns[CONN_FENCE];
     enum error_code code = ERR_IO;
     int64_t standby = 0;
 

@@ -55,7 +55,7 @@ static enum error_code begin_commit(struct pg_session *nudge, struct error *err)
 /* Under a rule that nobody can answer. */
 static enum error_code see_commit_wait(struct adapter *adapter, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS], *nudge = &adapter->lines[LINE_NUDGE];
+    struct pg_session *session = &adapter->conns[CONN_OPS], *nudge = &adapter->conns[CONN_NUDGE];
     enum error_code code = begin_commit(nudge, err);
     int64_t waits = 0;
     char pid[16];
@@ -78,7 +78,7 @@ static enum error_code see_commit_wait(struct adapter *adapter, struct error *er
  * nothing. */
 static enum error_code see_commit_pass(struct adapter *adapter, struct error *err)
 {
-    struct pg_session *nudge = &adapter->lines[LINE_NUDGE];
+    struct pg_session *nudge = &adapter->conns[CONN_NUDGE];
     enum error_code code;
 
     if (!pg_session_settle(nudge)) /* the commit of the last proof is about to be released */
@@ -89,7 +89,7 @@ static enum error_code see_commit_pass(struct adapter *adapter, struct error *er
 
 static void remember(struct adapter *adapter, bool backends_wait, const char *proven)
 {
-    struct pg_memory *memory = pg_memory_enter(adapter, LINE_OPS);
+    struct pg_memory *memory = pg_memory_enter(adapter, CONN_OPS);
 
     memory->backends_wait = backends_wait;
     memory->closed_here = memory->closed_here || pg_rule_is_closed(proven);
@@ -101,7 +101,7 @@ static void remember(struct adapter *adapter, bool backends_wait, const char *pr
 static enum error_code hold_commits(struct adapter *adapter, const struct pg_look *look, const char *text,
                                     bool backends_wait, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS];
+    struct pg_session *session = &adapter->conns[CONN_OPS];
     enum error_code code = look->standby_names[0] ? ERR_OK : see_commit_pass(adapter, err);
 
     if (code == ERR_OK) /* whatever it shows: its file may have a rule that was never loaded */
@@ -115,12 +115,12 @@ static enum error_code hold_commits(struct adapter *adapter, const struct pg_loo
 static enum error_code prove(struct adapter *adapter, const struct pg_look *look, const char *text,
                              bool backends_wait, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS];
+    struct pg_session *session = &adapter->conns[CONN_OPS];
     uint64_t deadline_us = session->deadline_us, end_us = clock_now_us() + PROOF_US;
     enum error_code code;
     struct error ignored;
 
-    session->deadline_us = adapter->lines[LINE_NUDGE].deadline_us =
+    session->deadline_us = adapter->conns[CONN_NUDGE].deadline_us =
         end_us < deadline_us ? end_us : deadline_us;
     code = hold_commits(adapter, look, text, backends_wait, err);
     session->deadline_us = clock_now_us() + RESTORE_US;
@@ -133,8 +133,8 @@ static enum error_code prove(struct adapter *adapter, const struct pg_look *look
 enum error_code pg_enforce(struct adapter *adapter, const struct pg_look *look, const struct pg_rule *wanted,
                            struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS];
-    struct pg_memory *memory = pg_memory_enter(adapter, LINE_OPS);
+    struct pg_session *session = &adapter->conns[CONN_OPS];
+    struct pg_memory *memory = pg_memory_enter(adapter, CONN_OPS);
     bool backends_wait = memory->backends_wait && look->standby_names[0];
     bool proven = backends_wait && strcmp(memory->proven, look->standby_names) == 0;
     bool closed = pg_rule_is_closed(look->standby_names);

@@ -14,9 +14,9 @@
 #define RELOAD_LATE_US 50000
 #define RELOAD_FAILED_US 500000
 
-struct pg_memory *pg_memory_enter(struct adapter *adapter, enum adapter_line line)
+struct pg_memory *pg_memory_enter(struct adapter *adapter, enum adapter_connection conn)
 {
-    uint64_t started_us = adapter->known[line].started_us;
+    uint64_t started_us = adapter->known[conn].started_us;
 
     pthread_mutex_lock(&adapter->lock);
     if (adapter->memory.started_us != started_us)
@@ -36,7 +36,7 @@ bool pg_is_closed(const struct pg_look *look)
 
 enum error_code pg_connect_alone(struct adapter *adapter, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS];
+    struct pg_session *session = &adapter->conns[CONN_OPS];
     enum error_code code = pg_connect(session, NULL, err);
 
     return code == ERR_OK ? pg_end_earlier(session, &adapter->swept, PG_POLL_US, err) : code;
@@ -46,14 +46,14 @@ static enum error_code look_first(struct adapter *adapter, struct pg_look *look,
 {
     enum error_code code = pg_connect_alone(adapter, err);
 
-    return code == ERR_OK ? pg_look(&adapter->lines[LINE_OPS], &adapter->known[LINE_OPS], look, err) : code;
+    return code == ERR_OK ? pg_look(&adapter->conns[CONN_OPS], &adapter->known[CONN_OPS], look, err) : code;
 }
 
 enum error_code pg_begin(struct adapter *adapter, struct adapter_call *call, struct pg_look *look,
                          struct error *err)
 {
-    bool was_connected = adapter->lines[LINE_OPS].connection != NULL;
-    enum error_code code = pg_lines_begin(adapter->lines, call, err);
+    bool was_connected = adapter->conns[CONN_OPS].connection != NULL;
+    enum error_code code = pg_conns_begin(adapter->conns, call, err);
 
     if (code != ERR_OK)
         return code;
@@ -68,12 +68,12 @@ enum error_code pg_begin(struct adapter *adapter, struct adapter_call *call, str
 enum error_code pg_look_again(struct adapter *adapter, struct adapter_call *call, struct pg_look *look,
                               struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS];
+    struct pg_session *session = &adapter->conns[CONN_OPS];
     enum error_code code = pg_check_stop(call, err);
 
     if (code == ERR_OK)
         code = pg_pause(session, PG_POLL_US, err);
-    return code == ERR_OK ? pg_look(session, &adapter->known[LINE_OPS], look, err) : code;
+    return code == ERR_OK ? pg_look(session, &adapter->known[CONN_OPS], look, err) : code;
 }
 
 /* ---- settings ---- */

@@ -43,8 +43,8 @@ enum error_code pg_refuse_recovery_target(const struct pg_known *known, struct e
 /* Never with a recovery target. */
 static enum error_code resume_replay(struct adapter *adapter, const struct pg_look *look, struct error *err)
 {
-    return look->paused && !adapter->known[LINE_OPS].recovery_target[0]
-               ? pg_run(&adapter->lines[LINE_OPS], "SELECT pg_wal_replay_resume()", NULL, err)
+    return look->paused && !adapter->known[CONN_OPS].recovery_target[0]
+               ? pg_run(&adapter->conns[CONN_OPS], "SELECT pg_wal_replay_resume()", NULL, err)
                : ERR_OK;
 }
 
@@ -65,7 +65,7 @@ static enum error_code next_look(void *context, struct pg_look *look, struct err
 enum error_code pg_stop_receiving(struct adapter *adapter, struct adapter_call *call, struct pg_look *look,
                                   struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS];
+    struct pg_session *session = &adapter->conns[CONN_OPS];
     struct operation operation = {adapter, call};
     enum error_code code = resume_replay(adapter, look, err);
 
@@ -84,7 +84,7 @@ enum error_code pg_freeze(struct adapter *adapter, struct adapter_call *call, st
 
 enum error_code pg_drain(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS];
+    struct pg_session *session = &adapter->conns[CONN_OPS];
     uint64_t replayed = 0, moved_us = 0;
     struct pg_look look;
     enum error_code code = pg_begin(adapter, call, &look, err);
@@ -94,7 +94,7 @@ enum error_code pg_drain(struct adapter *adapter, struct adapter_call *call, str
         code = pg_set(session, "recovery_min_apply_delay", "0", err);
     }
     while (code == ERR_OK && !look.drained && (code = resume_replay(adapter, &look, err)) == ERR_OK) {
-        if ((code = pg_refuse_recovery_target(&adapter->known[LINE_OPS], err)) != ERR_OK)
+        if ((code = pg_refuse_recovery_target(&adapter->known[CONN_OPS], err)) != ERR_OK)
             break;
         if (look.replayed != replayed) {
             replayed = look.replayed;
@@ -211,10 +211,10 @@ static enum error_code make_slot(struct pg_session *source, const char *host, un
     return code == ERR_OK && !reserves ? pg_run(source, command, NULL, err) : code;
 }
 
-static void note_trouble(struct adapter *adapter, enum adapter_line line, Mha__DbTrouble kind,
+static void note_trouble(struct adapter *adapter, enum adapter_connection conn, Mha__DbTrouble kind,
                          bool while_streaming, const char *text)
 {
-    struct pg_memory *memory = pg_memory_enter(adapter, line);
+    struct pg_memory *memory = pg_memory_enter(adapter, conn);
 
     memory->receiver_trouble = kind;
     memory->trouble_while_streaming = while_streaming;
@@ -223,8 +223,9 @@ static void note_trouble(struct adapter *adapter, enum adapter_line line, Mha__D
 }
 
 /* A standby says why its receiver fails only in its log: so the same is tried from here. */
-static void note_failure(struct adapter *adapter, enum adapter_line line, const struct pg_session *source,
-                         const char *host, enum error_code code, const struct error *err)
+static void note_failure(struct adapter *adapter, enum adapter_connection conn,
+                         const struct pg_session *source, const char *host, enum error_code code,
+                         const struct error *err)
 {
     Mha__DbTrouble kind = MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS;
     char text[VIEW_TEXT_BYTES];
@@ -235,26 +236,26 @@ static void note_failure(struct adapter *adapter, enum adapter_line line, const 
         kind = MHA__DB_TROUBLE__DB_TROUBLE_NOT_IN_LOG;
     snprintf(text, sizeof text, "it cannot receive from %.100s: %.300s", host, err->text);
     /* A receiver streams for a moment before its source says that the WAL is gone. */
-    note_trouble(adapter, line, code == ERR_OK ? MHA__DB_TROUBLE__DB_TROUBLE_NONE : kind,
+    note_trouble(adapter, conn, code == ERR_OK ? MHA__DB_TROUBLE__DB_TROUBLE_NONE : kind,
                  kind == MHA__DB_TROUBLE__DB_TROUBLE_NOT_IN_LOG, code == ERR_OK ? "" : text);
 }
 
 /* Whatever fails at the source is tried again by pg_tend_receiver, as the server itself tries again. */
 static void prepare_source(struct adapter *adapter, const struct db_order *order)
 {
-    struct pg_session *source = &adapter->lines[LINE_SWEEP];
+    struct pg_session *source = &adapter->conns[CONN_SWEEP];
     struct error err = {0};
     enum error_code code;
 
     source->deadline_us = clock_now_us() + SOURCE_US;
     code = make_slot(source, order->host, order->port, &err);
-    note_failure(adapter, LINE_OPS, source, order->host, code, &err);
+    note_failure(adapter, CONN_OPS, source, order->host, code, &err);
     pg_session_close(source);
 }
 
 enum error_code pg_follow(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_OPS];
+    struct pg_session *session = &adapter->conns[CONN_OPS];
     char conninfo[PG_SETTING_BYTES], slot[DB_NODE_BYTES];
     int64_t sender_timeout_ms = 0;
     struct pg_look look;
@@ -281,9 +282,9 @@ enum error_code pg_follow(struct adapter *adapter, struct adapter_call *call, st
     if (code != ERR_OK ||
         (look.streams && strcmp(look.conninfo, conninfo) == 0 && strcmp(look.slot, slot) == 0))
         return code;
-    if (adapter->password_started_us != adapter->known[LINE_OPS].started_us &&
-        (code = store_password(&adapter->lines[LINE_SWEEP], err)) == ERR_OK)
-        adapter->password_started_us = adapter->known[LINE_OPS].started_us;
+    if (adapter->password_started_us != adapter->known[CONN_OPS].started_us &&
+        (code = store_password(&adapter->conns[CONN_SWEEP], err)) == ERR_OK)
+        adapter->password_started_us = adapter->known[CONN_OPS].started_us;
     if (code ==
         ERR_BUSY) /* no connection is free: its file is usually there, or pg_tend_receiver writes it */
         code = ERR_OK;
@@ -358,12 +359,12 @@ static void note_stall(struct adapter *adapter, const struct pg_look *look, cons
              "it receives nothing from %.100s, though the agent can stream from there; the server's log has "
              "the receiver's error",
              host);
-    note_trouble(adapter, LINE_TEND, MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS, true, text);
+    note_trouble(adapter, CONN_TEND, MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS, true, text);
 }
 
 enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_look *look, struct error *err)
 {
-    struct pg_session *session = &adapter->lines[LINE_TEND], *source = &adapter->source;
+    struct pg_session *session = &adapter->conns[CONN_TEND], *source = &adapter->source;
     char host[DB_TEXT_BYTES], slot[DB_NODE_BYTES];
     unsigned port;
     enum error_code code;
@@ -384,8 +385,8 @@ enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_look *
     if (code == ERR_OK)
         code = compare_timelines(source, look, err);
     if (code == ERR_OK)
-        code = try_stream(source, look, adapter->known[LINE_TEND].segment_bytes, err);
-    note_failure(adapter, LINE_TEND, source, host, code, err);
+        code = try_stream(source, look, adapter->known[CONN_TEND].segment_bytes, err);
+    note_failure(adapter, CONN_TEND, source, host, code, err);
     note_stall(adapter, look, host, code == ERR_OK);
     pg_session_close(source);
     if (!is_stuck_on_a_history(adapter, look, code == ERR_OK))

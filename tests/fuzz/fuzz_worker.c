@@ -153,10 +153,10 @@ static enum error_code do_check(struct adapter *adapter, struct adapter_call *ca
     return do_simple(adapter, call, err);
 }
 
-static void do_interrupt(struct adapter *adapter, enum adapter_line line)
+static void do_interrupt(struct adapter *adapter, enum adapter_connection conn)
 {
     (void)adapter;
-    (void)line;
+    (void)conn;
 }
 
 static const struct adapter_kind kind = {.operations = {[DB_OP_CLOSE] = do_simple,

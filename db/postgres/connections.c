@@ -1,4 +1,4 @@
-#include "db/postgres/lines.h"
+#include "db/postgres/connections.h"
 
 /* No late statements: one that an earlier worker, or an operation that was given up, has sent may still run.
  */
@@ -6,25 +6,25 @@
     "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE usename = session_user AND " \
     "application_name = current_setting('application_name') AND pid <> pg_backend_pid()"
 
-void pg_lines_end(struct pg_session lines[LINE_COUNT])
+void pg_conns_end(struct pg_session conns[CONN_COUNT])
 {
-    for (unsigned i = 0; i < LINE_COUNT; i++)
-        pg_session_end(&lines[i]);
+    for (unsigned i = 0; i < CONN_COUNT; i++)
+        pg_session_end(&conns[i]);
 }
 
-void pg_lines_interrupt(struct pg_session lines[LINE_COUNT], enum adapter_line line)
+void pg_conns_interrupt(struct pg_session conns[CONN_COUNT], enum adapter_connection conn)
 {
-    pg_session_interrupt(&lines[line]);
-    if (line == LINE_OPS) {
-        pg_session_interrupt(&lines[LINE_SWEEP]);
-        pg_session_interrupt(&lines[LINE_NUDGE]);
+    pg_session_interrupt(&conns[conn]);
+    if (conn == CONN_OPS) {
+        pg_session_interrupt(&conns[CONN_SWEEP]);
+        pg_session_interrupt(&conns[CONN_NUDGE]);
     }
 }
 
-void pg_lines_renew(struct pg_session lines[LINE_COUNT])
+void pg_conns_renew(struct pg_session conns[CONN_COUNT])
 {
-    for (unsigned i = 0; i < LINE_COUNT; i++)
-        atomic_store(&lines[i].stale, true);
+    for (unsigned i = 0; i < CONN_COUNT; i++)
+        atomic_store(&conns[i].stale, true);
 }
 
 enum error_code pg_check_stop(struct adapter_call *call, struct error *err)
@@ -32,14 +32,14 @@ enum error_code pg_check_stop(struct adapter_call *call, struct error *err)
     return atomic_load(&call->stop) == STOP_NONE ? ERR_OK : error_set(err, ERR_BUSY, "cancelled");
 }
 
-enum error_code pg_lines_begin(struct pg_session lines[LINE_COUNT], struct adapter_call *call,
+enum error_code pg_conns_begin(struct pg_session conns[CONN_COUNT], struct adapter_call *call,
                                struct error *err)
 {
-    static const enum adapter_line used[] = {LINE_OPS, LINE_SWEEP, LINE_NUDGE};
+    static const enum adapter_connection used[] = {CONN_OPS, CONN_SWEEP, CONN_NUDGE};
 
     for (unsigned i = 0; i < sizeof used / sizeof used[0]; i++) {
-        pg_session_resume(&lines[used[i]]);
-        lines[used[i]].deadline_us = call->deadline_us;
+        pg_session_resume(&conns[used[i]]);
+        conns[used[i]].deadline_us = call->deadline_us;
     }
     return pg_check_stop(call, err);
 }
