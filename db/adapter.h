@@ -35,8 +35,8 @@
 
 #define DB_DISKS_MAX 3 /* devices that a server writes to */
 
-#define VIEW_POSITION_BYTES 16384
-#define VIEW_TEXT_BYTES 512
+#define PROBE_POSITION_BYTES 16384
+#define PROBE_TEXT_BYTES 512
 #define FINDINGS_MAX 48
 #define ACKNOWLEDGERS_MAX 16
 
@@ -64,15 +64,15 @@ struct adapter; /* one database, with one session per connection */
 
 /* Why a server owes an answer. */
 struct doubt {
-    Mha__DbTrouble kind;        /* DB_TROUBLE_NONE: it cannot be told */
-    bool has_room;              /* of DISK_FULL: no longer, but the server has not looked since */
-    uint64_t log_bytes;         /* grows with what is written where the log lies, by whomever; 0: not known */
-    dev_t disks[DB_DISKS_MAX];  /* the devices that it writes to; 0: not known */
-    char text[VIEW_TEXT_BYTES]; /* for a person; "": nothing seen */
+    Mha__DbTrouble kind;       /* DB_TROUBLE_NONE: it cannot be told */
+    bool has_room;             /* of DISK_FULL: no longer, but the server has not looked since */
+    uint64_t log_bytes;        /* grows with what is written where the log lies, by whomever; 0: not known */
+    dev_t disks[DB_DISKS_MAX]; /* the devices that it writes to; 0: not known */
+    char text[PROBE_TEXT_BYTES]; /* for a person; "": nothing seen */
 };
 
-/* What one look at the database shows. Everything is measured. */
-struct db_view {
+/* What one probe of the database shows. Everything is measured. */
+struct probe_result {
     char version[64];
     bool read_only;
     bool half_closed; /* not read_only in this sense, but ordinary accounts cannot write */
@@ -105,7 +105,7 @@ struct db_view {
     bool standby_account;
     uint64_t received_log; /* where the receiver is in its source's log; 0: not known */
     bool acknowledging;
-    /* What shows that the receiver has connected anew between two looks (MariaDB, tried on 10.11): its
+    /* What shows that the receiver has connected anew between two probes (MariaDB, tried on 10.11): its
      * acknowledgements are counted from 0 again, and it begins another relay log; the name of that is known
      * once the applier has come to it. */
     uint64_t acknowledgements_sent;
@@ -134,9 +134,9 @@ struct db_view {
     bool log_is_on;
     bool write_refused; /* the write that was asked for, by the server's files rather than by a lock or a
                            right */
-    char executed[VIEW_POSITION_BYTES]; /* canonical, db/position/position.h */
-    char received[VIEW_POSITION_BYTES];
-    char trouble[VIEW_TEXT_BYTES]; /* "" = nothing */
+    char executed[PROBE_POSITION_BYTES]; /* canonical, db/position/position.h */
+    char received[PROBE_POSITION_BYTES];
+    char trouble[PROBE_TEXT_BYTES]; /* "" = nothing */
 };
 
 enum log_answer {
@@ -155,10 +155,10 @@ struct adapter_call {
     uint64_t deadline_us;
     bool leased;          /* the lease of the order's epoch lived when the call began */
     bool foreign_records; /* promote: the table of epochs is another cluster's, and is to be replaced */
-    const struct db_order *order;       /* NULL: a check */
-    char position[VIEW_POSITION_BYTES]; /* promote: the epoch record's own, or if it was there before, the end
-                                         * of the log */
-    bool needs_fence;                   /* a close that has failed has begun to shut the server down */
+    const struct db_order *order;        /* NULL: a check */
+    char position[PROBE_POSITION_BYTES]; /* promote: the epoch record's own, or if it was there before, the
+                                          * end of the log */
+    bool needs_fence;                    /* a close that has failed has begun to shut the server down */
     int shutdown_fd; /* an eventfd, written when a switchover has shut new clients out for good */
     pid_t ending; /* the operation has stopped this server, whose processes may take long to end; 0: none */
     bool kill_ending; /* at once: left alone, it would still write to its log */
@@ -239,10 +239,11 @@ struct adapter_kind {
 
     /* ---- probe connection ---- */
 
-    /* `write`: if the server is writable, write a row too that no log sees. ERR_OK: the view is filled in.
+    /* `write`: if the server is writable, write a row too that no log sees. ERR_OK: `probed` is filled in.
      * ERR_BUSY: it lives but has no connection free. ERR_REFUSED: it answers, but not to our account. ERR_IO:
-     * lost or not listening. ERR_TIMEOUT with view->not_ready, which is always set: it counts as down. */
-    enum error_code (*probe)(struct adapter *adapter, bool write, struct db_view *view, struct error *err);
+     * lost or not listening. ERR_TIMEOUT with probed->not_ready, which is always set: it counts as down. */
+    enum error_code (*probe)(struct adapter *adapter, bool write, struct probe_result *probed,
+                             struct error *err);
 
     /* ---- log connection ---- */
 
@@ -272,7 +273,7 @@ struct adapter_kind {
     enum error_code (*write_closed)(struct adapter *adapter, struct error *err);
     /* ---- tend connection ---- */
     /* Now and then, while it is up: whether replicas can read the file that its log is written to, and a new
-     * one begun if they cannot. What is still wrong then the next looks tell. NULL: ask_log sees to that. */
+     * one begun if they cannot. What is still wrong then the next probes tell. NULL: ask_log sees to that. */
     enum error_code (*tend)(struct adapter *adapter, struct error *err);
     bool tend_learns_disks; /* those that `doubt` tells of */
 

@@ -33,7 +33,7 @@ uint64_t patience_next_us(uint64_t since_us, uint64_t now_us, const struct patie
 uint64_t patience_again_us(uint64_t timeout_us);
 
 enum patience_verdict {
-    PATIENCE_STAYS,   /* nothing is known yet, or a look has not come back: what it was it stays */
+    PATIENCE_STAYS,   /* nothing is known yet, or a probe has not come back: what it was it stays */
     PATIENCE_SETTLES, /* it hung and answers again: it counts as up once it has for patience_again_us */
     PATIENCE_UP,
 };

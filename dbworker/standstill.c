@@ -10,7 +10,7 @@
 
 #include "db/server_process.h"
 
-/* Between two looks; what is more is this program's own standstill. */
+/* Between two samples; what is more is this program's own standstill. */
 #define SEEN_US 50000
 /* So few requests in all that time are no work: the kernel has some of its own for a disk where all else
  * waits. A busy one was seen to complete a hundred and more. */
@@ -126,17 +126,17 @@ static uint64_t pages_swapped_in(void)
     return pages;
 }
 
-enum standstill_cause standstill_look(struct standstill *still, pid_t pid, bool has_children,
-                                      const dev_t disks[DB_DISKS_MAX], uint64_t now_us, uint64_t enough_us)
+enum standstill_cause standstill_sample(struct standstill *still, pid_t pid, bool has_children,
+                                        const dev_t disks[DB_DISKS_MAX], uint64_t now_us, uint64_t enough_us)
 {
     uint64_t faults, completed;
-    bool stopped = server_process_state(pid, NULL, &faults) == 'T', first = still->looked_us == 0;
-    uint64_t passed_us = first ? 0 : now_us - still->looked_us;
+    bool stopped = server_process_state(pid, NULL, &faults) == 'T', first = still->sampled_us == 0;
+    uint64_t passed_us = first ? 0 : now_us - still->sampled_us;
     bool known = disks_completed(disks, &completed), moved;
 
     completed += faults + (has_children ? pages_swapped_in() : 0);
     moved = !first && known && completed >= still->completed + MOVES_LEAST;
-    still->looked_us = now_us;
+    still->sampled_us = now_us;
     if (first || (!stopped && (!known || moved)))
         still->still_us = 0;
     else

@@ -16,8 +16,8 @@
 #include "db/adapter.h"
 
 struct standstill {
-    uint64_t looked_us; /* 0: not since it owes the answer */
-    uint64_t still_us;  /* for so long nothing was seen to move */
+    uint64_t sampled_us; /* 0: not since it owes the answer */
+    uint64_t still_us;   /* for so long nothing was seen to move */
     uint64_t longest_us;
     uint64_t moved_us;  /* when its disks were last seen at work; 0: not since it owes the answer */
     uint64_t completed; /* requests that disks had completed when that began, for it or others */
@@ -29,7 +29,7 @@ void standstill_forget(struct standstill *still);
 /* Call it every 10 ms or so while the server `pid` owes an answer. `has_children`: it works in child
  * processes. `disks`: the devices that it writes to; 0: no further one. Once nothing has moved for
  * `enough_us` it says why, each time. Reads a few small files of the kernel's, none of a disk. */
-enum standstill_cause standstill_look(struct standstill *still, pid_t pid, bool has_children,
-                                      const dev_t disks[DB_DISKS_MAX], uint64_t now_us, uint64_t enough_us);
+enum standstill_cause standstill_sample(struct standstill *still, pid_t pid, bool has_children,
+                                        const dev_t disks[DB_DISKS_MAX], uint64_t now_us, uint64_t enough_us);
 
 #endif

@@ -32,8 +32,8 @@ void trouble_forget(struct trouble *trouble)
     memset(trouble, 0, sizeof *trouble);
 }
 
-enum trouble_change trouble_look(struct trouble *trouble, uint64_t now_us, Mha__DbTrouble kind,
-                                 const char *text)
+enum trouble_change trouble_probe(struct trouble *trouble, uint64_t now_us, Mha__DbTrouble kind,
+                                  const char *text)
 {
     const Mha__DbTrouble none = MHA__DB_TROUBLE__DB_TROUBLE_NONE;
 

@@ -167,19 +167,19 @@ bool worker_start(struct worker *worker)
            worker_observe_start(worker);
 }
 
-/* What follows from the events of one turn of the loop: the end, the next operation, another look. (A fence
+/* What follows from the events of one turn of the loop: the end, the next operation, another probe. (A fence
  * does not wait for that: worker_judge.) */
 static void go_on(struct worker *worker)
 {
-    bool looks;
+    bool probes;
 
     do {
         end_if_done(worker);
         worker_next_operation(worker);
-        looks = worker->look_again && !task_busy(&worker->probe_task);
-        if (looks)
-            worker_look(worker);
-    } while (looks);
+        probes = worker->probe_again && !task_busy(&worker->probe_task);
+        if (probes)
+            worker_probe(worker);
+    } while (probes);
 }
 
 bool worker_turn(struct worker *worker)
@@ -222,9 +222,9 @@ int worker_run(const struct adapter_kind *kind, const struct db_settings *settin
     take_pause_note(&worker, lock_path);
     if (start_note_open(&worker.starts, lock_path))
         worker.starts_saved = worker.starts;
-    /* Leases that wait in the socket count before the first look is judged. */
+    /* Leases that wait in the socket count before the first probe is judged. */
     worker_listen(&worker);
-    worker_look(&worker);
+    worker_probe(&worker);
     while (worker_turn(&worker))
         ;
     log_error("the event loop ended");

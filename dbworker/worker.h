@@ -21,7 +21,7 @@
  *   worker_server.c   the server's process
  *   worker_fence.c    the lease's end and the ladder
  *   worker_request.c  the agent's operations
- *   worker_observe.c  looks at the server
+ *   worker_observe.c  probes the server
  *   worker.c          start, the agent's socket, what follows an event, the end
  */
 #ifndef MHA_DBWORKER_WORKER_H
@@ -66,8 +66,8 @@ struct check_order {
     unsigned port;
 };
 
-/* What a later look is compared with. */
-struct earlier_look {
+/* What a later probe is compared with. */
+struct earlier_probe {
     bool read_only;
     unsigned acks;
     uint64_t own_writes, let_go;
@@ -80,9 +80,9 @@ struct fresh_login {
     struct task task;
     struct timer *timer;
     unsigned refused_in_a_row;
-    char text[VIEW_TEXT_BYTES];          /* why, and the way out; "": nobody is refused */
-    char replicas_text[VIEW_TEXT_BYTES]; /* the same of the accounts by which this node replicates */
-    uint64_t as_replica_us;              /* when those were tried last */
+    char text[PROBE_TEXT_BYTES];          /* why, and the way out; "": nobody is refused */
+    char replicas_text[PROBE_TEXT_BYTES]; /* the same of the accounts by which this node replicates */
+    uint64_t as_replica_us;               /* when those were tried last */
     /* the job's arguments and results */
     bool logs_in;             /* else it only saves the note */
     char host[DB_TEXT_BYTES]; /* where a replica logs in; "": nowhere this time */
@@ -96,7 +96,7 @@ struct fresh_login {
 
 /* A closed server writes nothing by itself that would show whether its disk does: it is made to
  * (worker_disk.c). */
-struct disk_look {
+struct disk_probe {
     struct task task;
     struct timer *timer;
     uint64_t asked_us; /* when the write under way began, or the last one */
@@ -109,7 +109,7 @@ struct disk_look {
 struct commit_watch {
     struct task task;
     struct timer *timer;
-    uint64_t acknowledged;   /* as the last look has shown */
+    uint64_t acknowledged;   /* as the last probe has shown */
     uint64_t moved_us;       /* when that was seen to grow, or the server to be closed */
     uint64_t waits_since_us; /* commits wait, and it has not grown since; 0: they do not */
     uint64_t asked_us;       /* when the agent's own write began */
@@ -121,12 +121,12 @@ struct commit_watch {
 /* What the fence's thread is busy with. */
 enum fence_job { FENCE_JOB_PREPARE, FENCE_JOB_FENCE, FENCE_JOB_EXPEL };
 
-/* Of the server's own log, as the last look has shown it: worker_numbers.c. */
+/* Of the server's own log, as the last probe has shown it: worker_numbers.c. */
 struct worker_numbers {
     bool seen; /* the rest is of this start of the server */
-    uint64_t looked_us, logged, resets;
-    char executed[VIEW_POSITION_BYTES];
-    unsigned empty_looks;       /* so many in a row, the first ones */
+    uint64_t probed_us, logged, resets;
+    char executed[PROBE_POSITION_BYTES];
+    unsigned empty_probes;      /* so many in a row, the first ones */
     uint64_t steady, steady_us; /* `logged` at that time */
     uint64_t noted;             /* some seconds before that */
     uint64_t doubted_us;        /* somebody may have reset it then; 0: not that is known */
@@ -149,8 +149,8 @@ struct worker_records {
 enum upkeep_job { UPKEEP_RECORD, UPKEEP_NOTES, UPKEEP_ACCOUNT, UPKEEP_JOBS };
 
 struct upkeep_outcome {
-    uint64_t again_us;             /* no look from before that begins the job again */
-    char failure[VIEW_TEXT_BYTES]; /* "": none */
+    uint64_t again_us;              /* no probe from before that begins the job again */
+    char failure[PROBE_TEXT_BYTES]; /* "": none */
 };
 
 /* worker_upkeep.c */
@@ -181,16 +181,16 @@ struct worker {
 
     /* what the database looked like last */
     Mha__DbState state;
-    char state_text[VIEW_TEXT_BYTES]; /* why it is not up */
-    struct db_view view;
-    char *acknowledgers[ACKNOWLEDGERS_MAX]; /* into `view`, for an observation */
-    bool has_view;                          /* of this incarnation */
+    char state_text[PROBE_TEXT_BYTES]; /* why it is not up */
+    struct probe_result probed;
+    char *acknowledgers[ACKNOWLEDGERS_MAX]; /* into `probed`, for an observation */
+    bool has_probed;                        /* of this incarnation */
     bool not_ready;   /* it is down though its process lives: it starts, or shuts down */
-    bool view_is_old; /* the last look found it alive, but could not look */
-    uint64_t view_us; /* when that look began */
+    bool view_is_old; /* the last probe found it alive, but could not probe it */
+    uint64_t view_us; /* when that probe began */
     struct worker_numbers numbers;
     struct worker_records records;
-    char why_closed[VIEW_TEXT_BYTES]; /* it was closed for records that may be from a dump; "": it was not */
+    char why_closed[PROBE_TEXT_BYTES]; /* it was closed for records that may be from a dump; "": it was not */
     struct worker_upkeep upkeep;
     struct server_process server;
     struct event *server_event;
@@ -206,29 +206,29 @@ struct worker {
     /* probing */
     struct task probe_task;
     struct timer *probe_timer;
-    uint64_t probe_began_us;            /* of the look under way, or the last */
+    uint64_t probe_began_us;            /* of the probe under way, or the last */
     uint64_t unanswered_us;             /* since when the server owes an answer; 0: it does not */
     struct standstill still;            /* while it does */
     enum standstill_cause stands_still; /* the same: for standstill_timeout_ms */
     uint64_t wrote_us;                  /* when the last write probe began */
-    bool look_again;                    /* in the next turn, or as soon as no look is under way */
+    bool probe_again;                   /* in the next turn, or as soon as no probe is under way */
     uint64_t refused_until_us;          /* it lets nobody in: not looked at before */
     unsigned lost_in_a_row;
     bool probe_write; /* the job's argument and results */
     enum error_code probe_code;
-    struct db_view probe_view;
+    struct probe_result probe_buffer;
     struct error probe_error;
     struct pace pace;
 
     /* health */
     struct trouble trouble;
-    Mha__DbTrouble hung_kind;        /* while it hangs */
-    uint64_t silent_us;              /* the same: how long it has owed an answer, if that is all */
-    bool answers_again;              /* the same */
-    char hung_text[VIEW_TEXT_BYTES]; /* what it hung in last */
-    uint64_t hung_us;                /* when it was seen to hang last; 0: never */
-    Mha__DbTrouble write_kind;       /* what the last look that wrote was told */
-    char write_text[VIEW_TEXT_BYTES];
+    Mha__DbTrouble hung_kind;         /* while it hangs */
+    uint64_t silent_us;               /* the same: how long it has owed an answer, if that is all */
+    bool answers_again;               /* the same */
+    char hung_text[PROBE_TEXT_BYTES]; /* what it hung in last */
+    uint64_t hung_us;                 /* when it was seen to hang last; 0: never */
+    Mha__DbTrouble write_kind;        /* what the last probe that wrote was told */
+    char write_text[PROBE_TEXT_BYTES];
     unsigned writes_refused_in_a_row;
     struct task log_task;
     uint64_t log_began_us; /* when the log was asked last */
@@ -236,7 +236,7 @@ struct worker {
     bool log_tells;        /* what is under way there is no question: it tells its source what it holds */
     uint64_t waited_us;    /* commits were last seen to wait for an acknowledgement; 0: never */
     bool told;             /* since the receiver began */
-    uint64_t told_acknowledgements_sent; /* as the last look has shown them */
+    uint64_t told_acknowledgements_sent; /* as the last probe has shown them */
     char told_relay_log[128];
     enum log_answer log_answer;     /* the last one */
     enum log_answer log_job_answer; /* the job's results */
@@ -252,11 +252,11 @@ struct worker {
     struct doubt doubt_found;
     uint64_t let_go_us;   /* a client was told of a commit that no replica had acknowledged; 0: none */
     uint64_t intruded_us; /* somebody has written to the closed server; 0: nobody */
-    char intruder[VIEW_TEXT_BYTES];
-    char expelled[VIEW_TEXT_BYTES]; /* the job's result */
+    char intruder[PROBE_TEXT_BYTES];
+    char expelled[PROBE_TEXT_BYTES]; /* the job's result */
 
     struct fresh_login login;
-    struct disk_look disk;
+    struct disk_probe disk;
     struct commit_watch commits;
     /* what is looked after now and then */
     struct task tend_task;
@@ -270,8 +270,8 @@ struct worker {
     /* remembered of commands, and reported as such */
     uint64_t source_epoch;
     uint64_t frozen_term;
-    uint64_t frozen_us; /* looks that began before this may have missed what was received last */
-    char position[VIEW_POSITION_BYTES]; /* of the epoch record permit.record_epoch */
+    uint64_t frozen_us; /* probes that began before this may have missed what was received last */
+    char position[PROBE_POSITION_BYTES]; /* of the epoch record permit.record_epoch */
 
     /* operations */
     struct task ops_task;
@@ -284,7 +284,7 @@ struct worker {
     uint64_t shutdown_incarnation; /* the server that a switchover has begun to stop; 0: none */
     enum error_code ops_code;
     struct error ops_error;
-    struct operation answering; /* done; its answer waits for a look that began after `answering_us` */
+    struct operation answering; /* done; its answer waits for a probe that began after `answering_us` */
     uint64_t answering_us;
     bool answering_failed;
 
@@ -328,8 +328,9 @@ enum db_op worker_running(const struct worker *worker);
 struct permit_facts worker_seen(const struct worker *worker);
 /* The running operation is to end the server: that it goes away is no failure. */
 bool worker_stops_server(const struct worker *worker);
-/* The running operation makes the next look slow: that one is not to be the one that its answer waits for. */
-bool worker_looks_meanwhile(const struct worker *worker);
+/* The running operation makes the next probe slow: that one is not to be the one that its answer waits
+ * for. */
+bool worker_probes_meanwhile(const struct worker *worker);
 /* Ends the running operation early; a pending one waits. */
 void worker_stop_operation(struct worker *worker, enum adapter_stop stop);
 
@@ -338,9 +339,9 @@ void worker_stop_operation(struct worker *worker, enum adapter_stop stop);
 bool worker_login_start(struct worker *worker);
 /* It answers, but not to our account, for the reason `why`. */
 void worker_seen_refused(struct worker *worker, const char *why);
-/* Its first look has come back: how it boots is noted. */
+/* Its first probe has come back: how it boots is noted. */
 void worker_note_boot(struct worker *worker);
-/* A look has come back: whether it is the cluster's own is noted. */
+/* A probe has come back: whether it is the cluster's own is noted. */
 void worker_note_record(struct worker *worker);
 /* It is open under `epoch`; 0: closed again. */
 void worker_note_open(struct worker *worker, uint64_t epoch);
@@ -361,7 +362,7 @@ void worker_report_disk(const struct worker *worker, Mha__DbObservation *out);
 /* ---- worker_commits.c ---- */
 
 bool worker_commits_start(struct worker *worker);
-/* After every look. */
+/* After every probe. */
 void worker_see_commits(struct worker *worker);
 void worker_report_commits(const struct worker *worker, Mha__DbObservation *out);
 
@@ -390,7 +391,7 @@ void worker_check(struct worker *worker, uint64_t id, const Mha__DbCheck *check)
 
 /* ---- worker_late.c ---- */
 
-/* A look or a question to the log has begun, or was answered: sets worker->doubt_timer. */
+/* A probe or a question to the log has begun, or was answered: sets worker->doubt_timer. */
 void worker_expect_answer(struct worker *worker);
 /* Every 10 ms while the server owes an answer: is it at work? */
 void worker_see_standstill(struct worker *worker);
@@ -398,29 +399,29 @@ void worker_see_standstill(struct worker *worker);
 /* ---- worker_health.c ---- */
 
 bool worker_health_start(struct worker *worker);
-/* Up or hung, and its trouble: after every look that was answered, and when an answer is missing. */
+/* Up or hung, and its trouble: after every probe that was answered, and when an answer is missing. */
 void worker_judge_health(struct worker *worker);
 /* Be connected, so that a doubt does not depend on a free slot. */
 void worker_prepare_doubt(struct worker *worker);
 /* That timer is due: finds out why an answer is late. false: none is. */
 bool worker_doubt(struct worker *worker);
-/* After a look: ask the log, or let a transaction follow those that wait, where that is due. */
+/* After a probe: ask the log, or let a transaction follow those that wait, where that is due. */
 void worker_ask_log(struct worker *worker);
-/* After a look at a server that was closed before: has somebody written all the same? true: worker_expel. */
-bool worker_see_intruder(struct worker *worker, const struct earlier_look *before);
-/* After a look at a primary whose commits wait: has one been let go without an acknowledgement? */
-void worker_see_let_go(struct worker *worker, const struct earlier_look *before);
+/* After a probe of a server that was closed before: has somebody written all the same? true: worker_expel. */
+bool worker_see_intruder(struct worker *worker, const struct earlier_probe *before);
+/* After a probe of a primary whose commits wait: has one been let go without an acknowledgement? */
+void worker_see_let_go(struct worker *worker, const struct earlier_probe *before);
 /* The server has ended. */
 void worker_forget_health(struct worker *worker);
 
 /* ---- worker_numbers.c ---- */
 
-/* After every look: has somebody reset the server's GTIDs? The mark of that goes into the view. */
+/* After every probe: has somebody reset the server's GTIDs? The mark of that goes into the view. */
 void worker_see_numbers(struct worker *worker);
 
 /* ---- worker_records.c ---- */
 
-/* After every look, before anything is judged by it: the record that counts goes into the view. `first`: of
+/* After every probe, before anything is judged by it: the record that counts goes into the view. `first`: of
  * this start of the server. */
 void worker_see_records(struct worker *worker, bool first);
 
@@ -428,7 +429,7 @@ void worker_see_records(struct worker *worker, bool first);
 
 bool worker_upkeep_start(struct worker *worker);
 void worker_take_members(struct worker *worker, const Mha__DbMembers *members);
-/* After every look: begins what is needed. What has failed goes into the view. */
+/* After every probe: begins what is needed. What has failed goes into the view. */
 void worker_keep_up(struct worker *worker);
 /* For an operation. false: the ops connection is not free yet, and will be soon. */
 bool worker_reclaim_ops_conn(struct worker *worker);
@@ -450,7 +451,7 @@ void worker_forget_server(struct worker *worker);
 /* ---- worker_fence.c ---- */
 
 bool worker_fence_start(struct worker *worker);
-/* Compare what is with what may be: arm the lease's timer, or fence at once. After every look, lease and
+/* Compare what is with what may be: arm the lease's timer, or fence at once. After every probe, lease and
  * operation. */
 void worker_judge(struct worker *worker);
 /* `id` of the request that is answered at the end, in place of one before it; 0: none. */
@@ -477,8 +478,8 @@ void worker_next_operation(struct worker *worker);
 /* ---- worker_observe.c ---- */
 
 bool worker_observe_start(struct worker *worker);
-/* Look now, or again as soon as the look under way ends. */
-void worker_look(struct worker *worker);
+/* Probe now, or again as soon as the probe under way ends. */
+void worker_probe(struct worker *worker);
 void worker_watch(struct worker *worker, uint64_t interval_us, uint64_t duration_us);
 
 /* ---- worker.c ---- */

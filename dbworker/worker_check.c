@@ -54,7 +54,7 @@ static uint64_t lost_record(const struct worker *worker, uint64_t now_us)
 {
     const struct worker_records *records = &worker->records;
 
-    return worker->view.read_only && records->wrong_since_us && records->found < records->newest &&
+    return worker->probed.read_only && records->wrong_since_us && records->found < records->newest &&
                    now_us > records->wrong_since_us + RECORD_RESTORED_US
                ? records->newest
                : 0;

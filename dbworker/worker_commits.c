@@ -15,7 +15,7 @@
 #include "dbworker/worker.h"
 
 #define IDLE_US 10000000
-#define LOOK_US 1000000
+#define PROBE_EVERY_US 1000000
 
 static void write_job(void *context)
 {
@@ -45,14 +45,14 @@ static void on_timer(void *arg)
 {
     struct worker *worker = arg;
     struct commit_watch *commits = &worker->commits;
-    const struct db_view *view = &worker->view;
+    const struct probe_result *probed = &worker->probed;
     uint64_t now_us = clock_now_us();
 
-    timer_set(commits->timer, now_us + LOOK_US);
-    if (task_busy(&commits->task) || worker->state != MHA__DB_STATE__DB_UP || !worker->has_view ||
-        worker->view_is_old || view->read_only || view->acks == 0 || worker->permit.fencing ||
+    timer_set(commits->timer, now_us + PROBE_EVERY_US);
+    if (task_busy(&commits->task) || worker->state != MHA__DB_STATE__DB_UP || !worker->has_probed ||
+        worker->view_is_old || probed->read_only || probed->acks == 0 || worker->permit.fencing ||
         worker->running.id || worker->pending.id || now_us < commits->moved_us + IDLE_US ||
-        now_us < commits->asked_us + IDLE_US || view->waiting_commits || !lease_is_fresh(worker, now_us))
+        now_us < commits->asked_us + IDLE_US || probed->waiting_commits || !lease_is_fresh(worker, now_us))
         return;
     commits->asked_us = now_us;
     task_run(&commits->task, write_job, worker);
@@ -61,15 +61,15 @@ static void on_timer(void *arg)
 void worker_see_commits(struct worker *worker)
 {
     struct commit_watch *commits = &worker->commits;
-    const struct db_view *view = &worker->view;
-    bool moved = view->acknowledged != commits->acknowledged;
+    const struct probe_result *probed = &worker->probed;
+    bool moved = probed->acknowledged != commits->acknowledged;
 
-    commits->acknowledged = view->acknowledged;
-    if (moved || view->read_only)
+    commits->acknowledged = probed->acknowledged;
+    if (moved || probed->read_only)
         commits->moved_us = worker->probe_began_us;
-    if (moved || view->read_only || view->waiting_commits == 0)
+    if (moved || probed->read_only || probed->waiting_commits == 0)
         commits->waits_since_us = 0;
-    if (view->waiting_commits && !view->read_only && commits->waits_since_us == 0)
+    if (probed->waiting_commits && !probed->read_only && commits->waits_since_us == 0)
         commits->waits_since_us = worker->probe_began_us;
 }
 
@@ -78,7 +78,7 @@ void worker_report_commits(const struct worker *worker, Mha__DbObservation *out)
     const struct commit_watch *commits = &worker->commits;
     uint64_t now_us = clock_now_us();
 
-    if (worker->state != MHA__DB_STATE__DB_UP || !worker->has_view || worker->view.read_only)
+    if (worker->state != MHA__DB_STATE__DB_UP || !worker->has_probed || worker->probed.read_only)
         return;
     out->unacknowledged_us = worker->let_go_us;
     if (commits->waits_since_us && !worker->view_is_old && now_us > commits->waits_since_us)
@@ -92,6 +92,6 @@ bool worker_commits_start(struct worker *worker)
     if (!worker->commits.timer ||
         !task_start(&worker->commits.task, "dbw-commits", worker->base, on_written, worker))
         return false;
-    timer_set(worker->commits.timer, clock_now_us() + LOOK_US);
+    timer_set(worker->commits.timer, clock_now_us() + PROBE_EVERY_US);
     return true;
 }

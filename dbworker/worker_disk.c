@@ -11,7 +11,7 @@
 #define STALL 4
 /* ... and is begun at least so often in a probe_timeout: so it is known before a primary that the same disk
  * holds up counts as hung. */
-#define LOOKS 8
+#define PROBES_PER_TIMEOUT 8
 
 static uint64_t stall_us(const struct worker *worker)
 {
@@ -20,7 +20,7 @@ static uint64_t stall_us(const struct worker *worker)
 
 static uint64_t interval_us(const struct worker *worker)
 {
-    uint64_t most_us = MS_TO_US(worker->settings.probe_timeout_ms) / LOOKS;
+    uint64_t most_us = MS_TO_US(worker->settings.probe_timeout_ms) / PROBES_PER_TIMEOUT;
 
     return stall_us(worker) < most_us ? stall_us(worker) : most_us;
 }
@@ -35,7 +35,7 @@ static void disk_job(void *context)
 static void on_disk_done(void *context)
 {
     struct worker *worker = context;
-    struct disk_look *disk = &worker->disk;
+    struct disk_probe *disk = &worker->disk;
     uint64_t now_us = clock_now_us();
 
     if (disk->code != ERR_OK || worker->server.pidfd < 0)
@@ -49,14 +49,14 @@ static void on_disk_done(void *context)
 static void on_disk_timer(void *arg)
 {
     struct worker *worker = arg;
-    struct disk_look *disk = &worker->disk;
+    struct disk_probe *disk = &worker->disk;
     uint64_t now_us = clock_now_us();
 
     timer_set(disk->timer, now_us + interval_us(worker));
     if (task_busy(&disk->task))
         return;
-    if (worker->state != MHA__DB_STATE__DB_UP || !worker->has_view || !worker->view.read_only ||
-        worker->view.foreign || worker->permit.fencing) {
+    if (worker->state != MHA__DB_STATE__DB_UP || !worker->has_probed || !worker->probed.read_only ||
+        worker->probed.foreign || worker->permit.fencing) {
         disk->well_us = 0;
         return;
     }
@@ -66,7 +66,7 @@ static void on_disk_timer(void *arg)
 
 static uint64_t well_ms(const struct worker *worker, uint64_t now_us)
 {
-    const struct disk_look *disk = &worker->disk;
+    const struct disk_probe *disk = &worker->disk;
 
     if (task_busy(&disk->task) && now_us >= disk->asked_us + stall_us(worker))
         return 1;

@@ -191,7 +191,7 @@ static void on_fence_done(void *context)
         return;
     }
     permit_closed(&worker->permit, worker->server.incarnation, clock_now_us());
-    worker->view.read_only = true;
+    worker->probed.read_only = true;
     worker_note_open(worker, 0);
     fence_ended(worker, "read-only, no client sessions left");
 }
@@ -234,7 +234,7 @@ static void fence_ended(struct worker *worker, const char *how)
     worker_report(worker, now_us);
     worker_judge(worker);
     if (worker->state != MHA__DB_STATE__DB_DOWN)
-        worker->look_again = true;
+        worker->probe_again = true;
 }
 
 static void begin_fence(struct worker *worker, const struct permit_step *step)
@@ -342,7 +342,7 @@ void worker_server_gone(struct worker *worker)
 
     /* Where the first process was killed alone, the others go on with their clients, and keep the next server
      * from starting. */
-    if (worker->settings.kind->has_children && seen.attached && worker->has_view &&
+    if (worker->settings.kind->has_children && seen.attached && worker->has_probed &&
         !permit_spares_server(&worker->permit, &seen) && worker->permit.writable != WRITABLE_NO &&
         !worker->permit.fencing && !worker_stops_server(worker) && worker->kill_pid == 0)
         run_kill_command(worker);

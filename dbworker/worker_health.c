@@ -1,4 +1,4 @@
-/* Dead, hung or full: what the looks, the log's answers and the doubts come to.
+/* Dead, hung or full: what the probes, the log's answers and the doubts come to.
  *
  * A server that accepts commits but cannot carry them out is hung, whatever else it answers. Tried on
  * MariaDB 10.11:
@@ -7,7 +7,7 @@
  * alone is refused, 1114.)
  * - A file system that hangs (fsfreeze): an unlogged write hangs too, if InnoDB's log is there.
  * - One that has become read-only, or fails: under InnoDB's log the server aborts itself; under the binary
- * log alone every commit is refused, and all else goes on. So beside the looks
+ * log alone every commit is refused, and all else goes on. So beside the probes
  * the log connection asks what waits for whoever writes the log, and the doubt connection asks for the reason
  * as soon as an answer is late. */
 #include <stdio.h>
@@ -52,12 +52,12 @@ static const char *const standstill_words[] = {
 struct hang {
     Mha__DbTrouble kind;
     uint64_t silent_us; /* it owes an answer, for no reason that is known */
-    char text[VIEW_TEXT_BYTES];
+    char text[PROBE_TEXT_BYTES];
 };
 
 static bool commits_are_its_work(const struct worker *worker)
 {
-    return worker->has_view && !worker->view.read_only && worker->permit.writable != WRITABLE_NO &&
+    return worker->has_probed && !worker->probed.read_only && worker->permit.writable != WRITABLE_NO &&
            !worker->permit.fencing;
 }
 
@@ -111,7 +111,7 @@ static bool waits_for_room(const struct worker *worker, uint64_t since_us, uint6
 }
 
 /* A disk that others keep busy answers late, but it answers. */
-static uint64_t look_timeout_us(const struct worker *worker, uint64_t now_us)
+static uint64_t probe_allowed_us(const struct worker *worker, uint64_t now_us)
 {
     bool at_work = worker->still.moved_us && now_us < worker->still.moved_us + standstill_timeout_us(worker);
 
@@ -121,13 +121,14 @@ static uint64_t look_timeout_us(const struct worker *worker, uint64_t now_us)
 /* Whether it hangs at this moment. */
 static bool hangs(const struct worker *worker, uint64_t now_us, struct hang *out)
 {
-    uint64_t look_us = patience_late_us(worker->unanswered_us, now_us), log_us = log_late_us(worker, now_us);
+    uint64_t probe_late_us = patience_late_us(worker->unanswered_us, now_us),
+             log_us = log_late_us(worker, now_us);
 
     *out = (struct hang){.kind = MHA__DB_TROUBLE__DB_TROUBLE_NONE};
-    if (look_us >= look_timeout_us(worker, now_us) || (look_us && worker->stands_still) ||
+    if (probe_late_us >= probe_allowed_us(worker, now_us) || (probe_late_us && worker->stands_still) ||
         waits_for_room(worker, worker->unanswered_us, now_us)) {
         snprintf(out->text, sizeof out->text, "it has not responded to a %s for %llu ms%s",
-                 worker->probe_write ? "write" : "query", (unsigned long long)look_us / 1000,
+                 worker->probe_write ? "write" : "query", (unsigned long long)probe_late_us / 1000,
                  standstill_words[worker->stands_still]);
         take_reason(worker, worker->unanswered_us, now_us, out);
         return true;
@@ -183,8 +184,8 @@ static bool intruded_lately(const struct worker *worker, uint64_t now_us)
 static void judge_trouble(struct worker *worker, uint64_t now_us, const struct hang *late)
 {
     struct trouble before = worker->trouble;
-    Mha__DbTrouble kind = worker->view.trouble_kind;
-    const char *text = worker->view.trouble;
+    Mha__DbTrouble kind = worker->probed.trouble_kind;
+    const char *text = worker->probed.trouble;
     enum trouble_change change;
 
     if (kind == MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING) /* all else comes first */
@@ -214,10 +215,10 @@ static void judge_trouble(struct worker *worker, uint64_t now_us, const struct h
         text = LET_GO;
     }
     if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE) {
-        kind = worker->view.trouble_kind;
-        text = worker->view.trouble;
+        kind = worker->probed.trouble_kind;
+        text = worker->probed.trouble;
     }
-    change = trouble_look(&worker->trouble, now_us, kind, text);
+    change = trouble_probe(&worker->trouble, now_us, kind, text);
     log_trouble(worker, change, &before, now_us);
 }
 
@@ -228,7 +229,7 @@ void worker_judge_health(struct worker *worker)
     struct hang hang;
 
     worker_expect_answer(worker);
-    if (worker->server.pidfd < 0 || (!worker->has_view && worker->unanswered_us == 0))
+    if (worker->server.pidfd < 0 || (!worker->has_probed && worker->unanswered_us == 0))
         return;
     if (hangs(worker, now_us, &hang)) {
         worker->hung_us = now_us;
@@ -244,7 +245,7 @@ void worker_judge_health(struct worker *worker)
     if (verdict == PATIENCE_STAYS)
         return;
     if (verdict == PATIENCE_SETTLES) {
-        char text[VIEW_TEXT_BYTES];
+        char text[PROBE_TEXT_BYTES];
         snprintf(text, sizeof text,
                  "it hung, and has now been responding for %llu ms; it counts as up after %llu ms",
                  (unsigned long long)(now_us - worker->hung_us) / 1000,
@@ -338,7 +339,7 @@ static void on_log_done(void *context)
     worker->log_asked_us = 0;
     worker->log_tells = false;
     if (told && worker->log_code != ERR_OK) {
-        worker->told = false; /* again, after the next look */
+        worker->told = false; /* again, after the next probe */
         if (worker->log_code != ERR_BUSY)
             log_info("%s", worker->log_error.text);
     }
@@ -361,14 +362,14 @@ static void run_log_job(struct worker *worker, bool tells)
  */
 static bool wants_to_tell(struct worker *worker, uint64_t now_us)
 {
-    const struct db_view *view = &worker->view;
+    const struct probe_result *probed = &worker->probed;
 
-    if (!view->acknowledging || view->acknowledgements_sent < worker->told_acknowledgements_sent ||
-        strcmp(view->relay_log, worker->told_relay_log) != 0)
+    if (!probed->acknowledging || probed->acknowledgements_sent < worker->told_acknowledgements_sent ||
+        strcmp(probed->relay_log, worker->told_relay_log) != 0)
         worker->told = false;
-    worker->told_acknowledgements_sent = view->acknowledgements_sent;
-    memcpy(worker->told_relay_log, view->relay_log, sizeof worker->told_relay_log);
-    return worker->kind->tell && worker->view.acknowledging && !worker->told &&
+    worker->told_acknowledgements_sent = probed->acknowledgements_sent;
+    memcpy(worker->told_relay_log, probed->relay_log, sizeof worker->told_relay_log);
+    return worker->kind->tell && worker->probed.acknowledging && !worker->told &&
            now_us >= worker->log_began_us + TELL_AGAIN_US;
 }
 
@@ -376,7 +377,7 @@ void worker_ask_log(struct worker *worker)
 {
     uint64_t now_us = clock_now_us();
 
-    if (worker->view.waiting_commits)
+    if (worker->probed.waiting_commits)
         worker->waited_us = now_us;
     if (task_busy(&worker->log_task) || worker->permit.fencing)
         return;
@@ -394,39 +395,40 @@ void worker_ask_log(struct worker *worker)
 
 /* ---- who writes all the same ---- */
 
-bool worker_see_intruder(struct worker *worker, const struct earlier_look *before)
+bool worker_see_intruder(struct worker *worker, const struct earlier_probe *before)
 {
-    const struct db_view *view = &worker->view;
+    const struct probe_result *probed = &worker->probed;
     uint64_t now_us = clock_now_us();
 
-    /* An operation writes too: the looks on both sides of it say nothing. And who fills a server before it is
-     * the cluster's is no intruder. */
-    if (before->read_only && !view->foreign && view->read_only && view->own_writes > before->own_writes &&
-        !view->own_writes_received && worker->running.id == 0 && before->began_us > worker->operation_us &&
-        before->began_us > worker->permit.settled_us && !worker->permit.fencing) {
+    /* An operation writes too: the probes on both sides of it say nothing. And who fills a server before it
+     * is the cluster's is no intruder. */
+    if (before->read_only && !probed->foreign && probed->read_only &&
+        probed->own_writes > before->own_writes && !probed->own_writes_received && worker->running.id == 0 &&
+        before->began_us > worker->operation_us && before->began_us > worker->permit.settled_us &&
+        !worker->permit.fencing) {
         if (!intruded_lately(worker, now_us)) {
             log_error("the database is read-only, but was written to");
             snprintf(worker->intruder, sizeof worker->intruder,
                      "it is read-only, but was written to: its own log has grown%s%s; %s",
-                     view->own_last[0] ? " to " : "", view->own_last, worker->kind->intruder);
+                     probed->own_last[0] ? " to " : "", probed->own_last, worker->kind->intruder);
         }
         worker->intruded_us = now_us;
     }
-    return intruded_lately(worker, now_us) && view->read_only;
+    return intruded_lately(worker, now_us) && probed->read_only;
 }
 
 /* Tried on MariaDB 10.11: commits that came together wait in the session of the first of them. KILL of that
  * one, and KILL QUERY of any, lets all of them go, and their clients are told "committed". Nothing in the
  * server prevents it; so it is said. */
-void worker_see_let_go(struct worker *worker, const struct earlier_look *before)
+void worker_see_let_go(struct worker *worker, const struct earlier_probe *before)
 {
-    const struct db_view *view = &worker->view;
+    const struct probe_result *probed = &worker->probed;
 
-    if (before->acks == 0 || view->acks == 0 || view->let_go <= before->let_go || worker->running.id ||
+    if (before->acks == 0 || probed->acks == 0 || probed->let_go <= before->let_go || worker->running.id ||
         before->began_us <= worker->operation_us || before->began_us <= worker->permit.settled_us ||
         worker->permit.fencing)
         return;
-    log_error("%llu commits: %s", (unsigned long long)(view->let_go - before->let_go), LET_GO);
+    log_error("%llu commits: %s", (unsigned long long)(probed->let_go - before->let_go), LET_GO);
     worker->let_go_us = clock_now_us();
 }
 

@@ -35,16 +35,16 @@ static void forgive_own_standstill(struct worker *worker, uint64_t now_us)
 
 void worker_expect_answer(struct worker *worker)
 {
-    uint64_t now_us = clock_now_us(), look_us, log_us;
+    uint64_t now_us = clock_now_us(), probe_late_us, log_us;
 
     forgive_own_standstill(worker, now_us);
-    look_us = next_doubt_us(worker, worker->unanswered_us, now_us);
+    probe_late_us = next_doubt_us(worker, worker->unanswered_us, now_us);
     log_us = next_doubt_us(worker, worker->log_tells ? 0 : worker->log_asked_us, now_us);
-    if (log_us < look_us)
-        look_us = log_us;
+    if (log_us < probe_late_us)
+        probe_late_us = log_us;
     if (worker->unanswered_us && worker->stands_still && worker->state != MHA__DB_STATE__DB_HUNG)
-        look_us = now_us;
-    timer_set(worker->doubt_timer, look_us == UINT64_MAX ? 0 : look_us);
+        probe_late_us = now_us;
+    timer_set(worker->doubt_timer, probe_late_us == UINT64_MAX ? 0 : probe_late_us);
 }
 
 void worker_see_standstill(struct worker *worker)
@@ -52,9 +52,9 @@ void worker_see_standstill(struct worker *worker)
     if (worker->unanswered_us == 0 || worker->stands_still ||
         worker->settings.standstill_timeout_ms >= worker->settings.probe_timeout_ms)
         return;
-    worker->stands_still = standstill_look(&worker->still, worker->server.pid,
-                                           worker->settings.kind->has_children, worker->doubt.disks,
-                                           clock_now_us(), MS_TO_US(worker->settings.standstill_timeout_ms));
+    worker->stands_still = standstill_sample(
+        &worker->still, worker->server.pid, worker->settings.kind->has_children, worker->doubt.disks,
+        clock_now_us(), MS_TO_US(worker->settings.standstill_timeout_ms));
     if (worker->stands_still)
         worker_expect_answer(worker);
 }

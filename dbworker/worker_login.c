@@ -71,22 +71,22 @@ static void login_job(void *context)
 static void choose_source(struct worker *worker, uint64_t now_us)
 {
     struct fresh_login *login = &worker->login;
-    const char *source = worker->view.source, *colon = strrchr(source, ':');
+    const char *source = worker->probed.source, *colon = strrchr(source, ':');
 
     login->host[0] = '\0';
     if (colon && !worker->source_epoch)
         login->replicas_text[0] = '\0'; /* nobody tries that account now */
     login->source_epoch = worker->source_epoch;
     if ((login->replicas_text[0] ||
-         worker->view.trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED) &&
+         worker->probed.trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED) &&
         now_us >= login->as_replica_us + LOGIN_REFUSED_US)
         login->as_replica_us = 0;
-    if (worker->state != MHA__DB_STATE__DB_UP || !worker->has_view || (colon && !worker->source_epoch) ||
-        worker->view_us <= worker->operation_us || /* an older look may show the source before */
+    if (worker->state != MHA__DB_STATE__DB_UP || !worker->has_probed || (colon && !worker->source_epoch) ||
+        worker->view_us <= worker->operation_us || /* an older probe may show the source before */
         now_us < login->as_replica_us + AS_REPLICA_INTERVAL_US)
         return;
     login->as_replica_us = now_us;
-    login->standing_by = colon && worker->view.standby_account;
+    login->standing_by = colon && worker->probed.standby_account;
     if (colon) {
         snprintf(login->host, sizeof login->host, "%.*s", (int)(colon - source), source);
         login->port = (unsigned)strtoul(colon + 1, NULL, 10);
@@ -147,7 +147,7 @@ static void was_let_in(struct worker *worker)
     worker->kind->renew(worker->adapter);
     worker->refused_until_us = 0;
     login->as_replica_us = 0;
-    worker->look_again = true;
+    worker->probe_again = true;
 }
 
 static void on_login_done(void *context)
@@ -181,8 +181,8 @@ static void note_whose(struct worker *worker, bool ours)
 
 void worker_note_record(struct worker *worker)
 {
-    /* as permit_spares_server has it: a record that was just written may be younger than the look */
-    note_whose(worker, !worker->view.foreign || worker->permit.lease.open_epoch != 0);
+    /* as permit_spares_server has it: a record that was just written may be younger than the probe */
+    note_whose(worker, !worker->probed.foreign || worker->permit.lease.open_epoch != 0);
 }
 
 void worker_note_open(struct worker *worker, uint64_t epoch)
@@ -198,13 +198,13 @@ void worker_note_boot(struct worker *worker)
 {
     enum start_verdict verdict = start_note_judge(&worker->starts, worker->server.incarnation);
 
-    worker->booted_writable = !worker->view.read_only && verdict != START_OPENED;
-    worker->booted_foreign = worker->view.foreign;
+    worker->booted_writable = !worker->probed.read_only && verdict != START_OPENED;
+    worker->booted_foreign = worker->probed.foreign;
     /* an earlier worker may have changed it; or it is not ours yet */
     if (verdict == START_UNKNOWN || worker->starts.incarnation == worker->server.incarnation ||
-        worker->view.foreign)
+        worker->probed.foreign)
         return;
-    worker->starts.boots = worker->view.read_only ? BOOTS_CLOSED : BOOTS_OPEN;
+    worker->starts.boots = worker->probed.read_only ? BOOTS_CLOSED : BOOTS_OPEN;
 }
 
 /* By the note: for the server itself shows nothing. */

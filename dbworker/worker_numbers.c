@@ -7,9 +7,9 @@
  * numbers are.
  *
  * Signs of a reset, the first of which is enough:
- *   - the log has fewer transactions than the last look has shown. That cannot be missed where commits wait
+ *   - the log has fewer transactions than the last probe has shown. That cannot be missed where commits wait
  * for a replica: none of them ends until the agent has seen to it (tried on both servers).
- *   - between the two looks somebody began a RESET, and all that is in the log may have been written since:
+ *   - between the two probes somebody began a RESET, and all that is in the log may have been written since:
  * it is in its first file, and short. Some RESETs mean other things (a cache, what was replicated); where
  * they are not told apart this takes the safe side.
  *   - after a start, of the server or of this worker: the log has fewer than the table noted some seconds
@@ -28,7 +28,7 @@
 #define NOTE_US 5000000
 /* No server commits more in a millisecond. */
 #define COMMITS_PER_MS 20
-#define EMPTY_LOOKS 3
+#define EMPTY_PROBES 3
 /* A doubt that the log does not settle for so long is taken for right. */
 #define DOUBT_US 1000000
 
@@ -49,7 +49,7 @@ static bool went_back_in_list(const struct position *before, const struct positi
     return before->count > 0 && now->count == 0;
 }
 
-static bool went_back(const struct worker_numbers *before, const struct db_view *now)
+static bool went_back(const struct worker_numbers *before, const struct probe_result *now)
 {
     struct position then, since;
 
@@ -64,15 +64,15 @@ static bool went_back(const struct worker_numbers *before, const struct db_view 
  * server gives none; and a replica that was reset lacks all that it had, however much comes after.) */
 static bool is_doubtful(const struct worker *worker, const struct worker_numbers *before)
 {
-    const struct db_view *now = &worker->view;
-    uint64_t most = ((worker->view_us - before->looked_us) / 1000 + 1) * COMMITS_PER_MS;
+    const struct probe_result *now = &worker->probed;
+    uint64_t most = ((worker->view_us - before->probed_us) / 1000 + 1) * COMMITS_PER_MS;
 
     return !now->read_only && now->resets > before->resets && now->logged > before->logged &&
            now->logged <= most && worker->running.id == 0 &&
-           before->looked_us > worker->operation_us; /* some are our own */
+           before->probed_us > worker->operation_us; /* some are our own */
 }
 
-/* The log begins with its first file again. It is asked beside the looks, for it may owe its answer for as
+/* The log begins with its first file again. It is asked beside the probes, for it may owe its answer for as
  * long as commits wait. */
 static bool doubt_is_right(struct worker *worker)
 {
@@ -89,13 +89,13 @@ static bool doubt_is_right(struct worker *worker)
 static bool was_reset(struct worker *worker)
 {
     struct worker_numbers *numbers = &worker->numbers;
-    const struct db_view *view = &worker->view;
+    const struct probe_result *probed = &worker->probed;
 
     if (!numbers->seen)
-        return view->logged < view->noted_logged || numbers->empty_looks >= EMPTY_LOOKS;
+        return probed->logged < probed->noted_logged || numbers->empty_probes >= EMPTY_PROBES;
     if (!numbers->doubted_us && is_doubtful(worker, numbers))
         numbers->doubted_us = worker->view_us;
-    return went_back(numbers, view) || doubt_is_right(worker);
+    return went_back(numbers, probed) || doubt_is_right(worker);
 }
 
 static uint64_t time_of_day_us(void)
@@ -109,42 +109,42 @@ static uint64_t time_of_day_us(void)
 static void remember(struct worker *worker)
 {
     struct worker_numbers *numbers = &worker->numbers;
-    const struct db_view *view = &worker->view;
+    const struct probe_result *probed = &worker->probed;
     /* A transaction that waits for room on the disk has its number already, and a crash takes that back. */
     bool log_waits = worker->log_asked_us && worker->view_us > worker->log_asked_us + DOUBT_US;
 
     if (!numbers->seen || (!log_waits && worker->view_us >= numbers->steady_us + NOTE_US)) {
-        numbers->noted = numbers->seen ? numbers->steady : view->noted_logged;
-        numbers->steady = view->waiting_commits ? numbers->noted : view->logged;
+        numbers->noted = numbers->seen ? numbers->steady : probed->noted_logged;
+        numbers->steady = probed->waiting_commits ? numbers->noted : probed->logged;
         numbers->steady_us = worker->view_us;
     }
     numbers->seen = true;
-    numbers->looked_us = worker->view_us;
-    numbers->logged = view->logged;
-    numbers->resets = view->resets;
-    memcpy(numbers->executed, view->executed, sizeof numbers->executed);
+    numbers->probed_us = worker->view_us;
+    numbers->logged = probed->logged;
+    numbers->resets = probed->resets;
+    memcpy(numbers->executed, probed->executed, sizeof numbers->executed);
 }
 
 static void tell_mark(struct worker *worker)
 {
     if (worker->numbers.since_us)
-        worker->view.numbers_since_us = worker->numbers.since_us;
+        worker->probed.numbers_since_us = worker->numbers.since_us;
 }
 
 /* A dump that is loaded brings another server's notes. Those that were seen here go on counting. */
 static void keep_notes(struct worker *worker)
 {
     struct worker_numbers *numbers = &worker->numbers;
-    struct db_view *view = &worker->view;
+    struct probe_result *probed = &worker->probed;
 
     numbers->overwritten =
-        numbers->seen && (view->numbers_since_us != numbers->mark || view->noted_logged > view->logged);
+        numbers->seen && (probed->numbers_since_us != numbers->mark || probed->noted_logged > probed->logged);
     if (numbers->overwritten)
-        view->numbers_since_us = numbers->mark;
-    numbers->mark = view->numbers_since_us;
+        probed->numbers_since_us = numbers->mark;
+    numbers->mark = probed->numbers_since_us;
 }
 
-/* As if the last look had shown no notes: keep_notes then has those in the table overwritten. */
+/* As if the last probe had shown no notes: keep_notes then has those in the table overwritten. */
 static void disown_notes(struct worker *worker)
 {
     struct worker_numbers *numbers = &worker->numbers;
@@ -157,22 +157,22 @@ static void disown_notes(struct worker *worker)
 void worker_see_numbers(struct worker *worker)
 {
     struct worker_numbers *numbers = &worker->numbers;
-    struct db_view *view = &worker->view;
+    struct probe_result *probed = &worker->probed;
 
     if (worker->records.foreign) {
         numbers->inherited = true;
-        view->numbers_since_us = 0;
+        probed->numbers_since_us = 0;
     }
-    if (view->foreign || !view->log_is_on || !worker->kind->note_numbers) {
+    if (probed->foreign || !probed->log_is_on || !worker->kind->note_numbers) {
         numbers->seen = false; /* not ours yet: whatever its owner does is done before anybody follows it */
         return;
     }
     if (numbers->inherited)
         disown_notes(worker);
-    /* The record of its epoch was logged: a log without anything was reset. No look is one moment: that
+    /* The record of its epoch was logged: a log without anything was reset. No probe is one moment: that
      * record may have been written, or have come by replication, after the position was read. */
-    numbers->empty_looks = numbers->seen || view->logged ? 0 : numbers->empty_looks + 1;
-    if (numbers->empty_looks && numbers->empty_looks < EMPTY_LOOKS) {
+    numbers->empty_probes = numbers->seen || probed->logged ? 0 : numbers->empty_probes + 1;
+    if (numbers->empty_probes && numbers->empty_probes < EMPTY_PROBES) {
         tell_mark(worker);
         return;
     }
@@ -181,14 +181,14 @@ void worker_see_numbers(struct worker *worker)
                   "count as different transactions, and no other server has what was written since");
         numbers->since_us = time_of_day_us();
         numbers->seen = false;
-        numbers->doubted_us = view->noted_logged = 0;
-        numbers->empty_looks = 0;
-    } else if (view->numbers_since_us == numbers->since_us) {
+        numbers->doubted_us = probed->noted_logged = 0;
+        numbers->empty_probes = 0;
+    } else if (probed->numbers_since_us == numbers->since_us) {
         numbers->since_us = 0; /* it is noted */
     }
     tell_mark(worker);
     keep_notes(worker);
     remember(worker);
-    worker->kind->note_numbers(worker->adapter, view->numbers_since_us,
+    worker->kind->note_numbers(worker->adapter, probed->numbers_since_us,
                                numbers->since_us != 0 || numbers->overwritten, numbers->noted);
 }

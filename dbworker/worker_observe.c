@@ -1,4 +1,4 @@
-/* Looks at the server, and what follows from what they show. */
+/* Probes the server, and what follows from what they show. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +13,7 @@
 #define LOST_TRIES 3
 /* Quicker ones are not worth a line. */
 #define SLOW_ANSWER_US 20000
-#define LOOK_PAUSE_US 3000
+#define PROBE_PAUSE_US 3000
 
 /* true: another server cannot be there yet. */
 static bool remains(struct worker *worker, uint64_t now_us)
@@ -37,32 +37,32 @@ static void probe_job(void *context)
 {
     struct worker *worker = context;
 
-    worker->probe_code =
-        worker->kind->probe(worker->adapter, worker->probe_write, &worker->probe_view, &worker->probe_error);
+    worker->probe_code = worker->kind->probe(worker->adapter, worker->probe_write, &worker->probe_buffer,
+                                             &worker->probe_error);
 }
 
 /* A primary that closes by stopping sees for itself when its standby has everything. */
 static bool only_follows(const struct worker *worker)
 {
-    return worker->settings.kind->closes_by_stopping && worker->has_view && worker->source_epoch &&
-           worker->view.written_epoch == worker->source_epoch && worker->view.drained;
+    return worker->settings.kind->closes_by_stopping && worker->has_probed && worker->source_epoch &&
+           worker->probed.written_epoch == worker->source_epoch && worker->probed.drained;
 }
 
 static uint64_t interval_us(const struct worker *worker, uint64_t now_us)
 {
-    if (worker_looks_meanwhile(worker))
-        return LOOK_PAUSE_US;
+    if (worker_probes_meanwhile(worker))
+        return PROBE_PAUSE_US;
     return pace_interval_us(&worker->pace, now_us, MS_TO_US(worker->settings.probe_interval_ms),
                             worker->running.id != 0 || only_follows(worker));
 }
 
-/* A server that is busy takes long to answer: looks without a pause would keep it, and this worker, from what
- * they wait for. */
-static uint64_t next_look_us(const struct worker *worker, uint64_t now_us)
+/* A server that is busy takes long to answer: probes without a pause would keep it, and this worker, from
+ * what they wait for. */
+static uint64_t next_probe_us(const struct worker *worker, uint64_t now_us)
 {
     uint64_t next_us = worker->probe_began_us + interval_us(worker, now_us);
 
-    return next_us > now_us + LOOK_PAUSE_US ? next_us : now_us + LOOK_PAUSE_US;
+    return next_us > now_us + PROBE_PAUSE_US ? next_us : now_us + PROBE_PAUSE_US;
 }
 
 /* What cannot be looked at is told all the same, so that the agent sees that we live. */
@@ -74,11 +74,11 @@ static void report_at_pace(struct worker *worker, uint64_t now_us)
     worker_report(worker, now_us);
 }
 
-void worker_look(struct worker *worker)
+void worker_probe(struct worker *worker)
 {
     uint64_t now_us = clock_now_us();
 
-    worker->look_again = task_busy(&worker->probe_task);
+    worker->probe_again = task_busy(&worker->probe_task);
     if (remains(worker, now_us)) {
         timer_set(worker->probe_timer, now_us + WORKER_DOWN_INTERVAL_US);
         if (worker->answering.id)
@@ -87,7 +87,7 @@ void worker_look(struct worker *worker)
             report_at_pace(worker, now_us);
         return;
     }
-    if (worker->look_again)
+    if (worker->probe_again)
         return;
     if (!worker_locate(worker)) {
         timer_set(worker->probe_timer, now_us + WORKER_DOWN_INTERVAL_US);
@@ -115,7 +115,7 @@ void worker_look(struct worker *worker)
     }
     /* a row at the normal pace is enough, however quick the watch; not while an operation locks out writes on
      * purpose */
-    worker->probe_write = worker->has_view && !worker->view.read_only && !worker->records.foreign &&
+    worker->probe_write = worker->has_probed && !worker->probed.read_only && !worker->records.foreign &&
                           worker->permit.writable == WRITABLE_YES &&
                           !permit_changes_writability(worker_running(worker)) && !worker->permit.fencing &&
                           now_us >= worker->wrote_us + MS_TO_US(worker->settings.probe_interval_ms);
@@ -127,7 +127,7 @@ void worker_look(struct worker *worker)
 void worker_watch(struct worker *worker, uint64_t interval, uint64_t duration_us)
 {
     pace_watch(&worker->pace, clock_now_us(), interval, duration_us);
-    worker_look(worker);
+    worker_probe(worker);
 }
 
 static void answered(struct worker *worker)
@@ -148,43 +148,43 @@ static void answered(struct worker *worker)
     worker_expect_answer(worker);
 }
 
-/* Not every look writes: what the last write was told holds until the next one. */
+/* Not every probe writes: what the last write was told holds until the next one. */
 static void remember_write(struct worker *worker)
 {
     if (!worker->probe_write) {
-        if (worker->view.read_only)
+        if (worker->probed.read_only)
             worker->write_kind = MHA__DB_TROUBLE__DB_TROUBLE_NONE;
         return;
     }
-    worker->write_kind = worker->view.trouble_kind;
-    memcpy(worker->write_text, worker->view.trouble, sizeof worker->write_text);
-    worker->writes_refused_in_a_row = worker->view.write_refused ? worker->writes_refused_in_a_row + 1 : 0;
+    worker->write_kind = worker->probed.trouble_kind;
+    memcpy(worker->write_text, worker->probed.trouble, sizeof worker->write_text);
+    worker->writes_refused_in_a_row = worker->probed.write_refused ? worker->writes_refused_in_a_row + 1 : 0;
 }
 
 static void seen_up(struct worker *worker)
 {
-    bool first = !worker->has_view;
+    bool first = !worker->has_probed;
     struct permit_facts seen;
-    struct earlier_look before = {
-        .read_only = worker->view.read_only,
-        .acks = worker->view.acks,
-        .own_writes = worker->view.own_writes,
-        .let_go = worker->view.let_go,
+    struct earlier_probe before = {
+        .read_only = worker->probed.read_only,
+        .acks = worker->probed.acks,
+        .own_writes = worker->probed.own_writes,
+        .let_go = worker->probed.let_go,
         .began_us = first ? 0 : worker->view_us,
     };
 
     answered(worker);
-    worker->view = worker->probe_view;
+    worker->probed = worker->probe_buffer;
     worker->view_us = worker->probe_began_us;
-    worker->has_view = true;
+    worker->has_probed = true;
     worker->not_ready = false;
     worker->view_is_old = false;
     worker_see_records(worker, first);
-    /* a look that began before a freeze was done may come back after it */
-    if (!worker->view.receiver_stopped && worker->probe_began_us > worker->operation_us)
+    /* a probe that began before a freeze was done may come back after it */
+    if (!worker->probed.receiver_stopped && worker->probe_began_us > worker->operation_us)
         worker->frozen_term = 0;
     if (worker->probe_began_us > worker->operation_us)
-        pace_seen(&worker->pace, &worker->view, worker->source_epoch);
+        pace_seen(&worker->pace, &worker->probed, worker->source_epoch);
     worker_note_record(worker);
     if (first) {
         worker_note_boot(worker);
@@ -195,7 +195,7 @@ static void seen_up(struct worker *worker)
         worker_prepare_doubt(worker);
     }
     seen = worker_seen(worker);
-    if (permit_look(&worker->permit, &seen, worker->probe_began_us, first, worker->view.read_only) &&
+    if (permit_probe(&worker->permit, &seen, worker->probe_began_us, first, worker->probed.read_only) &&
         worker->starts.epoch)
         worker_note_open(worker, 0);
     remember_write(worker);
@@ -209,18 +209,18 @@ static void seen_up(struct worker *worker)
     worker_ask_log(worker);
 }
 
-/* It lives, and that is all that this look tells. */
+/* It lives, and that is all that this probe tells. */
 static void seen_busy(struct worker *worker)
 {
     const struct error *err = &worker->probe_error;
-    Mha__DbTrouble kind = worker->probe_view.trouble_kind;
+    Mha__DbTrouble kind = worker->probe_buffer.trouble_kind;
 
     if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE)
         kind = MHA__DB_TROUBLE__DB_TROUBLE_NO_CONNECTION_FREE;
     answered(worker);
     worker->view_is_old = true;
     worker_set_state(worker, MHA__DB_STATE__DB_UP, "");
-    if (trouble_look(&worker->trouble, clock_now_us(), kind, err->text) == TROUBLE_BEGINS)
+    if (trouble_probe(&worker->trouble, clock_now_us(), kind, err->text) == TROUBLE_BEGINS)
         log_warning("trouble: %s", err->text);
 }
 
@@ -239,7 +239,7 @@ static void seen_not_ready(struct worker *worker)
         return;
     }
     answered(worker);
-    worker->has_view = false;
+    worker->has_probed = false;
     worker->not_ready = true;
     worker_set_state(worker, MHA__DB_STATE__DB_DOWN, worker->probe_error.text);
     if (news || worker->answering.id)
@@ -274,7 +274,7 @@ static void seen_lost(struct worker *worker)
         else
             worker_fence(worker, "the server is no longer listening", 0);
         if ((waits || worker->permit.writable == WRITABLE_NO) && worker->state != MHA__DB_STATE__DB_DOWN) {
-            worker->has_view = false;
+            worker->has_probed = false;
             worker_set_state(worker, MHA__DB_STATE__DB_DOWN, "nothing listens on its socket");
             worker_report(worker, clock_now_us());
         }
@@ -300,7 +300,7 @@ static void on_probe_done(void *context)
             seen_lost(worker);
         return;
     }
-    if (worker->probe_view.not_ready) {
+    if (worker->probe_buffer.not_ready) {
         seen_not_ready(worker);
         return;
     }
@@ -314,8 +314,8 @@ static void on_probe_done(void *context)
     }
     worker_judge(worker);
     worker_report(worker, worker->probe_began_us);
-    if (!worker->look_again)
-        timer_set(worker->probe_timer, next_look_us(worker, now_us));
+    if (!worker->probe_again)
+        timer_set(worker->probe_timer, next_probe_us(worker, now_us));
 }
 
 static void on_probe_timer(void *arg)
@@ -328,7 +328,7 @@ static void on_probe_timer(void *arg)
         !worker->lost_in_a_row)
         timer_set(worker->probe_timer, due_us);
     else
-        worker_look(worker);
+        worker_probe(worker);
 }
 
 /* An answer is late. */

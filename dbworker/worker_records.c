@@ -24,77 +24,78 @@ static bool is_known_as_ours(const struct worker *worker)
  * loaded, and is the very one that the cluster replaces without asking. */
 static bool has_foreign_records(const struct worker *worker)
 {
-    const struct db_view *view = &worker->view;
+    const struct probe_result *probed = &worker->probed;
 
-    return !view->foreign && db_author_is_foreign(&worker->settings, view->record_author) &&
-           !is_known_as_ours(worker) && (view->read_only || view->acks == 0);
+    return !probed->foreign && db_author_is_foreign(&worker->settings, probed->record_author) &&
+           !is_known_as_ours(worker) && (probed->read_only || probed->acks == 0);
 }
 
-static void make_foreign(struct db_view *view)
+static void make_foreign(struct probe_result *probed)
 {
-    view->foreign = true;
-    view->written_epoch = 0;
-    view->older_data = !view->empty;
-    view->read_only = view->read_only || view->half_closed;
-    view->half_closed = false;
+    probed->foreign = true;
+    probed->written_epoch = 0;
+    probed->older_data = !probed->empty;
+    probed->read_only = probed->read_only || probed->half_closed;
+    probed->half_closed = false;
 }
 
 /* Until it follows or is promoted, the status says why a server was closed that no agent had seen before. */
 static void explain_closing(struct worker *worker)
 {
-    struct db_view *view = &worker->view;
+    struct probe_result *probed = &worker->probed;
 
-    if (view->foreign || worker->source_epoch || worker->permit.record_epoch ||
+    if (probed->foreign || worker->source_epoch || worker->permit.record_epoch ||
         worker->permit.lease.open_epoch)
         worker->why_closed[0] = '\0';
-    else if (!view->read_only && !view->half_closed && view->record_author[0] && !is_known_as_ours(worker))
+    else if (!probed->read_only && !probed->half_closed && probed->record_author[0] &&
+             !is_known_as_ours(worker))
         snprintf(worker->why_closed, sizeof worker->why_closed,
                  "fenced as a possible former primary: mha4rdb.epoch holds epoch %llu of %.60s. Only if this "
                  "server has never been a member of this cluster, and the record came with a dump (otherwise "
                  "this opens a second writer), stop the agent and run: %s",
-                 (unsigned long long)view->written_epoch, view->record_author,
+                 (unsigned long long)probed->written_epoch, probed->record_author,
                  worker->kind->disown_records ? worker->kind->disown_records : "TRUNCATE mha4rdb.epoch;");
-    if (worker->why_closed[0] && view->read_only && !view->trouble[0]) {
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
-        snprintf(view->trouble, sizeof view->trouble, "%s", worker->why_closed);
+    if (worker->why_closed[0] && probed->read_only && !probed->trouble[0]) {
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
+        snprintf(probed->trouble, sizeof probed->trouble, "%s", worker->why_closed);
     }
 }
 
 void worker_see_records(struct worker *worker, bool first)
 {
     struct worker_records *records = &worker->records;
-    struct db_view *view = &worker->view;
+    struct probe_result *probed = &worker->probed;
     const struct lease *lease = &worker->permit.lease;
-    bool ahead = view->written_epoch > lease->epoch_seen;
+    bool ahead = probed->written_epoch > lease->epoch_seen;
 
     if (has_foreign_records(worker)) {
         /* The start note is saved at once: without one, the next worker would take the server for ours. */
         if (!records->foreign)
             timer_set(worker->login.timer, clock_now_us());
         *records = (struct worker_records){.foreign = true};
-        make_foreign(view);
+        make_foreign(probed);
     } else {
         records->foreign = false;
     }
     explain_closing(worker);
     if (!worker->kind->restore_record || records->foreign)
         return;
-    if (first || view->logged < records->logged)
+    if (first || probed->logged < records->logged)
         *records = (struct worker_records){.newest = 0};
-    records->logged = view->logged;
+    records->logged = probed->logged;
     /* A replica may get a record before its agent tells of that epoch; a primary cannot. */
-    if (view->written_epoch >= records->newest && !(ahead && records->newest && lease->open_epoch)) {
+    if (probed->written_epoch >= records->newest && !(ahead && records->newest && lease->open_epoch)) {
         if (!ahead) {
-            records->newest = view->written_epoch;
-            records->older_data = view->older_data;
+            records->newest = probed->written_epoch;
+            records->older_data = probed->older_data;
         }
         records->wrong_since_us = 0;
         return;
     }
     if (!records->wrong_since_us)
         records->wrong_since_us = worker->view_us;
-    records->found = view->written_epoch;
-    view->written_epoch = records->newest;
-    view->older_data = view->older_data || records->older_data;
-    view->foreign = false;
+    records->found = probed->written_epoch;
+    probed->written_epoch = records->newest;
+    probed->older_data = probed->older_data || records->older_data;
+    probed->foreign = false;
 }

@@ -1,4 +1,4 @@
-/* What the agent is told: one observation for each look, operation and fence. */
+/* What the agent is told: one observation for each probe, operation and fence. */
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -10,60 +10,60 @@
 /* Fields that only a server that answers can have. */
 static void fill_from_view(struct worker *worker, Mha__DbObservation *out)
 {
-    struct db_view *view = &worker->view;
+    struct probe_result *probed = &worker->probed;
 
-    for (unsigned i = 0; i < view->acknowledger_count; i++)
-        worker->acknowledgers[i] = view->acknowledgers[i];
-    out->n_acknowledgers = view->acknowledger_count;
+    for (unsigned i = 0; i < probed->acknowledger_count; i++)
+        worker->acknowledgers[i] = probed->acknowledgers[i];
+    out->n_acknowledgers = probed->acknowledger_count;
     out->acknowledgers = worker->acknowledgers;
-    out->acknowledgers_known = view->acknowledgers_known;
-    out->acknowledging_clients = view->acknowledging_clients;
-    out->standing_by = view->standing_by;
-    out->filtered = view->filtered;
-    out->applier_may_go_on = view->applier_may_go_on;
-    out->received_is_durable = view->received_is_durable;
-    out->foreign = view->foreign;
+    out->acknowledgers_known = probed->acknowledgers_known;
+    out->acknowledging_clients = probed->acknowledging_clients;
+    out->standing_by = probed->standing_by;
+    out->filtered = probed->filtered;
+    out->applier_may_go_on = probed->applier_may_go_on;
+    out->received_is_durable = probed->received_is_durable;
+    out->foreign = probed->foreign;
     out->opened_here = start_note_judge(&worker->starts, worker->server.incarnation) == START_OPENED;
-    out->older_data = view->older_data;
-    out->numbers_since_us = view->numbers_since_us;
+    out->older_data = probed->older_data;
+    out->numbers_since_us = probed->numbers_since_us;
     out->tells_numbers = true;
     out->would_not_start = worker->would_not_start;
     out->view_is_old = worker->view_is_old;
-    out->version = view->version;
-    out->read_only = view->read_only;
+    out->version = probed->version;
+    out->read_only = probed->read_only;
     /* Somebody has half closed what is to be open: it is opened again. Anywhere else it is to be closed. */
-    out->open = !view->read_only && !(view->half_closed && lease_open_until_us(&worker->permit.lease));
-    out->empty = view->empty;
-    out->started_to_follow = view->started_to_follow;
-    out->written_epoch = view->written_epoch;
-    if (view->written_epoch && view->written_epoch == worker->permit.record_epoch)
+    out->open = !probed->read_only && !(probed->half_closed && lease_open_until_us(&worker->permit.lease));
+    out->empty = probed->empty;
+    out->started_to_follow = probed->started_to_follow;
+    out->written_epoch = probed->written_epoch;
+    if (probed->written_epoch && probed->written_epoch == worker->permit.record_epoch)
         out->written_epoch_position = worker->position;
-    out->acks = view->acks;
-    out->acks_enforced = view->acks_enforced;
-    out->replicas_locked_out = view->replicas_locked_out;
-    out->waiting_commits = view->waiting_commits;
-    out->receiving = view->receiving;
-    out->receiver_stopped = view->has_source && view->receiver_stopped;
-    out->applying = view->applying;
-    out->applier_failed = view->applier_failed;
-    out->receiver_thread = view->receiver_thread;
-    out->applier_thread = view->applier_thread;
-    out->source = view->source;
-    out->source_epoch = view->has_source ? worker->source_epoch : 0;
-    /* A look that could not be had (no connection free) says nothing of the receiver. One that a freeze
-     * overtook may show a receiver that has stopped, and not what it received last: a look is no one moment.
+    out->acks = probed->acks;
+    out->acks_enforced = probed->acks_enforced;
+    out->replicas_locked_out = probed->replicas_locked_out;
+    out->waiting_commits = probed->waiting_commits;
+    out->receiving = probed->receiving;
+    out->receiver_stopped = probed->has_source && probed->receiver_stopped;
+    out->applying = probed->applying;
+    out->applier_failed = probed->applier_failed;
+    out->receiver_thread = probed->receiver_thread;
+    out->applier_thread = probed->applier_thread;
+    out->source = probed->source;
+    out->source_epoch = probed->has_source ? worker->source_epoch : 0;
+    /* A probe that could not be had (no connection free) says nothing of the receiver. One that a freeze
+     * overtook may show a receiver that has stopped, and not what it received last: a probe is no one moment.
      */
-    if (view->receiver_stopped && !worker->view_is_old && worker->view_us >= worker->frozen_us)
+    if (probed->receiver_stopped && !worker->view_is_old && worker->view_us >= worker->frozen_us)
         out->frozen_term = worker->frozen_term;
-    out->drained = view->drained;
-    out->lag_ms = view->lag_ms;
-    out->applier_delay_s = view->applier_delay_s;
-    out->received_log = view->received_log;
-    out->standby_account = view->standby_account;
-    out->acknowledging = view->acknowledging;
-    out->executed = view->executed;
-    out->received = view->received;
-    out->fenced = view->read_only && permit_is_fenced(&worker->permit, worker->server.incarnation);
+    out->drained = probed->drained;
+    out->lag_ms = probed->lag_ms;
+    out->applier_delay_s = probed->applier_delay_s;
+    out->received_log = probed->received_log;
+    out->standby_account = probed->standby_account;
+    out->acknowledging = probed->acknowledging;
+    out->executed = probed->executed;
+    out->received = probed->received;
+    out->fenced = probed->read_only && permit_is_fenced(&worker->permit, worker->server.incarnation);
 }
 
 void worker_fill_observation(struct worker *worker, uint64_t observed_us, Mha__DbObservation *out)
@@ -75,7 +75,7 @@ void worker_fill_observation(struct worker *worker, uint64_t observed_us, Mha__D
     out->fence_cost_us = lease_fence_cost_us(&worker->permit.lease);
     out->trouble = worker->state_text;
     out->shuts_down = worker->server.pidfd >= 0 && worker->server.incarnation == worker->shutdown_incarnation;
-    if (worker->has_view)
+    if (worker->has_probed)
         fill_from_view(worker, out);
     if (worker->state == MHA__DB_STATE__DB_HUNG) {
         out->trouble_kind = worker->hung_kind;

@@ -95,8 +95,8 @@ static void begin(struct worker *worker)
         worker->opening = worker->starts_saved = worker->starts;
         worker_judge(worker);
     }
-    if (worker_looks_meanwhile(worker))
-        worker->look_again = true;
+    if (worker_probes_meanwhile(worker))
+        worker->probe_again = true;
     task_run(&worker->ops_task, ops_job, worker);
 }
 
@@ -205,7 +205,7 @@ static void on_ops_done(void *context)
         }
     }
     worker_judge(worker);
-    worker->look_again = true;
+    worker->probe_again = true;
 }
 
 void worker_request(struct worker *worker, const Mha__DbRequest *request)

@@ -10,7 +10,7 @@
 
 static void forget_incarnation(struct worker *worker)
 {
-    worker->has_view = worker->numbers.seen = false;
+    worker->has_probed = worker->numbers.seen = false;
     worker->source_epoch = 0;
     worker->frozen_term = 0;
     worker->lost_in_a_row = 0;
@@ -38,7 +38,7 @@ void worker_attach(struct worker *worker, pid_t pid)
         event_free(worker->server_event);
     worker->server_event = NULL;
     if (!server_process_attach(&worker->server, pid)) {
-        /* a server that ended just now is found gone by the next look */
+        /* a server that ended just now is found gone by the next probe */
         if (pid <= 1)
             worker_set_state(
                 worker, MHA__DB_STATE__DB_REFUSED,
@@ -58,7 +58,7 @@ void worker_attach(struct worker *worker, pid_t pid)
 
 void worker_seen_unreachable(struct worker *worker)
 {
-    char text[VIEW_TEXT_BYTES];
+    char text[PROBE_TEXT_BYTES];
 
     server_process_explain_unreachable(worker->settings.socket, text, sizeof text);
     worker_set_state(worker, MHA__DB_STATE__DB_REFUSED, text);
@@ -119,7 +119,7 @@ void worker_forget_server(struct worker *worker)
     worker->starts.complete = true;
     worker_expect_answer(worker);
     worker_forget_health(worker);
-    worker->has_view = worker->numbers.seen = false;
+    worker->has_probed = worker->numbers.seen = false;
     worker->source_epoch = 0;
     worker->frozen_term = 0;
     permit_server_gone(&worker->permit);

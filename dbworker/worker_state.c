@@ -25,7 +25,7 @@ bool worker_stops_server(const struct worker *worker)
            worker->running.order.target[0];
 }
 
-bool worker_looks_meanwhile(const struct worker *worker)
+bool worker_probes_meanwhile(const struct worker *worker)
 {
     return worker->settings.kind->slow_after_promotion && worker_running(worker) == DB_OP_PROMOTE;
 }
@@ -36,9 +36,9 @@ struct permit_facts worker_seen(const struct worker *worker)
         .state = worker->state,
         .attached = worker->server.pidfd >= 0,
         .incarnation = worker->server.incarnation,
-        .looked = worker->has_view,
-        .foreign = worker->view.foreign,
-        .written_epoch = worker->view.written_epoch,
+        .was_probed = worker->has_probed,
+        .foreign = worker->probed.foreign,
+        .written_epoch = worker->probed.written_epoch,
         .ours = worker->starts.ours,
         .opened_here = start_note_judge(&worker->starts, worker->server.incarnation) == START_OPENED,
         .noted_epoch = worker->starts.epoch,

@@ -40,7 +40,7 @@ static void on_tend_done(void *context)
 
     if (worker->tend_error.code != ERR_OK)
         log_debug("%s", worker->tend_error.text);
-    if (!down && worker->has_view && !worker->doubt.disks[0])
+    if (!down && worker->has_probed && !worker->doubt.disks[0])
         worker_prepare_doubt(worker); /* the adapter may have just learnt the disks */
     worker->cannot_start[0] = '\0';
     if (down && worker->lost_log[0])

@@ -31,17 +31,17 @@ void worker_take_members(struct worker *worker, const Mha__DbMembers *members)
 /* NULL: each has one, or that cannot be told. */
 static const char *member_without_account(const struct worker *worker)
 {
-    const struct db_view *view = &worker->view;
+    const struct probe_result *probed = &worker->probed;
 
-    if (!view->acknowledgers_known || view->account_count == ACKNOWLEDGERS_MAX)
+    if (!probed->acknowledgers_known || probed->account_count == ACKNOWLEDGERS_MAX)
         return NULL;
     for (unsigned i = 0; i < worker->upkeep.member_count; i++) {
         const char *name = worker->upkeep.members[i];
         unsigned j = 0;
 
-        while (j < view->account_count && strcmp(view->accounts[j], name) != 0)
+        while (j < probed->account_count && strcmp(probed->accounts[j], name) != 0)
             j++;
-        if (j == view->account_count)
+        if (j == probed->account_count)
             return name;
     }
     return NULL;
@@ -54,10 +54,10 @@ static bool is_needed(const struct worker *worker, enum upkeep_job job)
     switch (job) {
     case UPKEEP_RECORD:
         return records->wrong_since_us && worker->view_us >= records->wrong_since_us + SETTLE_US &&
-               !worker->view.read_only && records->newest == worker->permit.lease.open_epoch &&
+               !worker->probed.read_only && records->newest == worker->permit.lease.open_epoch &&
                lease_lives(&worker->permit.lease, clock_now_us(), records->newest);
     case UPKEEP_NOTES: /* an open server's probe writes them */
-        return worker->kind->write_notes && worker->view.read_only && worker->numbers.overwritten;
+        return worker->kind->write_notes && worker->probed.read_only && worker->numbers.overwritten;
     default:
         return worker->kind->make_account && member_without_account(worker);
     }
@@ -108,21 +108,21 @@ static void begin(struct worker *worker, enum upkeep_job job)
 void worker_keep_up(struct worker *worker)
 {
     struct worker_upkeep *upkeep = &worker->upkeep;
-    struct db_view *view = &worker->view;
+    struct probe_result *probed = &worker->probed;
     /* super_read_only, when it is switched on again, waits for the applier's statement */
     bool idle = !worker->running.id && !worker->pending.id && !worker->permit.fencing &&
-                worker->view_us > worker->operation_us && (view->drained || view->lag_ms == 0);
+                worker->view_us > worker->operation_us && (probed->drained || probed->lag_ms == 0);
 
-    for (enum upkeep_job job = 0; job < UPKEEP_JOBS && !view->foreign; job++) {
+    for (enum upkeep_job job = 0; job < UPKEEP_JOBS && !probed->foreign; job++) {
         struct upkeep_outcome *outcome = &upkeep->outcomes[job];
 
         if (!is_needed(worker, job)) {
             outcome->failure[0] = '\0';
             continue;
         }
-        if (outcome->failure[0] && !view->trouble[0]) {
-            view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-            snprintf(view->trouble, sizeof view->trouble, "%s", outcome->failure);
+        if (outcome->failure[0] && !probed->trouble[0]) {
+            probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+            snprintf(probed->trouble, sizeof probed->trouble, "%s", outcome->failure);
         }
         if (idle && !task_busy(&upkeep->task) && worker->view_us >= outcome->again_us)
             begin(worker, job);
@@ -136,7 +136,7 @@ bool worker_reclaim_ops_conn(struct worker *worker)
     if (!task_busy(&upkeep->task) || upkeep->job == UPKEEP_RECORD)
         return true;
     /* Commits may be waiting for the operation. A closed server would be left half closed. */
-    if (!worker->view.read_only || clock_now_us() >= upkeep->began_us + BORROW_US)
+    if (!worker->probed.read_only || clock_now_us() >= upkeep->began_us + BORROW_US)
         worker->kind->interrupt(worker->adapter, CONN_OPS);
     return false;
 }

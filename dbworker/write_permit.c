@@ -29,8 +29,8 @@ void permit_stop(struct write_permit *permit)
     permit->ending = permit->told_to_stop = true;
 }
 
-bool permit_look(struct write_permit *permit, const struct permit_facts *seen, uint64_t began_us, bool first,
-                 bool read_only)
+bool permit_probe(struct write_permit *permit, const struct permit_facts *seen, uint64_t began_us, bool first,
+                  bool read_only)
 {
     /* Read-only from its start, or made so by an earlier worker's fence: nothing that was open remains. */
     if (first && read_only)
@@ -47,7 +47,7 @@ bool permit_look(struct write_permit *permit, const struct permit_facts *seen, u
 
 bool permit_is_unseen(const struct write_permit *permit, const struct permit_facts *seen)
 {
-    return !seen->looked && permit->writable == WRITABLE_UNKNOWN && !permit->fencing &&
+    return !seen->was_probed && permit->writable == WRITABLE_UNKNOWN && !permit->fencing &&
            !permit_changes_writability(seen->running);
 }
 
@@ -117,7 +117,7 @@ void permit_operation_ended(struct write_permit *permit, uint64_t incarnation, u
         permit->fenced_incarnation = incarnation;
     }
     if (op == DB_OP_OPEN && !done) {
-        /* The next look tells whether it is open after all: then without a permit. */
+        /* The next probe tells whether it is open after all: then without a permit. */
         lease_close(&permit->lease);
         permit->writable = WRITABLE_UNKNOWN;
     }
@@ -212,12 +212,12 @@ void permit_closed(struct write_permit *permit, uint64_t incarnation, uint64_t n
 
 /* ---- who may write ---- */
 
-/* A database that this worker finds open at its own first look: an earlier worker opened it. It stays open
+/* A database that this worker finds open at its own first probe: an earlier worker opened it. It stays open
  * under a live lease of the very epoch that its newest record names. */
 static bool adopt(struct write_permit *permit, const struct permit_facts *seen, uint64_t now_us)
 {
     /* one that lets nobody in any more is open under what the earlier worker noted */
-    uint64_t epoch = seen->looked ? seen->written_epoch : seen->noted_epoch;
+    uint64_t epoch = seen->was_probed ? seen->written_epoch : seen->noted_epoch;
 
     if (permit->adopted_once)
         return false;
@@ -236,10 +236,10 @@ static void take_over(struct write_permit *permit, uint64_t now_us)
 
 bool permit_spares_server(const struct write_permit *permit, const struct permit_facts *seen)
 {
-    /* an opening is never of such a server, but its record may be younger than the last look */
+    /* an opening is never of such a server, but its record may be younger than the last probe */
     if (permit->lease.open_epoch != 0 || seen->running == DB_OP_OPEN || seen->opened_here)
         return false; /* somebody may have dropped the record of one that is open */
-    return seen->looked ? seen->foreign : !seen->ours;
+    return seen->was_probed ? seen->foreign : !seen->ours;
 }
 
 static struct permit_step wait_until(uint64_t at_us)
@@ -261,7 +261,7 @@ struct permit_step permit_next(struct write_permit *permit, const struct permit_
     }
     if (is_gone(seen))
         return wait_until(0);
-    if (seen->looked && permit->writable == WRITABLE_NO)
+    if (seen->was_probed && permit->writable == WRITABLE_NO)
         permit->adopted_once = true;
     take_over(permit, now_us);
     permit->writable_until_us = lease_fence_at_us(&permit->lease);

@@ -34,11 +34,11 @@ enum writability { WRITABLE_UNKNOWN, WRITABLE_NO, WRITABLE_YES };
 struct write_permit {
     struct lease lease;
     enum writability writable;
-    uint64_t settled_us;         /* looks that began before this say nothing about writability */
+    uint64_t settled_us;         /* probes that began before this say nothing about writability */
     uint64_t fenced_incarnation; /* read-only since it was confirmed there with no client left */
     uint64_t record_epoch;       /* of the newest epoch record that was written through this worker */
     uint64_t writable_until_us;  /* until then an operation under way may open it; 0: not at all */
-    bool adopted_once;           /* an open database is taken over only at the worker's own first look */
+    bool adopted_once;           /* an open database is taken over only at the worker's own first probe */
     bool ending;                 /* no agent, or told to stop: over once nothing needs a fence */
     bool told_to_stop;           /* no lease counts any more, unless a pause is in force */
     /* the lease of a pause, for the next worker; epoch 0: none is in force */
@@ -54,7 +54,7 @@ struct permit_facts {
     Mha__DbState state;
     bool attached;        /* its process is known, and has not ended */
     uint64_t incarnation; /* of its start; 0: not known */
-    bool looked;          /* a look at this incarnation has come back, which has shown: */
+    bool was_probed;      /* a probe of this incarnation has come back, which has shown: */
     bool foreign;         /* ... no epoch record */
     bool opened_here;     /* this start of it was opened by the cluster, by an earlier worker perhaps */
     uint64_t written_epoch;
@@ -93,10 +93,10 @@ bool permit_renew(struct write_permit *permit, uint64_t now_us, uint64_t epoch, 
 /* The agent has ended; or it, or a signal, says stop. */
 void permit_agent_gone(struct write_permit *permit);
 void permit_stop(struct write_permit *permit);
-/* A look that began at `began_us` has come back, the `first` of this incarnation perhaps. true: it is closed,
- * and no look before counts. */
-bool permit_look(struct write_permit *permit, const struct permit_facts *seen, uint64_t began_us, bool first,
-                 bool read_only);
+/* A probe that began at `began_us` has come back, the `first` of this incarnation perhaps. true: it is
+ * closed, and no probe before counts. */
+bool permit_probe(struct write_permit *permit, const struct permit_facts *seen, uint64_t began_us, bool first,
+                  bool read_only);
 /* Nobody of ours is let in, and nothing else tells whether it is open: permit_presume. */
 bool permit_is_unseen(const struct write_permit *permit, const struct permit_facts *seen);
 void permit_presume(struct write_permit *permit, uint64_t incarnation, bool open);
@@ -126,7 +126,7 @@ void permit_operation_ended(struct write_permit *permit, uint64_t incarnation, u
 
 /* ---- what follows ---- */
 
-/* Compares what is with what may be: after every look, lease and operation, and when it says. */
+/* Compares what is with what may be: after every probe, lease and operation, and when it says. */
 struct permit_step permit_next(struct write_permit *permit, const struct permit_facts *seen, uint64_t now_us);
 /* A fence is asked for. PERMIT_FENCES, PERMIT_IS_FENCING, or why it is spared. */
 struct permit_step permit_fence(struct write_permit *permit, const struct permit_facts *seen, uint64_t now_us,

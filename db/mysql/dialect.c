@@ -55,7 +55,7 @@ struct row {
     "COALESCE(MAX(epoch), 0), COALESCE(MIN(epoch) = 0, 0), " \
     "(SELECT node FROM mha4rdb.epoch ORDER BY epoch DESC LIMIT 1) FROM mha4rdb.epoch"
 
-/* A look waits for nobody's lock on our own tables. MySQL's lock_wait_timeout has no less than a second. */
+/* A probe waits for nobody's lock on our own tables. MySQL's lock_wait_timeout has no less than a second. */
 #define MARIADB_SELECT_NOWAIT "SET STATEMENT lock_wait_timeout = 0 FOR SELECT "
 #define MYSQL_SELECT_NOWAIT "SELECT /*+ MAX_EXECUTION_TIME(50) */ "
 

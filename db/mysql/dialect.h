@@ -52,7 +52,7 @@ enum statement {
     STATEMENT_WRITTEN_EPOCH,
     STATEMENT_USER_SCHEMAS,
     STATEMENT_OLDER_DATA_NOTE,
-    STATEMENT_RECORDS, /* for a look: the newest epoch, and whether older data are noted */
+    STATEMENT_RECORDS, /* for a probe: the newest epoch, and whether older data are noted */
     STATEMENT_START_ROLE,
     STATEMENT_WRITE_CLOSED,
     STATEMENT_SYNC_ENGINES,

@@ -9,12 +9,12 @@
 
 /* ---- looking ---- */
 
-/* What one look gathers before it is judged. */
-struct look {
+/* What one probe gathers before it is judged. */
+struct probe {
     struct position executed;
     struct position applied;
     struct mariadb_log_place place;
-    char binlog_state[VIEW_POSITION_BYTES];
+    char binlog_state[PROBE_POSITION_BYTES];
     bool log_bin;
     uint32_t server_id;
     bool master_enabled, wait_alone, after_sync, slave_enabled;
@@ -23,8 +23,8 @@ struct look {
     struct replica_status replica;
 };
 
-static enum error_code look_at_variables(struct session *session, struct look *look, struct db_view *view,
-                                         struct error *err)
+static enum error_code probe_variables(struct session *session, struct probe *probe,
+                                       struct probe_result *probed, struct error *err)
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
@@ -37,18 +37,18 @@ static enum error_code look_at_variables(struct session *session, struct look *l
         code = error_set(err, ERR_IO, "the server did not return its variables");
         goto out;
     }
-    snprintf(view->version, sizeof view->version, "%s", row[0] ? row[0] : "");
-    view->read_only = sql_truth(row[1]);
-    look->master_enabled = sql_truth(row[4]);
-    look->master_timeout = row[5] ? strtoull(row[5], NULL, 10) : 0;
-    look->wait_alone = sql_truth(row[6]);
-    look->after_sync = row[7] && strcmp(row[7], "AFTER_SYNC") == 0;
-    look->slave_enabled = sql_truth(row[8]);
-    look->log_bin = sql_truth(row[9]);
-    look->server_id = row[10] ? (uint32_t)strtoul(row[10], NULL, 10) : 0;
-    if (!position_parse(row[2] ? row[2] : "", &look->executed) ||
-        !position_parse(row[3] ? row[3] : "", &look->applied) ||
-        !position_merge(&look->executed, &look->applied))
+    snprintf(probed->version, sizeof probed->version, "%s", row[0] ? row[0] : "");
+    probed->read_only = sql_truth(row[1]);
+    probe->master_enabled = sql_truth(row[4]);
+    probe->master_timeout = row[5] ? strtoull(row[5], NULL, 10) : 0;
+    probe->wait_alone = sql_truth(row[6]);
+    probe->after_sync = row[7] && strcmp(row[7], "AFTER_SYNC") == 0;
+    probe->slave_enabled = sql_truth(row[8]);
+    probe->log_bin = sql_truth(row[9]);
+    probe->server_id = row[10] ? (uint32_t)strtoul(row[10], NULL, 10) : 0;
+    if (!position_parse(row[2] ? row[2] : "", &probe->executed) ||
+        !position_parse(row[3] ? row[3] : "", &probe->applied) ||
+        !position_merge(&probe->executed, &probe->applied))
         code = error_set(err, ERR_REFUSED,
                          "the server's GTID state has more than %d pairs of domain and server; remove unused "
                          "domains with FLUSH BINARY LOGS DELETE_DOMAIN_ID",
@@ -59,10 +59,11 @@ out:
     return code;
 }
 
-static void judge_rule(const struct look *look, struct db_view *view)
+static void judge_rule(const struct probe *probe, struct probe_result *probed)
 {
-    view->acks = look->master_enabled && look->master_timeout >= RULE_TIMEOUT_MS_LEAST ? 1 : 0;
-    view->acks_enforced = view->acks == 0 || (look->status.source_on && look->wait_alone && look->after_sync);
+    probed->acks = probe->master_enabled && probe->master_timeout >= RULE_TIMEOUT_MS_LEAST ? 1 : 0;
+    probed->acks_enforced =
+        probed->acks == 0 || (probe->status.source_on && probe->wait_alone && probe->after_sync);
 }
 
 /* The receiver's position has one number for each domain, the highest. */
@@ -77,35 +78,37 @@ static bool was_received(const struct position *received, const struct position_
 /* After a crash that cut off what a replica had held, its own come back by replication. One that somebody
  * writes now has a number beyond all that was received; where more is received than applied, its number is
  * taken, and the applier fails over it (gtid_strict_mode). */
-static void count_own_writes(const struct look *look, const struct position *received, struct db_view *view)
+static void count_own_writes(const struct probe *probe, const struct position *received,
+                             struct probe_result *probed)
 {
-    view->log_is_on = look->log_bin;
-    view->own_writes_received = true;
-    for (unsigned i = 0; i < look->executed.count; i++) {
-        const struct position_item *item = &look->executed.items[i];
-        if (item->server != mariadb_own_number(look->server_id))
+    probed->log_is_on = probe->log_bin;
+    probed->own_writes_received = true;
+    for (unsigned i = 0; i < probe->executed.count; i++) {
+        const struct position_item *item = &probe->executed.items[i];
+        if (item->server != mariadb_own_number(probe->server_id))
             continue;
-        view->own_writes += item->sequence;
+        probed->own_writes += item->sequence;
         if (!was_received(received, item))
-            snprintf(view->own_last, sizeof view->own_last, "%u-%u-%llu", item->domain, item->server,
+            snprintf(probed->own_last, sizeof probed->own_last, "%u-%u-%llu", item->domain, item->server,
                      (unsigned long long)item->sequence);
-        view->own_writes_received = view->own_writes_received && was_received(received, item);
+        probed->own_writes_received = probed->own_writes_received && was_received(received, item);
     }
-    for (unsigned i = 0; i < look->executed.count; i++)
-        if (look->executed.items[i].sequence > view->logged)
-            view->logged = look->executed.items[i].sequence;
+    for (unsigned i = 0; i < probe->executed.count; i++)
+        if (probe->executed.items[i].sequence > probed->logged)
+            probed->logged = probe->executed.items[i].sequence;
 }
 
-static enum error_code judge_replica(const struct look *look, struct db_view *view, struct error *err)
+static enum error_code judge_replica(const struct probe *probe, struct probe_result *probed,
+                                     struct error *err)
 {
-    const struct replica_status *replica = &look->replica;
-    struct position received = look->executed, io = {.kind = received.kind};
+    const struct replica_status *replica = &probe->replica;
+    struct position received = probe->executed, io = {.kind = received.kind};
 
-    view->has_source = replica->configured;
-    view->receiver_stopped = !replica->receiver_runs && !replica->other_runs;
-    view->receiving = replica->receiving;
-    view->applying = replica->applying;
-    view->drained = true;
+    probed->has_source = replica->configured;
+    probed->receiver_stopped = !replica->receiver_runs && !replica->other_runs;
+    probed->receiving = replica->receiving;
+    probed->applying = replica->applying;
+    probed->drained = true;
     /* Empty after a restart of the server, which throws away what was not applied; otherwise its relay log
      * has it, though both threads may be stopped (an applier that failed, say): it counts as held, and as not
      * drained. */
@@ -113,22 +116,22 @@ static enum error_code judge_replica(const struct look *look, struct db_view *vi
         if (!position_parse(replica->received, &io) || !position_merge(&received, &io))
             return error_set(err, ERR_REFUSED, "Gtid_IO_Pos is not a valid position: %.200s",
                              replica->received);
-        view->drained = position_contains(&look->executed, &io);
+        probed->drained = position_contains(&probe->executed, &io);
     }
-    count_own_writes(look, &io, view);
+    count_own_writes(probe, &io, probed);
     if (replica->configured)
-        snprintf(view->source, sizeof view->source, "%s:%u", replica->host, replica->port);
-    snprintf(view->relay_log, sizeof view->relay_log, "%s", replica->relay_log);
-    view->lag_ms = replica->has_lag ? replica->lag_s * 1000 : 0;
-    view->received_log = sql_received_log(replica);
-    sql_judge_replica(replica, &mariadb_words, view);
-    if (!position_format(&look->executed, view->executed, sizeof view->executed) ||
-        !position_format(&received, view->received, sizeof view->received))
+        snprintf(probed->source, sizeof probed->source, "%s:%u", replica->host, replica->port);
+    snprintf(probed->relay_log, sizeof probed->relay_log, "%s", replica->relay_log);
+    probed->lag_ms = replica->has_lag ? replica->lag_s * 1000 : 0;
+    probed->received_log = sql_received_log(replica);
+    sql_judge_replica(replica, &mariadb_words, probed);
+    if (!position_format(&probe->executed, probed->executed, sizeof probed->executed) ||
+        !position_format(&received, probed->received, sizeof probed->received))
         return error_set(err, ERR_REFUSED, "the server's GTID state is too long");
     return ERR_OK;
 }
 
-static enum error_code look_at_threads(struct session *session, struct db_view *view, struct error *err)
+static enum error_code probe_threads(struct session *session, struct probe_result *probed, struct error *err)
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
@@ -137,8 +140,8 @@ static enum error_code look_at_threads(struct session *session, struct db_view *
     if (code != ERR_OK || !result)
         return code;
     row = mysql_fetch_row(result);
-    view->receiver_thread = row && row[0] ? strtoull(row[0], NULL, 10) : 0;
-    view->applier_thread = row && row[1] ? strtoull(row[1], NULL, 10) : 0;
+    probed->receiver_thread = row && row[0] ? strtoull(row[0], NULL, 10) : 0;
+    probed->applier_thread = row && row[1] ? strtoull(row[1], NULL, 10) : 0;
     mysql_free_result(result);
     return ERR_OK;
 }
@@ -154,8 +157,8 @@ static void read_start_role(void *context, MYSQL_ROW row)
     start->to_follow = row[1] && strstr(row[1], "SLAVE") != NULL;
 }
 
-static enum error_code look_at_start(struct session *session, struct mariadb_start *start,
-                                     const struct look *look, struct db_view *view, struct error *err)
+static enum error_code probe_start(struct session *session, struct mariadb_start *start,
+                                   const struct probe *probe, struct probe_result *probed, struct error *err)
 {
     unsigned long connection = mysql_thread_id(session->mysql);
     enum error_code code = ERR_OK;
@@ -165,36 +168,37 @@ static enum error_code look_at_start(struct session *session, struct mariadb_sta
         code = session_ask_rows(session, STATEMENT_START_ROLE, NO_ARGUMENTS, read_start_role, start, err);
     if (code == ERR_OK)
         start->asked_by = connection;
-    view->started_to_follow = start->to_follow && look->slave_enabled;
+    probed->started_to_follow = start->to_follow && probe->slave_enabled;
     return code;
 }
 
-static enum error_code write_probe(struct adapter *adapter, struct session *session, struct db_view *view,
-                                   struct error *err)
+static enum error_code write_probe(struct adapter *adapter, struct session *session,
+                                   struct probe_result *probed, struct error *err)
 {
     char words[128];
     enum error_code code = sql_send_probe(adapter, session, err);
 
     if (code == ERR_OK)
-        code = sql_finish_probe(adapter, session, view, err);
+        code = sql_finish_probe(adapter, session, probed, err);
     if (code != ERR_TIMEOUT)
         return code;
     snprintf(words, sizeof words, "error %u", session->last_errno);
     code = session_run(session, STATEMENT_TRY_DDL, NO_ARGUMENTS, err);
     if (code == ERR_IO)
         return code;
-    sql_judge_held_write(adapter, code == ERR_TIMEOUT, words, view);
+    sql_judge_held_write(adapter, code == ERR_TIMEOUT, words, probed);
     return ERR_OK;
 }
 
-static enum error_code probe(struct adapter *adapter, bool write, struct db_view *view, struct error *err)
+static enum error_code run_probe(struct adapter *adapter, bool write, struct probe_result *probed,
+                                 struct error *err)
 {
     struct session *session = &adapter->sessions[CONN_PROBE];
-    struct look look;
+    struct probe probe;
     enum error_code code;
 
-    memset(view, 0, sizeof *view);
-    memset(&look, 0, sizeof look);
+    memset(probed, 0, sizeof *probed);
+    memset(&probe, 0, sizeof probe);
     if (!session_connected(session) || session_is_outdated(session))
         adapter->start.asked_by = 0; /* another start of the server may give the same number again */
     if (!session_connected(session))
@@ -203,59 +207,59 @@ static enum error_code probe(struct adapter *adapter, bool write, struct db_view
     if (code == ERR_OK)
         session_begin_round(session);
     if (code == ERR_OK)
-        code = mariadb_log_place(session, &look.place, err);
+        code = mariadb_log_place(session, &probe.place, err);
     if (code == ERR_OK)
-        code = look_at_variables(session, &look, view, err);
+        code = probe_variables(session, &probe, probed, err);
     if (code == ERR_OK)
-        code = sql_semi_sync_status(adapter->sql->status, session, &look.status, err);
+        code = sql_semi_sync_status(adapter->sql->status, session, &probe.status, err);
     if (code == ERR_OK)
-        code = sql_replica_status(session, &look.replica, err);
+        code = sql_replica_status(session, &probe.replica, err);
     if (code == ERR_OK) {
-        const struct mariadb_own_look own = {view->read_only, look.server_id, look.place, &look.applied,
-                                             &look.replica};
-        code = mariadb_sort_own(session, &adapter->own, &own, &look.executed, err);
+        const struct mariadb_own_probe own = {probed->read_only, probe.server_id, probe.place, &probe.applied,
+                                              &probe.replica};
+        code = mariadb_sort_own(session, &adapter->own, &own, &probe.executed, err);
         if (code == ERR_TIMEOUT)
-            return sql_table_unseen("unchanged", view, err);
+            return sql_table_unseen("unchanged", probed, err);
     }
-    if (code == ERR_OK && look.replica.configured)
-        code = look_at_threads(session, view, err);
+    if (code == ERR_OK && probe.replica.configured)
+        code = probe_threads(session, probed, err);
     /* not asked oftener: it lists directories */
-    if (code == ERR_OK && look.executed.count == 0)
-        code = sql_look_for_schemas(session, view, err);
+    if (code == ERR_OK && probe.executed.count == 0)
+        code = sql_probe_for_schemas(session, probed, err);
     if (code == ERR_OK)
-        code = look_at_start(session, &adapter->start, &look, view, err);
+        code = probe_start(session, &adapter->start, &probe, probed, err);
     if (code == ERR_OK)
-        code = sql_look_at_epoch(adapter, session, view, err);
+        code = sql_probe_epoch(adapter, session, probed, err);
     if (code == ERR_OK)
-        code = sql_look_at_numbers(adapter, session, view, err);
+        code = sql_probe_numbers(adapter, session, probed, err);
     if (code != ERR_OK)
         return code;
-    view->waiting_commits = look.status.waiting;
-    view->acknowledging_clients = look.status.clients;
-    view->acknowledgements_sent = look.status.sent;
-    view->let_go = look.status.let_go;
-    view->acknowledged = look.status.acknowledged;
-    judge_rule(&look, view);
-    sql_judge_account(adapter->settings, &look.replica, look.status.replica_on && look.slave_enabled,
-                      !look.status.replica_on && !look.slave_enabled, view);
-    code = judge_replica(&look, view, err);
-    if (mariadb_may_pass(&look.replica, &adapter->own.unchanged, &look.executed, &look.applied))
-        view->applier_may_go_on = true;
-    if (code == ERR_OK && !view->read_only && view->acks == 0)
-        code = mariadb_senders_stuck(session, &view->replicas_locked_out, err);
+    probed->waiting_commits = probe.status.waiting;
+    probed->acknowledging_clients = probe.status.clients;
+    probed->acknowledgements_sent = probe.status.sent;
+    probed->let_go = probe.status.let_go;
+    probed->acknowledged = probe.status.acknowledged;
+    judge_rule(&probe, probed);
+    sql_judge_account(adapter->settings, &probe.replica, probe.status.replica_on && probe.slave_enabled,
+                      !probe.status.replica_on && !probe.slave_enabled, probed);
+    code = judge_replica(&probe, probed, err);
+    if (mariadb_may_pass(&probe.replica, &adapter->own.unchanged, &probe.executed, &probe.applied))
+        probed->applier_may_go_on = true;
+    if (code == ERR_OK && !probed->read_only && probed->acks == 0)
+        code = mariadb_senders_stuck(session, &probed->replicas_locked_out, err);
     /* the last of the round: its SET STATEMENT holds for all that stands behind it in the same text */
     if (code == ERR_OK)
-        code = sql_acknowledgers(adapter, session, view, err);
-    if (code == ERR_OK && !view->foreign && (write || view->read_only))
+        code = sql_acknowledgers(adapter, session, probed, err);
+    if (code == ERR_OK && !probed->foreign && (write || probed->read_only))
         code = mariadb_restore_unchanged(session, &adapter->own, err);
     if (code != ERR_OK)
         return code;
-    if (!look.log_bin) {
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-        snprintf(view->trouble, sizeof view->trouble, "log_bin is off; see `mhactl check`");
+    if (!probe.log_bin) {
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        snprintf(probed->trouble, sizeof probed->trouble, "log_bin is off; see `mhactl check`");
     }
-    return write && !view->read_only && !view->foreign && !adapter->probe_reloads
-               ? write_probe(adapter, session, view, err)
+    return write && !probed->read_only && !probed->foreign && !adapter->probe_reloads
+               ? write_probe(adapter, session, probed, err)
                : ERR_OK;
 }
 
@@ -274,7 +278,7 @@ static enum error_code canonical(const char *text, char *out, size_t size, struc
 
 static enum error_code written(struct session *session, char *out, size_t size, struct error *err)
 {
-    char text[VIEW_POSITION_BYTES];
+    char text[PROBE_POSITION_BYTES];
     enum error_code code =
         session_ask_text(session, STATEMENT_LAST_GTID, NO_ARGUMENTS, text, sizeof text, err);
 
@@ -283,7 +287,7 @@ static enum error_code written(struct session *session, char *out, size_t size, 
 
 static enum error_code log_end(struct session *session, char *out, size_t size, struct error *err)
 {
-    char text[VIEW_POSITION_BYTES];
+    char text[PROBE_POSITION_BYTES];
     /* gtid_binlog_pos, its first column: the last GTID alone */
     enum error_code code =
         session_ask_text(session, STATEMENT_POSITIONS, NO_ARGUMENTS, text, sizeof text, err);
@@ -319,7 +323,7 @@ const struct adapter_kind adapter_mariadb = {
     .refuse = sql_refuse,
     .note_numbers = sql_note_numbers,
     .log_file = sql_log_file,
-    .probe = probe,
+    .probe = run_probe,
     .prepare_fence = sql_prepare_fence,
     .ask_log = mariadb_ask_log,
     .tell = mariadb_tell,

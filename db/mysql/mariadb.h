@@ -27,14 +27,14 @@ enum error_code mariadb_ask_unchanged(struct session *session, struct mariadb_un
                                       struct error *err);
 /* The probe has no connection: the next one may be to other data, whose table is to be read. */
 void mariadb_forget_unchanged(struct adapter *adapter);
-/* After a look: puts the table right if a dump has replaced it. Fails only with ERR_IO. */
+/* After a probe: puts the table right if a dump has replaced it. Fails only with ERR_IO. */
 enum error_code mariadb_restore_unchanged(struct session *session, struct mariadb_own *own,
                                           struct error *err);
 void mariadb_leave_out(const struct mariadb_unchanged *list, struct position *position);
-/* Where the log ends; before the look that it is for. */
+/* Where the log ends; before the probe that it is for. */
 enum error_code mariadb_log_place(struct session *session, struct mariadb_log_place *out, struct error *err);
-/* What one look has shown. */
-struct mariadb_own_look {
+/* What one probe has shown. */
+struct mariadb_own_probe {
     bool closed;
     uint32_t server_id;
     struct mariadb_log_place place;
@@ -44,7 +44,7 @@ struct mariadb_own_look {
 /* Reads in the log what is new there of a closed server's own, and takes out of `executed` what changed no
  * data. ERR_TIMEOUT: the table is locked, and has not been read yet. */
 enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *own,
-                                 const struct mariadb_own_look *look, struct position *executed,
+                                 const struct mariadb_own_probe *probe, struct position *executed,
                                  struct error *err);
 /* The applier has stopped at a number that such a transaction has taken. */
 bool mariadb_may_pass(const struct replica_status *status, const struct mariadb_unchanged *unchanged,

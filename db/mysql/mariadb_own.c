@@ -384,34 +384,34 @@ enum origin { WRITTEN_HERE, REPLICATED, NOT_KNOWN_YET };
 
 /* After a crash that had cut them off, a server's own come back by replication. One that is written while the
  * applier lags has a number that was received, too: the applier stops at it. */
-static enum origin origin_of(const struct mariadb_own_look *look, const struct position_item *item)
+static enum origin origin_of(const struct mariadb_own_probe *probe, const struct position_item *item)
 {
     struct position received;
 
-    if (has_number(look->applied, item))
+    if (has_number(probe->applied, item))
         return REPLICATED;
-    if (!position_parse(look->replica->received, &received) || !has_number(&received, item))
+    if (!position_parse(probe->replica->received, &received) || !has_number(&received, item))
         return WRITTEN_HERE;
-    return stopped_at_a_number(look->replica) ? WRITTEN_HERE : NOT_KNOWN_YET;
+    return stopped_at_a_number(probe->replica) ? WRITTEN_HERE : NOT_KNOWN_YET;
 }
 
 enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *own,
-                                 const struct mariadb_own_look *look, struct position *executed,
+                                 const struct mariadb_own_probe *probe, struct position *executed,
                                  struct error *err)
 {
     enum error_code code = own->asked ? ERR_OK : load_table(session, own, executed, err);
     bool all = true;
 
-    for (unsigned i = 0; i < executed->count && code == ERR_OK && look->closed && own->place.file[0]; i++) {
+    for (unsigned i = 0; i < executed->count && code == ERR_OK && probe->closed && own->place.file[0]; i++) {
         const struct position_item *item = &executed->items[i];
         enum origin origin;
-        if (mariadb_own_number(item->server) != mariadb_own_number(look->server_id) ||
+        if (mariadb_own_number(item->server) != mariadb_own_number(probe->server_id) ||
             item->sequence <= sequence_of(&own->seen, item))
             continue;
-        origin = origin_of(look, item);
+        origin = origin_of(probe, item);
         all = all && origin != NOT_KNOWN_YET;
-        /* what cannot be read or noted now counts as data until the next look */
-        if (origin == WRITTEN_HERE && sort(session, own, item, &look->place, err) != ERR_OK) {
+        /* what cannot be read or noted now counts as data until the next probe */
+        if (origin == WRITTEN_HERE && sort(session, own, item, &probe->place, err) != ERR_OK) {
             code = err->code == ERR_IO ? ERR_IO : ERR_OK;
             all = false;
         }
@@ -420,7 +420,7 @@ enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *ow
         return code;
     if (all) {
         own->seen = *executed;
-        own->place = look->closed ? look->place : (struct mariadb_log_place){.position = 0};
+        own->place = probe->closed ? probe->place : (struct mariadb_log_place){.position = 0};
     }
     mariadb_leave_out(&own->unchanged, executed);
     return ERR_OK;
@@ -433,7 +433,7 @@ enum error_code mariadb_pass(struct adapter *adapter, struct session *session, b
     uint64_t until_us = clock_now_us() + PASS_US, pause_us = 500;
     struct replica_status status;
     struct error ignored;
-    char before[VIEW_POSITION_BYTES], now[VIEW_POSITION_BYTES];
+    char before[PROBE_POSITION_BYTES], now[PROBE_POSITION_BYTES];
     enum error_code code =
         session_ask_text(session, STATEMENT_APPLIED, NO_ARGUMENTS, before, sizeof before, err);
 

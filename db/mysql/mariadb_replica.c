@@ -151,7 +151,7 @@ static enum error_code start_applier(struct adapter *adapter, struct session *se
 static enum error_code count_own_log(struct session *session, struct error *err)
 {
     struct position positions[3], merged = {0};
-    char text[VIEW_POSITION_BYTES];
+    char text[PROBE_POSITION_BYTES];
     bool behind = false;
     enum error_code code = ask_positions(session, positions, err);
 

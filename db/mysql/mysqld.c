@@ -1,4 +1,4 @@
-/* The MySQL adapter: its table, and the look at the server. */
+/* The MySQL adapter: its table, and the probe of the server. */
 #include "db/mysql/mysqld.h"
 
 #include <stdio.h>
@@ -10,8 +10,8 @@
 /* A write that has not come back by then is asked after. */
 #define PROBE_WRITE_US 50000
 
-/* What one look gathers before it is judged. */
-struct look {
+/* What one probe gathers before it is judged. */
+struct probe {
     struct position owned, executed;
     char uuid[64];
     bool log_bin, gtid_mode;
@@ -43,33 +43,32 @@ enum column {
     COLUMN_COUNT,
 };
 
-static void read_variables(MYSQL_ROW row, struct look *look, struct db_view *view)
+static void read_variables(MYSQL_ROW row, struct probe *probe, struct probe_result *probed)
 {
     const char *text[COLUMN_COUNT];
 
     for (int i = 0; i < COLUMN_COUNT; i++)
         text[i] = row[i] ? row[i] : "";
-    snprintf(view->version, sizeof view->version, "%s", text[COLUMN_VERSION]);
-    snprintf(look->uuid, sizeof look->uuid, "%s", text[COLUMN_UUID]);
-    look->read_only = sql_truth(text[COLUMN_READ_ONLY]);
-    look->super_read_only = sql_truth(text[COLUMN_SUPER_READ_ONLY]);
-    look->offline_mode = sql_truth(text[COLUMN_OFFLINE_MODE]);
-    look->rule.enabled = sql_truth(text[COLUMN_SOURCE_ENABLED]);
-    look->rule.timeout_ms = strtoull(text[COLUMN_SOURCE_TIMEOUT], NULL, 10);
-    look->rule.wait_alone = sql_truth(text[COLUMN_WAIT_ALONE]);
-    look->rule.after_sync = strcmp(text[COLUMN_WAIT_POINT], "AFTER_SYNC") == 0;
-    look->rule.count = (unsigned)strtoul(text[COLUMN_WAIT_COUNT], NULL, 10);
-    look->replica_enabled = sql_truth(text[COLUMN_REPLICA_ENABLED]);
-    look->log_bin = sql_truth(text[COLUMN_LOG_BIN]);
-    look->gtid_mode = strcmp(text[COLUMN_GTID_MODE], "ON") == 0;
-    look->received_is_durable =
+    snprintf(probed->version, sizeof probed->version, "%s", text[COLUMN_VERSION]);
+    snprintf(probe->uuid, sizeof probe->uuid, "%s", text[COLUMN_UUID]);
+    probe->read_only = sql_truth(text[COLUMN_READ_ONLY]);
+    probe->super_read_only = sql_truth(text[COLUMN_SUPER_READ_ONLY]);
+    probe->offline_mode = sql_truth(text[COLUMN_OFFLINE_MODE]);
+    probe->rule.enabled = sql_truth(text[COLUMN_SOURCE_ENABLED]);
+    probe->rule.timeout_ms = strtoull(text[COLUMN_SOURCE_TIMEOUT], NULL, 10);
+    probe->rule.wait_alone = sql_truth(text[COLUMN_WAIT_ALONE]);
+    probe->rule.after_sync = strcmp(text[COLUMN_WAIT_POINT], "AFTER_SYNC") == 0;
+    probe->rule.count = (unsigned)strtoul(text[COLUMN_WAIT_COUNT], NULL, 10);
+    probe->replica_enabled = sql_truth(text[COLUMN_REPLICA_ENABLED]);
+    probe->log_bin = sql_truth(text[COLUMN_LOG_BIN]);
+    probe->gtid_mode = strcmp(text[COLUMN_GTID_MODE], "ON") == 0;
+    probe->received_is_durable =
         strcmp(text[COLUMN_SYNC_RELAY_LOG], "1") == 0 && !sql_truth(text[COLUMN_RELAY_LOG_RECOVERY]);
 }
 
 /* `admissions`: as it was before the question was sent. */
-static enum error_code look_at_variables(struct adapter *adapter, struct session *session,
-                                         unsigned admissions, struct look *look, struct db_view *view,
-                                         struct error *err)
+static enum error_code probe_variables(struct adapter *adapter, struct session *session, unsigned admissions,
+                                       struct probe *probe, struct probe_result *probed, struct error *err)
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
@@ -84,113 +83,114 @@ static enum error_code look_at_variables(struct adapter *adapter, struct session
         return code;
     row = result ? mysql_fetch_row(result) : NULL;
     if (row) {
-        read_variables(row, look, view);
-        code = mysqld_parse(row[COLUMN_EXECUTED] ? row[COLUMN_EXECUTED] : "", &look->executed, err);
+        read_variables(row, probe, probed);
+        code = mysqld_parse(row[COLUMN_EXECUTED] ? row[COLUMN_EXECUTED] : "", &probe->executed, err);
     } else {
         code = error_set(err, ERR_IO, "the server did not return its variables");
     }
     if (result)
         mysql_free_result(result);
-    look->admitted = admissions % 2 == 1 || atomic_load(&adapter->admissions) != admissions;
+    probe->admitted = admissions % 2 == 1 || atomic_load(&adapter->admissions) != admissions;
     return code;
 }
 
-static void judge_rule(const struct look *look, struct db_view *view)
+static void judge_rule(const struct probe *probe, struct probe_result *probed)
 {
-    view->acks = mysqld_rule_acks(&look->rule);
-    view->acks_enforced =
-        view->acks == 0 || (look->status.source_on && look->rule.wait_alone && look->rule.after_sync);
-    if (look->status.waiting == 0)
+    probed->acks = mysqld_rule_acks(&probe->rule);
+    probed->acks_enforced =
+        probed->acks == 0 || (probe->status.source_on && probe->rule.wait_alone && probe->rule.after_sync);
+    if (probe->status.waiting == 0)
         return;
     /* The server counts one of each group that commits together. */
-    for (unsigned i = 0; i < look->owned.count; i++)
-        view->waiting_commits +=
-            (unsigned)(look->owned.intervals[i].last - look->owned.intervals[i].first + 1);
-    if (view->waiting_commits < look->status.waiting)
-        view->waiting_commits = look->status.waiting;
+    for (unsigned i = 0; i < probe->owned.count; i++)
+        probed->waiting_commits +=
+            (unsigned)(probe->owned.intervals[i].last - probe->owned.intervals[i].first + 1);
+    if (probed->waiting_commits < probe->status.waiting)
+        probed->waiting_commits = probe->status.waiting;
 }
 
-static void judge_trouble(const struct adapter *adapter, const struct look *look, struct db_view *view)
+static void judge_trouble(const struct adapter *adapter, const struct probe *probe,
+                          struct probe_result *probed)
 {
-    const struct replica_status *replica = &look->replica;
+    const struct replica_status *replica = &probe->replica;
 
-    if (!look->log_bin || !look->gtid_mode) {
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-        snprintf(view->trouble, sizeof view->trouble, "%s; see `mhactl check`",
-                 look->log_bin ? "gtid_mode is not ON" : "log_bin is off");
+    if (!probe->log_bin || !probe->gtid_mode) {
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        snprintf(probed->trouble, sizeof probed->trouble, "%s; see `mhactl check`",
+                 probe->log_bin ? "gtid_mode is not ON" : "log_bin is off");
     } else {
-        sql_judge_replica(replica, &mysqld_words, view);
-        if (!replica->configured && look->offline_mode) {
-            view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-            snprintf(view->trouble, sizeof view->trouble,
+        sql_judge_replica(replica, &mysqld_words, probed);
+        if (!replica->configured && probe->offline_mode) {
+            probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+            snprintf(probed->trouble, sizeof probed->trouble,
                      "offline_mode is on: clients are refused; SET GLOBAL offline_mode = 0");
         }
-        if (!view->trouble[0] && atomic_load(&adapter->log_is_gone)) {
-            view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-            snprintf(view->trouble, sizeof view->trouble,
+        if (!probed->trouble[0] && atomic_load(&adapter->log_is_gone)) {
+            probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+            snprintf(probed->trouble, sizeof probed->trouble,
                      "its active binary log file was removed from the disk: replicas that connect get "
                      "nothing, and it would not start again; run mhactl switchover, which repairs it. Do not "
                      "run FLUSH BINARY LOGS: commits would stop waiting for replicas");
         }
-        if (!view->trouble[0] && look->status.redo_off) {
-            view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-            snprintf(view->trouble, sizeof view->trouble,
+        if (!probed->trouble[0] && probe->status.redo_off) {
+            probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+            snprintf(probed->trouble, sizeof probed->trouble,
                      "InnoDB's redo log is switched off: after a crash it would never start again; ALTER "
                      "INSTANCE ENABLE INNODB REDO_LOG");
         }
     }
 }
 
-static enum error_code judge_replica(struct adapter *adapter, struct look *look, struct db_view *view,
-                                     struct error *err)
+static enum error_code judge_replica(struct adapter *adapter, struct probe *probe,
+                                     struct probe_result *probed, struct error *err)
 {
-    const struct replica_status *replica = &look->replica;
+    const struct replica_status *replica = &probe->replica;
     struct position received, retrieved;
     enum error_code code;
 
-    view->has_source = replica->configured;
-    view->receiver_stopped = !replica->receiver_runs && !replica->other_runs;
-    view->receiving = replica->receiving;
-    view->applying = replica->applying;
-    view->received_is_durable = look->received_is_durable;
-    view->drained = true;
-    view->lag_ms = replica->has_lag ? replica->lag_s * 1000 : 0;
-    view->received_log = sql_received_log(replica);
-    view->log_is_on = look->log_bin && look->gtid_mode;
-    for (unsigned i = 0; i < look->executed.count; i++)
-        view->logged += look->executed.intervals[i].last - look->executed.intervals[i].first + 1;
+    probed->has_source = replica->configured;
+    probed->receiver_stopped = !replica->receiver_runs && !replica->other_runs;
+    probed->receiving = replica->receiving;
+    probed->applying = replica->applying;
+    probed->received_is_durable = probe->received_is_durable;
+    probed->drained = true;
+    probed->lag_ms = replica->has_lag ? replica->lag_s * 1000 : 0;
+    probed->received_log = sql_received_log(replica);
+    probed->log_is_on = probe->log_bin && probe->gtid_mode;
+    for (unsigned i = 0; i < probe->executed.count; i++)
+        probed->logged += probe->executed.intervals[i].last - probe->executed.intervals[i].first + 1;
     /* A replica owns what it is just applying. */
-    if (!replica->configured && !position_merge(&look->executed, &look->owned))
+    if (!replica->configured && !position_merge(&probe->executed, &probe->owned))
         return error_set(err, ERR_REFUSED, "its GTID set has more than %d intervals", POSITION_ITEMS_MAX);
-    received = look->executed;
-    view->own_writes = mysqld_last_of(&look->executed, look->uuid);
-    snprintf(view->own_last, sizeof view->own_last, "%s:%llu", look->uuid,
-             (unsigned long long)view->own_writes);
+    received = probe->executed;
+    probed->own_writes = mysqld_last_of(&probe->executed, probe->uuid);
+    snprintf(probed->own_last, sizeof probed->own_last, "%s:%llu", probe->uuid,
+             (unsigned long long)probed->own_writes);
     if (replica->configured) {
         code = mysqld_parse(replica->received, &retrieved, err);
         if (code != ERR_OK)
             return code;
         /* what it wrote before it was made anew comes back */
-        if (mysqld_last_of(&retrieved, look->uuid) >= view->own_writes)
-            view->own_writes = 0;
+        if (mysqld_last_of(&retrieved, probe->uuid) >= probed->own_writes)
+            probed->own_writes = 0;
         if (!position_merge(&received, &retrieved))
             return error_set(err, ERR_REFUSED, "its GTID set has more than %d intervals", POSITION_ITEMS_MAX);
-        view->drained =
-            position_contains(&look->executed, &retrieved) || sql_applied_to_the_end(adapter, replica);
-        snprintf(view->source, sizeof view->source, "%s:%u", replica->host, replica->port);
+        probed->drained =
+            position_contains(&probe->executed, &retrieved) || sql_applied_to_the_end(adapter, replica);
+        snprintf(probed->source, sizeof probed->source, "%s:%u", replica->host, replica->port);
     }
-    if (!position_format(&look->executed, view->executed, sizeof view->executed) ||
-        !position_format(&received, view->received, sizeof view->received))
+    if (!position_format(&probe->executed, probed->executed, sizeof probed->executed) ||
+        !position_format(&received, probed->received, sizeof probed->received))
         return error_set(err, ERR_REFUSED, "its GTID set is too long");
     return ERR_OK;
 }
 
 /* Once it has been ours, super_read_only belongs to a closed server: without it accounts with
  * CONNECTION_ADMIN write. */
-static void judge_read_only(const struct look *look, struct db_view *view)
+static void judge_read_only(const struct probe *probe, struct probe_result *probed)
 {
-    view->read_only = look->read_only && (look->super_read_only || look->admitted || view->foreign);
-    view->half_closed = look->read_only && !view->read_only;
+    probed->read_only = probe->read_only && (probe->super_read_only || probe->admitted || probed->foreign);
+    probed->half_closed = probe->read_only && !probed->read_only;
 }
 
 /* Whether the write that the session `id` has begun is held up by somebody's lock; adapter->probe_waits. */
@@ -208,18 +208,18 @@ static enum error_code held_by_lock(struct adapter *adapter, struct session *ses
     return code == ERR_INVALID ? ERR_OK : code;
 }
 
-static void judge_held_write(struct adapter *adapter, struct db_view *view)
+static void judge_held_write(struct adapter *adapter, struct probe_result *probed)
 {
     const char *state = adapter->probe_waits;
 
     sql_judge_held_write(adapter, strstr(state, "global read lock") || strstr(state, "commit lock"),
-                         state[0] ? state : "lock wait timeout", view);
+                         state[0] ? state : "lock wait timeout", probed);
 }
 
-/* The probe's row is written on a session of its own, so that one that a lock holds up holds up no look: the
- * least that lock_wait_timeout takes is a second. Any other delay is the look's too. */
-static enum error_code write_probe(struct adapter *adapter, struct session *session, struct db_view *view,
-                                   struct error *err)
+/* The probe's row is written on a session of its own, so that one that a lock holds up holds up no probe: the
+ * least that lock_wait_timeout takes is a second. Any other delay is the probe's too. */
+static enum error_code write_probe(struct adapter *adapter, struct session *session,
+                                   struct probe_result *probed, struct error *err)
 {
     struct session *writer = &adapter->sessions[CONN_PROBE_WRITE];
     bool held = false;
@@ -228,7 +228,7 @@ static enum error_code write_probe(struct adapter *adapter, struct session *sess
     if (!session_connected(writer)) {
         code = session_connect(writer, err);
         if (code == ERR_REFUSED || code == ERR_BUSY)
-            return ERR_OK; /* the look itself went well, and the login connection says what this is */
+            return ERR_OK; /* the probe itself went well, and the login connection says what this is */
         if (code == ERR_OK)
             code = session_run(writer, STATEMENT_PROBE_SETUP, NO_ARGUMENTS, err);
         adapter->probe_writing = false;
@@ -248,65 +248,66 @@ static enum error_code write_probe(struct adapter *adapter, struct session *sess
             break;
         }
         if (code == ERR_OK && held) {
-            judge_held_write(adapter, view);
+            judge_held_write(adapter, probed);
             return ERR_OK;
         }
     }
     if (code != ERR_OK)
         return code;
     adapter->probe_writing = false;
-    code = sql_finish_probe(adapter, writer, view, err);
+    code = sql_finish_probe(adapter, writer, probed, err);
     if (code != ERR_TIMEOUT)
         return code;
-    judge_held_write(adapter, view);
+    judge_held_write(adapter, probed);
     return ERR_OK;
 }
 
-static enum error_code probe(struct adapter *adapter, bool write, struct db_view *view, struct error *err)
+static enum error_code run_probe(struct adapter *adapter, bool write, struct probe_result *probed,
+                                 struct error *err)
 {
     struct session *session = &adapter->sessions[CONN_PROBE];
-    struct look look;
+    struct probe probe;
     unsigned admissions;
     enum error_code code;
 
-    memset(view, 0, sizeof *view);
-    memset(&look, 0, sizeof look);
+    memset(probed, 0, sizeof *probed);
+    memset(&probe, 0, sizeof probe);
     code = sql_connect_probe(adapter, err);
     admissions = atomic_load(&adapter->admissions);
     if (code == ERR_OK)
         session_begin_round(session);
     if (code == ERR_OK)
-        code = mysqld_owned(session, &look.owned, err);
+        code = mysqld_owned(session, &probe.owned, err);
     if (code == ERR_OK)
-        code = look_at_variables(adapter, session, admissions, &look, view, err);
+        code = probe_variables(adapter, session, admissions, &probe, probed, err);
     if (code == ERR_OK)
-        code = sql_semi_sync_status(adapter->sql->status, session, &look.status, err);
+        code = sql_semi_sync_status(adapter->sql->status, session, &probe.status, err);
     if (code == ERR_OK)
-        code = sql_replica_status(session, &look.replica, err);
-    if (code == ERR_OK && look.executed.count == 0 && look.owned.count == 0)
-        code = sql_look_for_schemas(session, view, err);
+        code = sql_replica_status(session, &probe.replica, err);
+    if (code == ERR_OK && probe.executed.count == 0 && probe.owned.count == 0)
+        code = sql_probe_for_schemas(session, probed, err);
     if (code == ERR_OK)
-        code = sql_look_at_epoch(adapter, session, view, err);
+        code = sql_probe_epoch(adapter, session, probed, err);
     if (code == ERR_OK)
-        code = sql_look_at_numbers(adapter, session, view, err);
+        code = sql_probe_numbers(adapter, session, probed, err);
     if (code == ERR_OK)
-        code = sql_acknowledgers(adapter, session, view, err);
+        code = sql_acknowledgers(adapter, session, probed, err);
     if (code != ERR_OK)
         return code;
-    view->acknowledging_clients = look.status.clients;
-    view->acknowledged = look.status.acknowledged;
-    view->resets = look.status.resets;
-    judge_read_only(&look, view);
-    judge_rule(&look, view);
-    mysqld_nudge(adapter, view, &look.executed);
-    sql_judge_account(adapter->settings, &look.replica, look.status.replica_on,
-                      !look.status.replica_on && !look.replica_enabled, view);
-    code = judge_replica(adapter, &look, view, err);
+    probed->acknowledging_clients = probe.status.clients;
+    probed->acknowledged = probe.status.acknowledged;
+    probed->resets = probe.status.resets;
+    judge_read_only(&probe, probed);
+    judge_rule(&probe, probed);
+    mysqld_nudge(adapter, probed, &probe.executed);
+    sql_judge_account(adapter->settings, &probe.replica, probe.status.replica_on,
+                      !probe.status.replica_on && !probe.replica_enabled, probed);
+    code = judge_replica(adapter, &probe, probed, err);
     if (code != ERR_OK)
         return code;
-    judge_trouble(adapter, &look, view);
-    return write && !view->read_only && !view->foreign && !adapter->probe_reloads
-               ? write_probe(adapter, session, view, err)
+    judge_trouble(adapter, &probe, probed);
+    return write && !probed->read_only && !probed->foreign && !adapter->probe_reloads
+               ? write_probe(adapter, session, probed, err)
                : ERR_OK;
 }
 
@@ -346,7 +347,7 @@ const struct adapter_kind adapter_mysql = {
     .refuse = sql_refuse,
     .note_numbers = sql_note_numbers,
     .log_file = sql_log_file,
-    .probe = probe,
+    .probe = run_probe,
     .ask_log = mysqld_ask_log,
     .login = sql_login,
     .login_as_replica = sql_login_as_replica,

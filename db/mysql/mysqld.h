@@ -62,8 +62,9 @@ enum error_code mysqld_release_replica(struct session *session, struct error *er
 enum error_code mysqld_keep_rule(bool kept, struct error *err);
 
 /* mysqld_nudge.c */
-/* After each look: `committed` is gtid_executed alone. */
-void mysqld_nudge(struct adapter *adapter, const struct db_view *view, const struct position *committed);
+/* After each probe: `committed` is gtid_executed alone. */
+void mysqld_nudge(struct adapter *adapter, const struct probe_result *probed,
+                  const struct position *committed);
 
 /* mysqld_log.c */
 enum error_code mysqld_tend(struct adapter *adapter, struct error *err);

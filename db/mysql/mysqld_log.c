@@ -128,7 +128,7 @@ static enum error_code mend(struct adapter *adapter, struct session *session, st
     if (code == ERR_OK)
         code = begin_files(session, files, err);
     if (enabled && !closed && session_run(session, STATEMENT_SEMI_SYNC_ON, NO_ARGUMENTS, &ignored) != ERR_OK)
-        log_error("%s", ignored.text); /* seen by the next look */
+        log_error("%s", ignored.text); /* seen by the next probe */
     if (code == ERR_OK)
         code = end_dump_threads(adapter, session, err);
     if (code == ERR_OK)

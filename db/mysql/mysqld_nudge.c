@@ -35,7 +35,8 @@ static struct session *settle(struct adapter *adapter)
     return free_one;
 }
 
-void mysqld_nudge(struct adapter *adapter, const struct db_view *view, const struct position *committed)
+void mysqld_nudge(struct adapter *adapter, const struct probe_result *probed,
+                  const struct position *committed)
 {
     struct mysqld_nudging *nudging = &adapter->nudging;
     struct session *session = settle(adapter);
@@ -44,8 +45,8 @@ void mysqld_nudge(struct adapter *adapter, const struct db_view *view, const str
     char row[16];
     int number;
 
-    if (view->read_only || view->acks == 0 || view->waiting_commits == 0 ||
-        view->acknowledging_clients < view->acks ||
+    if (probed->read_only || probed->acks == 0 || probed->waiting_commits == 0 ||
+        probed->acknowledging_clients < probed->acks ||
         position_compare(&nudging->committed, committed) != POSITION_EQUAL) {
         nudging->committed = *committed;
         nudging->since_us = now_us;

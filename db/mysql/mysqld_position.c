@@ -33,7 +33,7 @@ static enum error_code ask_set(struct session *session, enum statement statement
 
 enum error_code mysqld_executed(struct session *session, struct position *out, struct error *err)
 {
-    char text[VIEW_POSITION_BYTES];
+    char text[PROBE_POSITION_BYTES];
     enum error_code code = ask_set(session, STATEMENT_EXECUTED, text, sizeof text, err);
 
     return code == ERR_OK ? mysqld_parse(text, out, err) : code;

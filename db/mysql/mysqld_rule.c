@@ -10,7 +10,7 @@
  * was acknowledged before.
  * - Switching off lets all that wait go at once, though the statement itself takes up to a second, until the
  * thread that receives acknowledgements has ended; meanwhile sessions write on, but nobody can connect or
- * read a global variable (150 ms and more in each of four trials): a look is late then. That thread sleeps a
+ * read a global variable (150 ms and more in each of four trials): a probe is late then. That thread sleeps a
  * second at a time as long as a dump thread is there, or was at the beginning of that second; with none it
  * ends at once. The timeout and wait_no_replica do not reach those that wait. So nothing is ever switched off
  * and on again to change a rule: from one k to another the count alone is set.

@@ -1,6 +1,6 @@
 /* round.h - questions that are asked again and again, sent together.
  *
- * A look at a server asks what the look before it asked, but for little. Asked one by one, each question
+ * A probe of a server asks what the probe before it asked, but for little. Asked one by one, each question
  * wakes a thread here and one in the server, and on a busy host each of them waits for a processor. So a
  * round sends at its beginning, as one text, what the last round asked, and the answers are taken as the
  * questions come up. One that has changed is asked by itself, and what nobody asks any more is passed over.

@@ -110,7 +110,7 @@ enum error_code session_connect(struct session *session, struct error *err)
 
     if (!list->reserve)
         return code;
-    /* each look sees to it, and each new connection but a fence's, which is in a hurry */
+    /* each probe sees to it, and each new connection but a fence's, which is in a hurry */
     if (code == ERR_OK && (session->conn == CONN_PROBE ||
                            (!was_connected && session->conn != CONN_FENCE && session->conn != CONN_SWEEP))) {
         keep_reserve(session);

@@ -49,7 +49,7 @@ struct adapter *sql_create(const struct sql_kind *kind, const struct db_settings
     sessions_init(&adapter->list);
     for (int i = 0; i < CONN_COUNT; i++)
         session_init(&adapter->sessions[i], settings, &adapter->list, (enum adapter_connection)i);
-    adapter->sessions[CONN_PROBE].round = &adapter->look;
+    adapter->sessions[CONN_PROBE].round = &adapter->probe;
     adapter->list.reserve = &adapter->sessions[CONN_RESERVE];
     return adapter;
 }

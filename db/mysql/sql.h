@@ -3,7 +3,7 @@
  * struct sql_kind.
  *
  * The files, each of which uses those above it: sql.c (the adapter itself, what all use), sql_space.c
- * (folders without room, removed files), sql_look.c (parts of a look), sql_numbers.c (notes of the GTIDs),
+ * (folders without room, removed files), sql_probe.c (parts of a probe), sql_numbers.c (notes of the GTIDs),
  * sql_sessions.c (ending sessions), sql_replica.c (status), sql_relay_log.c and sql_drain.c (applying what
  * was received), sql_accounts.c (who may acknowledge), sql_check_accounts.c (rights), sql_login.c (logging in
  * anew), sql_locks.c (locks of a backup), sql_primary.c (promote, open, close), sql_check.c (the preflight).
@@ -153,7 +153,7 @@ struct mariadb_own {
     bool asked;
     struct mariadb_unchanged unchanged;
     uint64_t compared_us, differs_since_us; /* its table with `unchanged`; 0: it does not differ */
-    struct mariadb_log_place place;         /* before the last look at a closed server, which has ... */
+    struct mariadb_log_place place;         /* before the last probe of a closed server, which has ... */
     struct position seen;                   /* ... shown this */
 };
 
@@ -163,7 +163,7 @@ struct mariadb_start {
     bool to_follow;
 };
 
-/* What our own tables held when a look could last read them, on the probe's present connection. */
+/* What our own tables held when a probe could last read them, on the probe's present connection. */
 struct sql_tables {
     bool epoch_known, notes_known;
     uint64_t written_epoch, numbers_since_us, noted_logged;
@@ -180,7 +180,7 @@ struct adapter {
     const struct db_settings *settings;
     struct sessions list;
     struct session sessions[CONN_COUNT];
-    struct round look;        /* the probe connection's */
+    struct round probe;       /* the probe connection's */
     char log_end[512];        /* what the log connection was told last */
     unsigned log_end_missing; /* so many answers in a row named a place that the log's file does not have */
     const void
@@ -223,12 +223,12 @@ struct replica_status {
     char host[DB_TEXT_BYTES];
     char user[DB_TEXT_BYTES];
     bool tls;
-    bool by_gtid; /* MySQL: SOURCE_AUTO_POSITION; MariaDB: Using_Gtid */
-    char received[2 *
-                  VIEW_POSITION_BYTES]; /* Gtid_IO_Pos, Retrieved_Gtid_Set; a longer one has too many items */
-    char relay_log[128];                /* where the applier reads */
-    uint64_t relay_log_position;        /* ... goes on after what it has applied */
-    char log_file[512];                 /* in the source's log, up to where the receiver has read */
+    bool by_gtid;                            /* MySQL: SOURCE_AUTO_POSITION; MariaDB: Using_Gtid */
+    char received[2 * PROBE_POSITION_BYTES]; /* Gtid_IO_Pos, Retrieved_Gtid_Set; a longer one has too many
+                                                items */
+    char relay_log[128];                     /* where the applier reads */
+    uint64_t relay_log_position;             /* ... goes on after what it has applied */
+    char log_file[512];                      /* in the source's log, up to where the receiver has read */
     uint64_t log_position;
     char applied_log_file[512]; /* MySQL: the same, up to where all is applied */
     uint64_t applied_log_position;
@@ -285,8 +285,8 @@ void sql_finding_about(struct db_findings *out, bool fatal, enum finding what, c
 
 /* What its table notes of its own numbers, and how often somebody began a RESET. After the position: one that
  * changed that is counted by then. */
-enum error_code sql_look_at_numbers(struct adapter *adapter, struct session *session, struct db_view *view,
-                                    struct error *err);
+enum error_code sql_probe_numbers(struct adapter *adapter, struct session *session,
+                                  struct probe_result *probed, struct error *err);
 /* false: the probe's table has just lost its rows, as it does while a dump is loaded, whose INSERT would fail
  * over a row of ours: on the primary the load would end, on a replica the applier. */
 bool sql_probe_may_be_written(struct adapter *adapter, struct session *session);
@@ -299,7 +299,7 @@ void sql_write_numbers(struct adapter *adapter, struct session *session);
 /* The same between two operations. */
 enum error_code sql_write_notes(struct adapter *adapter, struct error *err);
 
-/* sql_look.c */
+/* sql_probe.c */
 
 /* Semi-synchronous replication as it is, rather than as it is set; and what the same question tells. */
 struct semi_sync_status {
@@ -314,8 +314,9 @@ struct semi_sync_status {
 };
 enum error_code sql_semi_sync_status(const struct sql_status_names *names, struct session *session,
                                      struct semi_sync_status *out, struct error *err);
-/* For a look at a server that has no GTID: whether it has no schema of its owner's either. */
-enum error_code sql_look_for_schemas(struct session *session, struct db_view *view, struct error *err);
+/* For a probe of a server that has no GTID: whether it has no schema of its owner's either. */
+enum error_code sql_probe_for_schemas(struct session *session, struct probe_result *probed,
+                                      struct error *err);
 /* Connects the probe connection, and the reserve beside it. */
 enum error_code sql_connect_probe(struct adapter *adapter, struct error *err);
 /* session_ask_rows, of a question that does not wait for a lock on our tables. ERR_TIMEOUT: one is held.
@@ -323,21 +324,23 @@ enum error_code sql_connect_probe(struct adapter *adapter, struct error *err);
  * answer. */
 enum error_code sql_ask_table(struct session *session, enum statement statement, bool known,
                               session_visit visit, void *context, struct error *err);
-/* A look has found one of our tables locked (`err`), and has never seen it otherwise: ERR_BUSY. */
-enum error_code sql_table_unseen(const char *table, struct db_view *view, struct error *err);
+/* A probe has found one of our tables locked (`err`), and has never seen it otherwise: ERR_BUSY. */
+enum error_code sql_table_unseen(const char *table, struct probe_result *probed, struct error *err);
 /* The newest epoch record, and whether there is one; as it was before, while somebody has locked the table.
  */
-enum error_code sql_look_at_epoch(struct adapter *adapter, struct session *session, struct db_view *view,
-                                  struct error *err);
+enum error_code sql_probe_epoch(struct adapter *adapter, struct session *session, struct probe_result *probed,
+                                struct error *err);
 /* Writes the probe's row. ERR_TIMEOUT: somebody holds a lock. */
 enum error_code sql_send_probe(struct adapter *adapter, struct session *session, struct error *err);
-enum error_code sql_finish_probe(struct adapter *adapter, struct session *session, struct db_view *view,
-                                 struct error *err);
+enum error_code sql_finish_probe(struct adapter *adapter, struct session *session,
+                                 struct probe_result *probed, struct error *err);
 /* That, into the view, with the server's `words`. `server_wide`: it is no lock on the probe's table alone. */
-void sql_judge_held_write(struct adapter *adapter, bool server_wide, const char *words, struct db_view *view);
+void sql_judge_held_write(struct adapter *adapter, bool server_wide, const char *words,
+                          struct probe_result *probed);
 /* What the server refused for want of room, or of a file system that can be written, is told in the view;
  * false: it is about something else. */
-bool sql_judge_refused_write(const struct session *session, struct db_view *view, const struct error *err);
+bool sql_judge_refused_write(const struct session *session, struct probe_result *probed,
+                             const struct error *err);
 
 /* sql_space.c */
 
@@ -395,14 +398,14 @@ struct sql_words {
 extern const struct sql_words mariadb_words, mysqld_words;
 /* What is wrong with a replica, into the view. */
 void sql_judge_replica(const struct replica_status *replica, const struct sql_words *words,
-                       struct db_view *view);
+                       struct probe_result *probed);
 /* ERR_REFUSED, and how the other connection is ended. */
 enum error_code sql_refuse_other(const struct replica_status *replica, const struct sql_words *words,
                                  struct error *err);
 /* Received by this node's own account and acknowledged, or by the account of those who give none: its
  * receiver `acknowledges`, or `gives_none` and will not. */
 void sql_judge_account(const struct db_settings *settings, const struct replica_status *replica,
-                       bool acknowledges, bool gives_none, struct db_view *view);
+                       bool acknowledges, bool gives_none, struct probe_result *probed);
 
 /* sql_relay_log.c */
 
@@ -428,8 +431,8 @@ adapter_operation sql_drain;
 /* sql_accounts.c */
 
 /* Who may acknowledge here, into the view. */
-enum error_code sql_acknowledgers(struct adapter *adapter, struct session *session, struct db_view *view,
-                                  struct error *err);
+enum error_code sql_acknowledgers(struct adapter *adapter, struct session *session,
+                                  struct probe_result *probed, struct error *err);
 adapter_operation sql_set_acknowledging;
 enum error_code sql_make_account(struct adapter *adapter, const char *node, struct error *err);
 

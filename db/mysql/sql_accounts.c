@@ -63,7 +63,7 @@ static enum error_code visit_accounts(struct adapter *adapter, struct session *s
     char prefix[DB_TEXT_BYTES];
     MYSQL_RES *result;
     MYSQL_ROW row;
-    /* only the first look waits for a lock on their table */
+    /* only the first probe waits for a lock on their table */
     bool locked = session == &adapter->sessions[CONN_PROBE] && adapter->accounts_locked_us;
     enum error_code code;
 
@@ -87,31 +87,32 @@ static enum error_code visit_accounts(struct adapter *adapter, struct session *s
 
 struct listing {
     const struct db_settings *settings;
-    struct db_view *view;
+    struct probe_result *probed;
     unsigned half_made_count;
     char half_made[ACKNOWLEDGERS_MAX][DB_NODE_BYTES]; /* nodes with such a host part */
 };
 
-static void add_account(struct db_view *view, const char *node)
+static void add_account(struct probe_result *probed, const char *node)
 {
-    for (unsigned i = 0; i < view->account_count; i++)
-        if (strcmp(view->accounts[i], node) == 0)
+    for (unsigned i = 0; i < probed->account_count; i++)
+        if (strcmp(probed->accounts[i], node) == 0)
             return;
-    if (view->account_count < ACKNOWLEDGERS_MAX)
-        strcpy(view->accounts[view->account_count++], node);
+    if (probed->account_count < ACKNOWLEDGERS_MAX)
+        strcpy(probed->accounts[probed->account_count++], node);
 }
 
-static void remove_account(struct db_view *view, const char *node)
+static void remove_account(struct probe_result *probed, const char *node)
 {
-    for (unsigned i = 0; i < view->account_count; i++)
-        if (strcmp(view->accounts[i], node) == 0)
-            memmove(view->accounts[i], view->accounts[--view->account_count], sizeof view->accounts[i]);
+    for (unsigned i = 0; i < probed->account_count; i++)
+        if (strcmp(probed->accounts[i], node) == 0)
+            memmove(probed->accounts[i], probed->accounts[--probed->account_count],
+                    sizeof probed->accounts[i]);
 }
 
 static void add_acknowledger(void *context, const struct account *account)
 {
     struct listing *listing = context;
-    struct db_view *view = listing->view;
+    struct probe_result *probed = listing->probed;
     char node[DB_NODE_BYTES];
 
     if (!db_replication_node(listing->settings, account->user, node, sizeof node) ||
@@ -120,59 +121,59 @@ static void add_acknowledger(void *context, const struct account *account)
     if (account->half_made && listing->half_made_count < ACKNOWLEDGERS_MAX)
         strcpy(listing->half_made[listing->half_made_count++], node);
     if (account->replicates || !account->locked)
-        add_account(view, node);
+        add_account(probed, node);
     if (account->locked || !account->replicates)
         return;
-    for (unsigned i = 0; i < view->acknowledger_count; i++)
-        if (strcmp(view->acknowledgers[i], node) == 0)
+    for (unsigned i = 0; i < probed->acknowledger_count; i++)
+        if (strcmp(probed->acknowledgers[i], node) == 0)
             return; /* another host part of the same account */
-    if (view->acknowledger_count == ACKNOWLEDGERS_MAX) {
+    if (probed->acknowledger_count == ACKNOWLEDGERS_MAX) {
         /* said to be unknown rather than told in part */
-        view->acknowledgers_known = false;
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-        snprintf(view->trouble, sizeof view->trouble,
+        probed->acknowledgers_known = false;
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        snprintf(probed->trouble, sizeof probed->trouble,
                  "there are more than %d replication accounts like \"%s\"; drop those that no node uses",
                  ACKNOWLEDGERS_MAX, listing->settings->replication_user);
         return;
     }
-    strcpy(view->acknowledgers[view->acknowledger_count++], node);
+    strcpy(probed->acknowledgers[probed->acknowledger_count++], node);
 }
 
 /* `held`: why their table could not be read; NULL: it could. */
-static void judge_lock(struct adapter *adapter, const struct error *held, struct db_view *view)
+static void judge_lock(struct adapter *adapter, const struct error *held, struct probe_result *probed)
 {
     uint64_t now_us = clock_now_us();
 
     if (!held || !adapter->accounts_locked_us)
         adapter->accounts_locked_us = held ? now_us : 0;
-    if (!held || now_us < adapter->accounts_locked_us + LOCKED_US || view->trouble[0])
+    if (!held || now_us < adapter->accounts_locked_us + LOCKED_US || probed->trouble[0])
         return;
-    view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
+    probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
     snprintf(
-        view->trouble, sizeof view->trouble,
+        probed->trouble, sizeof probed->trouble,
         "the agent cannot read the replication accounts (%.300s); SHOW FULL PROCESSLIST lists the sessions "
         "that may have locked their table",
         held->text);
 }
 
-enum error_code sql_acknowledgers(struct adapter *adapter, struct session *session, struct db_view *view,
-                                  struct error *err)
+enum error_code sql_acknowledgers(struct adapter *adapter, struct session *session,
+                                  struct probe_result *probed, struct error *err)
 {
-    struct listing listing = {.settings = adapter->settings, .view = view};
+    struct listing listing = {.settings = adapter->settings, .probed = probed};
     enum error_code code;
 
     if (!db_accounts_per_node(adapter->settings))
         return ERR_OK;
-    view->acknowledgers_known = true;
+    probed->acknowledgers_known = true;
     code = visit_accounts(adapter, session, add_acknowledger, &listing, err);
-    judge_lock(adapter, code == ERR_TIMEOUT ? err : NULL, view);
+    judge_lock(adapter, code == ERR_TIMEOUT ? err : NULL, probed);
     /* a list that is full may lack others, and says so by being full */
-    for (unsigned i = 0; i < listing.half_made_count && view->account_count < ACKNOWLEDGERS_MAX; i++)
-        remove_account(view, listing.half_made[i]);
+    for (unsigned i = 0; i < listing.half_made_count && probed->account_count < ACKNOWLEDGERS_MAX; i++)
+        remove_account(probed, listing.half_made[i]);
     /* Somebody just changes accounts or loads their table, and may be waiting for an acknowledgement himself:
      * no reason to take the server for one that hangs. */
     if (code == ERR_TIMEOUT || (code == ERR_REFUSED && sql_table_missing(session))) {
-        view->acknowledgers_known = false;
+        probed->acknowledgers_known = false;
         code = ERR_OK;
     }
     return code;

@@ -54,9 +54,9 @@ bool sql_probe_may_be_written(struct adapter *adapter, struct session *session)
 
 static void read_resets(void *context, MYSQL_ROW row)
 {
-    struct db_view *view = context;
+    struct probe_result *probed = context;
 
-    view->resets = row[0] && row[1] ? strtoull(row[1], NULL, 10) : 0;
+    probed->resets = row[0] && row[1] ? strtoull(row[1], NULL, 10) : 0;
 }
 
 void sql_read_log_file(void *context, MYSQL_ROW row)
@@ -72,15 +72,15 @@ uint64_t sql_log_file(struct adapter *adapter)
     return atomic_load(&adapter->log_file);
 }
 
-enum error_code sql_look_at_numbers(struct adapter *adapter, struct session *session, struct db_view *view,
-                                    struct error *err)
+enum error_code sql_probe_numbers(struct adapter *adapter, struct session *session,
+                                  struct probe_result *probed, struct error *err)
 {
     struct sql_tables *tables = &adapter->tables;
     struct notes notes;
     enum error_code code = ask_notes(adapter, session, tables->notes_known, &notes, err);
 
     if (code == ERR_TIMEOUT && !tables->notes_known)
-        return sql_table_unseen("probe", view, err);
+        return sql_table_unseen("probe", probed, err);
     if (code == ERR_OK) {
         tables->notes_known = true;
         tables->numbers_since_us = notes.since_us;
@@ -89,11 +89,11 @@ enum error_code sql_look_at_numbers(struct adapter *adapter, struct session *ses
         code = ERR_OK;
     }
     adapter->probe_reloads = is_reloaded(adapter, &notes);
-    view->numbers_since_us = tables->numbers_since_us;
-    view->noted_logged = tables->noted_logged;
+    probed->numbers_since_us = tables->numbers_since_us;
+    probed->noted_logged = tables->noted_logged;
     if (code != ERR_OK || !dialect_text(STATEMENT_RESETS, session->dialect))
         return code;
-    return session_ask_rows(session, STATEMENT_RESETS, NO_ARGUMENTS, read_resets, view, err);
+    return session_ask_rows(session, STATEMENT_RESETS, NO_ARGUMENTS, read_resets, probed, err);
 }
 
 void sql_note_numbers(struct adapter *adapter, uint64_t since_us, bool unnoted, uint64_t logged)

@@ -191,45 +191,46 @@ static bool may_go_on(unsigned number)
 }
 
 void sql_judge_replica(const struct replica_status *replica, const struct sql_words *words,
-                       struct db_view *view)
+                       struct probe_result *probed)
 {
     struct error text;
 
-    view->filtered = replica->filter[0] != '\0';
+    probed->filtered = replica->filter[0] != '\0';
     if (replica->other_runs) {
         sql_refuse_other(replica, words, &text);
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-        snprintf(view->trouble, sizeof view->trouble, "%s", text.text);
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        snprintf(probed->trouble, sizeof probed->trouble, "%s", text.text);
     }
     if (!replica->configured)
         return;
-    view->applier_delay_s = replica->delay_s;
-    view->applier_failed = !replica->applying && replica->applier_errno;
-    view->applier_may_go_on = !replica->applying && may_go_on(replica->applier_errno);
+    probed->applier_delay_s = replica->delay_s;
+    probed->applier_failed = !replica->applying && replica->applier_errno;
+    probed->applier_may_go_on = !replica->applying && may_go_on(replica->applier_errno);
     if (replica->applier_errno) {
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED;
-        snprintf(view->trouble, sizeof view->trouble, "the applier stopped: %s (%u)", replica->applier_error,
-                 replica->applier_errno);
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED;
+        snprintf(probed->trouble, sizeof probed->trouble, "the applier stopped: %s (%u)",
+                 replica->applier_error, replica->applier_errno);
     } else if (replica->receiver_errno && !replica->receiving) {
-        view->trouble_kind = sql_receiver_trouble(replica->receiver_errno, replica->receiver_error);
-        snprintf(view->trouble, sizeof view->trouble, "the receiver fails: %s (%u)", replica->receiver_error,
-                 replica->receiver_errno);
+        probed->trouble_kind = sql_receiver_trouble(replica->receiver_errno, replica->receiver_error);
+        snprintf(probed->trouble, sizeof probed->trouble, "the receiver fails: %s (%u)",
+                 replica->receiver_error, replica->receiver_errno);
     } else if (waits_for_space(replica->receiver_state) || waits_for_space(replica->applier_state)) {
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL;
-        snprintf(view->trouble, sizeof view->trouble, "its disk is full: the %s waits for space",
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL;
+        snprintf(probed->trouble, sizeof probed->trouble, "its disk is full: the %s waits for space",
                  waits_for_space(replica->receiver_state) ? "receiver" : "applier");
     } else if (replica->receiver_runs && !replica->applying) {
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED;
-        snprintf(view->trouble, sizeof view->trouble, "the applier was stopped; %s", words->start_applier);
-    } else if (view->filtered) {
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-        snprintf(view->trouble, sizeof view->trouble,
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED;
+        snprintf(probed->trouble, sizeof probed->trouble, "the applier was stopped; %s",
+                 words->start_applier);
+    } else if (probed->filtered) {
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        snprintf(probed->trouble, sizeof probed->trouble,
                  "it filters out part of what it replicates (%s), so it does not count as having any "
                  "transaction; see `mhactl check`",
                  replica->filter);
     } else if (replica->delay_s) {
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-        snprintf(view->trouble, sizeof view->trouble,
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        snprintf(probed->trouble, sizeof probed->trouble,
                  "its applier is deliberately delayed by %llu s: it would have to apply that backlog before "
                  "taking over",
                  (unsigned long long)replica->delay_s);
@@ -237,13 +238,13 @@ void sql_judge_replica(const struct replica_status *replica, const struct sql_wo
 }
 
 void sql_judge_account(const struct db_settings *settings, const struct replica_status *replica,
-                       bool acknowledges, bool gives_none, struct db_view *view)
+                       bool acknowledges, bool gives_none, struct probe_result *probed)
 {
     char own[DB_TEXT_BYTES], standby[DB_TEXT_BYTES];
 
     db_replication_user(settings, settings->node, own, sizeof own);
     db_replication_user(settings, DB_STANDBY_NAME, standby, sizeof standby);
-    view->acknowledging = replica->receiving && acknowledges && strcmp(replica->user, own) == 0;
-    view->standby_account = replica->configured && strcmp(replica->user, standby) == 0;
-    view->standing_by = replica->receiving && gives_none && view->standby_account;
+    probed->acknowledging = replica->receiving && acknowledges && strcmp(replica->user, own) == 0;
+    probed->standby_account = replica->configured && strcmp(replica->user, standby) == 0;
+    probed->standing_by = replica->receiving && gives_none && probed->standby_account;
 }

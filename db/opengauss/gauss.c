@@ -64,100 +64,104 @@ static void renew(struct adapter *adapter)
 
 /* ---- views ---- */
 
-static void view_rule(const struct gauss_look *look, const struct gauss_memory *memory, struct db_view *view)
+static void view_rule(const struct gauss_probe *probe, const struct gauss_memory *memory,
+                      struct probe_result *probed)
 {
-    bool can_wait = !look->most_available && strcmp(look->role, "Normal") != 0;
+    bool can_wait = !probe->most_available && strcmp(probe->role, "Normal") != 0;
     struct pg_rule rule = memory->opening;
 
-    view->read_only = look->standby || (gauss_is_closed(look) && memory->closed_here && can_wait);
-    if (!view->read_only)
-        pg_rule_parse(look->rule, &rule);
-    view->acks = rule.acks;
-    view->acks_enforced = rule.acks == 0 || (can_wait && strcmp(memory->proven, look->rule) == 0);
-    view->acknowledgers_known = true;
-    for (unsigned i = 0; i < rule.count && view->acknowledger_count < ACKNOWLEDGERS_MAX; i++)
+    probed->read_only = probe->standby || (gauss_is_closed(probe) && memory->closed_here && can_wait);
+    if (!probed->read_only)
+        pg_rule_parse(probe->rule, &rule);
+    probed->acks = rule.acks;
+    probed->acks_enforced = rule.acks == 0 || (can_wait && strcmp(memory->proven, probe->rule) == 0);
+    probed->acknowledgers_known = true;
+    for (unsigned i = 0; i < rule.count && probed->acknowledger_count < ACKNOWLEDGERS_MAX; i++)
         if (strcmp(rule.names[i], RULE_NOBODY) != 0)
-            memcpy(view->acknowledgers[view->acknowledger_count++], rule.names[i], DB_NODE_BYTES);
-    view->waiting_commits = look->waiting_commits;
-    for (unsigned i = 0; i < look->sender_count; i++) {
-        const struct gauss_sender *sender = &look->senders[i];
+            memcpy(probed->acknowledgers[probed->acknowledger_count++], rule.names[i], DB_NODE_BYTES);
+    probed->waiting_commits = probe->waiting_commits;
+    for (unsigned i = 0; i < probe->sender_count; i++) {
+        const struct gauss_sender *sender = &probe->senders[i];
 
-        view->acknowledging_clients += sender->counts;
-        if (sender->counts && sender->flushed > view->acknowledged)
-            view->acknowledged = sender->flushed;
+        probed->acknowledging_clients += sender->counts;
+        if (sender->counts && sender->flushed > probed->acknowledged)
+            probed->acknowledged = sender->flushed;
     }
 }
 
 /* The server gives the first reason for WAL that differs from its source's, too (libpqwalreceiver.cpp,
  * libpqrcv_connect). */
-static bool needs_build(const struct gauss_look *look)
+static bool needs_build(const struct gauss_probe *probe)
 {
-    return strcmp(look->detail, "WAL segment removed") == 0 ||
-           strcmp(look->detail, "System id not matched") == 0 ||
-           strcmp(look->detail, "Timeline not matched") == 0;
+    return strcmp(probe->detail, "WAL segment removed") == 0 ||
+           strcmp(probe->detail, "System id not matched") == 0 ||
+           strcmp(probe->detail, "Timeline not matched") == 0;
 }
 
-static void view_standby(const struct db_kind *kind, const struct gauss_look *look, struct db_view *view)
+static void view_standby(const struct db_kind *kind, const struct gauss_probe *probe,
+                         struct probe_result *probed)
 {
     /* Until it is frozen it may have more than it shows: with a source it is frozen before it is compared. */
-    view->has_source = !look->frozen;
-    if (view->has_source)
-        snprintf(view->source, sizeof view->source, "%s:%u", look->port ? look->host : "unknown", look->port);
-    view->receiver_stopped = look->frozen;
-    view->receiving = view->acknowledging = look->streams;
-    view->applying = true;
-    view->drained = look->frozen || (look->streams && look->end >= look->received);
-    view->received_log = look->received;
-    view->lag_ms = view->drained ? 0 : look->lag_ms;
-    if (look->frozen || look->streams)
+    probed->has_source = !probe->frozen;
+    if (probed->has_source)
+        snprintf(probed->source, sizeof probed->source, "%s:%u", probe->port ? probe->host : "unknown",
+                 probe->port);
+    probed->receiver_stopped = probe->frozen;
+    probed->receiving = probed->acknowledging = probe->streams;
+    probed->applying = true;
+    probed->drained = probe->frozen || (probe->streams && probe->end >= probe->received);
+    probed->received_log = probe->received;
+    probed->lag_ms = probed->drained ? 0 : probe->lag_ms;
+    if (probe->frozen || probe->streams)
         return;
-    if (needs_build(look)) {
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_NOT_IN_LOG;
-        snprintf(view->trouble, sizeof view->trouble, "it cannot follow (%s): %s", look->detail,
+    if (needs_build(probe)) {
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_NOT_IN_LOG;
+        snprintf(probed->trouble, sizeof probed->trouble, "it cannot follow (%s): %s", probe->detail,
                  kind->words.rebuild_by_hand);
-    } else if (strstr(look->detail, "not matched")) {
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS;
-        snprintf(view->trouble, sizeof view->trouble, "it cannot follow (%s)", look->detail);
+    } else if (strstr(probe->detail, "not matched")) {
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS;
+        snprintf(probed->trouble, sizeof probed->trouble, "it cannot follow (%s)", probe->detail);
     }
 }
 
-static void make_view(struct adapter *adapter, const struct gauss_look *look, struct db_view *view)
+static void make_view(struct adapter *adapter, const struct gauss_probe *probe, struct probe_result *probed)
 {
-    struct gauss_memory memory = gauss_recall(adapter, look);
+    struct gauss_memory memory = gauss_recall(adapter, probe);
 
-    memset(view, 0, sizeof *view);
-    memcpy(view->version, look->version, sizeof view->version);
-    view->written_epoch = look->history.timeline;
-    view->foreign = view->written_epoch == 0;
-    view->older_data = true;
+    memset(probed, 0, sizeof *probed);
+    memcpy(probed->version, probe->version, sizeof probed->version);
+    probed->written_epoch = probe->history.timeline;
+    probed->foreign = probed->written_epoch == 0;
+    probed->older_data = true;
     /* No time, but the same only on copies of one server: it is partly random (xlog.cpp, BootStrapXLOG). */
-    view->numbers_since_us = look->system_identifier % UINT64_C(999999999999989) + 1;
-    view->received_is_durable = look->syncs;
-    view->drained = view->receiver_stopped = true;
+    probed->numbers_since_us = probe->system_identifier % UINT64_C(999999999999989) + 1;
+    probed->received_is_durable = probe->syncs;
+    probed->drained = probed->receiver_stopped = true;
     /* Which epoch WAL belongs to is known only once it is replayed. So nothing more counts as received, and a
      * freeze lasts until there is no more. */
-    timeline_position(&look->history, look->end, view->executed, sizeof view->executed);
-    memcpy(view->received, view->executed, sizeof view->received);
-    view_rule(look, &memory, view);
-    if (look->standby)
-        view_standby(adapter->settings->kind, look, view);
+    timeline_position(&probe->history, probe->end, probed->executed, sizeof probed->executed);
+    memcpy(probed->received, probed->executed, sizeof probed->received);
+    view_rule(probe, &memory, probed);
+    if (probe->standby)
+        view_standby(adapter->settings->kind, probe, probed);
 }
 
-static enum error_code probe(struct adapter *adapter, bool write, struct db_view *view, struct error *err)
+static enum error_code run_probe(struct adapter *adapter, bool write, struct probe_result *probed,
+                                 struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_PROBE];
-    struct gauss_look look;
-    enum error_code code = gauss_look(session, &look, err);
+    struct gauss_probe probe;
+    enum error_code code = gauss_probe(session, &probe, err);
 
-    view->not_ready = code == ERR_IO && session->not_ready; /* also while it is pending */
+    probed->not_ready = code == ERR_IO && session->not_ready; /* also while it is pending */
     if (code != ERR_OK)
-        return view->not_ready ? ERR_TIMEOUT : code;
-    make_view(adapter, &look, view);
-    if (!write || view->read_only || (code = pg_run(session, PROBE_WRITE, NULL, err)) != ERR_REFUSED)
+        return probed->not_ready ? ERR_TIMEOUT : code;
+    make_view(adapter, &probe, probed);
+    if (!write || probed->read_only || (code = pg_run(session, PROBE_WRITE, NULL, err)) != ERR_REFUSED)
         return code;
-    view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-    view->write_refused = true;
-    memcpy(view->trouble, err->text, sizeof view->trouble);
+    probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+    probed->write_refused = true;
+    memcpy(probed->trouble, err->text, sizeof probed->trouble);
     return ERR_OK;
 }
 
@@ -195,12 +199,12 @@ static enum error_code prepare_fence(struct adapter *adapter, struct error *err)
 static enum error_code login(struct adapter *adapter, const char *password, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_LOGIN];
-    struct gauss_look look;
+    struct gauss_probe probe;
     enum error_code code;
 
     session->deadline_us = clock_now_us() + LOGIN_US;
     if ((code = gauss_connect(session, password, err)) == ERR_OK)
-        code = gauss_look(session, &look, err);
+        code = gauss_probe(session, &probe, err);
     pg_session_close(session);
     return code;
 }
@@ -227,7 +231,7 @@ const struct adapter_kind adapter_gauss = {
     .destroy = destroy,
     .interrupt = interrupt,
     .refuse = refuse,
-    .probe = probe,
+    .probe = run_probe,
     .login = login,
     .login_as_replica = login_as_replica,
     .renew = renew,

@@ -10,7 +10,7 @@
  * both. No statement promotes or stops it: the commands promote, stop and kill of agent.conf do.
  *
  *   gauss.c           the table, views and logins
- *   gauss_look.c      what a server is and holds
+ *   gauss_probe.c     what a server is and holds
  *   gauss_server.c    what the operations share: memory, settings, commands
  *   gauss_standby.c   freeze, drain, follow
  *   gauss_primary.c   promote, open, close, fence
@@ -46,7 +46,7 @@ struct gauss_sender {
     uint64_t flushed;
 };
 
-struct gauss_look {
+struct gauss_probe {
     char version[GAUSS_WORD_BYTES];
     char started[GAUSS_WORD_BYTES]; /* differs after every start */
     uint64_t system_identifier;
@@ -98,31 +98,31 @@ struct adapter {
     struct gauss_memory memory; /* under `lock` */
 };
 
-/* ---- gauss_look.c ---- */
+/* ---- gauss_probe.c ---- */
 
 /* As pg_connect. ERR_REFUSED, with the remedy, also where the server asks for a method that libpq lacks. */
 enum error_code gauss_connect(struct pg_session *session, const char *password, struct error *err);
 /* Connects if need be. ERR_REFUSED also where the schema is missing or its records do not fit the WAL. */
-enum error_code gauss_look(struct pg_session *session, struct gauss_look *out, struct error *err);
+enum error_code gauss_probe(struct pg_session *session, struct gauss_probe *out, struct error *err);
 /* Renews only the senders. */
-enum error_code gauss_look_at_senders(struct pg_session *session, struct gauss_look *look, struct error *err);
-bool gauss_is_closed(const struct gauss_look *look);
+enum error_code gauss_probe_senders(struct pg_session *session, struct gauss_probe *probe, struct error *err);
+bool gauss_is_closed(const struct gauss_probe *probe);
 
 /* ---- gauss_server.c ---- */
 
-/* Locked until gauss_memory_leave, and empty if it was of another start than `look`. */
-struct gauss_memory *gauss_memory_enter(struct adapter *adapter, const struct gauss_look *look);
+/* Locked until gauss_memory_leave, and empty if it was of another start than `probe`. */
+struct gauss_memory *gauss_memory_enter(struct adapter *adapter, const struct gauss_probe *probe);
 void gauss_memory_leave(struct adapter *adapter);
-struct gauss_memory gauss_recall(struct adapter *adapter, const struct gauss_look *look);
+struct gauss_memory gauss_recall(struct adapter *adapter, const struct gauss_probe *probe);
 
 /* The ops connection is open, and no session of an earlier connection of it is left. */
 enum error_code gauss_connect_alone(struct adapter *adapter, struct error *err);
-/* Begins an operation: that, and a first look. ERR_REFUSED: its role is neither Primary nor Standby. */
-enum error_code gauss_begin(struct adapter *adapter, struct adapter_call *call, struct gauss_look *look,
+/* Begins an operation: that, and a first probe. ERR_REFUSED: its role is neither Primary nor Standby. */
+enum error_code gauss_begin(struct adapter *adapter, struct adapter_call *call, struct gauss_probe *probe,
                             struct error *err);
-/* Another look, after a pause. ERR_BUSY: the operation is to give way. */
-enum error_code gauss_look_again(struct adapter *adapter, struct adapter_call *call, struct gauss_look *look,
-                                 struct error *err);
+/* Another probe, after a pause. ERR_BUSY: the operation is to give way. */
+enum error_code gauss_probe_again(struct adapter *adapter, struct adapter_call *call,
+                                  struct gauss_probe *probe, struct error *err);
 /* Returns once every thread has been signalled to read the configuration in which `name` is `value`. */
 enum error_code gauss_set(struct pg_session *session, const char *name, const char *value, struct error *err);
 /* A command of agent.conf, within the ops connection's deadline. ERR_REFUSED: it has failed. */
@@ -132,16 +132,16 @@ enum error_code gauss_end_server(struct adapter *adapter, const char *command, s
 
 /* ---- gauss_rule.c ---- */
 
-/* On a primary: from the rule in `look` to `wanted`, or to RULE_CLOSED with NULL. */
-enum error_code gauss_enforce(struct adapter *adapter, const struct gauss_look *look,
+/* On a primary: from the rule in `probe` to `wanted`, or to RULE_CLOSED with NULL. */
+enum error_code gauss_enforce(struct adapter *adapter, const struct gauss_probe *probe,
                               const struct pg_rule *wanted, struct error *err);
 
 /* ---- gauss_standby.c ---- */
 
 adapter_operation gauss_freeze, gauss_drain, gauss_follow;
-/* Of a standby, after gauss_begin: until look->frozen. */
+/* Of a standby, after gauss_begin: until probe->frozen. */
 enum error_code gauss_stop_receiving(struct adapter *adapter, struct adapter_call *call,
-                                     struct gauss_look *look, struct error *err);
+                                     struct gauss_probe *probe, struct error *err);
 
 /* ---- gauss_primary.c ---- */
 

@@ -47,7 +47,7 @@ static const char *value_of(const PGresult *rows, const char *name)
     return NULL;
 }
 
-/* Each look at a standby calls read_disable_conn_file(), which reads these two words (postmaster.cpp). */
+/* Each probe of a standby calls read_disable_conn_file(), which reads these two words (postmaster.cpp). */
 static void check_first_channel(struct pg_check *check, const char *channel)
 {
     int matched = 0;
@@ -145,9 +145,9 @@ enum error_code gauss_find_channel(struct pg_session *session, const char *host,
 static enum error_code find_in_server(struct pg_check *check)
 {
     const char *source = check->request->source_host;
-    struct gauss_look look;
+    struct gauss_probe probe;
     unsigned port;
-    enum error_code code = gauss_look(check->session, &look, check->err);
+    enum error_code code = gauss_probe(check->session, &probe, check->err);
 
     if (code == ERR_REFUSED && strcmp(check->session->state, GAUSS_STATE_FIRST_CHANNEL) == 0)
         return find_settings(check, !check->request->switchover);
@@ -156,10 +156,10 @@ static enum error_code find_in_server(struct pg_check *check)
                    "%s", check->err->text);
     if (code != ERR_OK)
         return code == ERR_REFUSED ? ERR_OK : code;
-    if (strcmp(look.role, "Primary") != 0 && strcmp(look.role, "Standby") != 0)
+    if (strcmp(probe.role, "Primary") != 0 && strcmp(probe.role, "Standby") != 0)
         pg_finding(check, true, FINDING_BOOTS_WRITABLE, "role",
                    "stop the server, so that the agent starts it",
-                   "its role is %s: it was not started by opengauss-ctl", look.role);
+                   "its role is %s: it was not started by opengauss-ctl", probe.role);
     if (source[0] && (code = gauss_find_channel(check->session, source, &port, check->err)) == ERR_REFUSED) {
         pg_finding(check, true, FINDING_SETTING, "replconninfo",
                    "give it one replconninfo for each other node   (in postgresql.conf)", "%s",

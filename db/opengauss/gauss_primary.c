@@ -10,10 +10,10 @@
 #define IS_STANDBY \
     "SELECT pg_is_in_recovery() AND db_state <> 'Promoting' FROM pg_stat_get_stream_replications()"
 
-static void remember_opening(struct adapter *adapter, const struct gauss_look *look,
+static void remember_opening(struct adapter *adapter, const struct gauss_probe *probe,
                              const struct pg_rule *rule)
 {
-    struct gauss_memory *memory = gauss_memory_enter(adapter, look);
+    struct gauss_memory *memory = gauss_memory_enter(adapter, probe);
 
     memory->opening = *rule;
     memory->has_opening = true;
@@ -34,80 +34,81 @@ static enum error_code check_rule(const struct adapter *adapter, const struct db
 }
 
 static enum error_code set_rule(struct adapter *adapter, const struct db_order *order,
-                                const struct gauss_look *look, struct error *err)
+                                const struct gauss_probe *probe, struct error *err)
 {
     struct pg_rule rule;
 
     pg_rule_of_order(order, &rule);
-    remember_opening(adapter, look, &rule);
-    return look->standby ? ERR_OK : gauss_enforce(adapter, look, gauss_is_closed(look) ? NULL : &rule, err);
+    remember_opening(adapter, probe, &rule);
+    return probe->standby ? ERR_OK
+                          : gauss_enforce(adapter, probe, gauss_is_closed(probe) ? NULL : &rule, err);
 }
 
 enum error_code gauss_set_commit_rule(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
-    struct gauss_look look;
+    struct gauss_probe probe;
     enum error_code code = check_rule(adapter, call->order, err);
 
     if (code == ERR_OK)
-        code = gauss_begin(adapter, call, &look, err);
-    return code == ERR_OK ? set_rule(adapter, call->order, &look, err) : code;
+        code = gauss_begin(adapter, call, &probe, err);
+    return code == ERR_OK ? set_rule(adapter, call->order, &probe, err) : code;
 }
 
 /* ---- promote ---- */
 
 static enum error_code await_primary(struct adapter *adapter, struct adapter_call *call,
-                                     struct gauss_look *look, struct error *err)
+                                     struct gauss_probe *probe, struct error *err)
 {
     char started[GAUSS_WORD_BYTES];
     enum error_code code;
 
-    memcpy(started, look->started, sizeof started);
+    memcpy(started, probe->started, sizeof started);
     do /* sessions may be ended on the way */
-        code = gauss_look_again(adapter, call, look, err);
+        code = gauss_probe_again(adapter, call, probe, err);
     while (code == ERR_IO ? !atomic_load(&adapter->conns[CONN_OPS].refused)
-                          : code == ERR_OK && strcmp(started, look->started) == 0 &&
-                                (look->standby || strcmp(look->role, "Primary") != 0));
-    if (code == ERR_OK && strcmp(started, look->started) != 0)
+                          : code == ERR_OK && strcmp(started, probe->started) == 0 &&
+                                (probe->standby || strcmp(probe->role, "Primary") != 0));
+    if (code == ERR_OK && strcmp(started, probe->started) != 0)
         return error_set(err, ERR_IO, "the server has restarted in the meantime");
     return code == ERR_TIMEOUT ? error_set(err, code, "the server has not become the primary in time") : code;
 }
 
 static enum error_code end_recovery(struct adapter *adapter, struct adapter_call *call,
-                                    struct gauss_look *look, struct error *err)
+                                    struct gauss_probe *probe, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
-    enum error_code code = gauss_stop_receiving(adapter, call, look, err); /* at a first start nobody has */
+    enum error_code code = gauss_stop_receiving(adapter, call, probe, err); /* at a first start nobody has */
     struct gauss_memory *memory;
 
-    if (code == ERR_OK && look->most_available)
+    if (code == ERR_OK && probe->most_available)
         code = gauss_set(session, "most_available_sync", "off", err);
     if (code == ERR_OK) /* whatever it shows: its file may have a rule that was never loaded */
         code = gauss_set(session, "synchronous_standby_names", RULE_CLOSED, err);
     if (code != ERR_OK)
         return code;
-    memory = gauss_memory_enter(adapter, look);
+    memory = gauss_memory_enter(adapter, probe);
     if (!memory->promoting)
-        memory->fork = look->end;
+        memory->fork = probe->end;
     /* A statement that is older than the rule is part of a read-only transaction. */
     memory->promoting = memory->closed_here = memory->sessions_wait = true;
     gauss_memory_leave(adapter);
     code = gauss_run(adapter, adapter->settings->promote, err);
-    return code == ERR_OK ? await_primary(adapter, call, look, err) : code;
+    return code == ERR_OK ? await_primary(adapter, call, probe, err) : code;
 }
 
 /* Where the fork is not known, since the server was a primary already or an earlier worker has promoted it,
  * the epoch begins at the end of the WAL. No commit was acknowledged between a fork and its record, and a
  * standby with other WAL there refuses to follow (libpqwalreceiver.cpp, libpqrcv_connect). */
 static enum error_code write_record(struct adapter *adapter, struct adapter_call *call,
-                                    const struct gauss_look *look, struct error *err)
+                                    const struct gauss_probe *probe, struct error *err)
 {
     const struct db_order *order = call->order;
-    uint64_t fork = gauss_recall(adapter, look).fork, begins = timeline_begin(&look->history);
+    uint64_t fork = gauss_recall(adapter, probe).fork, begins = timeline_begin(&probe->history);
     char statement[DB_NODE_BYTES + 160], lsn[24];
     enum error_code code = ERR_OK;
 
-    if (look->history.timeline != order->epoch) {
-        begins = fork > begins ? fork : look->end;
+    if (probe->history.timeline != order->epoch) {
+        begins = fork > begins ? fork : probe->end;
         lsn_format(begins, lsn, sizeof lsn);
         snprintf(statement, sizeof statement, /* no node's name has a quote in it */
                  "INSERT INTO mha4rdb.epoch (epoch, node, begins) VALUES (%" PRIu64 ", '%s', '%s')",
@@ -123,49 +124,49 @@ static enum error_code write_record(struct adapter *adapter, struct adapter_call
 enum error_code gauss_promote(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     const struct db_order *order = call->order;
-    struct gauss_look look;
+    struct gauss_probe probe;
     enum error_code code = check_rule(adapter, order, err);
 
-    if (code != ERR_OK || (code = gauss_begin(adapter, call, &look, err)) != ERR_OK)
+    if (code != ERR_OK || (code = gauss_begin(adapter, call, &probe, err)) != ERR_OK)
         return code;
     if (order->epoch > UINT32_MAX)
         return error_set(err, ERR_INVALID, "epoch %" PRIu64 " does not fit into a position", order->epoch);
     /* Two promotions under one epoch could not be told apart. */
-    if (look.history.timeline > order->epoch || (look.standby && look.history.timeline == order->epoch))
+    if (probe.history.timeline > order->epoch || (probe.standby && probe.history.timeline == order->epoch))
         return error_set(err, ERR_REFUSED,
                          "the database holds the record of epoch %" PRIu32
                          ", and cannot begin epoch %" PRIu64,
-                         look.history.timeline, order->epoch);
+                         probe.history.timeline, order->epoch);
     code = gauss_require_settings(adapter, err);
-    if (code == ERR_OK && look.standby)
-        code = end_recovery(adapter, call, &look, err);
+    if (code == ERR_OK && probe.standby)
+        code = end_recovery(adapter, call, &probe, err);
     if (code == ERR_OK)
-        code = write_record(adapter, call, &look, err);
-    return code == ERR_OK ? set_rule(adapter, order, &look, err) : code;
+        code = write_record(adapter, call, &probe, err);
+    return code == ERR_OK ? set_rule(adapter, order, &probe, err) : code;
 }
 
 /* ---- open ---- */
 
 enum error_code gauss_open(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
-    struct gauss_look look;
+    struct gauss_probe probe;
     struct gauss_memory memory;
-    enum error_code code = gauss_begin(adapter, call, &look, err);
+    enum error_code code = gauss_begin(adapter, call, &probe, err);
 
     if (code != ERR_OK)
         return code;
-    if (look.standby || look.history.timeline != call->order->epoch)
+    if (probe.standby || probe.history.timeline != call->order->epoch)
         return error_set(err, ERR_REFUSED,
                          "the newest epoch record is %" PRIu32 ", not %" PRIu64 ": promote first",
-                         look.standby ? 0 : look.history.timeline, call->order->epoch);
+                         probe.standby ? 0 : probe.history.timeline, call->order->epoch);
     if (clock_now_us() >= atomic_load(&call->writable_until_us))
         return error_set(err, ERR_REFUSED, "the lease has expired in the meantime");
-    if (!gauss_is_closed(&look))
+    if (!gauss_is_closed(&probe))
         return ERR_OK;
-    memory = gauss_recall(adapter, &look);
-    if (!memory.has_opening || !pg_rule_is_closed(memory.proven) || look.most_available)
+    memory = gauss_recall(adapter, &probe);
+    if (!memory.has_opening || !pg_rule_is_closed(memory.proven) || probe.most_available)
         return error_set(err, ERR_REFUSED, "no commit rule is in force for this start of the server");
-    return gauss_enforce(adapter, &look, &memory.opening, err);
+    return gauss_enforce(adapter, &probe, &memory.opening, err);
 }
 
 /* ---- close ---- */
@@ -173,10 +174,10 @@ enum error_code gauss_open(struct adapter *adapter, struct adapter_call *call, s
 /* In a fast shutdown the walsenders end last, once their standbys have flushed everything (walsender.cpp,
  * WalSndLoop). If the target has not, the promotion rule notices. */
 static enum error_code hand_over(struct adapter *adapter, struct adapter_call *call,
-                                 const struct gauss_look *look, struct error *err)
+                                 const struct gauss_probe *probe, struct error *err)
 {
-    for (unsigned i = 0; i < look->sender_count; i++)
-        if (look->senders[i].streams && strcasecmp(look->senders[i].name, call->order->target) == 0) {
+    for (unsigned i = 0; i < probe->sender_count; i++)
+        if (probe->senders[i].streams && strcasecmp(probe->senders[i].name, call->order->target) == 0) {
             call->needs_fence = true; /* there is no way back from a shutdown */
             return gauss_end_server(adapter, adapter->settings->stop, err);
         }
@@ -185,20 +186,20 @@ static enum error_code hand_over(struct adapter *adapter, struct adapter_call *c
 
 enum error_code gauss_close(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
-    struct gauss_look look;
-    enum error_code code = gauss_begin(adapter, call, &look, err);
+    struct gauss_probe probe;
+    enum error_code code = gauss_begin(adapter, call, &probe, err);
 
-    if (code != ERR_OK || look.standby)
+    if (code != ERR_OK || probe.standby)
         return code;
     if (call->order->target[0])
-        return hand_over(adapter, call, &look, err);
-    if (!gauss_is_closed(&look)) {
+        return hand_over(adapter, call, &probe, err);
+    if (!gauss_is_closed(&probe)) {
         struct pg_rule rule;
 
-        pg_rule_parse(look.rule, &rule);
-        remember_opening(adapter, &look, &rule);
+        pg_rule_parse(probe.rule, &rule);
+        remember_opening(adapter, &probe, &rule);
     }
-    return gauss_enforce(adapter, &look, NULL, err);
+    return gauss_enforce(adapter, &probe, NULL, err);
 }
 
 /* ---- fence ---- */

@@ -31,14 +31,14 @@
 #define IS_WAITING \
     "SELECT count(*) FROM pg_thread_wait_status WHERE wait_status = 'wait wal sync' AND tid = %" PRId64
 
-static bool others_count(const struct gauss_look *look, const struct pg_rule *rule)
+static bool others_count(const struct gauss_probe *probe, const struct pg_rule *rule)
 {
-    for (unsigned i = 0; i < look->sender_count; i++) {
+    for (unsigned i = 0; i < probe->sender_count; i++) {
         bool named = false;
 
         for (unsigned j = 0; j < rule->count; j++)
-            named = named || strcasecmp(rule->names[j], look->senders[i].name) == 0;
-        if (look->senders[i].counts && !named)
+            named = named || strcasecmp(rule->names[j], probe->senders[i].name) == 0;
+        if (probe->senders[i].counts && !named)
             return true;
     }
     return false;
@@ -48,13 +48,13 @@ static bool others_count(const struct gauss_look *look, const struct pg_rule *ru
 static enum error_code set_names(struct pg_session *session, const char *text, struct error *err)
 {
     enum error_code code = gauss_set(session, NAMES, text, err);
-    struct gauss_look look;
+    struct gauss_probe probe;
     struct pg_rule rule;
 
     pg_rule_parse(text, &rule);
     if (code != ERR_OK || rule.acks == 0)
         return code;
-    while ((code = gauss_look_at_senders(session, &look, err)) == ERR_OK && others_count(&look, &rule) &&
+    while ((code = gauss_probe_senders(session, &probe, err)) == ERR_OK && others_count(&probe, &rule) &&
            (code = pg_pause(session, GAUSS_POLL_US, err)) == ERR_OK)
         ;
     return code == ERR_TIMEOUT ? error_set(err, code, "a walsender has not read the new commit rule in time")
@@ -62,11 +62,11 @@ static enum error_code set_names(struct pg_session *session, const char *text, s
 }
 
 /* The rule has names. Another try goes on waiting for the same statements. */
-static enum error_code outlast_statements(struct adapter *adapter, const struct gauss_look *look,
+static enum error_code outlast_statements(struct adapter *adapter, const struct gauss_probe *probe,
                                           struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
-    struct gauss_memory memory = gauss_recall(adapter, look);
+    struct gauss_memory memory = gauss_recall(adapter, probe);
     char statement[sizeof OLD_STATEMENTS + GAUSS_WORD_BYTES];
     uint64_t end_us = clock_now_us() + STATEMENTS_US;
     enum error_code code = ERR_OK;
@@ -77,7 +77,7 @@ static enum error_code outlast_statements(struct adapter *adapter, const struct 
     if (!memory.named_at[0] && (code = pg_value(session, "SELECT clock_timestamp()", NULL, memory.named_at,
                                                 sizeof memory.named_at, err)) != ERR_OK)
         return code;
-    memcpy(gauss_memory_enter(adapter, look)->named_at, memory.named_at, sizeof memory.named_at);
+    memcpy(gauss_memory_enter(adapter, probe)->named_at, memory.named_at, sizeof memory.named_at);
     gauss_memory_leave(adapter);
     snprintf(statement, sizeof statement, OLD_STATEMENTS, memory.named_at);
     while ((code = pg_number(session, statement, NULL, &old, err)) == ERR_OK && old > 0 &&
@@ -136,25 +136,25 @@ static enum error_code prove(struct adapter *adapter, const char *text, struct e
 }
 
 /* Before the rule changes. true: it need not. */
-static bool forget(struct adapter *adapter, const struct gauss_look *look, const char *text)
+static bool forget(struct adapter *adapter, const struct gauss_probe *probe, const char *text)
 {
-    struct gauss_memory *memory = gauss_memory_enter(adapter, look);
-    bool stays = strcmp(text, look->rule) == 0 && strcmp(text, memory->proven) == 0 && text[0] &&
-                 !look->most_available;
+    struct gauss_memory *memory = gauss_memory_enter(adapter, probe);
+    bool stays = strcmp(text, probe->rule) == 0 && strcmp(text, memory->proven) == 0 && text[0] &&
+                 !probe->most_available;
 
-    if (!look->rule[0] || !text[0]) {
+    if (!probe->rule[0] || !text[0]) {
         memory->named_at[0] = '\0';
         memory->sessions_wait = false;
     }
-    memory->commits_wait = memory->commits_wait && memory->sessions_wait && !look->most_available;
-    memory->closed_here = memory->closed_here && pg_rule_is_closed(text) && pg_rule_is_closed(look->rule);
+    memory->commits_wait = memory->commits_wait && memory->sessions_wait && !probe->most_available;
+    memory->closed_here = memory->closed_here && pg_rule_is_closed(text) && pg_rule_is_closed(probe->rule);
     if (!stays)
         memory->proven[0] = '\0';
     gauss_memory_leave(adapter);
     return stays;
 }
 
-enum error_code gauss_enforce(struct adapter *adapter, const struct gauss_look *look,
+enum error_code gauss_enforce(struct adapter *adapter, const struct gauss_probe *probe,
                               const struct pg_rule *wanted, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
@@ -164,20 +164,20 @@ enum error_code gauss_enforce(struct adapter *adapter, const struct gauss_look *
 
     if (wanted)
         pg_rule_format(wanted, text, sizeof text);
-    if (forget(adapter, look, text))
+    if (forget(adapter, probe, text))
         return ERR_OK;
-    if (look->most_available)
+    if (probe->most_available)
         code = gauss_set(session, "most_available_sync", "off", err);
     if (code == ERR_OK)
         code = set_names(session, text, err);
     if (!text[0])
         return code;
-    if (code == ERR_OK && !gauss_recall(adapter, look).commits_wait &&
-        (code = outlast_statements(adapter, look, err)) == ERR_OK)
+    if (code == ERR_OK && !gauss_recall(adapter, probe).commits_wait &&
+        (code = outlast_statements(adapter, probe, err)) == ERR_OK)
         code = prove(adapter, text, err);
     if (code == ERR_OK && wanted) /* what waits is released by a standby's next reply only */
         code = pg_run(session, GAUSS_WRITE, NULL, err);
-    memory = gauss_memory_enter(adapter, look);
+    memory = gauss_memory_enter(adapter, probe);
     memory->closed_here = code == ERR_OK && !wanted;
     if (code == ERR_OK) {
         memory->sessions_wait = memory->commits_wait = true;

@@ -6,12 +6,12 @@
 #include "db/opengauss/gauss.h"
 #include "db/server_process.h"
 
-struct gauss_memory *gauss_memory_enter(struct adapter *adapter, const struct gauss_look *look)
+struct gauss_memory *gauss_memory_enter(struct adapter *adapter, const struct gauss_probe *probe)
 {
     pthread_mutex_lock(&adapter->lock);
-    if (strcmp(adapter->memory.started, look->started) != 0) {
+    if (strcmp(adapter->memory.started, probe->started) != 0) {
         memset(&adapter->memory, 0, sizeof adapter->memory);
-        memcpy(adapter->memory.started, look->started, sizeof look->started);
+        memcpy(adapter->memory.started, probe->started, sizeof probe->started);
     }
     return &adapter->memory;
 }
@@ -21,9 +21,9 @@ void gauss_memory_leave(struct adapter *adapter)
     pthread_mutex_unlock(&adapter->lock);
 }
 
-struct gauss_memory gauss_recall(struct adapter *adapter, const struct gauss_look *look)
+struct gauss_memory gauss_recall(struct adapter *adapter, const struct gauss_probe *probe)
 {
-    struct gauss_memory memory = *gauss_memory_enter(adapter, look);
+    struct gauss_memory memory = *gauss_memory_enter(adapter, probe);
 
     gauss_memory_leave(adapter);
     return memory;
@@ -37,14 +37,15 @@ enum error_code gauss_connect_alone(struct adapter *adapter, struct error *err)
     return code == ERR_OK ? pg_end_earlier(session, &adapter->swept, GAUSS_POLL_US, err) : code;
 }
 
-static enum error_code look_alone(struct adapter *adapter, struct gauss_look *look, struct error *err)
+static enum error_code probe_exclusively(struct adapter *adapter, struct gauss_probe *probe,
+                                         struct error *err)
 {
     enum error_code code = gauss_connect_alone(adapter, err);
 
-    return code == ERR_OK ? gauss_look(&adapter->conns[CONN_OPS], look, err) : code;
+    return code == ERR_OK ? gauss_probe(&adapter->conns[CONN_OPS], probe, err) : code;
 }
 
-enum error_code gauss_begin(struct adapter *adapter, struct adapter_call *call, struct gauss_look *look,
+enum error_code gauss_begin(struct adapter *adapter, struct adapter_call *call, struct gauss_probe *probe,
                             struct error *err)
 {
     bool was_connected = adapter->conns[CONN_OPS].connection != NULL;
@@ -52,27 +53,27 @@ enum error_code gauss_begin(struct adapter *adapter, struct adapter_call *call, 
 
     if (code != ERR_OK)
         return code;
-    code = look_alone(adapter, look, err);
+    code = probe_exclusively(adapter, probe, err);
     if (code == ERR_IO && was_connected && pg_check_stop(call, NULL) == ERR_OK) /* to an earlier start */
-        code = look_alone(adapter, look, err);
+        code = probe_exclusively(adapter, probe, err);
     /* In the role Normal no commit waits (syncrep.cpp, SyncRepWaitForLSN), and a cascade standby's failover
      * makes only a standby of it (pg_ctl.cpp, do_failover). */
-    if (code == ERR_OK && strcmp(look->role, look->standby ? "Standby" : "Primary") != 0)
+    if (code == ERR_OK && strcmp(probe->role, probe->standby ? "Standby" : "Primary") != 0)
         return error_set(err, ERR_REFUSED,
                          "the server's role is %s, and only Primary and Standby are supported; stop it, so "
                          "that the agent starts it",
-                         look->role);
+                         probe->role);
     return code;
 }
 
-enum error_code gauss_look_again(struct adapter *adapter, struct adapter_call *call, struct gauss_look *look,
-                                 struct error *err)
+enum error_code gauss_probe_again(struct adapter *adapter, struct adapter_call *call,
+                                  struct gauss_probe *probe, struct error *err)
 {
     enum error_code code = pg_check_stop(call, err);
 
     if (code == ERR_OK)
         code = pg_pause(&adapter->conns[CONN_OPS], GAUSS_POLL_US, err);
-    return code == ERR_OK ? look_alone(adapter, look, err) : code;
+    return code == ERR_OK ? probe_exclusively(adapter, probe, err) : code;
 }
 
 /* ---- settings ---- */

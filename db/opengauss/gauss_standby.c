@@ -17,10 +17,10 @@ static enum error_code start_again(struct adapter *adapter, const char *why, str
 }
 
 /* Were it promoted while it follows, it would write WAL of its own and report that as its source's. */
-static enum error_code rule_out_promotion(struct adapter *adapter, const struct gauss_look *look,
+static enum error_code rule_out_promotion(struct adapter *adapter, const struct gauss_probe *probe,
                                           struct error *err)
 {
-    if (!gauss_recall(adapter, look).promoting && strcmp(look->state, "Promoting") != 0)
+    if (!gauss_recall(adapter, probe).promoting && strcmp(probe->state, "Promoting") != 0)
         return ERR_OK;
     return start_again(adapter, "a requested promotion might still have taken effect", err);
 }
@@ -31,20 +31,20 @@ static enum error_code rule_out_promotion(struct adapter *adapter, const struct 
  * (postmaster.cpp, disable_conn), which never happens while its source lives. But a receiver leaves when
  * another source is named (walreceiver.cpp, RefuseConnect). */
 enum error_code gauss_stop_receiving(struct adapter *adapter, struct adapter_call *call,
-                                     struct gauss_look *look, struct error *err)
+                                     struct gauss_probe *probe, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
     enum error_code code = ERR_OK;
 
-    while (code == ERR_OK && look->standby && !look->frozen) {
-        if (look->connects == CONNECTS_TO_ANY || (look->connects == CONNECTS_TO_ONE && look->port != 0))
+    while (code == ERR_OK && probe->standby && !probe->frozen) {
+        if (probe->connects == CONNECTS_TO_ANY || (probe->connects == CONNECTS_TO_ONE && probe->port != 0))
             code = pg_run(session, CONNECT_TO_NOWHERE, NULL, err);
-        else if (look->connects == CONNECTS_TO_ONE && !look->has_receiver &&
+        else if (probe->connects == CONNECTS_TO_ONE && !probe->has_receiver &&
                  (code = pg_run(session, CONNECT_TO_NONE, NULL, err)) == ERR_REFUSED &&
                  strstr(err->text, "redo all xlog"))
             code = ERR_OK;
         if (code == ERR_OK)
-            code = gauss_look_again(adapter, call, look, err);
+            code = gauss_probe_again(adapter, call, probe, err);
     }
     return code == ERR_TIMEOUT ? error_set(err, code, "the standby has not yet replayed all that it received")
                                : code;
@@ -52,23 +52,24 @@ enum error_code gauss_stop_receiving(struct adapter *adapter, struct adapter_cal
 
 enum error_code gauss_freeze(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
-    struct gauss_look look;
-    enum error_code code = gauss_begin(adapter, call, &look, err);
+    struct gauss_probe probe;
+    enum error_code code = gauss_begin(adapter, call, &probe, err);
 
-    if (code != ERR_OK || !look.standby || (code = rule_out_promotion(adapter, &look, err)) != ERR_OK)
+    if (code != ERR_OK || !probe.standby || (code = rule_out_promotion(adapter, &probe, err)) != ERR_OK)
         return code;
-    return gauss_stop_receiving(adapter, call, &look, err);
+    return gauss_stop_receiving(adapter, call, &probe, err);
 }
 
 /* ---- drain ---- */
 
 enum error_code gauss_drain(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
-    struct gauss_look look;
-    enum error_code code = gauss_begin(adapter, call, &look, err);
+    struct gauss_probe probe;
+    enum error_code code = gauss_begin(adapter, call, &probe, err);
 
-    while (code == ERR_OK && look.standby && !look.frozen && !(look.streams && look.end >= look.received))
-        code = gauss_look_again(adapter, call, &look, err);
+    while (code == ERR_OK && probe.standby && !probe.frozen &&
+           !(probe.streams && probe.end >= probe.received))
+        code = gauss_probe_again(adapter, call, &probe, err);
     return code;
 }
 
@@ -80,22 +81,22 @@ enum error_code gauss_follow(struct adapter *adapter, struct adapter_call *call,
     struct pg_session *session = &adapter->conns[CONN_OPS];
     const char *host = call->order->host;
     char statement[DB_TEXT_BYTES + 64];
-    struct gauss_look look;
+    struct gauss_probe probe;
     struct in_addr number;
     unsigned port = 0;
-    enum error_code code = gauss_begin(adapter, call, &look, err);
+    enum error_code code = gauss_begin(adapter, call, &probe, err);
 
     if (code != ERR_OK)
         return code;
     if (inet_pton(AF_INET, host, &number) != 1)
         return error_set(err, ERR_INVALID, "%.100s is not an IPv4 address", host);
-    if (!look.standby) /* not by `stop`: its last checkpoint would be WAL that the source lacks */
+    if (!probe.standby) /* not by `stop`: its last checkpoint would be WAL that the source lacks */
         return start_again(adapter, "it can only become a standby through a restart", err);
-    if ((code = rule_out_promotion(adapter, &look, err)) != ERR_OK ||
+    if ((code = rule_out_promotion(adapter, &probe, err)) != ERR_OK ||
         (code = gauss_require_settings(adapter, err)) != ERR_OK ||
         (code = gauss_find_channel(session, host, &port, err)) != ERR_OK)
         return code;
-    if (!pg_rule_is_closed(look.rule))
+    if (!pg_rule_is_closed(probe.rule))
         code = gauss_set(session, "synchronous_standby_names", RULE_CLOSED, err);
     snprintf(statement, sizeof statement, "SELECT disable_conn('specify_connection', '%s', %u)", host, port);
     return code == ERR_OK ? pg_run(session, statement, NULL, err) : code;

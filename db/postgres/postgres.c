@@ -1,4 +1,4 @@
-/* The adapter's table; looks and logins. */
+/* The adapter's table; probes and logins. */
 #include "db/postgres/postgres.h"
 
 #include <stdio.h>
@@ -70,7 +70,7 @@ static void renew(struct adapter *adapter)
     pg_conns_renew(adapter->conns);
 }
 
-/* ---- looks ---- */
+/* ---- probes ---- */
 
 /* initdb makes the system identifier of its time: seconds, microseconds, and twelve bits of a process number.
  */
@@ -87,116 +87,118 @@ static bool blame_full_disk(const struct pg_session *session, const struct pg_kn
            pg_mention_full_disk(known, err->text, sizeof err->text);
 }
 
-static void view_rule(const struct pg_look *look, const struct pg_memory *memory, struct db_view *view)
+static void view_rule(const struct pg_probe *probe, const struct pg_memory *memory,
+                      struct probe_result *probed)
 {
     struct pg_rule rule = memory->opening;
 
-    if (!view->read_only)
-        pg_rule_parse(look->standby_names, &rule);
-    view->acks = rule.acks;
-    view->acks_enforced =
-        rule.acks == 0 || (memory->backends_wait && strcmp(memory->proven, look->standby_names) == 0);
-    view->acknowledgers_known = true;
-    for (unsigned i = 0; i < rule.count && view->acknowledger_count < ACKNOWLEDGERS_MAX; i++)
+    if (!probed->read_only)
+        pg_rule_parse(probe->standby_names, &rule);
+    probed->acks = rule.acks;
+    probed->acks_enforced =
+        rule.acks == 0 || (memory->backends_wait && strcmp(memory->proven, probe->standby_names) == 0);
+    probed->acknowledgers_known = true;
+    for (unsigned i = 0; i < rule.count && probed->acknowledger_count < ACKNOWLEDGERS_MAX; i++)
         if (strcmp(rule.names[i], RULE_NOBODY) != 0)
-            memcpy(view->acknowledgers[view->acknowledger_count++], rule.names[i], DB_NODE_BYTES);
-    view->acknowledging_clients = look->synchronous_standbys;
-    view->waiting_commits = look->waiting_commits;
-    view->acknowledged = look->acknowledged;
+            memcpy(probed->acknowledgers[probed->acknowledger_count++], rule.names[i], DB_NODE_BYTES);
+    probed->acknowledging_clients = probe->synchronous_standbys;
+    probed->waiting_commits = probe->waiting_commits;
+    probed->acknowledged = probe->acknowledged;
 }
 
-static void view_standby(const struct pg_known *known, const struct pg_look *look, struct pg_memory *memory,
-                         struct db_view *view)
+static void view_standby(const struct pg_known *known, const struct pg_probe *probe, struct pg_memory *memory,
+                         struct probe_result *probed)
 {
     struct error target;
     bool has_target = pg_refuse_recovery_target(known, &target) != ERR_OK;
     char host[DB_TEXT_BYTES];
     unsigned port;
 
-    view->has_source = pg_source_of(look->conninfo, host, &port);
-    if (view->has_source)
-        snprintf(view->source, sizeof view->source, "%s:%u", host, port);
-    view->receiver_stopped = !view->has_source && !look->has_receiver;
-    view->receiving = view->acknowledging = look->streams;
-    view->applying = !look->paused && !has_target;
-    view->received_log = look->received;
-    view->lag_ms = look->lag_ms;
-    view->applier_delay_s = (look->delay_ms + 999) / 1000;
-    if (!view->has_source || (look->streams && !memory->trouble_while_streaming) ||
-        look->received != memory->trouble_received)
+    probed->has_source = pg_source_of(probe->conninfo, host, &port);
+    if (probed->has_source)
+        snprintf(probed->source, sizeof probed->source, "%s:%u", host, port);
+    probed->receiver_stopped = !probed->has_source && !probe->has_receiver;
+    probed->receiving = probed->acknowledging = probe->streams;
+    probed->applying = !probe->paused && !has_target;
+    probed->received_log = probe->received;
+    probed->lag_ms = probe->lag_ms;
+    probed->applier_delay_s = (probe->delay_ms + 999) / 1000;
+    if (!probed->has_source || (probe->streams && !memory->trouble_while_streaming) ||
+        probe->received != memory->trouble_received)
         memory->receiver_trouble = MHA__DB_TROUBLE__DB_TROUBLE_NONE;
-    memory->trouble_received = look->received;
+    memory->trouble_received = probe->received;
     if (has_target) {
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED;
-        memcpy(view->trouble, target.text, sizeof view->trouble);
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED;
+        memcpy(probed->trouble, target.text, sizeof probed->trouble);
     } else if (memory->receiver_trouble != MHA__DB_TROUBLE__DB_TROUBLE_NONE) {
-        view->trouble_kind = memory->receiver_trouble;
-        memcpy(view->trouble, memory->receiver_text, sizeof view->trouble);
-    } else if (look->paused) {
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED;
-        snprintf(view->trouble, sizeof view->trouble,
+        probed->trouble_kind = memory->receiver_trouble;
+        memcpy(probed->trouble, memory->receiver_text, sizeof probed->trouble);
+    } else if (probe->paused) {
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED;
+        snprintf(probed->trouble, sizeof probed->trouble,
                  "its replay is paused; run: SELECT pg_wal_replay_resume()");
-    } else if (view->has_source && !look->has_receiver &&
-               strcmp(look->startup_waits, "RecoveryApplyDelay") == 0) {
+    } else if (probed->has_source && !probe->has_receiver &&
+               strcmp(probe->startup_waits, "RecoveryApplyDelay") == 0) {
         /* A receiver is started only once all is replayed. The delay is deliberate, and stays. */
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-        snprintf(view->trouble, sizeof view->trouble,
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        snprintf(probed->trouble, sizeof probed->trouble,
                  "it receives nothing until it has replayed the WAL that it already holds; to end the delay: "
                  "ALTER SYSTEM SET recovery_min_apply_delay = 0; SELECT pg_reload_conf();");
     }
 }
 
-static void make_view(struct adapter *adapter, const struct pg_look *look, struct db_view *view)
+static void make_view(struct adapter *adapter, const struct pg_probe *probe, struct probe_result *probed)
 {
     const struct pg_known *known = &adapter->known[CONN_PROBE];
     struct pg_memory *memory = pg_memory_enter(adapter, CONN_PROBE);
 
-    memset(view, 0, sizeof *view);
-    memcpy(view->version, known->version, sizeof view->version);
-    view->read_only = look->standby || (pg_is_closed(look) && memory->closed_here);
-    view->empty = look->empty;
-    view->foreign = look->epoch == 0;
-    view->written_epoch = look->epoch;
-    memcpy(view->record_author, look->epoch_author, sizeof view->record_author);
-    view->older_data = true; /* no standby begins without a copy */
-    view->numbers_since_us = made_us(known->system_identifier);
-    view->received_is_durable = look->syncs;
-    view->drained = look->drained;
-    view->receiver_stopped = true;
-    if (!look->empty) {
-        timeline_position(&look->history, look->replayed, view->executed, sizeof view->executed);
-        timeline_position(&look->history, look->received, view->received, sizeof view->received);
+    memset(probed, 0, sizeof *probed);
+    memcpy(probed->version, known->version, sizeof probed->version);
+    probed->read_only = probe->standby || (pg_is_closed(probe) && memory->closed_here);
+    probed->empty = probe->empty;
+    probed->foreign = probe->epoch == 0;
+    probed->written_epoch = probe->epoch;
+    memcpy(probed->record_author, probe->epoch_author, sizeof probed->record_author);
+    probed->older_data = true; /* no standby begins without a copy */
+    probed->numbers_since_us = made_us(known->system_identifier);
+    probed->received_is_durable = probe->syncs;
+    probed->drained = probe->drained;
+    probed->receiver_stopped = true;
+    if (!probe->empty) {
+        timeline_position(&probe->history, probe->replayed, probed->executed, sizeof probed->executed);
+        timeline_position(&probe->history, probe->received, probed->received, sizeof probed->received);
     }
-    view_rule(look, memory, view);
-    if (look->standby)
-        view_standby(known, look, memory, view);
-    if (!view->trouble_kind && adapter->housekeeping_trouble) {
-        view->trouble_kind = adapter->housekeeping_trouble;
-        memcpy(view->trouble, adapter->housekeeping_text, sizeof view->trouble);
+    view_rule(probe, memory, probed);
+    if (probe->standby)
+        view_standby(known, probe, memory, probed);
+    if (!probed->trouble_kind && adapter->housekeeping_trouble) {
+        probed->trouble_kind = adapter->housekeeping_trouble;
+        memcpy(probed->trouble, adapter->housekeeping_text, sizeof probed->trouble);
     }
     pg_memory_leave(adapter);
     /* Only said: it may be the one node that can serve, and where room is made by SQL. */
-    if (look->standby && !look->streams && pg_mention_full_disk(known, view->trouble, sizeof view->trouble) &&
-        (!view->trouble_kind || view->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING))
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+    if (probe->standby && !probe->streams &&
+        pg_mention_full_disk(known, probed->trouble, sizeof probed->trouble) &&
+        (!probed->trouble_kind || probed->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING))
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
 }
 
 /* Where WAL finds no room the server ends. Where only its tables find none, it goes on refusing clients'
  * writes. */
-static enum error_code write_probe(struct adapter *adapter, struct db_view *view, struct error *err)
+static enum error_code write_probe(struct adapter *adapter, struct probe_result *probed, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_PROBE];
     enum error_code code = pg_run(session, PG_EMPTY_WRITE, NULL, err);
 
     if (code == ERR_REFUSED && !pg_met_lock(session, code)) {
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-        view->write_refused = true;
-        memcpy(view->trouble, err->text, sizeof view->trouble);
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        probed->write_refused = true;
+        memcpy(probed->trouble, err->text, sizeof probed->trouble);
         return ERR_OK;
     }
     if (code == ERR_OK &&
-        pg_mention_full_disk(&adapter->known[CONN_PROBE], view->trouble, sizeof view->trouble))
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL;
+        pg_mention_full_disk(&adapter->known[CONN_PROBE], probed->trouble, sizeof probed->trouble))
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL;
     return code;
 }
 
@@ -211,41 +213,43 @@ static enum error_code stop_paused(struct adapter *adapter, struct error *err)
     return ERR_TIMEOUT;
 }
 
-static enum error_code observe(struct adapter *adapter, bool write, struct db_view *view, struct error *err)
+static enum error_code observe(struct adapter *adapter, bool write, struct probe_result *probed,
+                               struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_PROBE];
     enum error_code code = ERR_OK;
-    struct pg_look look;
+    struct pg_probe probe;
 
     /* Its sessions go on while the postmaster stands still, but no client gets in: it owes this answer. */
     while (code == ERR_OK && server_process_is_stopped(pg_session_postmaster(session)))
         code = pg_pause(session, STOPPED_PAUSE_US, err);
     if (code == ERR_OK)
-        code = pg_look(session, &adapter->known[CONN_PROBE], &look, err);
-    view->not_ready = code == ERR_OK ? look.starting : code == ERR_IO && session->not_ready;
+        code = pg_probe(session, &adapter->known[CONN_PROBE], &probe, err);
+    probed->not_ready = code == ERR_OK ? probe.starting : code == ERR_IO && session->not_ready;
     if (code == ERR_REFUSED)
         blame_full_disk(session, &adapter->known[CONN_PROBE], err);
     if (code != ERR_OK)
-        return view->not_ready ? ERR_TIMEOUT : code;
-    if (look.starting && look.paused)
+        return probed->not_ready ? ERR_TIMEOUT : code;
+    if (probe.starting && probe.paused)
         return stop_paused(adapter, err);
-    if (look.starting)
+    if (probe.starting)
         return error_set(err, ERR_TIMEOUT, "it is replaying its own WAL%s%s",
-                         look.startup_waits[0] ? ", and waits for " : "", look.startup_waits);
-    make_view(adapter, &look, view);
-    return write && !view->read_only ? write_probe(adapter, view, err) : ERR_OK;
+                         probe.startup_waits[0] ? ", and waits for " : "", probe.startup_waits);
+    make_view(adapter, &probe, probed);
+    return write && !probed->read_only ? write_probe(adapter, probed, err) : ERR_OK;
 }
 
-static enum error_code probe(struct adapter *adapter, bool write, struct db_view *view, struct error *err)
+static enum error_code run_probe(struct adapter *adapter, bool write, struct probe_result *probed,
+                                 struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_PROBE];
-    enum error_code code = observe(adapter, write, view, err);
+    enum error_code code = observe(adapter, write, probed, err);
 
     if (code == ERR_OK)
-        pg_report_lock(adapter, view);
+        pg_report_lock(adapter, probed);
     else
-        view->trouble_kind = pg_met_lock(session, code) ? MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD
-                                                        : MHA__DB_TROUBLE__DB_TROUBLE_NONE;
+        probed->trouble_kind = pg_met_lock(session, code) ? MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD
+                                                          : MHA__DB_TROUBLE__DB_TROUBLE_NONE;
     return pg_explain_lock(session, code, err);
 }
 
@@ -270,16 +274,16 @@ static enum error_code write_logged(struct adapter *adapter, struct error *err)
 
 static enum error_code tend(struct adapter *adapter, struct error *err)
 {
-    struct pg_look look;
-    enum error_code code = pg_look(&adapter->conns[CONN_TEND], &adapter->known[CONN_TEND], &look, err);
+    struct pg_probe probe;
+    enum error_code code = pg_probe(&adapter->conns[CONN_TEND], &adapter->known[CONN_TEND], &probe, err);
 
-    pg_housekeeping(adapter, code, &look);
+    pg_housekeeping(adapter, code, &probe);
     if (code != ERR_OK) {
         adapter->stuck_in_a_row = 0;
         return code;
     }
     pg_learn_disks(adapter);
-    return pg_tend_receiver(adapter, &look, err);
+    return pg_tend_receiver(adapter, &probe, err);
 }
 
 static enum error_code prepare_fence(struct adapter *adapter, struct error *err)
@@ -297,7 +301,7 @@ static enum error_code login(struct adapter *adapter, const char *password, stru
 {
     struct pg_session *session = &adapter->conns[CONN_LOGIN];
     enum error_code code;
-    struct pg_look look;
+    struct pg_probe probe;
     size_t used;
 
     session->deadline_us = clock_now_us() + LOGIN_US;
@@ -310,7 +314,7 @@ static enum error_code login(struct adapter *adapter, const char *password, stru
             " %s scram-sha-256",
             adapter->settings->user, adapter->settings->user);
     } else if (code == ERR_OK) {
-        code = pg_look(session, &adapter->known[CONN_LOGIN], &look, err);
+        code = pg_probe(session, &adapter->known[CONN_LOGIN], &probe, err);
     }
     atomic_store(&adapter->login_hangs, code == ERR_TIMEOUT);
     pg_session_close(session);
@@ -373,7 +377,7 @@ const struct adapter_kind adapter_postgresql = {
     .destroy = destroy,
     .interrupt = interrupt,
     .refuse = refuse,
-    .probe = probe,
+    .probe = run_probe,
     .login = login,
     .login_as_replica = login_as_replica,
     .renew = renew,

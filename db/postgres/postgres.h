@@ -4,7 +4,7 @@
  * (postgresql-before-start). A promotion leaves it closed; the rule that it is to open with is only
  * remembered until then. Nothing makes an open server read-only again: a fence and a switchover stop it.
  *
- *   postgres.c          the table, looks and logins
+ *   postgres.c          the table, probes and logins
  *   postgres_standby.c  freeze, drain, follow, and why a standby does not receive
  *   postgres_primary.c  promote, open, close, fence
  *   postgres_rule.c     a commit rule, set and seen to be in force
@@ -19,7 +19,7 @@
 
 #include "db/adapter.h"
 #include "db/postgres/connections.h"
-#include "db/postgres/look.h"
+#include "db/postgres/probe.h"
 #include "db/postgres/record.h"
 #include "db/postgres/rule.h"
 
@@ -40,7 +40,7 @@ struct pg_memory {
     bool backends_wait;
     char proven[PG_SETTING_BYTES]; /* the rule that every walsender is known to go by; "": none is */
     Mha__DbTrouble receiver_trouble;
-    char receiver_text[VIEW_TEXT_BYTES];
+    char receiver_text[PROBE_TEXT_BYTES];
     uint64_t trouble_received;    /* it is over once more than that has been received */
     bool trouble_while_streaming; /* its receiver streams for a moment at each attempt */
 };
@@ -62,12 +62,12 @@ struct adapter {
     atomic_bool login_hangs; /* the login connection's last one was not answered */
     /* the probe's: when it last asked for the cause of that, and what it found */
     uint64_t lock_asked_us;
-    char lock_text[VIEW_TEXT_BYTES];
+    char lock_text[PROBE_TEXT_BYTES];
     pthread_mutex_t lock;
     struct pg_memory memory;             /* under `lock` */
     dev_t disks[DB_DISKS_MAX];           /* the same */
     Mha__DbTrouble housekeeping_trouble; /* the same */
-    char housekeeping_text[VIEW_TEXT_BYTES];
+    char housekeeping_text[PROBE_TEXT_BYTES];
 };
 
 /* ---- postgres_server.c ---- */
@@ -78,12 +78,12 @@ void pg_memory_leave(struct adapter *adapter);
 
 /* The ops connection is open, and no session of an earlier connection of it is left. */
 enum error_code pg_connect_alone(struct adapter *adapter, struct error *err);
-/* Begins an operation: that, and a first look. */
-enum error_code pg_begin(struct adapter *adapter, struct adapter_call *call, struct pg_look *look,
+/* Begins an operation: that, and a first probe. */
+enum error_code pg_begin(struct adapter *adapter, struct adapter_call *call, struct pg_probe *probe,
                          struct error *err);
-/* Another look, after a pause. ERR_BUSY: the operation is to give way. */
-enum error_code pg_look_again(struct adapter *adapter, struct adapter_call *call, struct pg_look *look,
-                              struct error *err);
+/* Another probe, after a pause. ERR_BUSY: the operation is to give way. */
+enum error_code pg_probe_again(struct adapter *adapter, struct adapter_call *call, struct pg_probe *probe,
+                               struct error *err);
 /* ALTER SYSTEM, without a reload. */
 enum error_code pg_alter(struct pg_session *session, const char *name, const char *value, struct error *err);
 /* Returns once every process has been signalled to read the configuration in which `name` is `value`.
@@ -99,13 +99,13 @@ enum error_code pg_stop(struct pg_session *session, pid_t *ending, struct error 
  * server has ended, or after `wait_us`, with call->ending set to have it killed in its checkpoint. */
 enum error_code pg_stop_fast(struct pg_session *session, uint64_t wait_us, struct adapter_call *call,
                              struct error *err);
-bool pg_is_closed(const struct pg_look *look);
+bool pg_is_closed(const struct pg_probe *probe);
 
 /* ---- postgres_disk.c ---- */
 
 /* true: the disk of its data is full, which is added to `text`. */
 bool pg_mention_full_disk(const struct pg_known *known, char *text, size_t size);
-/* After a look on the tend connection; asks the server once in a long while, and may wait for its disk. */
+/* After a probe on the tend connection; asks the server once in a long while, and may wait for its disk. */
 void pg_learn_disks(struct adapter *adapter);
 /* Only the disks, as they were learnt last. */
 enum error_code pg_doubt(struct adapter *adapter, struct doubt *out, struct error *err);
@@ -114,32 +114,32 @@ enum error_code pg_doubt(struct adapter *adapter, struct doubt *out, struct erro
 
 /* ERR_BUSY, with the cause, if the session's last statement gave up on a lock; else `code`. */
 enum error_code pg_explain_lock(const struct pg_session *session, enum error_code code, struct error *err);
-/* On the probe connection: names the lock that logins wait for in `view`, unless that has worse trouble. */
-void pg_report_lock(struct adapter *adapter, struct db_view *view);
+/* On the probe connection: names the lock that logins wait for in `probed`, unless that has worse trouble. */
+void pg_report_lock(struct adapter *adapter, struct probe_result *probed);
 
 /* ---- postgres_housekeeping.c ---- */
 
-/* After a look on the tend connection, which has ended with `looked`. What is wrong shows in the next
+/* After a probe on the tend connection, which has ended with `probe_code`. What is wrong shows in the next
  * views. */
-void pg_housekeeping(struct adapter *adapter, enum error_code looked, const struct pg_look *look);
+void pg_housekeeping(struct adapter *adapter, enum error_code probe_code, const struct pg_probe *probe);
 /* The cluster's slots that nobody uses: those that are invalid, which their standbys then create again; or
  * `all`, as on a former primary, where they would hold WAL for ever. */
 enum error_code pg_drop_slots(struct pg_session *session, bool all, struct error *err);
 
 /* ---- postgres_rule.c ---- */
 
-/* On a server that is no standby: from the rule in `look` to `wanted`, or to RULE_CLOSED with NULL. */
-enum error_code pg_enforce(struct adapter *adapter, const struct pg_look *look, const struct pg_rule *wanted,
-                           struct error *err);
+/* On a server that is no standby: from the rule in `probe` to `wanted`, or to RULE_CLOSED with NULL. */
+enum error_code pg_enforce(struct adapter *adapter, const struct pg_probe *probe,
+                           const struct pg_rule *wanted, struct error *err);
 
 /* ---- postgres_standby.c ---- */
 
 adapter_operation pg_freeze, pg_drain, pg_follow;
 /* Of pg_freeze, after pg_begin. */
-enum error_code pg_stop_receiving(struct adapter *adapter, struct adapter_call *call, struct pg_look *look,
+enum error_code pg_stop_receiving(struct adapter *adapter, struct adapter_call *call, struct pg_probe *probe,
                                   struct error *err);
-/* Now and then, after a look on the tend connection. */
-enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_look *look, struct error *err);
+/* Now and then, after a probe on the tend connection. */
+enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_probe *probe, struct error *err);
 /* ERR_REFUSED, with the remedy: this standby has a recovery target. Resuming replay there ends recovery,
  * without what was received since; a promotion before it makes the server crash. */
 enum error_code pg_refuse_recovery_target(const struct pg_known *known, struct error *err);

@@ -14,7 +14,7 @@
 
 struct report {
     Mha__DbTrouble kind;
-    char text[VIEW_TEXT_BYTES];
+    char text[PROBE_TEXT_BYTES];
 };
 
 /* ---- the sessions of operations ---- */
@@ -42,9 +42,9 @@ static void keep_connected(struct adapter *adapter, struct report *report)
     for (size_t i = 0; i < sizeof needed / sizeof needed[0] && code == ERR_OK; i++)
         if (pg_session_settle(&adapter->conns[needed[i]]))
             code = pg_connect(&adapter->conns[needed[i]], NULL, &err);
-    /* What a session learns at its first look, a restore may have taken away by the time of an operation. */
+    /* What a session learns at its first probe, a restore may have taken away by the time of an operation. */
     if (code == ERR_OK && adapter->known[CONN_OPS].connection != adapter->conns[CONN_OPS].connections)
-        pg_look(&adapter->conns[CONN_OPS], &adapter->known[CONN_OPS], &(struct pg_look){0}, &err);
+        pg_probe(&adapter->conns[CONN_OPS], &adapter->known[CONN_OPS], &(struct pg_probe){0}, &err);
     pthread_mutex_unlock(&adapter->operating);
     if (code != ERR_BUSY)
         return;
@@ -57,15 +57,15 @@ static void keep_connected(struct adapter *adapter, struct report *report)
 }
 
 /* For members that have no record yet. On the ops connection, so that no switchover is under way. */
-static void restore_record(struct adapter *adapter, const struct pg_look *look)
+static void restore_record(struct adapter *adapter, const struct pg_probe *probe)
 {
     struct error err;
 
-    if (!pg_record_is_missing(&adapter->conns[CONN_TEND], look) || !borrow_ops_conns(adapter))
+    if (!pg_record_is_missing(&adapter->conns[CONN_TEND], probe) || !borrow_ops_conns(adapter))
         return;
-    if (pg_record_insert(&adapter->conns[CONN_OPS], look->epoch, look->timeline_base, adapter->settings->node,
-                         &err) == ERR_OK)
-        log_notice("mha4rdb.epoch was missing the row of epoch %" PRIu64 ": it has been added", look->epoch);
+    if (pg_record_insert(&adapter->conns[CONN_OPS], probe->epoch, probe->timeline_base,
+                         adapter->settings->node, &err) == ERR_OK)
+        log_notice("mha4rdb.epoch was missing the row of epoch %" PRIu64 ": it has been added", probe->epoch);
     pthread_mutex_unlock(&adapter->operating);
 }
 
@@ -126,8 +126,8 @@ static enum error_code start_archiving(struct pg_session *session, const char *s
 
 static void archive_owed(struct adapter *adapter, struct report *report)
 {
-    char timeline[16], remedy[VIEW_TEXT_BYTES] = "the agent runs archive_command for them, whose errors are "
-                                                 "in the server's log";
+    char timeline[16], remedy[PROBE_TEXT_BYTES] = "the agent runs archive_command for them, whose errors are "
+                                                  "in the server's log";
     struct error err;
     PGresult *row;
 
@@ -151,31 +151,31 @@ static void archive_owed(struct adapter *adapter, struct report *report)
 
 /* ---- all of it ---- */
 
-static void keep_house(struct adapter *adapter, const struct pg_look *look, struct report *report)
+static void keep_house(struct adapter *adapter, const struct pg_probe *probe, struct report *report)
 {
     struct pg_session *session = &adapter->conns[CONN_TEND];
     struct error err;
 
     pg_records_save(&adapter->records);
     /* A standby that follows nobody may be the primary again in a moment. */
-    if (pg_drop_slots(session, look->streams, &err) != ERR_OK)
+    if (pg_drop_slots(session, probe->streams, &err) != ERR_OK)
         log_debug("slots: %s", err.text);
-    if (!pg_is_closed(look))
-        restore_record(adapter, look);
-    if (look->standby) {
+    if (!pg_is_closed(probe))
+        restore_record(adapter, probe);
+    if (probe->standby) {
         archive_owed(adapter, report);
         report_slots(session, report);
     }
 }
 
-void pg_housekeeping(struct adapter *adapter, enum error_code looked, const struct pg_look *look)
+void pg_housekeeping(struct adapter *adapter, enum error_code probe_code, const struct pg_probe *probe)
 {
     struct report report = {0};
 
-    if (looked == ERR_OK || looked == ERR_BUSY)
+    if (probe_code == ERR_OK || probe_code == ERR_BUSY)
         keep_connected(adapter, &report);
-    if (looked == ERR_OK && !look->starting)
-        keep_house(adapter, look, &report);
+    if (probe_code == ERR_OK && !probe->starting)
+        keep_house(adapter, probe, &report);
     pthread_mutex_lock(&adapter->lock);
     adapter->housekeeping_trouble = report.kind;
     memcpy(adapter->housekeeping_text, report.text, sizeof report.text);

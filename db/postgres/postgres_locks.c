@@ -28,7 +28,7 @@ enum error_code pg_explain_lock(const struct pg_session *session, enum error_cod
     return err->code = ERR_BUSY;
 }
 
-void pg_report_lock(struct adapter *adapter, struct db_view *view)
+void pg_report_lock(struct adapter *adapter, struct probe_result *probed)
 {
     struct pg_session *session = &adapter->conns[CONN_PROBE];
     char *text = adapter->lock_text;
@@ -37,14 +37,15 @@ void pg_report_lock(struct adapter *adapter, struct db_view *view)
     if (!atomic_load(&adapter->login_hangs)) {
         text[0] = '\0';
     } else if (clock_now_us() >= adapter->lock_asked_us + ASK_AGAIN_US) {
-        enum error_code code = pg_value(session, holder, NULL, text, VIEW_TEXT_BYTES, &err);
+        enum error_code code = pg_value(session, holder, NULL, text, PROBE_TEXT_BYTES, &err);
 
         adapter->lock_asked_us = clock_now_us();
         if (pg_explain_lock(session, code, &err) == ERR_BUSY)
-            snprintf(text, VIEW_TEXT_BYTES, "%s", err.text);
+            snprintf(text, PROBE_TEXT_BYTES, "%s", err.text);
     }
-    if (text[0] && (!view->trouble_kind || view->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING)) {
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD;
-        memcpy(view->trouble, text, sizeof view->trouble);
+    if (text[0] &&
+        (!probed->trouble_kind || probed->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING)) {
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD;
+        memcpy(probed->trouble, text, sizeof probed->trouble);
     }
 }

@@ -36,7 +36,7 @@ static void remember_opening(struct adapter *adapter, const struct pg_rule *rule
 }
 
 static enum error_code set_rule(struct adapter *adapter, const struct db_order *order,
-                                const struct pg_look *look, struct error *err)
+                                const struct pg_probe *probe, struct error *err)
 {
     struct pg_rule rule;
 
@@ -45,26 +45,26 @@ static enum error_code set_rule(struct adapter *adapter, const struct db_order *
                          order->name_count);
     pg_rule_of_order(order, &rule);
     remember_opening(adapter, &rule);
-    if (look->standby)
+    if (probe->standby)
         return ERR_OK;
-    return pg_enforce(adapter, look, pg_is_closed(look) ? NULL : &rule, err);
+    return pg_enforce(adapter, probe, pg_is_closed(probe) ? NULL : &rule, err);
 }
 
 enum error_code pg_set_commit_rule(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
-    struct pg_look look;
-    enum error_code code = pg_begin(adapter, call, &look, err);
+    struct pg_probe probe;
+    enum error_code code = pg_begin(adapter, call, &probe, err);
 
-    return code == ERR_OK ? set_rule(adapter, call->order, &look, err) : code;
+    return code == ERR_OK ? set_rule(adapter, call->order, &probe, err) : code;
 }
 
 /* ---- promote ---- */
 
-static enum error_code skip_timelines(struct adapter *adapter, uint64_t epoch, const struct pg_look *look,
+static enum error_code skip_timelines(struct adapter *adapter, uint64_t epoch, const struct pg_probe *probe,
                                       struct error *err)
 {
     uint32_t highest = adapter->known[CONN_OPS].highest;
-    uint32_t wanted = timeline_for_epoch(epoch, pg_look_base(look, epoch), highest);
+    uint32_t wanted = timeline_for_epoch(epoch, pg_probe_base(probe, epoch), highest);
     char first[16], last[16];
 
     snprintf(first, sizeof first, "%" PRIu32, highest + 1);
@@ -74,31 +74,31 @@ static enum error_code skip_timelines(struct adapter *adapter, uint64_t epoch, c
                                           PG_PARAMETERS(first, last), err);
 }
 
-static enum error_code end_recovery(struct adapter *adapter, struct adapter_call *call, struct pg_look *look,
-                                    struct error *err)
+static enum error_code end_recovery(struct adapter *adapter, struct adapter_call *call,
+                                    struct pg_probe *probe, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
-    bool was_closed = pg_rule_is_closed(look->standby_names);
+    bool was_closed = pg_rule_is_closed(probe->standby_names);
     enum error_code code =
         was_closed ? ERR_OK : pg_set(session, "synchronous_standby_names", RULE_CLOSED, err);
     struct pg_memory *memory;
 
     if (code == ERR_OK &&
-        (look->conninfo[0] || look->has_receiver)) /* at a first start nobody has frozen it */
-        code = pg_stop_receiving(adapter, call, look, err);
+        (probe->conninfo[0] || probe->has_receiver)) /* at a first start nobody has frozen it */
+        code = pg_stop_receiving(adapter, call, probe, err);
     if (code == ERR_OK)
-        code = skip_timelines(adapter, call->order->epoch, look, err);
+        code = skip_timelines(adapter, call->order->epoch, probe, err);
     if (code != ERR_OK)
         return code;
     pg_memory_enter(adapter, CONN_OPS)->closed_here = true;
     pg_memory_leave(adapter);
     /* Its own wait looks ten times a second. */
     code = pg_run(session, "SELECT pg_promote(false) WHERE pg_is_in_recovery()", NULL, err);
-    /* By whole looks: shortly before its end, recovery empties every session's caches, and the next look is
+    /* By whole probes: shortly before its end, recovery empties every session's caches, and the next probe is
      * slow. */
-    for (bool replays = true; code == ERR_OK && replays; replays = look->standby)
+    for (bool replays = true; code == ERR_OK && replays; replays = probe->standby)
         if ((code = pg_pause(session, PG_POLL_US, err)) == ERR_OK)
-            code = pg_look(session, &adapter->known[CONN_OPS], look, err);
+            code = pg_probe(session, &adapter->known[CONN_OPS], probe, err);
     if (code != ERR_OK)
         return code;
     /* It has had that rule since its start, or since it was told to follow. */
@@ -110,63 +110,63 @@ static enum error_code end_recovery(struct adapter *adapter, struct adapter_call
 }
 
 static enum error_code write_record(struct adapter *adapter, struct adapter_call *call,
-                                    const struct pg_look *look, struct error *err)
+                                    const struct pg_probe *probe, struct error *err)
 {
     uint64_t lsn;
     char text[24];
-    enum error_code code = pg_record_write(&adapter->conns[CONN_OPS], &adapter->known[CONN_OPS], look,
+    enum error_code code = pg_record_write(&adapter->conns[CONN_OPS], &adapter->known[CONN_OPS], probe,
                                            call->order->epoch, call->order->node, &lsn, err);
 
     if (code != ERR_OK)
         return code;
     lsn_format(lsn, text, sizeof text);
-    snprintf(call->position, sizeof call->position, "%" PRIu32 "@%s", look->history.timeline, text);
+    snprintf(call->position, sizeof call->position, "%" PRIu32 "@%s", probe->history.timeline, text);
     return ERR_OK;
 }
 
 enum error_code pg_promote(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
-    struct pg_look look;
+    struct pg_probe probe;
     enum error_code code;
 
     if (call->foreign_records)
         pg_records_disown(&adapter->records, adapter->settings);
-    code = pg_begin(adapter, call, &look, err);
-    if (code == ERR_OK && look.epoch > call->order->epoch && !look.epoch_unconfirmed)
+    code = pg_begin(adapter, call, &probe, err);
+    if (code == ERR_OK && probe.epoch > call->order->epoch && !probe.epoch_unconfirmed)
         return error_set(err, ERR_REFUSED,
                          "the database holds the record of epoch %" PRIu64 ", which is newer than %" PRIu64,
-                         look.epoch, call->order->epoch);
-    if (code == ERR_OK && look.standby &&
+                         probe.epoch, call->order->epoch);
+    if (code == ERR_OK && probe.standby &&
         (code = pg_refuse_recovery_target(&adapter->known[CONN_OPS], err)) == ERR_OK)
-        code = end_recovery(adapter, call, &look, err);
+        code = end_recovery(adapter, call, &probe, err);
     if (code == ERR_OK)
-        code = write_record(adapter, call, &look, err);
-    return code == ERR_OK ? set_rule(adapter, call->order, &look, err) : code;
+        code = write_record(adapter, call, &probe, err);
+    return code == ERR_OK ? set_rule(adapter, call->order, &probe, err) : code;
 }
 
 /* ---- open ---- */
 
 enum error_code pg_open(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
-    struct pg_look look;
+    struct pg_probe probe;
     struct pg_memory memory;
-    enum error_code code = pg_begin(adapter, call, &look, err);
+    enum error_code code = pg_begin(adapter, call, &probe, err);
 
     if (code != ERR_OK)
         return code;
-    if (look.standby || look.epoch != call->order->epoch)
+    if (probe.standby || probe.epoch != call->order->epoch)
         return error_set(err, ERR_REFUSED,
                          "the newest epoch record is %" PRIu64 ", not %" PRIu64 ": promote first",
-                         look.standby ? 0 : look.epoch, call->order->epoch);
+                         probe.standby ? 0 : probe.epoch, call->order->epoch);
     if (clock_now_us() >= atomic_load(&call->writable_until_us))
         return error_set(err, ERR_REFUSED, "the lease has expired in the meantime");
-    if (!pg_is_closed(&look))
+    if (!pg_is_closed(&probe))
         return ERR_OK;
     memory = *pg_memory_enter(adapter, CONN_OPS);
     pg_memory_leave(adapter);
     if (!memory.has_opening)
         return error_set(err, ERR_REFUSED, "no commit rule has been set for this start of the server");
-    return pg_enforce(adapter, &look, &memory.opening, err);
+    return pg_enforce(adapter, &probe, &memory.opening, err);
 }
 
 /* ---- close ---- */
@@ -232,19 +232,19 @@ static enum error_code hand_over(struct pg_session *session, struct adapter_call
 
 enum error_code pg_close(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
-    struct pg_look look;
-    enum error_code code = pg_begin(adapter, call, &look, err);
+    struct pg_probe probe;
+    enum error_code code = pg_begin(adapter, call, &probe, err);
 
-    if (code != ERR_OK || look.standby)
+    if (code != ERR_OK || probe.standby)
         return code;
     if (call->order->target[0])
         return hand_over(&adapter->conns[CONN_OPS], call, err);
-    if (!pg_is_closed(&look)) {
+    if (!pg_is_closed(&probe)) {
         struct pg_rule rule;
-        pg_rule_parse(look.standby_names, &rule);
+        pg_rule_parse(probe.standby_names, &rule);
         remember_opening(adapter, &rule);
     }
-    return pg_enforce(adapter, &look, NULL, err);
+    return pg_enforce(adapter, &probe, NULL, err);
 }
 
 /* ---- fence ---- */

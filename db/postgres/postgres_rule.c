@@ -98,11 +98,11 @@ static void remember(struct adapter *adapter, bool backends_wait, const char *pr
 }
 
 /* `text` is a rule that nobody can answer. */
-static enum error_code hold_commits(struct adapter *adapter, const struct pg_look *look, const char *text,
+static enum error_code hold_commits(struct adapter *adapter, const struct pg_probe *probe, const char *text,
                                     bool backends_wait, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
-    enum error_code code = look->standby_names[0] ? ERR_OK : see_commit_pass(adapter, err);
+    enum error_code code = probe->standby_names[0] ? ERR_OK : see_commit_pass(adapter, err);
 
     if (code == ERR_OK) /* whatever it shows: its file may have a rule that was never loaded */
         code = pg_set(session, NAMES, text, err);
@@ -112,7 +112,7 @@ static enum error_code hold_commits(struct adapter *adapter, const struct pg_loo
 }
 
 /* Within PROOF_US, or the rule is put back. */
-static enum error_code prove(struct adapter *adapter, const struct pg_look *look, const char *text,
+static enum error_code prove(struct adapter *adapter, const struct pg_probe *probe, const char *text,
                              bool backends_wait, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
@@ -122,43 +122,43 @@ static enum error_code prove(struct adapter *adapter, const struct pg_look *look
 
     session->deadline_us = adapter->conns[CONN_NUDGE].deadline_us =
         end_us < deadline_us ? end_us : deadline_us;
-    code = hold_commits(adapter, look, text, backends_wait, err);
+    code = hold_commits(adapter, probe, text, backends_wait, err);
     session->deadline_us = clock_now_us() + RESTORE_US;
     if (code != ERR_OK && pg_connect_alone(adapter, &ignored) == ERR_OK)
-        pg_set(session, NAMES, look->standby_names, &ignored);
+        pg_set(session, NAMES, probe->standby_names, &ignored);
     session->deadline_us = deadline_us;
     return code;
 }
 
-enum error_code pg_enforce(struct adapter *adapter, const struct pg_look *look, const struct pg_rule *wanted,
-                           struct error *err)
+enum error_code pg_enforce(struct adapter *adapter, const struct pg_probe *probe,
+                           const struct pg_rule *wanted, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
     struct pg_memory *memory = pg_memory_enter(adapter, CONN_OPS);
-    bool backends_wait = memory->backends_wait && look->standby_names[0];
-    bool proven = backends_wait && strcmp(memory->proven, look->standby_names) == 0;
-    bool closed = pg_rule_is_closed(look->standby_names);
+    bool backends_wait = memory->backends_wait && probe->standby_names[0];
+    bool proven = backends_wait && strcmp(memory->proven, probe->standby_names) == 0;
+    bool closed = pg_rule_is_closed(probe->standby_names);
     char text[PG_SETTING_BYTES] = RULE_CLOSED;
     enum error_code code = ERR_OK;
     struct pg_rule present;
 
     memory->closed_here = memory->closed_here && closed; /* an earlier closing proves nothing of the next */
     pg_memory_leave(adapter);
-    pg_rule_parse(look->standby_names, &present);
+    pg_rule_parse(probe->standby_names, &present);
     if (wanted)
         pg_rule_format(wanted, text, sizeof text);
-    if (strcmp(text, look->standby_names) == 0 && (proven || !text[0]))
+    if (strcmp(text, probe->standby_names) == 0 && (proven || !text[0]))
         return ERR_OK;
     remember(adapter, backends_wait && text[0], "");
     if (!wanted || (closed && !proven && wanted->acks > 0)) {
-        code = prove(adapter, look, RULE_CLOSED, backends_wait, err);
+        code = prove(adapter, probe, RULE_CLOSED, backends_wait, err);
     } else if (!closed && pg_rule_needs_proof(&present, proven, wanted)) {
         char unanswerable[PG_SETTING_BYTES];
         pg_rule_format(&(struct pg_rule){.acks = wanted->acks}, unanswerable, sizeof unanswerable);
-        code = prove(adapter, look, unanswerable, backends_wait, err);
+        code = prove(adapter, probe, unanswerable, backends_wait, err);
     }
     if (code != ERR_OK && proven) /* whichever of the two rules a walsender has, it is no weaker */
-        remember(adapter, true, look->standby_names);
+        remember(adapter, true, probe->standby_names);
     if (code == ERR_OK && wanted)
         code = pg_set(session, NAMES, text, err);
     if (code != ERR_OK || !text[0])

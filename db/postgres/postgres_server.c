@@ -29,9 +29,9 @@ void pg_memory_leave(struct adapter *adapter)
     pthread_mutex_unlock(&adapter->lock);
 }
 
-bool pg_is_closed(const struct pg_look *look)
+bool pg_is_closed(const struct pg_probe *probe)
 {
-    return look->standby || pg_rule_is_closed(look->standby_names);
+    return probe->standby || pg_rule_is_closed(probe->standby_names);
 }
 
 enum error_code pg_connect_alone(struct adapter *adapter, struct error *err)
@@ -42,14 +42,14 @@ enum error_code pg_connect_alone(struct adapter *adapter, struct error *err)
     return code == ERR_OK ? pg_end_earlier(session, &adapter->swept, PG_POLL_US, err) : code;
 }
 
-static enum error_code look_first(struct adapter *adapter, struct pg_look *look, struct error *err)
+static enum error_code first_probe(struct adapter *adapter, struct pg_probe *probe, struct error *err)
 {
     enum error_code code = pg_connect_alone(adapter, err);
 
-    return code == ERR_OK ? pg_look(&adapter->conns[CONN_OPS], &adapter->known[CONN_OPS], look, err) : code;
+    return code == ERR_OK ? pg_probe(&adapter->conns[CONN_OPS], &adapter->known[CONN_OPS], probe, err) : code;
 }
 
-enum error_code pg_begin(struct adapter *adapter, struct adapter_call *call, struct pg_look *look,
+enum error_code pg_begin(struct adapter *adapter, struct adapter_call *call, struct pg_probe *probe,
                          struct error *err)
 {
     bool was_connected = adapter->conns[CONN_OPS].connection != NULL;
@@ -57,23 +57,23 @@ enum error_code pg_begin(struct adapter *adapter, struct adapter_call *call, str
 
     if (code != ERR_OK)
         return code;
-    code = look_first(adapter, look, err);
+    code = first_probe(adapter, probe, err);
     if (code == ERR_IO && was_connected && pg_check_stop(call, NULL) == ERR_OK) /* to an earlier start */
-        code = look_first(adapter, look, err);
-    if (code == ERR_OK && look->starting)
+        code = first_probe(adapter, probe, err);
+    if (code == ERR_OK && probe->starting)
         return error_set(err, ERR_BUSY, "the server is still replaying its own WAL");
     return code;
 }
 
-enum error_code pg_look_again(struct adapter *adapter, struct adapter_call *call, struct pg_look *look,
-                              struct error *err)
+enum error_code pg_probe_again(struct adapter *adapter, struct adapter_call *call, struct pg_probe *probe,
+                               struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
     enum error_code code = pg_check_stop(call, err);
 
     if (code == ERR_OK)
         code = pg_pause(session, PG_POLL_US, err);
-    return code == ERR_OK ? pg_look(session, &adapter->known[CONN_OPS], look, err) : code;
+    return code == ERR_OK ? pg_probe(session, &adapter->known[CONN_OPS], probe, err) : code;
 }
 
 /* ---- settings ---- */
@@ -136,7 +136,7 @@ static enum error_code wait_for_reload(struct pg_session *session, const char *c
 /* ERR_OK: none, or the accounts are older than that function. */
 static enum error_code find_file_error(struct pg_session *session, const char *name, struct error *err)
 {
-    char found[VIEW_TEXT_BYTES];
+    char found[PROBE_TEXT_BYTES];
     enum error_code code = pg_value(session, FILE_ERROR, NULL, found, sizeof found, err);
 
     if (code == ERR_OK && found[0])

@@ -41,9 +41,9 @@ enum error_code pg_refuse_recovery_target(const struct pg_known *known, struct e
 }
 
 /* Never with a recovery target. */
-static enum error_code resume_replay(struct adapter *adapter, const struct pg_look *look, struct error *err)
+static enum error_code resume_replay(struct adapter *adapter, const struct pg_probe *probe, struct error *err)
 {
-    return look->paused && !adapter->known[CONN_OPS].recovery_target[0]
+    return probe->paused && !adapter->known[CONN_OPS].recovery_target[0]
                ? pg_run(&adapter->conns[CONN_OPS], "SELECT pg_wal_replay_resume()", NULL, err)
                : ERR_OK;
 }
@@ -55,29 +55,29 @@ struct operation {
     struct adapter_call *call;
 };
 
-static enum error_code next_look(void *context, struct pg_look *look, struct error *err)
+static enum error_code next_probe(void *context, struct pg_probe *probe, struct error *err)
 {
     const struct operation *operation = context;
 
-    return pg_look_again(operation->adapter, operation->call, look, err);
+    return pg_probe_again(operation->adapter, operation->call, probe, err);
 }
 
-enum error_code pg_stop_receiving(struct adapter *adapter, struct adapter_call *call, struct pg_look *look,
+enum error_code pg_stop_receiving(struct adapter *adapter, struct adapter_call *call, struct pg_probe *probe,
                                   struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
     struct operation operation = {adapter, call};
-    enum error_code code = resume_replay(adapter, look, err);
+    enum error_code code = resume_replay(adapter, probe, err);
 
-    return code == ERR_OK ? pg_end_receiver(session, look, next_look, &operation, err) : code;
+    return code == ERR_OK ? pg_end_receiver(session, probe, next_probe, &operation, err) : code;
 }
 
 enum error_code pg_freeze(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
-    struct pg_look look;
-    enum error_code code = pg_begin(adapter, call, &look, err);
+    struct pg_probe probe;
+    enum error_code code = pg_begin(adapter, call, &probe, err);
 
-    return code == ERR_OK && look.standby ? pg_stop_receiving(adapter, call, &look, err) : code;
+    return code == ERR_OK && probe.standby ? pg_stop_receiving(adapter, call, &probe, err) : code;
 }
 
 /* ---- drain ---- */
@@ -86,18 +86,18 @@ enum error_code pg_drain(struct adapter *adapter, struct adapter_call *call, str
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
     uint64_t replayed = 0, moved_us = 0;
-    struct pg_look look;
-    enum error_code code = pg_begin(adapter, call, &look, err);
+    struct pg_probe probe;
+    enum error_code code = pg_begin(adapter, call, &probe, err);
 
-    if (code == ERR_OK && !look.drained && look.delay_ms > 0) {
+    if (code == ERR_OK && !probe.drained && probe.delay_ms > 0) {
         log_notice("setting recovery_min_apply_delay to 0: the received WAL is needed now");
         code = pg_set(session, "recovery_min_apply_delay", "0", err);
     }
-    while (code == ERR_OK && !look.drained && (code = resume_replay(adapter, &look, err)) == ERR_OK) {
+    while (code == ERR_OK && !probe.drained && (code = resume_replay(adapter, &probe, err)) == ERR_OK) {
         if ((code = pg_refuse_recovery_target(&adapter->known[CONN_OPS], err)) != ERR_OK)
             break;
-        if (look.replayed != replayed) {
-            replayed = look.replayed;
+        if (probe.replayed != replayed) {
+            replayed = probe.replayed;
             moved_us = clock_now_us();
         } else if (clock_now_us() >= moved_us + HELD_UP_US) {
             code = pg_run(session, "SELECT mha4rdb.end_sessions()", NULL, err);
@@ -106,7 +106,7 @@ enum error_code pg_drain(struct adapter *adapter, struct adapter_call *call, str
             moved_us = clock_now_us();
         }
         if (code == ERR_OK)
-            code = pg_look_again(adapter, call, &look, err);
+            code = pg_probe_again(adapter, call, &probe, err);
     }
     return code;
 }
@@ -228,7 +228,7 @@ static void note_failure(struct adapter *adapter, enum adapter_connection conn,
                          const struct error *err)
 {
     Mha__DbTrouble kind = MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS;
-    char text[VIEW_TEXT_BYTES];
+    char text[PROBE_TEXT_BYTES];
 
     if (code == ERR_REFUSED && strncmp(source->state, "28", 2) == 0)
         kind = MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED;
@@ -258,12 +258,12 @@ enum error_code pg_follow(struct adapter *adapter, struct adapter_call *call, st
     struct pg_session *session = &adapter->conns[CONN_OPS];
     char conninfo[PG_SETTING_BYTES], slot[DB_NODE_BYTES];
     int64_t sender_timeout_ms = 0;
-    struct pg_look look;
-    enum error_code code = pg_begin(adapter, call, &look, err);
+    struct pg_probe probe;
+    enum error_code code = pg_begin(adapter, call, &probe, err);
 
     if (code != ERR_OK)
         return code;
-    if (!look.standby) {
+    if (!probe.standby) {
         code = pg_stop(session, &call->ending, err);
         return code != ERR_OK
                    ? code
@@ -278,9 +278,9 @@ enum error_code pg_follow(struct adapter *adapter, struct adapter_call *call, st
     if (call->foreign_records)
         pg_records_disown(&adapter->records, adapter->settings);
     pg_records_follow(&adapter->records, call->order->epoch);
-    code = resume_replay(adapter, &look, err);
+    code = resume_replay(adapter, &probe, err);
     if (code != ERR_OK ||
-        (look.streams && strcmp(look.conninfo, conninfo) == 0 && strcmp(look.slot, slot) == 0))
+        (probe.streams && strcmp(probe.conninfo, conninfo) == 0 && strcmp(probe.slot, slot) == 0))
         return code;
     if (adapter->password_started_us != adapter->known[CONN_OPS].started_us &&
         (code = store_password(&adapter->conns[CONN_SWEEP], err)) == ERR_OK)
@@ -288,9 +288,9 @@ enum error_code pg_follow(struct adapter *adapter, struct adapter_call *call, st
     if (code ==
         ERR_BUSY) /* no connection is free: its file is usually there, or pg_tend_receiver writes it */
         code = ERR_OK;
-    if (code == ERR_OK && !pg_rule_is_closed(look.standby_names))
+    if (code == ERR_OK && !pg_rule_is_closed(probe.standby_names))
         code = pg_alter(session, "synchronous_standby_names", RULE_CLOSED, err);
-    if (code == ERR_OK && strcmp(look.slot, slot) != 0)
+    if (code == ERR_OK && strcmp(probe.slot, slot) != 0)
         code = pg_alter(session, "primary_slot_name", slot, err);
     if (code != ERR_OK)
         return code;
@@ -302,7 +302,7 @@ enum error_code pg_follow(struct adapter *adapter, struct adapter_call *call, st
 /* ---- now and then ---- */
 
 /* ERR_INVALID: this standby knows of a later timeline than its source is on, and follows none before that. */
-static enum error_code compare_timelines(struct pg_session *source, const struct pg_look *look,
+static enum error_code compare_timelines(struct pg_session *source, const struct pg_probe *probe,
                                          struct error *err)
 {
     PGresult *result;
@@ -313,22 +313,22 @@ static enum error_code compare_timelines(struct pg_session *source, const struct
         return code;
     theirs = PQntuples(result) == 1 ? strtoul(PQgetvalue(result, 0, 1), NULL, 10) : UINT32_MAX;
     PQclear(result);
-    return theirs >= look->history.timeline
+    return theirs >= probe->history.timeline
                ? ERR_OK
                : error_set(err, ERR_INVALID,
                            "that server is on timeline %lu, and this one waits for %" PRIu32, theirs,
-                           look->history.timeline);
+                           probe->history.timeline);
 }
 
-static enum error_code try_stream(struct pg_session *source, const struct pg_look *look,
+static enum error_code try_stream(struct pg_session *source, const struct pg_probe *probe,
                                   uint64_t segment_bytes, struct error *err)
 {
     char command[96], lsn[20];
     enum error_code code;
 
-    lsn_format(look->received - look->received % segment_bytes, lsn, sizeof lsn); /* as a receiver does */
+    lsn_format(probe->received - probe->received % segment_bytes, lsn, sizeof lsn); /* as a receiver does */
     snprintf(command, sizeof command, "START_REPLICATION PHYSICAL %s TIMELINE %" PRIu32, lsn,
-             timeline_at(&look->history, look->received + 1));
+             timeline_at(&probe->history, probe->received + 1));
     code = pg_send(source, command, NULL, err);
     code = code == ERR_OK ? pg_receive_stream(source, err) : code;
     return code == ERR_TIMEOUT ? ERR_OK : code; /* it has nothing to send */
@@ -336,23 +336,23 @@ static enum error_code try_stream(struct pg_session *source, const struct pg_loo
 
 /* A standby that has fetched the history of a primary's timeline takes no later one that does not descend
  * from it, though it has never come to that timeline itself; after a start it does. */
-static bool is_stuck_on_a_history(struct adapter *adapter, const struct pg_look *look, bool source_is_well)
+static bool is_stuck_on_a_history(struct adapter *adapter, const struct pg_probe *probe, bool source_is_well)
 {
-    bool stuck = source_is_well && look->drained &&
-                 look->history.timeline > timeline_at(&look->history, look->replayed);
+    bool stuck = source_is_well && probe->drained &&
+                 probe->history.timeline > timeline_at(&probe->history, probe->replayed);
 
     adapter->stuck_in_a_row = stuck ? adapter->stuck_in_a_row + 1 : 0;
     return adapter->stuck_in_a_row >= STUCK_TENDS;
 }
 
 /* Its source streams to the agent, but not to the server: the slot is invalid there, for one. */
-static void note_stall(struct adapter *adapter, const struct pg_look *look, const char *host,
+static void note_stall(struct adapter *adapter, const struct pg_probe *probe, const char *host,
                        bool source_is_well)
 {
     uint64_t before = adapter->stalled_at;
-    char text[VIEW_TEXT_BYTES];
+    char text[PROBE_TEXT_BYTES];
 
-    adapter->stalled_at = source_is_well && look->drained ? look->received : 0;
+    adapter->stalled_at = source_is_well && probe->drained ? probe->received : 0;
     if (!before || adapter->stalled_at != before)
         return;
     snprintf(text, sizeof text,
@@ -362,7 +362,7 @@ static void note_stall(struct adapter *adapter, const struct pg_look *look, cons
     note_trouble(adapter, CONN_TEND, MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS, true, text);
 }
 
-enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_look *look, struct error *err)
+enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_probe *probe, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_TEND], *source = &adapter->source;
     char host[DB_TEXT_BYTES], slot[DB_NODE_BYTES];
@@ -371,8 +371,8 @@ enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_look *
 
     pg_slot_name(adapter->settings->node, slot);
     /* One that is not ours yet follows by its operator's account and slot. */
-    if (!look->standby || look->starting || look->streams || !pg_source_of(look->conninfo, host, &port) ||
-        strcmp(look->slot, slot) != 0) {
+    if (!probe->standby || probe->starting || probe->streams || !pg_source_of(probe->conninfo, host, &port) ||
+        strcmp(probe->slot, slot) != 0) {
         adapter->stuck_in_a_row = 0;
         return ERR_OK;
     }
@@ -383,17 +383,17 @@ enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_look *
     source->deadline_us = clock_now_us() + SOURCE_US;
     code = make_slot(source, host, port, err);
     if (code == ERR_OK)
-        code = compare_timelines(source, look, err);
+        code = compare_timelines(source, probe, err);
     if (code == ERR_OK)
-        code = try_stream(source, look, adapter->known[CONN_TEND].segment_bytes, err);
+        code = try_stream(source, probe, adapter->known[CONN_TEND].segment_bytes, err);
     note_failure(adapter, CONN_TEND, source, host, code, err);
-    note_stall(adapter, look, host, code == ERR_OK);
+    note_stall(adapter, probe, host, code == ERR_OK);
     pg_session_close(source);
-    if (!is_stuck_on_a_history(adapter, look, code == ERR_OK))
+    if (!is_stuck_on_a_history(adapter, probe, code == ERR_OK))
         return code;
     log_warning("the standby does not switch to timeline %" PRIu32
                 ": stopping it to restart it on that timeline",
-                look->history.timeline);
+                probe->history.timeline);
     adapter->stuck_in_a_row = 0;
     return pg_run(session, PG_STOP_STANDBY, NULL, err);
 }

@@ -94,12 +94,12 @@ static char *quote(struct pg_session *session, const char *text)
 
 /* Not after a rewind to before it, nor of files that came from elsewhere. */
 static bool still_holds(const struct pg_record_state *state, const struct pg_known *known,
-                        const struct pg_look *look)
+                        const struct pg_probe *probe)
 {
     const struct pg_record *record = &state->record;
 
     return record->epoch && record->system_identifier == known->system_identifier &&
-           record->lsn <= look->replayed && timeline_at(&look->history, record->lsn) == record->timeline &&
+           record->lsn <= probe->replayed && timeline_at(&probe->history, record->lsn) == record->timeline &&
            !(record->unconfirmed && state->ordered);
 }
 
@@ -111,12 +111,12 @@ static int64_t smaller(int64_t one, int64_t other)
 /* `record` stays as it is where no row may take its place. Another cluster's row can have the number of one
  * of our epochs, so its base counts only as far as this server's timelines bear it out. */
 static enum error_code read_later(struct pg_session *session, const struct pg_known *known,
-                                  const struct pg_look *look, const struct pg_record_state *state,
+                                  const struct pg_probe *probe, const struct pg_record_state *state,
                                   struct pg_record *record, struct error *err)
 {
     uint64_t ordered = state->ordered;
-    uint32_t timeline = timeline_at(&look->history, look->replayed);
-    int64_t newest = look->history.timeline, epoch, base;
+    uint32_t timeline = timeline_at(&probe->history, probe->replayed);
+    int64_t newest = probe->history.timeline, epoch, base;
     bool any = !record->epoch && !ordered;
     char statement[640 + 2 * DB_NODE_BYTES], *cluster = quote(session, session->settings->cluster);
     PGresult *row;
@@ -144,7 +144,7 @@ static enum error_code read_later(struct pg_session *session, const struct pg_kn
                                      .unconfirmed = any && (PQgetvalue(row, 0, 2)[0] != 't' ||
                                                             db_author_is_foreign(session->settings, author)),
                                      .system_identifier = known->system_identifier,
-                                     .lsn = look->replayed,
+                                     .lsn = probe->replayed,
                                      .timeline = timeline};
         snprintf(record->author, sizeof record->author, "%s", author);
     }
@@ -153,11 +153,11 @@ static enum error_code read_later(struct pg_session *session, const struct pg_kn
 }
 
 enum error_code pg_record_find(struct pg_session *session, const struct pg_known *known,
-                               const struct pg_record_state *before, struct pg_look *look, bool *unread,
+                               const struct pg_record_state *before, struct pg_probe *probe, bool *unread,
                                struct error *err)
 {
-    struct pg_record record = still_holds(before, known, look) ? before->record : (struct pg_record){0};
-    uint32_t timeline = timeline_at(&look->history, look->replayed);
+    struct pg_record record = still_holds(before, known, probe) ? before->record : (struct pg_record){0};
+    uint32_t timeline = timeline_at(&probe->history, probe->replayed);
     bool is_newest = record.epoch && !record.unconfirmed && record.epoch >= before->ordered &&
                      record.base >= (int64_t)timeline - (int64_t)record.epoch;
     bool paused = clock_now_us() < before->read_after_us;
@@ -166,20 +166,20 @@ enum error_code pg_record_find(struct pg_session *session, const struct pg_known
     struct error why;
 
     if (!is_newest && !paused)
-        code = read_later(session, known, look, before, &record, &why);
+        code = read_later(session, known, probe, before, &record, &why);
     if (code != ERR_OK && (code != ERR_REFUSED || (!record.epoch && !pg_met_lock(session, code))))
         return error_set(err, code, "%s", why.text);
-    look->epoch = record.epoch;
-    look->timeline_base = record.base;
-    look->epoch_unconfirmed = record.unconfirmed;
-    memcpy(look->epoch_author, record.author, sizeof look->epoch_author);
+    probe->epoch = record.epoch;
+    probe->timeline_base = record.base;
+    probe->epoch_unconfirmed = record.unconfirmed;
+    memcpy(probe->epoch_author, record.author, sizeof probe->epoch_author);
     *unread = !record.epoch && (paused || code != ERR_OK);
     if (!records)
         return ERR_OK;
     pthread_mutex_lock(&records->lock);
     if (code != ERR_OK)
         records->state.read_after_us = clock_now_us() + READ_AGAIN_US;
-    if (!look->standby)
+    if (!probe->standby)
         records->state.primary_on = timeline;
     if (records->state.changes == before->changes &&
         (record.epoch != before->record.epoch || record.lsn != before->record.lsn)) {
@@ -210,16 +210,16 @@ static bool has_rows_to_forget(struct pg_session *session)
     return pg_number(session, statement, NULL, &count, &ignored) == ERR_OK && count > 0;
 }
 
-bool pg_record_is_missing(struct pg_session *session, const struct pg_look *look)
+bool pg_record_is_missing(struct pg_session *session, const struct pg_probe *probe)
 {
     char statement[160];
     struct error ignored;
     int64_t count;
 
-    if (!look->epoch || look->epoch_unconfirmed)
+    if (!probe->epoch || probe->epoch_unconfirmed)
         return false;
     snprintf(statement, sizeof statement,
-             WITHOUT_WAITING "SELECT count(*) FROM mha4rdb.epoch WHERE epoch = %" PRIu64, look->epoch);
+             WITHOUT_WAITING "SELECT count(*) FROM mha4rdb.epoch WHERE epoch = %" PRIu64, probe->epoch);
     return pg_number(session, statement, NULL, &count, &ignored) == ERR_OK &&
            (count == 0 || has_rows_to_forget(session));
 }
@@ -242,22 +242,22 @@ enum error_code pg_record_insert(struct pg_session *session, uint64_t epoch, int
 }
 
 enum error_code pg_record_write(struct pg_session *session, const struct pg_known *known,
-                                const struct pg_look *look, uint64_t epoch, const char *node, uint64_t *lsn,
+                                const struct pg_probe *probe, uint64_t epoch, const char *node, uint64_t *lsn,
                                 struct error *err)
 {
     struct pg_records *records = known->records;
     struct pg_record record = {.epoch = epoch,
                                .base =
-                                   timeline_base(epoch, pg_look_base(look, epoch), look->history.timeline),
+                                   timeline_base(epoch, pg_probe_base(probe, epoch), probe->history.timeline),
                                .system_identifier = known->system_identifier,
-                               .timeline = look->history.timeline};
+                               .timeline = probe->history.timeline};
     struct error why;
     enum error_code code;
     char text[24];
 
     code = pg_record_insert(session, epoch, record.base, node, &why);
     if (code == ERR_REFUSED && (pg_met_lock(session, code) || strcmp(session->state, STATE_NO_TABLE) == 0 ||
-                                (look->epoch && strcmp(session->state, STATE_NO_RIGHT) == 0))) {
+                                (probe->epoch && strcmp(session->state, STATE_NO_RIGHT) == 0))) {
         log_warning("the row of epoch %" PRIu64 " will be added to mha4rdb.epoch later: %s", epoch, why.text);
         code = pg_run(session, PG_EMPTY_WRITE, NULL, &why);
     }

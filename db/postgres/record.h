@@ -11,7 +11,7 @@
 #include <limits.h>
 #include <pthread.h>
 
-#include "db/postgres/look.h"
+#include "db/postgres/probe.h"
 
 struct pg_record {
     uint64_t epoch; /* 0: none */
@@ -49,20 +49,20 @@ void pg_records_follow(struct pg_records *records, uint64_t epoch);
  */
 void pg_records_disown(struct pg_records *records, const struct db_settings *settings);
 
-/* For pg_look: fills in the record of `look`, whose positions were read after `before`. *unread: there is no
- * record, but the table is locked. ERR_REFUSED only where no record is known. */
+/* For pg_probe: fills in the record of `probe`, whose positions were read after `before`. *unread: there is
+ * no record, but the table is locked. ERR_REFUSED only where no record is known. */
 enum error_code pg_record_find(struct pg_session *session, const struct pg_known *known,
-                               const struct pg_record_state *before, struct pg_look *look, bool *unread,
+                               const struct pg_record_state *before, struct pg_probe *probe, bool *unread,
                                struct error *err);
 /* On a primary. Where the table is locked or being restored, an empty transaction marks the place in the WAL,
  * and pg_record_insert adds the row later. *lsn: the end of either. */
 enum error_code pg_record_write(struct pg_session *session, const struct pg_known *known,
-                                const struct pg_look *look, uint64_t epoch, const char *node, uint64_t *lsn,
+                                const struct pg_probe *probe, uint64_t epoch, const char *node, uint64_t *lsn,
                                 struct error *err);
 
-/* This primary's table can be read, and lacks the record of `look` or has another cluster's rows to remove.
+/* This primary's table can be read, and lacks the record of `probe` or has another cluster's rows to remove.
  */
-bool pg_record_is_missing(struct pg_session *session, const struct pg_look *look);
+bool pg_record_is_missing(struct pg_session *session, const struct pg_probe *probe);
 /* If the table has another cluster's rows, the same transaction empties it first, accounts permitting. */
 enum error_code pg_record_insert(struct pg_session *session, uint64_t epoch, int64_t base, const char *node,
                                  struct error *err);

@@ -70,13 +70,13 @@ struct quieting {
     struct query *own;
 };
 
-static enum error_code next_look(void *context, struct pg_look *look, struct error *err)
+static enum error_code next_look(void *context, struct pg_probe *look, struct error *err)
 {
     const struct quieting *quieting = context;
     struct query *own = quieting->own;
     enum error_code code = job_pause(quieting->job, POLL_US, err);
 
-    return code == ERR_OK ? pg_look(pg_query_session(own), &own->known, look, err) : code;
+    return code == ERR_OK ? pg_probe(pg_query_session(own), &own->known, look, err) : code;
 }
 
 enum error_code pg_compare_quiet(struct job *job, struct query *own, struct error *err)

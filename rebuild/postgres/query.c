@@ -103,7 +103,7 @@ static enum error_code look_at_other(struct query *other, struct error *err)
         "(SELECT name, encode(pg_read_binary_file('pg_wal/' || name, 0, 10000000, true), 'escape') AS text "
         "FROM place, pg_ls_dir('pg_wal', false, false) name WHERE name ~ '^[0-9A-F]{8}\\.history$') files "
         "WHERE text ~ '(?n)^[0-9]' ORDER BY name COLLATE \"C\" DESC LIMIT 1) newest ON true";
-    struct pg_look *look = &other->look;
+    struct pg_probe *look = &other->look;
     PGresult *result;
     bool read;
 
@@ -123,7 +123,7 @@ static enum error_code look_at_other(struct query *other, struct error *err)
 
 enum error_code pg_query_look(struct query *query, struct error *err)
 {
-    return query->own ? pg_look(pg_query_session(query), &query->known, &query->look, err)
+    return query->own ? pg_probe(pg_query_session(query), &query->known, &query->look, err)
                       : look_at_other(query, err);
 }
 

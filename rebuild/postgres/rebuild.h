@@ -6,7 +6,7 @@
 #ifndef MHA_REBUILD_POSTGRES_REBUILD_H
 #define MHA_REBUILD_POSTGRES_REBUILD_H
 
-#include "db/postgres/look.h"
+#include "db/postgres/probe.h"
 #include "rebuild/postgres/tail.h"
 #include "rebuild/receive.h"
 
@@ -18,7 +18,7 @@ struct query {
     /* As of the last pg_query_position. The replication account may see less than the agent's: of another
      * server only `system_identifier`, `segment_bytes`, `standby`, `history` and `received` are known. */
     struct pg_known known;
-    struct pg_look look;
+    struct pg_probe look;
     struct tail tail; /* the own server's, between finding and writing */
 };
 

@@ -58,10 +58,10 @@ void worker_watch(struct worker *of, uint64_t interval_us, uint64_t duration_us)
     (void)duration_us;
 }
 
-void worker_look(struct worker *of)
+void worker_probe(struct worker *of)
 {
     of->answering.id = 0;
-    of->look_again = false;
+    of->probe_again = false;
 }
 
 bool worker_observe_start(struct worker *of)

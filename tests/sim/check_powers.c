@@ -54,11 +54,11 @@ static uint64_t without_lease_since_us(struct cluster *cluster, unsigned host)
     } else {
         ended_us = node->lease_until_us ? world_true_us(cluster->world, host, node->lease_until_us) : 0;
         if (h->no_lease_since_us == 0)
-            h->no_lease_since_us = ended_us <= h->looked_us ? now_us : ended_us;
+            h->no_lease_since_us = ended_us <= h->probed_us ? now_us : ended_us;
         else if (ended_us > h->no_lease_since_us) /* one came and went meanwhile */
             h->no_lease_since_us = ended_us;
     }
-    h->looked_us = now_us;
+    h->probed_us = now_us;
     return h->no_lease_since_us;
 }
 

@@ -60,7 +60,7 @@ static void on_probe_timer(struct cluster *cluster, unsigned host, const void *d
 {
     if (!worker_timer_is_due(cluster, host, &worker_of(cluster, host)->probe_timer, on_probe_timer, data))
         return;
-    worker_look(cluster, host);
+    worker_probe(cluster, host);
 }
 
 static void look_at(struct cluster *cluster, unsigned host, uint64_t at_us)
@@ -224,7 +224,7 @@ static void seen_up(struct cluster *cluster, unsigned host)
     else
         set_state(cluster, host, MHA__DB_STATE__DB_UP, "");
     seen = worker_seen(cluster, host);
-    permit_look(&worker->permit, &seen, worker->probe_began_us, first, worker->view.read_only);
+    permit_probe(&worker->permit, &seen, worker->probe_began_us, first, worker->view.read_only);
 }
 
 /* Nobody of ours is let in. What the server is then is known of who opened it, if anybody did since its start
@@ -253,7 +253,7 @@ static void on_probe_done(struct cluster *cluster, unsigned host, const void *da
         !cluster_up(cluster, host, PROCESS_SERVER) ||
         cluster->hosts[host].server->incarnation != worker->incarnation) {
         if (worker->probe_again)
-            worker_look(cluster, host);
+            worker_probe(cluster, host);
         else
             look_at(cluster, host, now_us + DOWN_INTERVAL_US);
         return;
@@ -266,7 +266,7 @@ static void on_probe_done(struct cluster *cluster, unsigned host, const void *da
     worker_report(cluster, host, worker->probe_began_us);
     worker_end_if_done(cluster, host);
     if (worker->probe_again)
-        worker_look(cluster, host);
+        worker_probe(cluster, host);
     else if (!worker->probing)
         look_at(cluster, host, worker->probe_began_us + interval_us(cluster, host, now_us));
 }
@@ -321,7 +321,7 @@ static void on_hung(struct cluster *cluster, unsigned host, const void *data)
     expect_answer(cluster, host);
 }
 
-void worker_look(struct cluster *cluster, unsigned host)
+void worker_probe(struct cluster *cluster, unsigned host)
 {
     struct worker_model *worker = worker_of(cluster, host);
     uint64_t now_us = cluster_clock_us(cluster, host);
@@ -409,7 +409,7 @@ static void on_watch(struct cluster *cluster, unsigned host, const void *data)
 
     worker->watch_interval_us = message[0];
     worker->watch_until_us = cluster_clock_us(cluster, host) + message[1];
-    worker_look(cluster, host);
+    worker_probe(cluster, host);
 }
 
 void worker_send_watch(struct cluster *cluster, unsigned host, uint64_t interval_us, uint64_t duration_us)
@@ -484,7 +484,7 @@ void worker_killed(struct cluster *cluster, unsigned host)
 static void first_look(struct cluster *cluster, unsigned host, const void *data)
 {
     (void)data;
-    worker_look(cluster, host);
+    worker_probe(cluster, host);
 }
 
 void worker_spawn(struct cluster *cluster, unsigned host)

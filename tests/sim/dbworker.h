@@ -25,7 +25,7 @@ struct worker_request {
     struct named_rule nobody, rule; /* named-wait: what its statements set, one after the other */
 };
 
-/* One look at the server. */
+/* One probe of the server. */
 struct worker_view {
     bool read_only, empty, foreign, started_to_follow;
     uint64_t written_epoch;
@@ -67,7 +67,7 @@ struct worker_model {
     bool has_view;
     uint64_t view_us;
     uint64_t shutdown_incarnation; /* the server that a switchover has begun to stop; 0: none */
-    uint64_t stalled_us;           /* when a look found its disk hanging last */
+    uint64_t stalled_us;           /* when a probe found its disk hanging last */
     uint64_t incarnation;          /* of the server that it watches, or did */
     bool attached;
 
@@ -130,8 +130,8 @@ enum worker_outcome worker_close_server(struct cluster *cluster, unsigned host, 
 /* The session of a planned stop of the writes is gone. */
 void worker_closing_ends(struct cluster *cluster, unsigned host);
 enum worker_outcome worker_fail(struct worker_model *worker, const char *why);
-/* Of a named-wait server: the next statement; one of that stage that lands late; what a look shows otherwise.
- */
+/* Of a named-wait server: the next statement; one of that stage that lands late; what a probe shows
+ * otherwise. */
 enum worker_outcome worker_postgres_carry_out(struct cluster *cluster, unsigned host);
 void worker_postgres_late(struct cluster *cluster, unsigned host, const struct worker_request *request,
                           unsigned stage);
@@ -144,7 +144,7 @@ bool worker_timer_is_due(struct cluster *cluster, unsigned host, struct cluster_
                          cluster_call call, const void *data);
 /* The lease of a pause, for the next worker. */
 void worker_keep_note(struct worker_model *worker);
-void worker_look(struct cluster *cluster, unsigned host);
+void worker_probe(struct cluster *cluster, unsigned host);
 void worker_report(struct cluster *cluster, unsigned host, uint64_t observed_us);
 void worker_answer(struct cluster *cluster, unsigned host, uint64_t id, const char *error);
 void worker_server_gone(struct cluster *cluster, unsigned host);

@@ -20,7 +20,7 @@ struct permit_facts worker_seen(struct cluster *cluster, unsigned host)
         .state = worker->state,
         .attached = worker->attached,
         .incarnation = worker->incarnation,
-        .looked = worker->has_view,
+        .was_probed = worker->has_view,
         .foreign = worker->view.foreign,
         .written_epoch = worker->view.written_epoch,
         .ours = worker->ours,
@@ -49,7 +49,7 @@ static void fence_ended(struct cluster *cluster, unsigned host)
         return;
     worker_next_operation(cluster, host);
     if (worker->state != MHA__DB_STATE__DB_DOWN)
-        worker_look(cluster, host);
+        worker_probe(cluster, host);
 }
 
 static void on_killed(struct cluster *cluster, unsigned host, const void *data)

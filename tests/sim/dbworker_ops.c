@@ -49,7 +49,7 @@ static void ended(struct cluster *cluster, unsigned host, bool failed)
     worker_judge(cluster, host);
     worker_end_if_done(cluster, host);
     if (cluster_up(cluster, host, PROCESS_WORKER))
-        worker_look(cluster, host);
+        worker_probe(cluster, host);
 }
 
 void worker_give_up(struct cluster *cluster, unsigned host, const char *why)

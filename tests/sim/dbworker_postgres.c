@@ -1,5 +1,5 @@
 /* What the adapter of db/postgres does to a named-wait server (postgres.h), statement by statement, and
- * what it makes of a look. When a rule needs proof and which timeline a promotion takes is decided by the
+ * what it makes of a probe. When a rule needs proof and which timeline a promotion takes is decided by the
  * product's own rule.c and timeline.c. */
 #include <inttypes.h>
 #include <stdio.h>

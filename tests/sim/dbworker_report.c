@@ -1,4 +1,4 @@
-/* What the worker says of its database: one observation for each look, operation and fence. */
+/* What the worker says of its database: one observation for each probe, operation and fence. */
 #include <assert.h>
 #include <stdio.h>
 

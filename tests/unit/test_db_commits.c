@@ -14,20 +14,20 @@ static uint64_t reported_ms(void)
     return out.acknowledgement_wait_ms;
 }
 
-static void look(uint64_t ago_us, uint64_t acknowledged)
+static void probe(uint64_t ago_us, uint64_t acknowledged)
 {
     worker.state = MHA__DB_STATE__DB_UP;
-    worker.has_view = true;
-    worker.view.waiting_commits = 1;
-    worker.view.acknowledged = acknowledged;
+    worker.has_probed = true;
+    worker.probed.waiting_commits = 1;
+    worker.probed.acknowledged = acknowledged;
     worker.view_us = worker.probe_began_us = clock_now_us() - ago_us;
     worker_see_commits(&worker);
 }
 
 static void test_only_what_was_seen(void)
 {
-    look(3000000, 1);
-    look(1000000, 1);
+    probe(3000000, 1);
+    probe(1000000, 1);
     CU_ASSERT_TRUE(reported_ms() >= 2000);
     worker.view_is_old = true; /* no connection is free: commits may well go on */
     CU_ASSERT_EQUAL(reported_ms(), 0);

@@ -8,7 +8,7 @@
 #define NOW_US 1000000
 
 static struct pace pace;
-static struct db_view view;
+static struct probe_result probed;
 
 static uint64_t interval_us(void)
 {
@@ -18,8 +18,9 @@ static uint64_t interval_us(void)
 static void watch_a_replica(void)
 {
     pace = (struct pace){0};
-    view = (struct db_view){.read_only = true, .has_source = true, .drained = true, .written_epoch = 6};
-    pace_seen(&pace, &view, 6);
+    probed =
+        (struct probe_result){.read_only = true, .has_source = true, .drained = true, .written_epoch = 6};
+    pace_seen(&pace, &probed, 6);
     pace_watch(&pace, NOW_US, QUICK_US, 500000);
 }
 
@@ -29,7 +30,7 @@ static void test_a_watch_begins_and_ends(void)
     CU_ASSERT_EQUAL(interval_us(), USUAL_US);
     watch_a_replica();
     for (int i = 0; i < 5; i++)
-        pace_seen(&pace, &view, 6);
+        pace_seen(&pace, &probed, 6);
     CU_ASSERT_EQUAL(interval_us(), QUICK_US);
     CU_ASSERT_EQUAL(pace_interval_us(&pace, NOW_US + 500000, USUAL_US, false), USUAL_US);
 }
@@ -44,13 +45,13 @@ static void test_while_an_operation_runs(void)
 static void test_a_server_at_rest(void)
 {
     watch_a_replica();
-    view.receiver_stopped = true;
-    view.drained = false;
-    pace_seen(&pace, &view, 6);
-    view.drained = true;
-    pace_seen(&pace, &view, 6);
+    probed.receiver_stopped = true;
+    probed.drained = false;
+    pace_seen(&pace, &probed, 6);
+    probed.drained = true;
+    pace_seen(&pace, &probed, 6);
     CU_ASSERT_EQUAL(interval_us(), QUICK_US);
-    pace_seen(&pace, &view, 6);
+    pace_seen(&pace, &probed, 6);
     CU_ASSERT_EQUAL(interval_us(), PACE_SLACK_US);
     pace_operated(&pace, false);
     CU_ASSERT_EQUAL(interval_us(), QUICK_US);
@@ -59,13 +60,13 @@ static void test_a_server_at_rest(void)
 static void test_once_its_part_is_done(void)
 {
     watch_a_replica();
-    pace_seen(&pace, &view, 7);
+    pace_seen(&pace, &probed, 7);
     CU_ASSERT_EQUAL(interval_us(), QUICK_US);
-    view.written_epoch = 7;
-    pace_seen(&pace, &view, 7);
+    probed.written_epoch = 7;
+    pace_seen(&pace, &probed, 7);
     CU_ASSERT_EQUAL(interval_us(), PACE_SLACK_US);
     pace_watch(&pace, NOW_US, QUICK_US, 500000);
-    pace_seen(&pace, &view, 7);
+    pace_seen(&pace, &probed, 7);
     CU_ASSERT_EQUAL(interval_us(), QUICK_US);
     pace_operated(&pace, true);
     CU_ASSERT_EQUAL(interval_us(), PACE_SLACK_US);

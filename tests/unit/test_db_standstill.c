@@ -46,10 +46,10 @@ static void go_on(void)
 }
 
 /* Every 10 ms from `from` on; when it was first found to stand still, or 0. */
-static uint64_t look_until(uint64_t from_us, uint64_t until_us)
+static uint64_t probe_until(uint64_t from_us, uint64_t until_us)
 {
     for (uint64_t now_us = from_us; now_us <= until_us; now_us += 10 * MS)
-        if (standstill_look(&still, child, false, no_disks, now_us, ENOUGH_US) != STANDSTILL_NONE)
+        if (standstill_sample(&still, child, false, no_disks, now_us, ENOUGH_US) != STANDSTILL_NONE)
             return now_us;
     return 0;
 }
@@ -58,8 +58,8 @@ static void test_a_stopped_process_stands_still(void)
 {
     standstill_forget(&still);
     stop();
-    CU_ASSERT_EQUAL(look_until(1000 * MS, 2000 * MS), 1000 * MS + ENOUGH_US);
-    CU_ASSERT_EQUAL(standstill_look(&still, child, false, no_disks, 1110 * MS, ENOUGH_US),
+    CU_ASSERT_EQUAL(probe_until(1000 * MS, 2000 * MS), 1000 * MS + ENOUGH_US);
+    CU_ASSERT_EQUAL(standstill_sample(&still, child, false, no_disks, 1110 * MS, ENOUGH_US),
                     STANDSTILL_STOPPED);
     go_on();
 }
@@ -68,11 +68,11 @@ static void test_one_that_goes_on_in_between_begins_from_the_start(void)
 {
     standstill_forget(&still);
     stop();
-    CU_ASSERT_EQUAL(look_until(1000 * MS, 1080 * MS), 0);
+    CU_ASSERT_EQUAL(probe_until(1000 * MS, 1080 * MS), 0);
     go_on();
-    CU_ASSERT_EQUAL(look_until(1090 * MS, 1090 * MS), 0);
+    CU_ASSERT_EQUAL(probe_until(1090 * MS, 1090 * MS), 0);
     stop();
-    CU_ASSERT_EQUAL(look_until(1100 * MS, 2000 * MS), 1090 * MS + ENOUGH_US);
+    CU_ASSERT_EQUAL(probe_until(1100 * MS, 2000 * MS), 1090 * MS + ENOUGH_US);
     go_on();
 }
 
@@ -80,16 +80,16 @@ static void test_one_that_goes_on_in_between_begins_from_the_start(void)
 static void test_one_that_waits_for_no_disk_is_given_time(void)
 {
     standstill_forget(&still);
-    CU_ASSERT_EQUAL(look_until(1000 * MS, 9000 * MS), 0);
+    CU_ASSERT_EQUAL(probe_until(1000 * MS, 9000 * MS), 0);
 }
 
 static void test_what_nobody_saw_does_not_count(void)
 {
     standstill_forget(&still);
     stop();
-    CU_ASSERT_EQUAL(look_until(1000 * MS, 1010 * MS), 0);
-    CU_ASSERT_EQUAL(standstill_look(&still, child, false, no_disks, 5000 * MS, ENOUGH_US), STANDSTILL_NONE);
-    CU_ASSERT_EQUAL(look_until(5010 * MS, 6000 * MS), 5040 * MS); /* 10, 50 and 40 ms */
+    CU_ASSERT_EQUAL(probe_until(1000 * MS, 1010 * MS), 0);
+    CU_ASSERT_EQUAL(standstill_sample(&still, child, false, no_disks, 5000 * MS, ENOUGH_US), STANDSTILL_NONE);
+    CU_ASSERT_EQUAL(probe_until(5010 * MS, 6000 * MS), 5040 * MS); /* 10, 50 and 40 ms */
     go_on();
 }
 

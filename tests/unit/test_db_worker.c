@@ -1,4 +1,4 @@
-/* The worker's loop around a database that is played: what a look says that an operation overtook. */
+/* The worker's loop around a database that is played: what a probe says that an operation overtook. */
 #include <CUnit/Basic.h>
 #include <pthread.h>
 #include <semaphore.h>
@@ -19,20 +19,21 @@ static struct {
     pthread_mutex_t lock;
     const char *received;
     bool stopped;
-    bool slow;   /* a look waits between the two */
+    bool slow;   /* a probe waits between the two */
     sem_t begun; /* ... having seen what is received */
     sem_t go_on;
 } db = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
-static enum error_code probe(struct adapter *adapter, bool write, struct db_view *view, struct error *err)
+static enum error_code probe(struct adapter *adapter, bool write, struct probe_result *probed,
+                             struct error *err)
 {
     bool slow;
 
     (void)adapter, (void)write, (void)err;
-    memset(view, 0, sizeof *view);
-    view->read_only = view->has_source = true;
+    memset(probed, 0, sizeof *probed);
+    probed->read_only = probed->has_source = true;
     pthread_mutex_lock(&db.lock);
-    snprintf(view->received, sizeof view->received, "%s", db.received);
+    snprintf(probed->received, sizeof probed->received, "%s", db.received);
     slow = db.slow;
     pthread_mutex_unlock(&db.lock);
     if (slow) {
@@ -40,7 +41,7 @@ static enum error_code probe(struct adapter *adapter, bool write, struct db_view
         sem_wait(&db.go_on);
     }
     pthread_mutex_lock(&db.lock);
-    view->receiver_stopped = db.stopped;
+    probed->receiver_stopped = db.stopped;
     pthread_mutex_unlock(&db.lock);
     return ERR_OK;
 }
@@ -163,8 +164,8 @@ static int start(struct worker *worker)
     worker->server.pidfd = (int)syscall(SYS_pidfd_open, getpid(), 0);
     worker->server.incarnation = 1;
     CU_ASSERT_TRUE_FATAL(worker_start(worker));
-    worker_look(worker);
-    while (!worker->has_view)
+    worker_probe(worker);
+    while (!worker->has_probed)
         worker_turn(worker);
     return ends[1];
 }
@@ -179,7 +180,7 @@ static void test_a_look_that_a_freeze_overtook_shows_no_frozen_position(void)
     sem_init(&db.go_on, 0, 0);
     fd = start(&worker);
     db.slow = true;
-    worker_look(&worker);
+    worker_probe(&worker);
     sem_wait(&db.begun);
     ask_to_freeze(fd);
     worker_listen(&worker);

@@ -20,7 +20,7 @@ static struct permit_facts seen(Mha__DbState state)
     return (struct permit_facts){.state = state,
                                  .attached = state != DOWN,
                                  .incarnation = SERVER,
-                                 .looked = state == UP || state == HUNG,
+                                 .was_probed = state == UP || state == HUNG,
                                  .written_epoch = EPOCH,
                                  .ours = true,
                                  .listened_us = NOW};
@@ -49,7 +49,7 @@ static void test_who_may_write(void)
         uint64_t opened; /* by this worker, under that epoch */
         enum agent agent;
         Mha__DbState state;
-        bool paused, foreign, first_look;
+        bool paused, foreign, first_probe;
         enum permit_action action;
         const char *reason;
     } rows[] = {
@@ -95,7 +95,7 @@ static void test_who_may_write(void)
         if (rows[i].agent == STOPS)
             permit_stop(&permit);
         permit.writable = rows[i].writable;
-        permit.adopted_once = !rows[i].first_look;
+        permit.adopted_once = !rows[i].first_probe;
         what.foreign = rows[i].foreign;
         step = permit_next(&permit, &what, NOW);
         if (step.action != rows[i].action)
@@ -191,10 +191,10 @@ static void test_the_gentle_rung_does_it(void)
     CU_ASSERT_FALSE(permit_is_fenced(&permit, SERVER + 1));
     CU_ASSERT_EQUAL(lease_open_until_us(&permit.lease), 0);
     CU_ASSERT_EQUAL(lease_fence_cost_us(&permit.lease), LEASE_FENCE_LEAST_US + LEASE_KILL_FIRST_US);
-    /* a look that began before shows what was */
-    permit_look(&permit, &what, NOW + MS, false, false);
+    /* a probe that began before shows what was */
+    permit_probe(&permit, &what, NOW + MS, false, false);
     CU_ASSERT_TRUE(permit_is_fenced(&permit, SERVER));
-    permit_look(&permit, &what, NOW + 2 * MS, false, false);
+    permit_probe(&permit, &what, NOW + 2 * MS, false, false);
     CU_ASSERT_EQUAL(permit.writable, WRITABLE_YES);
 }
 
@@ -255,7 +255,7 @@ static void test_opened_without_its_record(void)
     struct permit_facts what = seen(UP);
     struct write_permit permit = {0};
 
-    what.looked = what.foreign = true;
+    what.was_probed = what.foreign = true;
     CU_ASSERT_TRUE(permit_spares_server(&permit, &what));
     what.opened_here = true;
     CU_ASSERT_FALSE(permit_spares_server(&permit, &what));
@@ -283,7 +283,7 @@ static void test_what_is_not_ours(void)
     what = seen(UP);
     what.foreign = true;
     CU_ASSERT_EQUAL(permit_fence(&permit, &what, NOW, "test").action, PERMIT_SPARES_FOREIGN);
-    /* once it is opened it is ours, whatever the last look has shown */
+    /* once it is opened it is ours, whatever the last probe has shown */
     permit = opened(S);
     CU_ASSERT_EQUAL(permit_fence(&permit, &what, NOW, "test").action, PERMIT_FENCES);
 }
@@ -329,22 +329,22 @@ static void test_what_an_operation_leaves(void)
     struct write_permit permit = opened(S);
     struct permit_facts what = seen(UP);
 
-    /* while it runs, and of what began before its end, no look counts */
+    /* while it runs, and of what began before its end, no probe counts */
     what.running = DB_OP_CLOSE;
-    CU_ASSERT_FALSE(permit_look(&permit, &what, NOW, false, true));
+    CU_ASSERT_FALSE(permit_probe(&permit, &what, NOW, false, true));
     CU_ASSERT_EQUAL(permit.writable, WRITABLE_YES);
     permit_operation_ended(&permit, SERVER, NOW + MS, DB_OP_CLOSE, 0, true);
     CU_ASSERT_TRUE(permit_is_fenced(&permit, SERVER));
     CU_ASSERT_EQUAL(lease_open_until_us(&permit.lease), 0);
     permit_next(&permit, &what, NOW + MS);
 
-    /* an opening that failed may have opened it: the next look tells */
+    /* an opening that failed may have opened it: the next probe tells */
     permit_operation_begins(&permit, NOW, DB_OP_OPEN, EPOCH);
     CU_ASSERT_FALSE(permit_is_fenced(&permit, SERVER));
     permit_operation_ended(&permit, SERVER, NOW + 2 * MS, DB_OP_OPEN, EPOCH, false);
     CU_ASSERT_EQUAL(permit.writable, WRITABLE_UNKNOWN);
     what.running = DB_OP_NONE;
-    permit_look(&permit, &what, NOW + 2 * MS, false, false);
+    permit_probe(&permit, &what, NOW + 2 * MS, false, false);
     CU_ASSERT_EQUAL(permit_next(&permit, &what, NOW + 3 * MS).action, PERMIT_FENCES);
 }
 

@@ -1,7 +1,7 @@
-/* look.h - what a PostgreSQL server is and holds, by one question and, where that leaves a doubt, a few more.
- * For the dbworker and for rebuilds. */
-#ifndef MHA_DB_POSTGRES_LOOK_H
-#define MHA_DB_POSTGRES_LOOK_H
+/* probe.h - what a PostgreSQL server is and holds, by one question and, where that leaves a doubt, a few
+ * more. For the dbworker and for rebuilds. */
+#ifndef MHA_DB_POSTGRES_PROBE_H
+#define MHA_DB_POSTGRES_PROBE_H
 
 #include "db/postgres/session.h"
 #include "db/postgres/timeline.h"
@@ -16,7 +16,7 @@ struct pg_records;
 /* What does not change while one connection lasts, or seldom. Zeroed at first; one for each session. */
 struct pg_known {
     uint64_t connection;        /* pg_session.connections that it is of */
-    struct pg_records *records; /* the owner's to set (record.h); NULL: each look reads the table */
+    struct pg_records *records; /* the owner's to set (record.h); NULL: each probe reads the table */
     char version[64];
     char recovery_target[32]; /* the name of the setting, if one was given at this start; else "" */
     char data_directory[DB_PATH_BYTES];
@@ -26,11 +26,11 @@ struct pg_known {
     struct timeline_history history; /* the newest that was not skipped */
     uint32_t replayed_on;            /* the timeline that replay was last seen on */
     bool has_timelines;              /* of this start of the server */
-    uint64_t schema_retry_us;        /* until then it looks without the schema mha4rdb; 0: with it */
+    uint64_t schema_retry_us;        /* until then it probes without the schema mha4rdb; 0: with it */
     bool caught_up;                  /* a standby has replayed all that it had at its start */
 };
 
-struct pg_look {
+struct pg_probe {
     bool standby;
     /* A standby that has just started does not know how much WAL it has until it has replayed it: nothing
      * below counts before that. */
@@ -56,12 +56,12 @@ struct pg_look {
 
 /* Connects if need be. ERR_REFUSED also where the schema mha4rdb or a right is missing, with the remedy,
  * unless this session has looked at the same start of the server before. */
-enum error_code pg_look(struct pg_session *session, struct pg_known *known, struct pg_look *out,
-                        struct error *err);
+enum error_code pg_probe(struct pg_session *session, struct pg_known *known, struct pg_probe *out,
+                         struct error *err);
 /* The base for the timeline of `epoch`; NULL: there is no record, or only another cluster's. */
-static inline const int64_t *pg_look_base(const struct pg_look *look, uint64_t epoch)
+static inline const int64_t *pg_probe_base(const struct pg_probe *probe, uint64_t epoch)
 {
-    return look->epoch && look->epoch <= epoch ? &look->timeline_base : NULL;
+    return probe->epoch && probe->epoch <= epoch ? &probe->timeline_base : NULL;
 }
 
 #endif

@@ -1,4 +1,4 @@
-/* The parts of a look at the server that both kinds have. */
+/* The parts of a probe of the server that both kinds have. */
 #include <mysqld_error.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,18 +12,19 @@
 
 /* InnoDB under which the file system has become read-only says "error 168" (1030), until it ends the server
  * (tried on 10.11). */
-bool sql_judge_refused_write(const struct session *session, struct db_view *view, const struct error *err)
+bool sql_judge_refused_write(const struct session *session, struct probe_result *probed,
+                             const struct error *err)
 {
     switch (session->last_errno) {
     case 3: /* EE_WRITE, of the server's own files */
     case ER_GET_ERRNO:
     case ER_ERROR_ON_WRITE:
     case ER_OPEN_AS_READONLY:
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_READ_ONLY_FILES;
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_READ_ONLY_FILES;
         break;
     case SESSION_ERRNO_DISK_FULL:
     case ER_RECORD_FILE_FULL:
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL;
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL;
         break;
     case ER_OPTION_PREVENTS_STATEMENT: /* closed while we looked */
         return true;
@@ -31,9 +32,9 @@ bool sql_judge_refused_write(const struct session *session, struct db_view *view
         return false;
     }
     if (strstr(err->text, "No space left") || strstr(err->text, "error 28"))
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL;
-    view->write_refused = true;
-    snprintf(view->trouble, sizeof view->trouble, "%s", err->text);
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL;
+    probed->write_refused = true;
+    snprintf(probed->trouble, sizeof probed->trouble, "%s", err->text);
     return true;
 }
 
@@ -79,12 +80,12 @@ enum error_code sql_semi_sync_status(const struct sql_status_names *names, struc
     return session_ask_rows(session, STATEMENT_SEMI_SYNC_STATUS, NO_ARGUMENTS, read_semi_sync, &reading, err);
 }
 
-enum error_code sql_look_for_schemas(struct session *session, struct db_view *view, struct error *err)
+enum error_code sql_probe_for_schemas(struct session *session, struct probe_result *probed, struct error *err)
 {
     uint64_t schemas;
     enum error_code code = session_ask_number(session, STATEMENT_USER_SCHEMAS, NO_ARGUMENTS, &schemas, err);
 
-    view->empty = code == ERR_OK && schemas == 0;
+    probed->empty = code == ERR_OK && schemas == 0;
     return code;
 }
 
@@ -110,9 +111,9 @@ enum error_code sql_ask_table(struct session *session, enum statement statement,
     return code;
 }
 
-enum error_code sql_table_unseen(const char *table, struct db_view *view, struct error *err)
+enum error_code sql_table_unseen(const char *table, struct probe_result *probed, struct error *err)
 {
-    view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+    probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
     error_prefix(err, "mha4rdb.%s cannot be read", table);
     return err->code = ERR_BUSY;
 }
@@ -126,8 +127,8 @@ static void read_records(void *context, MYSQL_ROW row)
     snprintf(tables->record_author, sizeof tables->record_author, "%s", row[2] ? row[2] : "");
 }
 
-enum error_code sql_look_at_epoch(struct adapter *adapter, struct session *session, struct db_view *view,
-                                  struct error *err)
+enum error_code sql_probe_epoch(struct adapter *adapter, struct session *session, struct probe_result *probed,
+                                struct error *err)
 {
     struct sql_tables *tables = &adapter->tables;
     uint64_t schemas = 0;
@@ -135,20 +136,20 @@ enum error_code sql_look_at_epoch(struct adapter *adapter, struct session *sessi
         sql_ask_table(session, STATEMENT_RECORDS, tables->epoch_known, read_records, tables, err);
 
     if (code == ERR_TIMEOUT && !tables->epoch_known)
-        return sql_table_unseen("epoch", view, err);
+        return sql_table_unseen("epoch", probed, err);
     if (code == ERR_REFUSED && sql_table_missing(session))
         tables->written_epoch = 0;
     else if (code != ERR_OK && code != ERR_TIMEOUT)
         return code;
     tables->epoch_known = true;
-    view->written_epoch = tables->written_epoch;
-    view->foreign = view->written_epoch == 0;
-    if (!view->foreign)
-        strcpy(view->record_author, tables->record_author);
+    probed->written_epoch = tables->written_epoch;
+    probed->foreign = probed->written_epoch == 0;
+    if (!probed->foreign)
+        strcpy(probed->record_author, tables->record_author);
     /* Who follows it is told before the first record is written, which notes it. */
-    code = view->foreign ? session_ask_number(session, STATEMENT_USER_SCHEMAS, NO_ARGUMENTS, &schemas, err)
-                         : ERR_OK;
-    view->older_data = view->foreign ? schemas > 0 : tables->older_data;
+    code = probed->foreign ? session_ask_number(session, STATEMENT_USER_SCHEMAS, NO_ARGUMENTS, &schemas, err)
+                           : ERR_OK;
+    probed->older_data = probed->foreign ? schemas > 0 : tables->older_data;
     return code;
 }
 
@@ -162,8 +163,8 @@ enum error_code sql_send_probe(struct adapter *adapter, struct session *session,
     return session_send(session, STATEMENT_PROBE_WRITE, ARGUMENTS(now, since, logged), err);
 }
 
-enum error_code sql_finish_probe(struct adapter *adapter, struct session *session, struct db_view *view,
-                                 struct error *err)
+enum error_code sql_finish_probe(struct adapter *adapter, struct session *session,
+                                 struct probe_result *probed, struct error *err)
 {
     enum error_code code = session_finish(session, STATEMENT_PROBE_WRITE, err);
 
@@ -171,23 +172,24 @@ enum error_code sql_finish_probe(struct adapter *adapter, struct session *sessio
         adapter->probe_locked_us = 0;
     if (code == ERR_OK || sql_table_missing(session))
         return ERR_OK;
-    return code == ERR_REFUSED && sql_judge_refused_write(session, view, err) ? ERR_OK : code;
+    return code == ERR_REFUSED && sql_judge_refused_write(session, probed, err) ? ERR_OK : code;
 }
 
-void sql_judge_held_write(struct adapter *adapter, bool server_wide, const char *words, struct db_view *view)
+void sql_judge_held_write(struct adapter *adapter, bool server_wide, const char *words,
+                          struct probe_result *probed)
 {
     if (server_wide) {
-        view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD;
-        snprintf(view->trouble, sizeof view->trouble, "writes are held up by a lock on the whole server (%s)",
-                 words);
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD;
+        snprintf(probed->trouble, sizeof probed->trouble,
+                 "writes are held up by a lock on the whole server (%s)", words);
         return;
     }
     if (!adapter->probe_locked_us)
         adapter->probe_locked_us = clock_now_us();
     if (clock_now_us() < adapter->probe_locked_us + PROBE_LOCKED_US)
         return;
-    view->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-    snprintf(view->trouble, sizeof view->trouble,
+    probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+    snprintf(probed->trouble, sizeof probed->trouble,
              "a session has locked mha4rdb.probe (%s), so the agent cannot test whether the server writes; "
              "SHOW FULL PROCESSLIST lists the sessions",
              words);

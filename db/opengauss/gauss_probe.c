@@ -61,9 +61,9 @@ enum error_code gauss_connect(struct pg_session *session, const char *password, 
                      session->settings->user);
 }
 
-bool gauss_is_closed(const struct gauss_look *look)
+bool gauss_is_closed(const struct gauss_probe *probe)
 {
-    return look->standby || pg_rule_is_closed(look->rule);
+    return probe->standby || pg_rule_is_closed(probe->rule);
 }
 
 static enum error_code one_row(struct pg_session *session, const char *statement, int columns, PGresult **row,
@@ -87,7 +87,7 @@ static bool is(const PGresult *row, int column, const char *text)
     return strcmp(PQgetvalue(row, 0, column), text) == 0;
 }
 
-static enum error_code look_at_server(struct pg_session *session, struct gauss_look *out, struct error *err)
+static enum error_code probe_server(struct pg_session *session, struct gauss_probe *out, struct error *err)
 {
     const char *product = session->settings->kind->words.product, *version;
     PGresult *row;
@@ -116,7 +116,7 @@ static enum error_code look_at_server(struct pg_session *session, struct gauss_l
 
 /* `channel` is "local:port<--remote:port". A receiver may be connected to another than the one named, for a
  * moment: it leaves before it takes anything (walreceiver.cpp, RefuseConnect). */
-static void take_channel(const char *channel, struct gauss_look *out)
+static void take_channel(const char *channel, struct gauss_probe *out)
 {
     const char *remote = strstr(channel, "<--"), *colon = strrchr(channel, ':');
     char host[GAUSS_WORD_BYTES];
@@ -135,7 +135,7 @@ static void take_channel(const char *channel, struct gauss_look *out)
 
 /* redo_finished is cleared when a receiver has connected (walreceiver.cpp, WalReceiverMain), and set once
  * replay has run out of WAL while there is none (xlog.cpp, XLogPageRead). */
-static enum error_code look_at_receiver(struct pg_session *session, struct gauss_look *out, struct error *err)
+static enum error_code probe_receiver(struct pg_session *session, struct gauss_probe *out, struct error *err)
 {
     PGresult *row;
     enum error_code code = one_row(session, CONNECTS, 4, &row, err);
@@ -179,36 +179,36 @@ static void take_sender_name(const char *shown, struct gauss_sender *out)
     snprintf(out->name, sizeof out->name, "%.*s", (int)strcspn(shown, "]"), shown);
 }
 
-enum error_code gauss_look_at_senders(struct pg_session *session, struct gauss_look *look, struct error *err)
+enum error_code gauss_probe_senders(struct pg_session *session, struct gauss_probe *probe, struct error *err)
 {
     PGresult *rows;
     enum error_code code = pg_query(session, SENDERS, NULL, &rows, err);
 
     if (code != ERR_OK)
         return code;
-    look->sender_count = 0;
+    probe->sender_count = 0;
     for (int i = 0; i < PQntuples(rows); i++) {
         struct gauss_sender sender = {.streams = strcmp(PQgetvalue(rows, i, 1), "Streaming") == 0,
                                       .counts = strcmp(PQgetvalue(rows, i, 2), "0") != 0};
 
         take_sender_name(PQgetvalue(rows, i, 0), &sender);
         lsn_parse(PQgetvalue(rows, i, 3), &sender.flushed);
-        if (look->sender_count == GAUSS_SENDERS_MAX)
+        if (probe->sender_count == GAUSS_SENDERS_MAX)
             code = error_set(err, ERR_REFUSED, "the server has more than %d walsenders", GAUSS_SENDERS_MAX);
         else
-            look->senders[look->sender_count++] = sender;
+            probe->senders[probe->sender_count++] = sender;
     }
     PQclear(rows);
     return code;
 }
 
-static enum error_code look_at_commits(struct pg_session *session, struct gauss_look *out, struct error *err)
+static enum error_code probe_commits(struct pg_session *session, struct gauss_probe *out, struct error *err)
 {
     int64_t waiting;
     enum error_code code = pg_number(session, WAITING, NULL, &waiting, err);
 
     out->waiting_commits = (unsigned)waiting;
-    return code == ERR_OK ? gauss_look_at_senders(session, out, err) : code;
+    return code == ERR_OK ? gauss_probe_senders(session, out, err) : code;
 }
 
 /* ---- where it is ---- */
@@ -245,7 +245,7 @@ static bool take_records(const PGresult *rows, struct timeline_history *out)
 }
 
 /* The end first: read after the records, it might lie in an epoch that they do not have yet. */
-static enum error_code look_at_position(struct pg_session *session, struct gauss_look *out, struct error *err)
+static enum error_code probe_position(struct pg_session *session, struct gauss_probe *out, struct error *err)
 {
     PGresult *rows;
     enum error_code code = read_end(session, &out->end, err);
@@ -269,17 +269,17 @@ static enum error_code look_at_position(struct pg_session *session, struct gauss
                            "hand, or restored from a dump");
 }
 
-enum error_code gauss_look(struct pg_session *session, struct gauss_look *out, struct error *err)
+enum error_code gauss_probe(struct pg_session *session, struct gauss_probe *out, struct error *err)
 {
     enum error_code code = gauss_connect(session, NULL, err);
 
     memset(out, 0, sizeof *out);
     if (code != ERR_OK)
         return code;
-    if ((code = look_at_server(session, out, err)) == ERR_OK)
-        code = out->standby ? look_at_receiver(session, out, err) : look_at_commits(session, out, err);
+    if ((code = probe_server(session, out, err)) == ERR_OK)
+        code = out->standby ? probe_receiver(session, out, err) : probe_commits(session, out, err);
     if (code == ERR_OK) /* last, so that a standby seen frozen has its final one */
-        code = look_at_position(session, out, err);
+        code = probe_position(session, out, err);
     if (code == ERR_REFUSED && strcmp(session->state, GAUSS_STATE_FIRST_CHANNEL) == 0)
         add_remedy(err, "replconninfo1 must begin with localhost= and localport=, in that order");
     else if (code == ERR_REFUSED &&

@@ -1,4 +1,4 @@
-#include "db/postgres/look.h"
+#include "db/postgres/probe.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 
 #define HISTORY_BYTES_MAX "16777216"
 /* An idle standby's startup process is between two waits now and then. */
-#define STARTING_LOOKS 3
+#define STARTING_PROBES 3
 #define STARTING_PAUSE_US 2000
 #define SCHEMA_RETRY_US 10000000
 
@@ -42,8 +42,8 @@
     "CROSS JOIN (SELECT count(*), string_agg(flush_lsn::text, ' ' ORDER BY flush_lsn DESC) AS flushed "     \
     "FROM pg_stat_get_wal_senders() "                                                                       \
     "WHERE sync_priority > 0) w"
-#define USUAL_LOOK PREPARE_LOOK("mha4rdb.read_wal($1, 0, 1) IS NOT NULL")
-#define LOOK_WITHOUT_SCHEMA PREPARE_LOOK("$1 IN (SELECT name FROM pg_ls_waldir())")
+#define USUAL_PROBE PREPARE_LOOK("mha4rdb.read_wal($1, 0, 1) IS NOT NULL")
+#define PROBE_WITHOUT_SCHEMA PREPARE_LOOK("$1 IN (SELECT name FROM pg_ls_waldir())")
 enum {
     FLUSHED,
     REPLAYED,
@@ -136,14 +136,14 @@ static bool lacks_schema(const struct pg_session *session)
 }
 
 /* A restore of the database drops the schema, and grants its use again only at its very end. The timelines
- * that were read before will do meanwhile, with a slower look. Returns `code` where that is not the case. */
+ * that were read before will do meanwhile, with a slower probe. Returns `code` where that is not the case. */
 static enum error_code do_without_schema(struct pg_session *session, struct pg_known *known,
                                          enum error_code code, struct error *err)
 {
     if (code != ERR_REFUSED || !lacks_schema(session) || !known->has_timelines)
         return code;
     known->schema_retry_us = clock_now_us() + SCHEMA_RETRY_US;
-    return pg_run(session, LOOK_WITHOUT_SCHEMA, NULL, err);
+    return pg_run(session, PROBE_WITHOUT_SCHEMA, NULL, err);
 }
 
 static enum error_code learn(struct pg_session *session, struct pg_known *known, struct error *err)
@@ -166,7 +166,7 @@ static enum error_code learn(struct pg_session *session, struct pg_known *known,
     PQclear(result);
     known->schema_retry_us = 0;
     if ((code = learn_timelines(session, known, err)) == ERR_OK &&
-        (code = pg_run(session, USUAL_LOOK, NULL, err)) == ERR_OK)
+        (code = pg_run(session, USUAL_PROBE, NULL, err)) == ERR_OK)
         known->has_timelines = true;
     if ((code = do_without_schema(session, known, code, err)) == ERR_OK)
         known->connection = session->connections;
@@ -199,7 +199,7 @@ static enum error_code read_word(struct pg_session *session, const struct pg_kno
 /* No function names the timeline that is replayed. The newest history does, unless this server has gone past
  * a fork on the old timeline and fetched that history all the same: then it has no WAL file of the new one.
  */
-static enum error_code find_way(struct pg_session *session, struct pg_known *known, struct pg_look *out,
+static enum error_code find_way(struct pg_session *session, struct pg_known *known, struct pg_probe *out,
                                 struct error *err)
 {
     out->history = known->history;
@@ -224,8 +224,8 @@ static enum error_code find_way(struct pg_session *session, struct pg_known *kno
 
 /* What was received may end within a record, which is then nothing. Only the record's length tells that: a
  * startup process that waits may just as well not have woken up yet. */
-static enum error_code find_end(struct pg_session *session, const struct pg_known *known, struct pg_look *out,
-                                struct error *err)
+static enum error_code find_end(struct pg_session *session, const struct pg_known *known,
+                                struct pg_probe *out, struct error *err)
 {
     uint32_t timeline = timeline_at(&out->history, out->received);
     uint64_t begin = wal_record_begin(out->replayed, known->page_bytes, known->segment_bytes);
@@ -250,7 +250,7 @@ static enum error_code find_end(struct pg_session *session, const struct pg_know
     return code;
 }
 
-/* ---- one look ---- */
+/* ---- one probe ---- */
 
 /* `flushed`: the standbys' positions, the highest first. */
 static uint64_t acknowledged_by_enough(const char *flushed, const char *standby_names)
@@ -269,9 +269,9 @@ static uint64_t acknowledged_by_enough(const char *flushed, const char *standby_
     return lsn;
 }
 
-static void take_row(const PGresult *row, struct pg_known *known, struct pg_look *out)
+static void take_row(const PGresult *row, struct pg_known *known, struct pg_probe *out)
 {
-    *out = (struct pg_look){
+    *out = (struct pg_probe){
         .standby = PQgetisnull(row, 0, FLUSHED),
         .has_receiver = is_true(row, HAS_RECEIVER),
         .streams = is_true(row, STREAMS),
@@ -296,8 +296,8 @@ static void take_row(const PGresult *row, struct pg_known *known, struct pg_look
     out->starting = !known->caught_up;
 }
 
-static enum error_code look_once(struct pg_session *session, struct pg_known *known, struct pg_look *out,
-                                 struct error *err)
+static enum error_code probe_once(struct pg_session *session, struct pg_known *known, struct pg_probe *out,
+                                  struct error *err)
 {
     char statement[64];
     PGresult *row;
@@ -319,8 +319,8 @@ static enum error_code look_once(struct pg_session *session, struct pg_known *kn
     return new_history ? learn_timelines(session, known, err) : ERR_OK;
 }
 
-static enum error_code look(struct pg_session *session, struct pg_known *known, struct pg_look *out,
-                            struct error *err)
+static enum error_code probe(struct pg_session *session, struct pg_known *known, struct pg_probe *out,
+                             struct error *err)
 {
     bool learnt = known->connection == session->connections &&
                   (!known->schema_retry_us || clock_now_us() < known->schema_retry_us);
@@ -330,8 +330,8 @@ static enum error_code look(struct pg_session *session, struct pg_known *known, 
     bool unread;
     int64_t empty = 0;
 
-    for (unsigned i = 0; code == ERR_OK && i < STARTING_LOOKS; i++) {
-        code = look_once(session, known, out, err);
+    for (unsigned i = 0; code == ERR_OK && i < STARTING_PROBES; i++) {
+        code = probe_once(session, known, out, err);
         if (code != ERR_OK || !out->starting)
             break;
         code = pg_pause(session, STARTING_PAUSE_US, err);
@@ -347,13 +347,13 @@ static enum error_code look(struct pg_session *session, struct pg_known *known, 
     return code;
 }
 
-enum error_code pg_look(struct pg_session *session, struct pg_known *known, struct pg_look *out,
-                        struct error *err)
+enum error_code pg_probe(struct pg_session *session, struct pg_known *known, struct pg_probe *out,
+                         struct error *err)
 {
     enum error_code code = pg_connect(session, NULL, err);
     size_t used;
 
-    if (code == ERR_OK && (code = look(session, known, out, err)) == ERR_REFUSED && lacks_schema(session)) {
+    if (code == ERR_OK && (code = probe(session, known, out, err)) == ERR_REFUSED && lacks_schema(session)) {
         used = strlen(err->text);
         snprintf(err->text + used, sizeof err->text - used,
                  "; run accounts-postgresql.sql in the database " PG_DATABASE
