@@ -4,7 +4,7 @@
  * All of it blocks, and each call names its connection, which belongs to one thread of the worker. The
  * probe connection observes, the ops connection does what the agent asks, the fence connection is kept open
  * so that a fence depends neither on a free slot nor on the others. The log connection asks what waits for
- * whoever writes the server's log, as every commit does; the doubt connection asks why another one is not
+ * whoever writes the server's log, as every commit does; the diagnosis connection asks why another one is not
  * answered. The sweep connection is a second one of the fence's thread, where an adapter ends sessions while
  * its fence connection waits; the check connection looks for what stands in the way, beside all operations;
  * the login connection logs in anew, again and again; the disk connection writes on closed servers; the probe
@@ -50,7 +50,7 @@ enum adapter_connection {
     CONN_FENCE,
     CONN_SWEEP,
     CONN_LOG,
-    CONN_DOUBT,
+    CONN_DIAGNOSE,
     CONN_PROBE_WRITE,
     CONN_NUDGE,
     CONN_NUDGE_LAST = CONN_NUDGE + 2,
@@ -63,7 +63,7 @@ enum adapter_connection {
 struct adapter; /* one database, with one session per connection */
 
 /* Why a server owes an answer. */
-struct doubt {
+struct diagnosis {
     Mha__DbTrouble kind;       /* DB_TROUBLE_NONE: it cannot be told */
     bool has_room;             /* of DISK_FULL: no longer, but the server has not looked since */
     uint64_t log_bytes;        /* grows with what is written where the log lies, by whomever; 0: not known */
@@ -275,7 +275,7 @@ struct adapter_kind {
     /* Now and then, while it is up: whether replicas can read the file that its log is written to, and a new
      * one begun if they cannot. What is still wrong then the next probes tell. NULL: ask_log sees to that. */
     enum error_code (*tend)(struct adapter *adapter, struct error *err);
-    bool tend_learns_disks; /* those that `doubt` tells of */
+    bool tend_learns_disks; /* those that `diagnose` tells of */
 
     /* ---- commits connection ---- */
 
@@ -292,11 +292,11 @@ struct adapter_kind {
     /* For an operator: statements that remove a dump's records from a closed server, and open it. */
     const char *disown_records;
 
-    /* ---- doubt connection ---- */
+    /* ---- diagnosis connection ---- */
 
     /* Why the server owes an answer. Asks nothing that waits for a disk or a lock. NULL: this adapter
      * cannot tell. */
-    enum error_code (*doubt)(struct adapter *adapter, struct doubt *out, struct error *err);
+    enum error_code (*diagnose)(struct adapter *adapter, struct diagnosis *out, struct error *err);
 
     /* ---- fence connection ---- */
 

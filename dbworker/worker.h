@@ -129,7 +129,7 @@ struct worker_numbers {
     unsigned empty_probes;      /* so many in a row, the first ones */
     uint64_t steady, steady_us; /* `logged` at that time */
     uint64_t noted;             /* some seconds before that */
-    uint64_t doubted_us;        /* somebody may have reset it then; 0: not that is known */
+    uint64_t diagnosed_us;      /* somebody may have reset it then; 0: not that is known */
     uint64_t since_us;          /* the mark of a reset that its table does not have yet; 0: none */
     uint64_t mark;              /* the one that counts */
     bool overwritten;           /* its table has notes that this server's workers did not write */
@@ -242,14 +242,14 @@ struct worker {
     enum log_answer log_job_answer; /* the job's results */
     enum error_code log_code;
     struct error log_error;
-    struct task doubt_task;
-    struct timer *doubt_timer;
-    uint64_t doubt_began_us;
-    uint64_t doubted_us; /* when the last answer of the doubt connection was asked for; 0: none */
-    struct doubt doubt;
-    uint64_t log_grew_us;       /* when its disk was last seen at work while the log owed an answer */
-    enum error_code doubt_code; /* the job's results */
-    struct doubt doubt_found;
+    struct task diagnose_task;
+    struct timer *diagnose_timer;
+    uint64_t diagnosis_began_us;
+    uint64_t diagnosed_us; /* when the last answer of the diagnosis connection was asked for; 0: none */
+    struct diagnosis diagnosis;
+    uint64_t log_grew_us;          /* when its disk was last seen at work while the log owed an answer */
+    enum error_code diagnose_code; /* the job's results */
+    struct diagnosis diagnosis_found;
     uint64_t let_go_us;   /* a client was told of a commit that no replica had acknowledged; 0: none */
     uint64_t intruded_us; /* somebody has written to the closed server; 0: nobody */
     char intruder[PROBE_TEXT_BYTES];
@@ -391,7 +391,7 @@ void worker_check(struct worker *worker, uint64_t id, const Mha__DbCheck *check)
 
 /* ---- worker_late.c ---- */
 
-/* A probe or a question to the log has begun, or was answered: sets worker->doubt_timer. */
+/* A probe or a question to the log has begun, or was answered: sets worker->diagnose_timer. */
 void worker_expect_answer(struct worker *worker);
 /* Every 10 ms while the server owes an answer: is it at work? */
 void worker_see_standstill(struct worker *worker);
@@ -401,10 +401,10 @@ void worker_see_standstill(struct worker *worker);
 bool worker_health_start(struct worker *worker);
 /* Up or hung, and its trouble: after every probe that was answered, and when an answer is missing. */
 void worker_judge_health(struct worker *worker);
-/* Be connected, so that a doubt does not depend on a free slot. */
-void worker_prepare_doubt(struct worker *worker);
+/* Be connected, so that a diagnosis does not depend on a free slot. */
+void worker_prepare_diagnosis(struct worker *worker);
 /* That timer is due: finds out why an answer is late. false: none is. */
-bool worker_doubt(struct worker *worker);
+bool worker_diagnose(struct worker *worker);
 /* After a probe: ask the log, or let a transaction follow those that wait, where that is due. */
 void worker_ask_log(struct worker *worker);
 /* After a probe of a server that was closed before: has somebody written all the same? true: worker_expel. */

@@ -1,4 +1,4 @@
-/* Dead, hung or full: what the probes, the log's answers and the doubts come to.
+/* Dead, hung or full: what the probes, the log's answers and the diagnoses come to.
  *
  * A server that accepts commits but cannot carry them out is hung, whatever else it answers. Tried on
  * MariaDB 10.11:
@@ -8,8 +8,8 @@
  * - A file system that hangs (fsfreeze): an unlogged write hangs too, if InnoDB's log is there.
  * - One that has become read-only, or fails: under InnoDB's log the server aborts itself; under the binary
  * log alone every commit is refused, and all else goes on. So beside the probes
- * the log connection asks what waits for whoever writes the log, and the doubt connection asks for the reason
- * as soon as an answer is late. */
+ * the log connection asks what waits for whoever writes the log, and the diagnosis connection asks for the
+ * reason as soon as an answer is late. */
 #include <stdio.h>
 #include <string.h>
 
@@ -71,23 +71,23 @@ static uint64_t log_late_us(const struct worker *worker, uint64_t now_us)
         worker->waited_us > worker->log_asked_us ? worker->waited_us : worker->log_asked_us, now_us);
 }
 
-/* The reason that the doubt connection has found for what is late since `since_us`. Where there is room again
- * and the server does not look, another node may take over at once; without one, a restart helps: no full
- * disk. */
+/* The reason that the diagnosis connection has found for what is late since `since_us`. Where there is room
+ * again and the server does not look, another node may take over at once; without one, a restart helps: no
+ * full disk. */
 static void take_reason(const struct worker *worker, uint64_t since_us, uint64_t now_us, struct hang *out)
 {
-    const struct doubt *doubt = &worker->doubt;
+    const struct diagnosis *diagnosis = &worker->diagnosis;
     size_t used = strlen(out->text);
 
     out->silent_us = patience_late_us(since_us, now_us);
-    if (worker->doubted_us < since_us || worker->doubted_us == 0)
+    if (worker->diagnosed_us < since_us || worker->diagnosed_us == 0)
         return;
-    if (doubt->has_room || doubt->kind != MHA__DB_TROUBLE__DB_TROUBLE_NONE)
+    if (diagnosis->has_room || diagnosis->kind != MHA__DB_TROUBLE__DB_TROUBLE_NONE)
         out->silent_us = 0;
-    if (!doubt->has_room || patience_late_us(since_us, now_us) < PATIENCE * timeout_us(worker))
-        out->kind = doubt->kind;
-    if (doubt->text[0])
-        snprintf(out->text + used, sizeof out->text - used, ": %s", doubt->text);
+    if (!diagnosis->has_room || patience_late_us(since_us, now_us) < PATIENCE * timeout_us(worker))
+        out->kind = diagnosis->kind;
+    if (diagnosis->text[0])
+        snprintf(out->text + used, sizeof out->text - used, ": %s", diagnosis->text);
 }
 
 /* How long the log has stood still, of the time that it has owed an answer. Once that was a hang, only the
@@ -105,8 +105,8 @@ static uint64_t log_still_us(const struct worker *worker, uint64_t log_us, uint6
 /* What is late since `since_us` waits for room on a full disk, for certain: no patience helps. */
 static bool waits_for_room(const struct worker *worker, uint64_t since_us, uint64_t now_us)
 {
-    return since_us && worker->doubted_us >= since_us &&
-           worker->doubt.kind == MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL && !worker->doubt.has_room &&
+    return since_us && worker->diagnosed_us >= since_us &&
+           worker->diagnosis.kind == MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL && !worker->diagnosis.has_room &&
            patience_late_us(since_us, now_us) >= standstill_timeout_us(worker);
 }
 
@@ -258,26 +258,26 @@ void worker_judge_health(struct worker *worker)
     judge_trouble(worker, now_us, &hang);
 }
 
-/* ---- doubts ---- */
+/* ---- diagnoses ---- */
 
-static void doubt_job(void *context)
+static void diagnose_job(void *context)
 {
     struct worker *worker = context;
     struct error ignored;
 
-    worker->doubt_found = (struct doubt){.kind = MHA__DB_TROUBLE__DB_TROUBLE_NONE};
-    worker->doubt_code = worker->kind->doubt(worker->adapter, &worker->doubt_found, &ignored);
+    worker->diagnosis_found = (struct diagnosis){.kind = MHA__DB_TROUBLE__DB_TROUBLE_NONE};
+    worker->diagnose_code = worker->kind->diagnose(worker->adapter, &worker->diagnosis_found, &ignored);
 }
 
-/* From the last doubt to the one that has just been found. */
+/* From the last diagnosis to the one that has just been found. */
 static void note_growth(struct worker *worker)
 {
-    uint64_t before = worker->doubt.log_bytes, bytes = worker->doubt_found.log_bytes;
-    uint64_t passed_us = worker->doubt_began_us - worker->doubted_us;
+    uint64_t before = worker->diagnosis.log_bytes, bytes = worker->diagnosis_found.log_bytes;
+    uint64_t passed_us = worker->diagnosis_began_us - worker->diagnosed_us;
 
-    if (!worker->log_tells && worker->log_asked_us && worker->doubted_us >= worker->log_asked_us && before &&
-        bytes > before && (bytes - before) * 1000000 >= passed_us * GROWTH_BYTES_PER_S)
-        worker->log_grew_us = worker->doubt_began_us;
+    if (!worker->log_tells && worker->log_asked_us && worker->diagnosed_us >= worker->log_asked_us &&
+        before && bytes > before && (bytes - before) * 1000000 >= passed_us * GROWTH_BYTES_PER_S)
+        worker->log_grew_us = worker->diagnosis_began_us;
 }
 
 static bool owes(const struct worker *worker)
@@ -285,36 +285,36 @@ static bool owes(const struct worker *worker)
     return worker->unanswered_us || (worker->log_asked_us && !worker->log_tells);
 }
 
-static void doubt(struct worker *worker)
+static void diagnose(struct worker *worker)
 {
-    if (!worker->kind->doubt || task_busy(&worker->doubt_task))
+    if (!worker->kind->diagnose || task_busy(&worker->diagnose_task))
         return;
-    worker->doubt_began_us = clock_now_us();
-    task_run(&worker->doubt_task, doubt_job, worker);
+    worker->diagnosis_began_us = clock_now_us();
+    task_run(&worker->diagnose_task, diagnose_job, worker);
 }
 
-void worker_prepare_doubt(struct worker *worker)
+void worker_prepare_diagnosis(struct worker *worker)
 {
-    doubt(worker);
+    diagnose(worker);
 }
 
-bool worker_doubt(struct worker *worker)
+bool worker_diagnose(struct worker *worker)
 {
     if (!owes(worker))
         return false;
-    doubt(worker);
+    diagnose(worker);
     worker_judge_health(worker);
     return true;
 }
 
-static void on_doubt_done(void *context)
+static void on_diagnose_done(void *context)
 {
     struct worker *worker = context;
 
-    if (worker->doubt_code == ERR_OK) {
+    if (worker->diagnose_code == ERR_OK) {
         note_growth(worker);
-        worker->doubted_us = worker->doubt_began_us;
-        worker->doubt = worker->doubt_found;
+        worker->diagnosed_us = worker->diagnosis_began_us;
+        worker->diagnosis = worker->diagnosis_found;
     }
     if (owes(worker))
         worker_judge_health(worker);
@@ -439,7 +439,7 @@ void worker_forget_health(struct worker *worker)
     trouble_forget(&worker->trouble);
     worker->login.refused_in_a_row = 0;
     worker->login.text[0] = '\0';
-    worker->hung_us = worker->doubted_us = worker->intruded_us = worker->let_go_us = 0;
+    worker->hung_us = worker->diagnosed_us = worker->intruded_us = worker->let_go_us = 0;
     worker->told = false;
     worker->log_answer = LOG_HOLDS_ALL;
     worker->writes_refused_in_a_row = 0;
@@ -449,5 +449,5 @@ void worker_forget_health(struct worker *worker)
 bool worker_health_start(struct worker *worker)
 {
     return task_start(&worker->log_task, "dbw-log", worker->base, on_log_done, worker) &&
-           task_start(&worker->doubt_task, "dbw-doubt", worker->base, on_doubt_done, worker);
+           task_start(&worker->diagnose_task, "dbw-doubt", worker->base, on_diagnose_done, worker);
 }

@@ -6,7 +6,7 @@
 /* Later than that a timer of ours is for no reason but that the program was stopped, or had no processor. */
 #define OWN_STANDSTILL_US 50000
 
-static uint64_t next_doubt_us(const struct worker *worker, uint64_t since_us, uint64_t now_us)
+static uint64_t next_diagnosis_us(const struct worker *worker, uint64_t since_us, uint64_t now_us)
 {
     const struct patience patience = {.standstill_us = MS_TO_US(worker->settings.standstill_timeout_ms),
                                       .timeout_us = MS_TO_US(worker->settings.probe_timeout_ms)};
@@ -23,7 +23,7 @@ static void forgive(uint64_t *since_us, uint64_t stood_us, uint64_t now_us)
 /* No answer can be missed while this program itself stands still. */
 static void forgive_own_standstill(struct worker *worker, uint64_t now_us)
 {
-    uint64_t stood_us = timer_late_us(worker->doubt_timer, now_us);
+    uint64_t stood_us = timer_late_us(worker->diagnose_timer, now_us);
 
     if (stood_us < OWN_STANDSTILL_US)
         return;
@@ -38,13 +38,13 @@ void worker_expect_answer(struct worker *worker)
     uint64_t now_us = clock_now_us(), probe_late_us, log_us;
 
     forgive_own_standstill(worker, now_us);
-    probe_late_us = next_doubt_us(worker, worker->unanswered_us, now_us);
-    log_us = next_doubt_us(worker, worker->log_tells ? 0 : worker->log_asked_us, now_us);
+    probe_late_us = next_diagnosis_us(worker, worker->unanswered_us, now_us);
+    log_us = next_diagnosis_us(worker, worker->log_tells ? 0 : worker->log_asked_us, now_us);
     if (log_us < probe_late_us)
         probe_late_us = log_us;
     if (worker->unanswered_us && worker->stands_still && worker->state != MHA__DB_STATE__DB_HUNG)
         probe_late_us = now_us;
-    timer_set(worker->doubt_timer, probe_late_us == UINT64_MAX ? 0 : probe_late_us);
+    timer_set(worker->diagnose_timer, probe_late_us == UINT64_MAX ? 0 : probe_late_us);
 }
 
 void worker_see_standstill(struct worker *worker)
@@ -53,7 +53,7 @@ void worker_see_standstill(struct worker *worker)
         worker->settings.standstill_timeout_ms >= worker->settings.probe_timeout_ms)
         return;
     worker->stands_still = standstill_sample(
-        &worker->still, worker->server.pid, worker->settings.kind->has_children, worker->doubt.disks,
+        &worker->still, worker->server.pid, worker->settings.kind->has_children, worker->diagnosis.disks,
         clock_now_us(), MS_TO_US(worker->settings.standstill_timeout_ms));
     if (worker->stands_still)
         worker_expect_answer(worker);

@@ -30,7 +30,7 @@
 #define COMMITS_PER_MS 20
 #define EMPTY_PROBES 3
 /* A doubt that the log does not settle for so long is taken for right. */
-#define DOUBT_US 1000000
+#define DIAGNOSE_US 1000000
 
 /* A domain that has gone as a whole was removed on purpose (FLUSH BINARY LOGS DELETE_DOMAIN_ID). */
 static bool went_back_in_list(const struct position *before, const struct position *now)
@@ -74,15 +74,15 @@ static bool is_doubtful(const struct worker *worker, const struct worker_numbers
 
 /* The log begins with its first file again. It is asked beside the probes, for it may owe its answer for as
  * long as commits wait. */
-static bool doubt_is_right(struct worker *worker)
+static bool log_confirms_reset(struct worker *worker)
 {
     struct worker_numbers *numbers = &worker->numbers;
-    bool answered = worker->log_asked_us == 0 && worker->log_began_us > numbers->doubted_us &&
+    bool answered = worker->log_asked_us == 0 && worker->log_began_us > numbers->diagnosed_us &&
                     worker->log_code == ERR_OK && !worker->log_tells;
 
-    if (!numbers->doubted_us || (!answered && worker->view_us < numbers->doubted_us + DOUBT_US))
+    if (!numbers->diagnosed_us || (!answered && worker->view_us < numbers->diagnosed_us + DIAGNOSE_US))
         return false;
-    numbers->doubted_us = 0;
+    numbers->diagnosed_us = 0;
     return !answered || worker->kind->log_file(worker->adapter) <= 1;
 }
 
@@ -93,9 +93,9 @@ static bool was_reset(struct worker *worker)
 
     if (!numbers->seen)
         return probed->logged < probed->noted_logged || numbers->empty_probes >= EMPTY_PROBES;
-    if (!numbers->doubted_us && is_doubtful(worker, numbers))
-        numbers->doubted_us = worker->view_us;
-    return went_back(numbers, probed) || doubt_is_right(worker);
+    if (!numbers->diagnosed_us && is_doubtful(worker, numbers))
+        numbers->diagnosed_us = worker->view_us;
+    return went_back(numbers, probed) || log_confirms_reset(worker);
 }
 
 static uint64_t time_of_day_us(void)
@@ -111,7 +111,7 @@ static void remember(struct worker *worker)
     struct worker_numbers *numbers = &worker->numbers;
     const struct probe_result *probed = &worker->probed;
     /* A transaction that waits for room on the disk has its number already, and a crash takes that back. */
-    bool log_waits = worker->log_asked_us && worker->view_us > worker->log_asked_us + DOUBT_US;
+    bool log_waits = worker->log_asked_us && worker->view_us > worker->log_asked_us + DIAGNOSE_US;
 
     if (!numbers->seen || (!log_waits && worker->view_us >= numbers->steady_us + NOTE_US)) {
         numbers->noted = numbers->seen ? numbers->steady : probed->noted_logged;
@@ -181,7 +181,7 @@ void worker_see_numbers(struct worker *worker)
                   "count as different transactions, and no other server has what was written since");
         numbers->since_us = time_of_day_us();
         numbers->seen = false;
-        numbers->doubted_us = probed->noted_logged = 0;
+        numbers->diagnosed_us = probed->noted_logged = 0;
         numbers->empty_probes = 0;
     } else if (probed->numbers_since_us == numbers->since_us) {
         numbers->since_us = 0; /* it is noted */

@@ -192,7 +192,7 @@ static void seen_up(struct worker *worker)
     }
     if (first || worker->probe_began_us >= worker->prepared_us + PREPARE_INTERVAL_US) {
         worker_prepare_fence(worker);
-        worker_prepare_doubt(worker);
+        worker_prepare_diagnosis(worker);
     }
     seen = worker_seen(worker);
     if (permit_probe(&worker->permit, &seen, worker->probe_began_us, first, worker->probed.read_only) &&
@@ -332,11 +332,11 @@ static void on_probe_timer(void *arg)
 }
 
 /* An answer is late. */
-static void on_doubt_timer(void *arg)
+static void on_diagnose_timer(void *arg)
 {
     struct worker *worker = arg;
 
-    if (!worker_doubt(worker))
+    if (!worker_diagnose(worker))
         return;
     worker_judge(worker);
     /* at the normal pace, so that the agent sees that we live */
@@ -348,8 +348,8 @@ static void on_doubt_timer(void *arg)
 bool worker_observe_start(struct worker *worker)
 {
     worker->probe_timer = timer_new(worker->base, on_probe_timer, worker);
-    worker->doubt_timer = timer_new(worker->base, on_doubt_timer, worker);
-    return worker->probe_timer && worker->doubt_timer && worker_health_start(worker) &&
+    worker->diagnose_timer = timer_new(worker->base, on_diagnose_timer, worker);
+    return worker->probe_timer && worker->diagnose_timer && worker_health_start(worker) &&
            worker_check_start(worker) && worker_login_start(worker) && worker_disk_start(worker) &&
            worker_commits_start(worker) && worker_upkeep_start(worker) &&
            task_start(&worker->probe_task, "dbw-probe", worker->base, on_probe_done, worker);

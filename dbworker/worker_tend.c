@@ -40,8 +40,8 @@ static void on_tend_done(void *context)
 
     if (worker->tend_error.code != ERR_OK)
         log_debug("%s", worker->tend_error.text);
-    if (!down && worker->has_probed && !worker->doubt.disks[0])
-        worker_prepare_doubt(worker); /* the adapter may have just learnt the disks */
+    if (!down && worker->has_probed && !worker->diagnosis.disks[0])
+        worker_prepare_diagnosis(worker); /* the adapter may have just learnt the disks */
     worker->cannot_start[0] = '\0';
     if (down && worker->lost_log[0])
         snprintf(worker->cannot_start, sizeof worker->cannot_start,
@@ -55,7 +55,7 @@ static void on_tend_done(void *context)
 
 void worker_learn_disks(struct worker *worker)
 {
-    if (!worker->kind->tend_learns_disks || worker->doubt.disks[0])
+    if (!worker->kind->tend_learns_disks || worker->diagnosis.disks[0])
         return;
     if (task_busy(&worker->tend_task))
         worker->tend_again = true;

@@ -153,7 +153,7 @@ static const struct row rows[] = {
     {STATEMENT_DATA_FOLDER, MARIADB, "SELECT @@global.datadir"},
     {STATEMENT_REDO_FOLDER, MARIADB, "SELECT @@global.innodb_log_group_home_dir"},
     {STATEMENT_PROGRAM_FOLDER, MARIADB, "SELECT CONCAT(@@global.basedir, '/bin')"},
-    {STATEMENT_DOUBT, MARIADB,
+    {STATEMENT_DIAGNOSE, MARIADB,
      "SELECT COALESCE(SUM(STATE = 'Waiting for someone to free space'), 0), COALESCE(SUM(STATE = 'Commit'), "
      "0) "
      "FROM information_schema.PROCESSLIST"},

@@ -69,7 +69,7 @@ enum statement {
     STATEMENT_SERVER_ID,
     STATEMENT_SET_SERVER_ID,
     STATEMENT_TELL,
-    STATEMENT_DOUBT,
+    STATEMENT_DIAGNOSE,
     /* sessions of others */
     STATEMENT_SESSIONS, /* the last column: it is at STATEMENT_WRITE_LOGGED or STATEMENT_NUDGE */
     STATEMENT_KILL,

@@ -336,7 +336,7 @@ const struct adapter_kind adapter_mariadb = {
     .write_notes = sql_write_notes,
     .restore_record = sql_restore_record,
     .disown_records = SQL_DISOWN_RECORDS,
-    .doubt = mariadb_doubt,
+    .diagnose = mariadb_diagnose,
     .fence = mariadb_fence,
     .intruder = "SHOW BINLOG EVENTS shows the statement, and `mhactl check` names the accounts that may "
                 "write under read_only",

@@ -1,4 +1,4 @@
-/* What the log connection and the doubt connection ask. */
+/* What the log connection and the diagnosis connection ask. */
 #include <mysqld_error.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -106,16 +106,16 @@ enum error_code mariadb_write_closed(struct adapter *adapter, struct error *err)
 }
 
 /* Tried on 10.11: who finds no room looks again after a minute, however soon there is some. */
-enum error_code mariadb_doubt(struct adapter *adapter, struct doubt *out, struct error *err)
+enum error_code mariadb_diagnose(struct adapter *adapter, struct diagnosis *out, struct error *err)
 {
-    struct session *session = &adapter->sessions[CONN_DOUBT];
+    struct session *session = &adapter->sessions[CONN_DIAGNOSE];
     unsigned long full = 0, commits = 0;
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = sql_doubt_connect(adapter, session, err);
+    enum error_code code = sql_diagnose_connect(adapter, session, err);
 
     if (code == ERR_OK)
-        code = session_ask(session, STATEMENT_DOUBT, NO_ARGUMENTS, &result, err);
+        code = session_ask(session, STATEMENT_DIAGNOSE, NO_ARGUMENTS, &result, err);
     if (code != ERR_OK || !result)
         return code;
     row = mysql_fetch_row(result);
@@ -124,7 +124,7 @@ enum error_code mariadb_doubt(struct adapter *adapter, struct doubt *out, struct
         commits = strtoul(row[1], NULL, 10);
     }
     mysql_free_result(result);
-    sql_doubt_disks(adapter, out);
+    sql_diagnose_disks(adapter, out);
     if (full) {
         out->kind = MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL;
         sql_full_folder(adapter, &out->has_room);

@@ -72,7 +72,7 @@ enum error_code mysqld_tend(struct adapter *adapter, struct error *err);
 /* mysqld_health.c */
 enum error_code mysqld_ask_log(struct adapter *adapter, enum log_answer *answer, struct error *err);
 enum error_code mysqld_write_closed(struct adapter *adapter, struct error *err);
-enum error_code mysqld_doubt(struct adapter *adapter, struct doubt *out, struct error *err);
+enum error_code mysqld_diagnose(struct adapter *adapter, struct diagnosis *out, struct error *err);
 
 /* mysqld_replica.c */
 /* Those that the statement lists. */

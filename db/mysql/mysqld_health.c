@@ -1,4 +1,4 @@
-/* What the log connection and the doubt connection ask. */
+/* What the log connection and the diagnosis connection ask. */
 #include <stdio.h>
 #include <string.h>
 
@@ -30,7 +30,7 @@ enum error_code mysqld_write_closed(struct adapter *adapter, struct error *err)
     return code == ERR_OK ? session_run(session, STATEMENT_SYNC_ENGINES, NO_ARGUMENTS, err) : code;
 }
 
-/* ---- doubt ---- */
+/* ---- diagnosis ---- */
 
 /* States of sessions that tell why writes do not end. */
 static const char *const reasons[] = {"Waiting for global read lock", "Waiting for commit lock",
@@ -41,18 +41,18 @@ static const char *const reasons[] = {"Waiting for global read lock", "Waiting f
  * anybody who commits; it says why in its error log alone, and looks again after a minute, however soon there
  * is room. So the file systems are looked at, and what was seen is kept for as long as the log is not written
  * on. */
-enum error_code mysqld_doubt(struct adapter *adapter, struct doubt *out, struct error *err)
+enum error_code mysqld_diagnose(struct adapter *adapter, struct diagnosis *out, struct error *err)
 {
-    struct session *session = &adapter->sessions[CONN_DOUBT];
+    struct session *session = &adapter->sessions[CONN_DIAGNOSE];
     size_t best = REASONS;
     const char *full;
     bool has_room;
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = sql_doubt_connect(adapter, session, err);
+    enum error_code code = sql_diagnose_connect(adapter, session, err);
 
     full = sql_full_folder(adapter, &has_room);
-    sql_doubt_disks(adapter, out);
+    sql_diagnose_disks(adapter, out);
     if (full) {
         atomic_store(&adapter->was_full, true);
         out->kind = MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL;

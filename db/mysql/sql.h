@@ -123,7 +123,7 @@ struct sql_kind {
                              struct error *err);
 };
 
-#define DOUBT_FOLDERS 2
+#define DIAGNOSE_FOLDERS 2
 
 /* See mysqld_nudge.c. */
 struct mysqld_nudging {
@@ -185,11 +185,11 @@ struct adapter {
     unsigned log_end_missing; /* so many answers in a row named a place that the log's file does not have */
     const void
         *swept_session; /* the ops connection's session that has seen the strangers gone; only compared */
-    char folders[DOUBT_FOLDERS][DB_PATH_BYTES]; /* where the server writes; the doubt connection's */
-    dev_t disks[DB_DISKS_MAX];                  /* the same; all 0: one is not known */
-    atomic_bool was_full;                       /* MySQL: one of them, since its log was written on last */
-    atomic_bool log_is_gone;                    /* MySQL: see mysqld_log.c */
-    bool probe_writing;                         /* MySQL: CONN_PROBE_WRITE has a write under way */
+    char folders[DIAGNOSE_FOLDERS][DB_PATH_BYTES]; /* where the server writes; the diagnosis connection's */
+    dev_t disks[DB_DISKS_MAX];                     /* the same; all 0: one is not known */
+    atomic_bool was_full;                          /* MySQL: one of them, since its log was written on last */
+    atomic_bool log_is_gone;                       /* MySQL: see mysqld_log.c */
+    bool probe_writing;                            /* MySQL: CONN_PROBE_WRITE has a write under way */
     char probe_waits[128];              /* MySQL: its state, when it was last seen to wait for a lock */
     uint64_t probe_locked_us;           /* since when its table is locked; 0: it is not */
     uint64_t accounts_locked_us;        /* the same of the table of accounts */
@@ -344,9 +344,9 @@ bool sql_judge_refused_write(const struct session *session, struct probe_result 
 
 /* sql_space.c */
 
-/* The doubt connection, which learns where the server writes when it connects: in trouble no variable can be
- * had. */
-enum error_code sql_doubt_connect(struct adapter *adapter, struct session *session, struct error *err);
+/* The diagnosis connection, which learns where the server writes when it connects: in trouble no variable can
+ * be had. */
+enum error_code sql_diagnose_connect(struct adapter *adapter, struct session *session, struct error *err);
 /* One of those folders that has no room left; NULL: none is known to have none. `has_room`: all of them have
  * some. */
 const char *sql_full_folder(const struct adapter *adapter, bool *has_room);
@@ -357,7 +357,7 @@ bool sql_file_is_gone(MYSQL *mysql);
  * without a log. */
 enum error_code sql_begin_log_file(struct session *session, struct error *err);
 /* log_bytes and disks. */
-void sql_doubt_disks(const struct adapter *adapter, struct doubt *out);
+void sql_diagnose_disks(const struct adapter *adapter, struct diagnosis *out);
 
 /* sql_sessions.c */
 

@@ -166,7 +166,7 @@ uint64_t sql_received_log(const struct replica_status *replica)
 }
 
 /* MySQL's receiver says it, and goes on to count as running (tried on 9.7); MariaDB's SHOW SLAVE STATUS hangs
- * then, so that the doubt finds it. */
+ * then, so that the diagnosis finds it. */
 static bool waits_for_space(const char *state)
 {
     return strcmp(state, "Waiting for disk space") == 0;

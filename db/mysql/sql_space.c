@@ -12,10 +12,10 @@
 /* The log first. */
 static void learn_folders(struct adapter *adapter, struct session *session)
 {
-    static const enum statement statements[DOUBT_FOLDERS] = {STATEMENT_LOG_FOLDER, STATEMENT_DATA_FOLDER};
+    static const enum statement statements[DIAGNOSE_FOLDERS] = {STATEMENT_LOG_FOLDER, STATEMENT_DATA_FOLDER};
     struct error ignored;
 
-    for (int i = 0; i < DOUBT_FOLDERS; i++) {
+    for (int i = 0; i < DIAGNOSE_FOLDERS; i++) {
         char *folder = adapter->folders[i], *slash;
         if (session_ask_text(session, statements[i], NO_ARGUMENTS, folder, DB_PATH_BYTES, &ignored) != ERR_OK)
             folder[0] = '\0';
@@ -48,7 +48,7 @@ static void learn_disks(struct adapter *adapter, struct session *session)
     }
 }
 
-enum error_code sql_doubt_connect(struct adapter *adapter, struct session *session, struct error *err)
+enum error_code sql_diagnose_connect(struct adapter *adapter, struct session *session, struct error *err)
 {
     bool connected = session_connected(session);
     enum error_code code = session_connect(session, err);
@@ -66,7 +66,7 @@ const char *sql_full_folder(const struct adapter *adapter, bool *has_room)
     const char *full = NULL;
 
     *has_room = true;
-    for (int i = 0; i < DOUBT_FOLDERS; i++) {
+    for (int i = 0; i < DIAGNOSE_FOLDERS; i++) {
         enum space space = space_in(adapter->folders[i]);
         if (space == SPACE_FULL && !full)
             full = adapter->folders[i];
@@ -120,7 +120,7 @@ static uint64_t device_bytes(const char *folder)
     return sectors * 512;
 }
 
-void sql_doubt_disks(const struct adapter *adapter, struct doubt *out)
+void sql_diagnose_disks(const struct adapter *adapter, struct diagnosis *out)
 {
     const char *folder = adapter->folders[0];
     struct statvfs status;

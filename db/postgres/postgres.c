@@ -387,7 +387,7 @@ const struct adapter_kind adapter_postgresql = {
     .write_logged = write_logged,
     .disown_records = "SELECT pg_promote(); ALTER SYSTEM RESET synchronous_standby_names; "
                       "SELECT pg_reload_conf(); TRUNCATE mha4rdb.epoch;",
-    .doubt = pg_doubt,
+    .diagnose = pg_diagnose,
     .prepare_fence = prepare_fence,
     .fence = pg_fence,
     .intruder = "",

@@ -108,7 +108,7 @@ bool pg_mention_full_disk(const struct pg_known *known, char *text, size_t size)
 /* After a probe on the tend connection; asks the server once in a long while, and may wait for its disk. */
 void pg_learn_disks(struct adapter *adapter);
 /* Only the disks, as they were learnt last. */
-enum error_code pg_doubt(struct adapter *adapter, struct doubt *out, struct error *err);
+enum error_code pg_diagnose(struct adapter *adapter, struct diagnosis *out, struct error *err);
 
 /* ---- postgres_locks.c ---- */
 

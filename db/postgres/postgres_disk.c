@@ -48,7 +48,7 @@ void pg_learn_disks(struct adapter *adapter)
     PQclear(result);
 }
 
-enum error_code pg_doubt(struct adapter *adapter, struct doubt *out, struct error *err)
+enum error_code pg_diagnose(struct adapter *adapter, struct diagnosis *out, struct error *err)
 {
     (void)err;
     pthread_mutex_lock(&adapter->lock);
