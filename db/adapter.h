@@ -8,8 +8,8 @@
  * answered. The sweep connection is a second one of the fence's thread, where an adapter ends sessions while
  * its fence connection waits; the check connection looks for what stands in the way, beside all operations;
  * the login connection logs in anew, again and again; the disk connection writes on closed servers; the probe
- * write and nudge connections are the probe's, for statements that it does not wait for. The tend connection
- * is opened now and then, for what may take its time.
+ * write and nudge connections are the probe's, for statements that it does not wait for. The housekeeping
+ * connection is opened now and then, for what may take its time.
  *
  * No late statements (design, section 5): a statement that its caller has given up may still run in the
  * server. So before the first statement of the ops connection, before every opening, and in every fence, all
@@ -54,7 +54,7 @@ enum adapter_connection {
     CONN_PROBE_WRITE,
     CONN_NUDGE,
     CONN_NUDGE_LAST = CONN_NUDGE + 2,
-    CONN_TEND,
+    CONN_HOUSEKEEPING,
     CONN_RECORD,  /* connected while the epoch record is restored */
     CONN_RESERVE, /* by which the others get a connection on a full server; of whichever thread needs one */
     CONN_COUNT
@@ -271,11 +271,11 @@ struct adapter_kind {
     /* Has a closed server write something to its disk that no log sees. Any error that it answers says
      * nothing about the disk. */
     enum error_code (*write_closed)(struct adapter *adapter, struct error *err);
-    /* ---- tend connection ---- */
+    /* ---- housekeeping connection ---- */
     /* Now and then, while it is up: whether replicas can read the file that its log is written to, and a new
      * one begun if they cannot. What is still wrong then the next probes tell. NULL: ask_log sees to that. */
-    enum error_code (*tend)(struct adapter *adapter, struct error *err);
-    bool tend_learns_disks; /* those that `diagnose` tells of */
+    enum error_code (*housekeeping)(struct adapter *adapter, struct error *err);
+    bool housekeeping_learns_disks; /* those that `diagnose` tells of */
 
     /* ---- commits connection ---- */
 

@@ -14,7 +14,7 @@
  *   worker_check.c    the agent's checks
  *   worker_late.c     until when an answer is waited for
  *   worker_health.c   dead, hung or full
- *   worker_tend.c     what is looked after now and then
+ *   worker_housekeeping.c  what is looked after now and then
  *   worker_numbers.c  GTIDs that were reset
  *   worker_records.c  epoch records that a dump has replaced
  *   worker_upkeep.c   what is put right without an order
@@ -259,11 +259,11 @@ struct worker {
     struct disk_probe disk;
     struct commit_watch commits;
     /* what is looked after now and then */
-    struct task tend_task;
-    struct timer *tend_timer;
-    bool tend_down;  /* the job's argument: the server is down */
-    bool tend_again; /* as soon as the running one has ended */
-    struct error tend_error;
+    struct task housekeeping_task;
+    struct timer *housekeeping_timer;
+    bool housekeep_down;     /* the job's argument: the server is down */
+    bool housekeeping_again; /* as soon as the running one has ended */
+    struct error housekeeping_error;
     char lost_log[256];     /* the job's result: why it cannot start; "" */
     char cannot_start[320]; /* the same, for an operator */
 
@@ -376,9 +376,9 @@ void worker_answer_error(struct worker *worker, uint64_t id, const char *text);
 void worker_report(struct worker *worker, uint64_t observed_us);
 void worker_fill_observation(struct worker *worker, uint64_t observed_us, Mha__DbObservation *out);
 
-/* ---- worker_tend.c ---- */
+/* ---- worker_housekeeping.c ---- */
 
-bool worker_tend_start(struct worker *worker);
+bool worker_housekeeping_start(struct worker *worker);
 /* After a server's first answer: until its disks are known, a standstill of theirs cannot be seen. */
 void worker_learn_disks(struct worker *worker);
 

@@ -159,6 +159,6 @@ void worker_check(struct worker *worker, uint64_t id, const Mha__DbCheck *check)
 bool worker_check_start(struct worker *worker)
 {
     worker->check_timer = timer_new(worker->base, on_check_timer, worker);
-    return worker->check_timer && worker_tend_start(worker) &&
+    return worker->check_timer && worker_housekeeping_start(worker) &&
            task_start(&worker->check_task, "dbw-check", worker->base, on_check_done, worker);
 }

@@ -67,7 +67,7 @@ void mysqld_nudge(struct adapter *adapter, const struct probe_result *probed,
                   const struct position *committed);
 
 /* mysqld_log.c */
-enum error_code mysqld_tend(struct adapter *adapter, struct error *err);
+enum error_code mysqld_housekeeping(struct adapter *adapter, struct error *err);
 
 /* mysqld_health.c */
 enum error_code mysqld_ask_log(struct adapter *adapter, enum log_answer *answer, struct error *err);

@@ -138,9 +138,9 @@ static enum error_code mend(struct adapter *adapter, struct session *session, st
     return code;
 }
 
-enum error_code mysqld_tend(struct adapter *adapter, struct error *err)
+enum error_code mysqld_housekeeping(struct adapter *adapter, struct error *err)
 {
-    struct session *session = &adapter->sessions[CONN_TEND];
+    struct session *session = &adapter->sessions[CONN_HOUSEKEEPING];
     struct files files;
     enum error_code code = session_connect(session, err);
     bool wrong = false;

@@ -118,7 +118,7 @@ enum error_code session_connect(struct session *session, struct error *err)
                                           : error_set(err, ERR_IO, "the connection to the server was lost");
     }
     /* what is only done now and then can wait */
-    if (!is_full(session, code) || session->conn == CONN_LOGIN || session->conn == CONN_TEND)
+    if (!is_full(session, code) || session->conn == CONN_LOGIN || session->conn == CONN_HOUSEKEEPING)
         return code;
     pthread_mutex_lock(&list->reserve_lock);
     code = connect_over_limit(list->reserve, session, err);

@@ -36,7 +36,7 @@ static void destroy(struct adapter *adapter)
 static struct adapter *create(const struct db_settings *settings)
 {
     struct adapter *adapter = calloc(1, sizeof *adapter);
-    bool made = adapter && pg_session_init(&adapter->source, settings, conn_name(CONN_TEND));
+    bool made = adapter && pg_session_init(&adapter->source, settings, conn_name(CONN_HOUSEKEEPING));
 
     for (unsigned i = 0; adapter && i < CONN_COUNT; i++)
         made = pg_session_init(&adapter->conns[i], settings, conn_name(i)) && made;
@@ -272,10 +272,11 @@ static enum error_code write_logged(struct adapter *adapter, struct error *err)
     return run_on(adapter, CONN_COMMITS, PG_WAITING_WRITE, err);
 }
 
-static enum error_code tend(struct adapter *adapter, struct error *err)
+static enum error_code housekeeping(struct adapter *adapter, struct error *err)
 {
     struct pg_probe probe;
-    enum error_code code = pg_probe(&adapter->conns[CONN_TEND], &adapter->known[CONN_TEND], &probe, err);
+    enum error_code code =
+        pg_probe(&adapter->conns[CONN_HOUSEKEEPING], &adapter->known[CONN_HOUSEKEEPING], &probe, err);
 
     pg_housekeeping(adapter, code, &probe);
     if (code != ERR_OK) {
@@ -283,7 +284,7 @@ static enum error_code tend(struct adapter *adapter, struct error *err)
         return code;
     }
     pg_learn_disks(adapter);
-    return pg_tend_receiver(adapter, &probe, err);
+    return pg_maintain_receiver(adapter, &probe, err);
 }
 
 static enum error_code prepare_fence(struct adapter *adapter, struct error *err)
@@ -382,8 +383,8 @@ const struct adapter_kind adapter_postgresql = {
     .login_as_replica = login_as_replica,
     .renew = renew,
     .write_closed = write_closed,
-    .tend = tend,
-    .tend_learns_disks = true,
+    .housekeeping = housekeeping,
+    .housekeeping_learns_disks = true,
     .write_logged = write_logged,
     .disown_records = "SELECT pg_promote(); ALTER SYSTEM RESET synchronous_standby_names; "
                       "SELECT pg_reload_conf(); TRUNCATE mha4rdb.epoch;",

@@ -50,13 +50,13 @@ struct adapter {
     struct pg_session conns[CONN_COUNT]; /* sweep and nudge are the ops thread's here */
     struct pg_known known[CONN_COUNT];
     struct pg_records records;
-    pthread_mutex_t operating;    /* held by whoever uses the ops thread's connections: the tend thread keeps
-                                     them connected */
-    uint64_t swept;               /* the generation of the ops connection that is the only one */
+    pthread_mutex_t operating; /* held by whoever uses the ops thread's connections: the housekeeping thread
+                                  keeps them connected */
+    uint64_t swept;            /* the generation of the ops connection that is the only one */
     uint64_t password_started_us; /* the start of the server that has been given the replication password */
-    unsigned stuck_in_a_row;      /* the tend connection's */
+    unsigned stuck_in_a_row;      /* the housekeeping connection's */
     uint64_t stalled_at;          /* the same: what it had received when only its receiver last failed */
-    struct pg_session source;     /* the tend thread's second one, to a standby's source */
+    struct pg_session source;     /* the housekeeping thread's second one, to a standby's source */
     /* the same: when the disks were asked for, and of which start */
     uint64_t disks_asked_us, disks_started_us;
     atomic_bool login_hangs; /* the login connection's last one was not answered */
@@ -105,7 +105,8 @@ bool pg_is_closed(const struct pg_probe *probe);
 
 /* true: the disk of its data is full, which is added to `text`. */
 bool pg_mention_full_disk(const struct pg_known *known, char *text, size_t size);
-/* After a probe on the tend connection; asks the server once in a long while, and may wait for its disk. */
+/* After a probe on the housekeeping connection; asks the server once in a long while, and may wait for its
+ * disk. */
 void pg_learn_disks(struct adapter *adapter);
 /* Only the disks, as they were learnt last. */
 enum error_code pg_diagnose(struct adapter *adapter, struct diagnosis *out, struct error *err);
@@ -119,8 +120,8 @@ void pg_report_lock(struct adapter *adapter, struct probe_result *probed);
 
 /* ---- postgres_housekeeping.c ---- */
 
-/* After a probe on the tend connection, which has ended with `probe_code`. What is wrong shows in the next
- * views. */
+/* After a probe on the housekeeping connection, which has ended with `probe_code`. What is wrong shows in the
+ * next views. */
 void pg_housekeeping(struct adapter *adapter, enum error_code probe_code, const struct pg_probe *probe);
 /* The cluster's slots that nobody uses: those that are invalid, which their standbys then create again; or
  * `all`, as on a former primary, where they would hold WAL for ever. */
@@ -138,8 +139,9 @@ adapter_operation pg_freeze, pg_drain, pg_follow;
 /* Of pg_freeze, after pg_begin. */
 enum error_code pg_stop_receiving(struct adapter *adapter, struct adapter_call *call, struct pg_probe *probe,
                                   struct error *err);
-/* Now and then, after a probe on the tend connection. */
-enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_probe *probe, struct error *err);
+/* Now and then, after a probe on the housekeeping connection. */
+enum error_code pg_maintain_receiver(struct adapter *adapter, const struct pg_probe *probe,
+                                     struct error *err);
 /* ERR_REFUSED, with the remedy: this standby has a recovery target. Resuming replay there ends recovery,
  * without what was received since; a promotion before it makes the server crash. */
 enum error_code pg_refuse_recovery_target(const struct pg_known *known, struct error *err);

@@ -24,8 +24,8 @@ bool pg_mention_full_disk(const struct pg_known *known, char *text, size_t size)
 /* Without an answer they stay as they were. None are known of a server with more than can be watched. */
 void pg_learn_disks(struct adapter *adapter)
 {
-    uint64_t now_us = clock_now_us(), started_us = adapter->known[CONN_TEND].started_us;
-    struct pg_session *session = &adapter->conns[CONN_TEND];
+    uint64_t now_us = clock_now_us(), started_us = adapter->known[CONN_HOUSEKEEPING].started_us;
+    struct pg_session *session = &adapter->conns[CONN_HOUSEKEEPING];
     enum error_code code;
     struct error ignored;
     PGresult *result;

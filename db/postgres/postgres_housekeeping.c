@@ -1,5 +1,5 @@
-/* What the tend thread looks after besides the receiver: the sessions of operations, the epoch record's row,
- * slots, and WAL that a former primary has not archived. */
+/* What the housekeeping thread looks after besides the receiver: the sessions of operations, the epoch
+ * record's row, slots, and WAL that a former primary has not archived. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -61,7 +61,7 @@ static void restore_record(struct adapter *adapter, const struct pg_probe *probe
 {
     struct error err;
 
-    if (!pg_record_is_missing(&adapter->conns[CONN_TEND], probe) || !borrow_ops_conns(adapter))
+    if (!pg_record_is_missing(&adapter->conns[CONN_HOUSEKEEPING], probe) || !borrow_ops_conns(adapter))
         return;
     if (pg_record_insert(&adapter->conns[CONN_OPS], probe->epoch, probe->timeline_base,
                          adapter->settings->node, &err) == ERR_OK)
@@ -132,7 +132,8 @@ static void archive_owed(struct adapter *adapter, struct report *report)
     PGresult *row;
 
     snprintf(timeline, sizeof timeline, "%08" PRIX32, pg_records_get(&adapter->records).primary_on);
-    if (pg_query(&adapter->conns[CONN_TEND], segments_owed, PG_PARAMETERS(timeline), &row, &err) != ERR_OK)
+    if (pg_query(&adapter->conns[CONN_HOUSEKEEPING], segments_owed, PG_PARAMETERS(timeline), &row, &err) !=
+        ERR_OK)
         return;
     if (!PQgetisnull(row, 0, 1)) {
         if (start_archiving(&adapter->source, PQgetvalue(row, 0, 2), &err) != ERR_OK)
@@ -153,7 +154,7 @@ static void archive_owed(struct adapter *adapter, struct report *report)
 
 static void keep_house(struct adapter *adapter, const struct pg_probe *probe, struct report *report)
 {
-    struct pg_session *session = &adapter->conns[CONN_TEND];
+    struct pg_session *session = &adapter->conns[CONN_HOUSEKEEPING];
     struct error err;
 
     pg_records_save(&adapter->records);

@@ -23,7 +23,7 @@
 #define SILENCE_MAX_MS 30000
 #define ASK_SENDER_TIMEOUT \
     "SELECT (extract(epoch FROM current_setting('wal_sender_timeout')::interval) * 1000)::bigint"
-#define STUCK_TENDS 2
+#define STUCK_ROUNDS 2
 #define STATE_FILE_REMOVED "58P01"
 #define PASSWORD_FILE "mha4rdb.pgpass" /* mha4rdb.store_password writes it */
 
@@ -240,7 +240,7 @@ static void note_failure(struct adapter *adapter, enum adapter_connection conn,
                  kind == MHA__DB_TROUBLE__DB_TROUBLE_NOT_IN_LOG, code == ERR_OK ? "" : text);
 }
 
-/* Whatever fails at the source is tried again by pg_tend_receiver, as the server itself tries again. */
+/* Whatever fails at the source is tried again by pg_maintain_receiver, as the server itself tries again. */
 static void prepare_source(struct adapter *adapter, const struct db_order *order)
 {
     struct pg_session *source = &adapter->conns[CONN_SWEEP];
@@ -286,7 +286,7 @@ enum error_code pg_follow(struct adapter *adapter, struct adapter_call *call, st
         (code = store_password(&adapter->conns[CONN_SWEEP], err)) == ERR_OK)
         adapter->password_started_us = adapter->known[CONN_OPS].started_us;
     if (code ==
-        ERR_BUSY) /* no connection is free: its file is usually there, or pg_tend_receiver writes it */
+        ERR_BUSY) /* no connection is free: its file is usually there, or pg_maintain_receiver writes it */
         code = ERR_OK;
     if (code == ERR_OK && !pg_rule_is_closed(probe.standby_names))
         code = pg_alter(session, "synchronous_standby_names", RULE_CLOSED, err);
@@ -342,7 +342,7 @@ static bool is_stuck_on_a_history(struct adapter *adapter, const struct pg_probe
                  probe->history.timeline > timeline_at(&probe->history, probe->replayed);
 
     adapter->stuck_in_a_row = stuck ? adapter->stuck_in_a_row + 1 : 0;
-    return adapter->stuck_in_a_row >= STUCK_TENDS;
+    return adapter->stuck_in_a_row >= STUCK_ROUNDS;
 }
 
 /* Its source streams to the agent, but not to the server: the slot is invalid there, for one. */
@@ -359,12 +359,12 @@ static void note_stall(struct adapter *adapter, const struct pg_probe *probe, co
              "it receives nothing from %.100s, though the agent can stream from there; the server's log has "
              "the receiver's error",
              host);
-    note_trouble(adapter, CONN_TEND, MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS, true, text);
+    note_trouble(adapter, CONN_HOUSEKEEPING, MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS, true, text);
 }
 
-enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_probe *probe, struct error *err)
+enum error_code pg_maintain_receiver(struct adapter *adapter, const struct pg_probe *probe, struct error *err)
 {
-    struct pg_session *session = &adapter->conns[CONN_TEND], *source = &adapter->source;
+    struct pg_session *session = &adapter->conns[CONN_HOUSEKEEPING], *source = &adapter->source;
     char host[DB_TEXT_BYTES], slot[DB_NODE_BYTES];
     unsigned port;
     enum error_code code;
@@ -385,8 +385,8 @@ enum error_code pg_tend_receiver(struct adapter *adapter, const struct pg_probe 
     if (code == ERR_OK)
         code = compare_timelines(source, probe, err);
     if (code == ERR_OK)
-        code = try_stream(source, probe, adapter->known[CONN_TEND].segment_bytes, err);
-    note_failure(adapter, CONN_TEND, source, host, code, err);
+        code = try_stream(source, probe, adapter->known[CONN_HOUSEKEEPING].segment_bytes, err);
+    note_failure(adapter, CONN_HOUSEKEEPING, source, host, code, err);
     note_stall(adapter, probe, host, code == ERR_OK);
     pg_session_close(source);
     if (!is_stuck_on_a_history(adapter, probe, code == ERR_OK))
