@@ -214,7 +214,7 @@ $(COMMON_TESTS:%=$(BUILD)/tests/unit/%): %: %.o $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 $(BUILD)/tests/unit/test_net $(BUILD)/tests/unit/test_net_keys $(BUILD)/tests/unit/test_net_names $(BUILD)/tests/unit/test_net_room $(BUILD)/tests/unit/test_net_strangers: $(BUILD)/tests/unit/net_fixture.o
 # The leases of vipd and the dbworker, who may write, and how long a server may take are pure: the simulator runs them as they are.
-PERMIT_O := $(patsubst %,$(BUILD)/dbworker/%.o,write_permit lease patience)
+PERMIT_O := $(patsubst %,$(BUILD)/dbworker/%.o,write_permit lease timeouts)
 # So are when PostgreSQL's commit rule needs proof, and which timeline a promotion takes.
 POSTGRES_VALUES_O := $(patsubst %,$(BUILD)/db/postgres/%.o,rule timeline)
 $(BUILD)/tests/unit/test_postgres_values: %: %.o $(POSTGRES_VALUES_O) $(DB_LIB) $(COMMON_LIB)

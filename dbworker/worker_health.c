@@ -15,13 +15,13 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
-#include "dbworker/patience.h"
+#include "dbworker/timeouts.h"
 #include "dbworker/worker.h"
 
 /* In probe_timeouts. The log owes an answer, while unlogged writes are done: a large transaction is just
  * copied to it and synced, or its device hangs. While it grows that may last longer. */
-#define PATIENCE 5
-#define PATIENCE_WITH_GROWTH 60
+#define TIMEOUT_FACTOR 5
+#define TIMEOUT_FACTOR_WITH_GROWTH 60
 /* Far more than the probes write, and less than any disk that a database is run on. */
 #define GROWTH_BYTES_PER_S 4000000u
 #define TELL_AGAIN_US 250000
@@ -67,7 +67,7 @@ static uint64_t log_late_us(const struct worker *worker, uint64_t now_us)
 {
     if (worker->log_tells || worker->log_asked_us == 0)
         return 0;
-    return patience_late_us(
+    return timeout_late_us(
         worker->waited_us > worker->log_asked_us ? worker->waited_us : worker->log_asked_us, now_us);
 }
 
@@ -79,12 +79,12 @@ static void take_reason(const struct worker *worker, uint64_t since_us, uint64_t
     const struct diagnosis *diagnosis = &worker->diagnosis;
     size_t used = strlen(out->text);
 
-    out->silent_us = patience_late_us(since_us, now_us);
+    out->silent_us = timeout_late_us(since_us, now_us);
     if (worker->diagnosed_us < since_us || worker->diagnosed_us == 0)
         return;
     if (diagnosis->has_room || diagnosis->kind != MHA__DB_TROUBLE__DB_TROUBLE_NONE)
         out->silent_us = 0;
-    if (!diagnosis->has_room || patience_late_us(since_us, now_us) < PATIENCE * timeout_us(worker))
+    if (!diagnosis->has_room || timeout_late_us(since_us, now_us) < TIMEOUT_FACTOR * timeout_us(worker))
         out->kind = diagnosis->kind;
     if (diagnosis->text[0])
         snprintf(out->text + used, sizeof out->text - used, ": %s", diagnosis->text);
@@ -94,20 +94,20 @@ static void take_reason(const struct worker *worker, uint64_t since_us, uint64_t
  * answer ends it. */
 static uint64_t log_still_us(const struct worker *worker, uint64_t log_us, uint64_t now_us)
 {
-    uint64_t still_us = patience_late_us(worker->log_grew_us, now_us);
+    uint64_t still_us = timeout_late_us(worker->log_grew_us, now_us);
 
     if (worker->log_grew_us < worker->log_asked_us || worker->hung_us >= worker->log_asked_us ||
-        log_us >= PATIENCE_WITH_GROWTH * timeout_us(worker))
+        log_us >= TIMEOUT_FACTOR_WITH_GROWTH * timeout_us(worker))
         return log_us;
     return still_us < log_us ? still_us : log_us;
 }
 
-/* What is late since `since_us` waits for room on a full disk, for certain: no patience helps. */
+/* What is late since `since_us` waits for room on a full disk, for certain: waiting does not help. */
 static bool waits_for_room(const struct worker *worker, uint64_t since_us, uint64_t now_us)
 {
     return since_us && worker->diagnosed_us >= since_us &&
            worker->diagnosis.kind == MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL && !worker->diagnosis.has_room &&
-           patience_late_us(since_us, now_us) >= standstill_timeout_us(worker);
+           timeout_late_us(since_us, now_us) >= standstill_timeout_us(worker);
 }
 
 /* A disk that others keep busy answers late, but it answers. */
@@ -121,7 +121,7 @@ static uint64_t probe_allowed_us(const struct worker *worker, uint64_t now_us)
 /* Whether it hangs at this moment. */
 static bool hangs(const struct worker *worker, uint64_t now_us, struct hang *out)
 {
-    uint64_t probe_late_us = patience_late_us(worker->unanswered_us, now_us),
+    uint64_t probe_late_us = timeout_late_us(worker->unanswered_us, now_us),
              log_us = log_late_us(worker, now_us);
 
     *out = (struct hang){.kind = MHA__DB_TROUBLE__DB_TROUBLE_NONE};
@@ -140,7 +140,7 @@ static bool hangs(const struct worker *worker, uint64_t now_us, struct hang *out
                  (unsigned long long)log_us / 1000);
         take_reason(worker, worker->log_asked_us, now_us, out);
         if (out->kind == MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL ||
-            log_still_us(worker, log_us, now_us) >= PATIENCE * timeout_us(worker))
+            log_still_us(worker, log_us, now_us) >= TIMEOUT_FACTOR * timeout_us(worker))
             return true;
     }
     if (worker->log_answer == LOG_IS_OFF) {
@@ -225,7 +225,7 @@ static void judge_trouble(struct worker *worker, uint64_t now_us, const struct h
 void worker_judge_health(struct worker *worker)
 {
     uint64_t now_us = clock_now_us();
-    enum patience_verdict verdict;
+    enum hang_verdict verdict;
     struct hang hang;
 
     worker_expect_answer(worker);
@@ -241,15 +241,15 @@ void worker_judge_health(struct worker *worker)
         return;
     }
     verdict =
-        patience_judge(worker->state, worker->unanswered_us, worker->hung_us, now_us, timeout_us(worker));
-    if (verdict == PATIENCE_STAYS)
+        timeout_judge_hang(worker->state, worker->unanswered_us, worker->hung_us, now_us, timeout_us(worker));
+    if (verdict == HANG_UNCHANGED)
         return;
-    if (verdict == PATIENCE_SETTLES) {
+    if (verdict == HANG_SETTLES) {
         char text[PROBE_TEXT_BYTES];
         snprintf(text, sizeof text,
                  "it hung, and has now been responding for %llu ms; it counts as up after %llu ms",
                  (unsigned long long)(now_us - worker->hung_us) / 1000,
-                 (unsigned long long)patience_again_us(timeout_us(worker)) / 1000);
+                 (unsigned long long)timeout_again_us(timeout_us(worker)) / 1000);
         worker->answers_again = true;
         worker_set_state(worker, MHA__DB_STATE__DB_HUNG, text);
         return;

@@ -1,6 +1,6 @@
 /* Until when an answer that the server owes is waited for, and whether the server is at work meanwhile. */
 #include "common/base/clock.h"
-#include "dbworker/patience.h"
+#include "dbworker/timeouts.h"
 #include "dbworker/worker.h"
 
 /* Later than that a timer of ours is for no reason but that the program was stopped, or had no processor. */
@@ -8,10 +8,10 @@
 
 static uint64_t next_diagnosis_us(const struct worker *worker, uint64_t since_us, uint64_t now_us)
 {
-    const struct patience patience = {.standstill_us = MS_TO_US(worker->settings.standstill_timeout_ms),
+    const struct timeouts timeouts = {.standstill_us = MS_TO_US(worker->settings.standstill_timeout_ms),
                                       .timeout_us = MS_TO_US(worker->settings.probe_timeout_ms)};
 
-    return patience_next_us(since_us, now_us, &patience, MS_TO_US(worker->settings.probe_interval_ms));
+    return timeout_next_us(since_us, now_us, &timeouts, MS_TO_US(worker->settings.probe_interval_ms));
 }
 
 static void forgive(uint64_t *since_us, uint64_t stood_us, uint64_t now_us)

@@ -7,7 +7,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "db/own_address.h"
-#include "dbworker/patience.h"
+#include "dbworker/timeouts.h"
 #include "dbworker/worker.h"
 
 static const char *const names[DB_OPS] = {
@@ -78,7 +78,7 @@ static void begin(struct worker *worker)
     worker->ops_error = (struct error){0};
     worker->operation_us = now_us;
     worker->call.deadline_us =
-        now_us + patience_operation_us(operation->order.op, operation->order.timeout_us);
+        now_us + timeout_operation_us(operation->order.op, operation->order.timeout_us);
     worker->call.order = &operation->order;
     worker->call.leased = lease_lives(&worker->permit.lease, now_us, operation->order.epoch);
     worker->call.foreign_records = worker->records.foreign;
@@ -86,7 +86,7 @@ static void begin(struct worker *worker)
     worker->call.ending = 0;
     worker->call.kill_ending = false;
     atomic_store(&worker->call.stop, STOP_NONE);
-    timer_set(worker->ops_timer, worker->call.deadline_us + PATIENCE_ALLOWANCE_US);
+    timer_set(worker->ops_timer, worker->call.deadline_us + TIMEOUT_ALLOWANCE_US);
     if (operation->order.op == DB_OP_FOLLOW)
         worker->frozen_term = 0;
     permit_operation_begins(&worker->permit, now_us, operation->order.op, operation->order.epoch);
@@ -226,7 +226,7 @@ void worker_request(struct worker *worker, const Mha__DbRequest *request)
         snprintf(operation.order.node, sizeof operation.order.node, "%s", worker->node);
     worker_answer_error(worker, worker->pending.id, "superseded by a newer request");
     worker->pending = operation;
-    if (worker->running.id && patience_gives_way(worker->running.order.op))
+    if (worker->running.id && timeout_gives_way(worker->running.order.op))
         worker_stop_operation(worker, STOP_NEWER);
     worker_next_operation(worker);
 }

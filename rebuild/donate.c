@@ -20,17 +20,17 @@
 #define STRANGER_US 5000000u
 #define READ_BYTES 65536u
 
-/* A stream's patience: `until_us` for who has not shown the token yet, the job's own limits afterwards. */
-struct patience {
+/* A stream's timeout: `until_us` for who has not shown the token yet, the job's own limits afterwards. */
+struct timeout {
     struct job *job;
     uint64_t until_us;
 };
 
-static enum error_code wait_patiently(void *context, int fd, short events, struct error *err)
+static enum error_code wait_with_timeout(void *context, int fd, short events, struct error *err)
 {
-    const struct patience *patience = context;
+    const struct timeout *timeout = context;
     bool ready;
-    enum error_code code = job_wait_until(patience->job, fd, events, patience->until_us, &ready, err);
+    enum error_code code = job_wait_until(timeout->job, fd, events, timeout->until_us, &ready, err);
 
     if (code == ERR_OK && !ready)
         code = error_set(err, ERR_TIMEOUT, "timed out waiting for data");
@@ -65,7 +65,7 @@ static enum error_code own_host(const struct job *job, char *out, size_t size, s
 }
 
 /* The first one who knows the token. */
-static enum error_code meet(struct job *job, int listener, const char *token, struct patience *patience,
+static enum error_code meet(struct job *job, int listener, const char *token, struct timeout *timeout,
                             const struct net_stream_waiter *waiter, struct net_stream **out,
                             struct error *err)
 {
@@ -81,12 +81,12 @@ static enum error_code meet(struct job *job, int listener, const char *token, st
             code = error_set(err, ERR_TIMEOUT, "%s did not connect for its copy in time", job->order.donor);
         if (code != ERR_OK)
             return code;
-        patience->until_us = clock_now_us() + STRANGER_US;
+        timeout->until_us = clock_now_us() + STRANGER_US;
         code = net_stream_accept(listener, group->cluster, &group->keyring, waiter, &stream, err);
         if (code == ERR_OK)
             code = chunks_hear(stream, token, err);
         if (code == ERR_OK) {
-            patience->until_us = UINT64_MAX;
+            timeout->until_us = UINT64_MAX;
             *out = stream;
             return ERR_OK;
         }
@@ -173,8 +173,8 @@ static enum error_code serve(struct job *job, struct net_stream *stream, struct 
 
 enum error_code donate_run(struct job *job, struct error *err)
 {
-    struct patience patience = {.job = job, .until_us = UINT64_MAX};
-    struct net_stream_waiter waiter = {.wait = wait_patiently, .context = &patience};
+    struct timeout timeout = {.job = job, .until_us = UINT64_MAX};
+    struct net_stream_waiter waiter = {.wait = wait_with_timeout, .context = &timeout};
     struct net_stream *stream = NULL;
     char host[GROUP_ADDRESS_BYTES], address[REBUILD_ADDRESS_BYTES], token[REBUILD_TOKEN_BYTES];
     struct rebuild_line offer = {.verb = REBUILD_OFFER, .address = address, .token = token};
@@ -196,7 +196,7 @@ enum error_code donate_run(struct job *job, struct error *err)
     if (code != ERR_OK)
         return code;
     job_say(&offer);
-    code = meet(job, listener, token, &patience, &waiter, &stream, err);
+    code = meet(job, listener, token, &timeout, &waiter, &stream, err);
     close(listener);
     if (code == ERR_OK)
         code = serve(job, stream, err);

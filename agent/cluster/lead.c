@@ -6,7 +6,7 @@
 
 /* Who has taken so long to stop receiving, or to apply what it received, lets the old primary go before it,
  * if that can be opened. */
-#define APPLY_PATIENCE_US 10000000u
+#define APPLY_TIMEOUT_US 10000000u
 
 /* ---- taking over ---- */
 
@@ -202,7 +202,7 @@ static bool positions_suffice(const struct policy_input *input, struct policy_ou
  * there alone until this node has applied its part, and can receive again. */
 static void let_old_primary_go_before(const struct policy_input *input, struct policy_output *output)
 {
-    uint64_t until_us = input->raft->leader_since_us + APPLY_PATIENCE_US;
+    uint64_t until_us = input->raft->leader_since_us + APPLY_TIMEOUT_US;
     const struct policy_node *old;
 
     if (input->state->force.id || input->state->switchover.id)

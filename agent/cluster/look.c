@@ -4,7 +4,7 @@
 #include "agent/cluster/policy_internal.h"
 
 /* Recovery of a server that was started may take its time. */
-#define START_PATIENCE_US 60000000u
+#define START_TIMEOUT_US 60000000u
 
 const struct policy_node *policy_find_node(const struct policy_input *input, uint64_t id)
 {
@@ -264,7 +264,7 @@ bool policy_adopts_open_database(const struct policy_input *input)
 
 bool policy_is_starting(const struct policy_tracker *tracker, const struct policy_input *input)
 {
-    return tracker->started_us && input->now_us - tracker->started_us < START_PATIENCE_US && input->db &&
+    return tracker->started_us && input->now_us - tracker->started_us < START_TIMEOUT_US && input->db &&
            input->db->state == MHA__DB_STATE__DB_HUNG;
 }
 

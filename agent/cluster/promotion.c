@@ -25,7 +25,7 @@
 #include "agent/cluster/policy_internal.h"
 
 /* In probe_timeouts: paths to a disk array are changed, and virtual machines moved, in less. */
-#define HANG_PATIENCE 15u
+#define HANG_TIMEOUT_FACTOR 15u
 
 static bool refuse(char *why, size_t size, const char *text)
 {
@@ -501,7 +501,7 @@ bool policy_ends_hung(const struct policy_input *input)
 
     if (input->db->answers_again)
         return false;
-    return silent_us == 0 || silent_us >= HANG_PATIENCE * input->settings.probe_timeout_us ||
+    return silent_us == 0 || silent_us >= HANG_TIMEOUT_FACTOR * input->settings.probe_timeout_us ||
            (policy_serving_here(input) && policy_best_writer(input));
 }
 

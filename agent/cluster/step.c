@@ -34,14 +34,14 @@ void step_init(struct step *step)
 static void end_hung_worker(struct step *step)
 {
     const struct step_facts *facts = &step->facts;
-    uint64_t patience_us = step->input.settings.probe_timeout_us * 3;
+    uint64_t timeout_us = step->input.settings.probe_timeout_us * 3;
 
     /* There is a step with every heartbeat, at least: this program stood still, and the worker perhaps with
      * it. */
-    if (facts->now_us > step->decided_us + facts->settings.heartbeat_us + patience_us / 3)
+    if (facts->now_us > step->decided_us + facts->settings.heartbeat_us + timeout_us / 3)
         step->worker_heard_us = facts->now_us;
     step->decided_us = facts->now_us;
-    if (facts->has_worker && facts->db && facts->now_us > step->worker_heard_us + patience_us)
+    if (facts->has_worker && facts->db && facts->now_us > step->worker_heard_us + timeout_us)
         step_add(step, STEP_KILL_WORKER);
 }
 

@@ -31,7 +31,7 @@ struct vip {
 
     int fd; /* -1: not connected */
     struct event *readable;
-    struct timer *timer;    /* the next dial, or the end of the patience with an unanswered request */
+    struct timer *timer;    /* the next dial, or the end of the timeout for an unanswered request */
     struct event *announce; /* tells of a changed state, from the loop */
     unsigned backoff_ms;
 
@@ -225,7 +225,7 @@ static void on_state(struct vip *vip, const Mha__VipState *message)
     vip->backoff_ms = BACKOFF_FIRST_MS;
     if (message->id > vip->answered_id && message->id <= vip->last_id) {
         vip->answered_id = message->id;
-        /* Each answer is a sign of life: the patience with the next request begins anew. */
+        /* Each answer is a sign of life: the timeout for the next request begins anew. */
         if (vip->answered_id == vip->last_id)
             timer_set(vip->timer, 0);
         else

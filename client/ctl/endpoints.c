@@ -13,7 +13,7 @@
 #include "common/status/status.h"
 
 /* For the last hope, which no other host waits behind. */
-#define LAST_PATIENCE_MS 10000
+#define LAST_TIMEOUT_MS 10000
 
 /* A database host whose agent has just answered. */
 struct host {
@@ -194,7 +194,7 @@ static void ask_host(struct host *host, struct question *question, bool last)
     enum error_code code;
     bool unheard;
 
-    host->deadline_us = watches && !last ? within(question, ENDPOINT_PATIENCE_MS) : question->deadline_us;
+    host->deadline_us = watches && !last ? within(question, ENDPOINT_TIMEOUT_MS) : question->deadline_us;
     code = exchange(host, question->request, &question->reply, &unheard, &err);
     question->over = code == ERR_OK || (!unheard && !request_is_read_only(question->request));
     if (code == ERR_OK && host->knows)
@@ -218,7 +218,7 @@ static void try_host(const char *endpoint, unsigned position, bool last, struct 
     memcpy(host->endpoint, endpoint, sizeof host->endpoint);
     host->position = position;
     host->waiter = (struct net_stream_waiter){wait_until, host};
-    host->deadline_us = within(question, last && !question->spare ? LAST_PATIENCE_MS : ENDPOINT_PATIENCE_MS);
+    host->deadline_us = within(question, last && !question->spare ? LAST_TIMEOUT_MS : ENDPOINT_TIMEOUT_MS);
     if (question->spare) { /* which must have time left to answer */
         uint64_t half_us = clock_now_us() / 2 + question->deadline_us / 2;
         host->deadline_us = half_us < host->deadline_us ? half_us : host->deadline_us;

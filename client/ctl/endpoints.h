@@ -13,7 +13,7 @@
 #include "control.pb-c.h"
 
 /* While there is another one to ask, one that says nothing is given up after this. */
-#define ENDPOINT_PATIENCE_MS 2000
+#define ENDPOINT_TIMEOUT_MS 2000
 #define ENDPOINT_BYTES 280
 
 /* The first of "db1:7422,db2,[2001:db8::1]:7422", with a port, and *list moved behind it. false: the list is

@@ -13,7 +13,7 @@
 #include "common/base/config.h"
 #include "common/net/stream.h"
 
-struct patience {
+struct timeout {
     const char *address;
     uint64_t deadline_us;
 };
@@ -62,23 +62,23 @@ enum error_code join_find_door(const char *host, const char *code, struct join_d
 
 static enum error_code wait_until(void *context, int fd, short events, struct error *err)
 {
-    const struct patience *patience = context;
+    const struct timeout *timeout = context;
     struct pollfd poll_fd = {.fd = fd, .events = events};
 
     for (;;) {
         uint64_t now_us = clock_now_us();
-        int count = now_us >= patience->deadline_us
+        int count = now_us >= timeout->deadline_us
                         ? 0
-                        : poll(&poll_fd, 1, (int)((patience->deadline_us - now_us) / 1000 + 1));
+                        : poll(&poll_fd, 1, (int)((timeout->deadline_us - now_us) / 1000 + 1));
         if (count > 0)
             return ERR_OK;
         if (count == 0)
             return error_set(
                 err, ERR_TIMEOUT,
                 "%s does not respond; is its agent running, or is a firewall blocking TCP port %s?",
-                patience->address, strrchr(patience->address, ':') + 1);
+                timeout->address, strrchr(timeout->address, ':') + 1);
         if (errno != EINTR)
-            return error_set(err, ERR_IO, "waiting for %s: %s", patience->address, strerror(errno));
+            return error_set(err, ERR_IO, "waiting for %s: %s", timeout->address, strerror(errno));
     }
 }
 
@@ -118,8 +118,8 @@ static enum error_code receive_reply(struct net_stream *stream, Mha__JoinReply *
 enum error_code join_ask(const struct join_door *door, const Mha__JoinRequest *request,
                          Mha__JoinReply **reply, struct error *err)
 {
-    struct patience patience = {door->address, clock_now_us() + MS_TO_US(JOIN_ANSWER_MS)};
-    const struct net_stream_waiter waiter = {wait_until, &patience};
+    struct timeout timeout = {door->address, clock_now_us() + MS_TO_US(JOIN_ANSWER_MS)};
+    const struct net_stream_waiter waiter = {wait_until, &timeout};
     struct net_stream *stream;
     enum error_code failed = net_stream_dial(door->address, door->identity, door->key, &waiter, &stream, err);
 

@@ -114,7 +114,7 @@ static void take(struct mha4rdb *h, Mha__ControlReply *reply, uint64_t now_us)
 
 /* Until when an answer is waited for. A primary that lets its lease end without a word is being replaced, and
  * another endpoint knows by whom. */
-static uint64_t patience_us(const struct mha4rdb *h)
+static uint64_t timeout_us(const struct mha4rdb *h)
 {
     uint64_t end_us = h->link.asked_us + SILENT_US;
     uint64_t lease_us =
@@ -154,7 +154,7 @@ static bool turn(struct mha4rdb *h, uint64_t now_us)
         take(h, reply, now_us);
         return true;
     }
-    if (now_us >= patience_us(h)) {
+    if (now_us >= timeout_us(h)) {
         say_silence(h);
         go_on(h, now_us);
         return true;
@@ -183,7 +183,7 @@ void handle_look(struct mha4rdb *h, uint64_t now_us)
 
 static void wind(const struct mha4rdb *h)
 {
-    uint64_t at_us = h->link.transport ? patience_us(h) : h->again_us;
+    uint64_t at_us = h->link.transport ? timeout_us(h) : h->again_us;
     struct itimerspec alarm = {.it_value = {0}};
 
     if (h->view && h->view->until_us < at_us)

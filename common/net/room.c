@@ -70,12 +70,12 @@ static struct room_seat *overdue(const struct room *room)
     bool spares_resting = room->counts[ROOM_RESTS] <= ROOM_RESTING_KEPT && room->counts[ROOM_STALLS] > 0;
     uint64_t now_us = clock_now_us(), short_us = share_us(room);
     bool crowd_stalls = room->stalled > room->counts[ROOM_STALLS] / 2;
-    uint64_t patience_us = crowd_stalls ? short_us : MS_TO_US(ROOM_PATIENCE_MS);
+    uint64_t timeout_us = crowd_stalls ? short_us : MS_TO_US(ROOM_TIMEOUT_MS);
     struct room_seat *seat;
 
     TAILQ_FOREACH(seat, &room->holders, entry)
     {
-        if ((seat->use == ROOM_STALLS && now_us >= seat->since_us + patience_us) ||
+        if ((seat->use == ROOM_STALLS && now_us >= seat->since_us + timeout_us) ||
             (seat->use == ROOM_RESTS && !spares_resting && now_us >= seat->since_us + short_us))
             return seat;
     }

@@ -1,7 +1,7 @@
 /* room.h - a budget of memory for the connections of a listener.
  *
  * A TLS handshake takes some 45 KB until the other side has answered. One that does not fit waits in line,
- * with its bytes still in the kernel. Meanwhile a connection that has stalled for ROOM_PATIENCE_MS is
+ * with its bytes still in the kernel. Meanwhile a connection that has stalled for ROOM_TIMEOUT_MS is
  * evicted, so a burst of clients that are merely far away loses nobody. Once more than half as many were
  * evicted as are stalling, and until the line is empty, each gets only so much time that the line is through
  * in ROOM_WAIT_MS: a crowd that stalls delays a newcomer, but cannot keep it out.
@@ -17,7 +17,7 @@
 #include <sys/queue.h>
 
 #define ROOM_HANDSHAKE_BYTES (46 * 1024)
-#define ROOM_PATIENCE_MS 400
+#define ROOM_TIMEOUT_MS 400
 #define ROOM_WAIT_MS 400
 #define ROOM_RESTING_KEPT 8
 

@@ -15,7 +15,7 @@
 #include "common/net/frames.h"
 #include "common/net/internal.h"
 
-/* The kernel's own patience with bytes that nobody acknowledges: a limit of ours (TCP_USER_TIMEOUT) would
+/* The kernel's own timeout for bytes that nobody acknowledges: a limit of ours (TCP_USER_TIMEOUT) would
  * count a reader that is slow, its window closed, as one that is gone. For how long is the owner's to say, in
  * `wait`.
  */

@@ -10,7 +10,7 @@
 #define NEVER UINT64_MAX
 /* In E. A data member that does not know yet that it was given a vote does not ask for any. If nobody at all
  * asks for longer than any campaign is delayed, the arbiter does. */
-#define ARBITER_PATIENCE 6
+#define ARBITER_TIMEOUT_FACTOR 6
 
 static uint64_t spread_us(const struct raft *raft)
 {
@@ -42,7 +42,7 @@ static uint64_t campaign_due_us(const struct raft *raft)
         if (due_us == 0 && is_founding(raft))
             return NEVER;
         if (due_us == 0)
-            due_us = raft->campaign_base_us + ARBITER_PATIENCE * raft->config.election_us;
+            due_us = raft->campaign_base_us + ARBITER_TIMEOUT_FACTOR * raft->config.election_us;
     } else {
         due_us = raft->campaign_base_us + spread_us(raft);
         if (!raft->campaign_retry)
@@ -431,8 +431,8 @@ void raft_election_receive_vote_reply(struct raft *raft, unsigned peer, const st
          * failure makes it more patient, so that slow disks cannot make every campaign end before its answers
          * come. */
         voter->refused = true;
-        uint64_t patience_us = raft->config.heartbeat_us * (1 + raft->campaign_failures);
-        uint64_t until_us = raft->now_us + patience_us + spread_us(raft);
+        uint64_t timeout_us = raft->config.heartbeat_us * (1 + raft->campaign_failures);
+        uint64_t until_us = raft->now_us + timeout_us + spread_us(raft);
         if (raft->candidate_until_us > until_us)
             raft->candidate_until_us = until_us;
     }

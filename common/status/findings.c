@@ -55,7 +55,7 @@ static void on_event(struct bufferevent *bev, short what, void *context)
 
 void status_findings_want(struct status_findings *findings)
 {
-    static const struct timeval patience = {.tv_sec = FINDINGS_WAIT_MS / 1000};
+    static const struct timeval timeout = {.tv_sec = FINDINGS_WAIT_MS / 1000};
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     Mha__CheckRequest body = MHA__CHECK_REQUEST__INIT;
     uint64_t now_us = clock_now_us();
@@ -71,7 +71,7 @@ void status_findings_want(struct status_findings *findings)
     request.body_case = MHA__CONTROL_REQUEST__BODY_CHECK;
     request.check = &body;
     bufferevent_setcb(findings->bev, on_readable, NULL, on_event, findings);
-    bufferevent_set_timeouts(findings->bev, &patience, NULL);
+    bufferevent_set_timeouts(findings->bev, &timeout, NULL);
     bufferevent_enable(findings->bev, EV_READ | EV_WRITE);
     if (!frames_send(findings->bev, bytes, mha__control_request__pack(&request, bytes), sizeof bytes * 4))
         end(findings, NULL);

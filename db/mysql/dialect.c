@@ -180,7 +180,7 @@ static const struct row rows[] = {
      "FROM information_schema.PROCESSLIST WHERE USER NOT IN ('system user', 'event_scheduler', ?1) "
      "AND COMMAND NOT IN ('Binlog Dump', 'Sleep', 'Daemon') ORDER BY TIME_MS DESC LIMIT 1"},
 
-    {STATEMENT_LOCK_PATIENCE, MARIADB,
+    {STATEMENT_LOCK_TIMEOUT, MARIADB,
      "SET SESSION lock_wait_timeout = $1, innodb_lock_wait_timeout = LEAST($1, 5)"},
     /* Threads of the applier's that wait for a client's lock: of a whole table or more, or of a row. For rows
        they also wait for one another. */
@@ -460,7 +460,7 @@ static const struct row rows[] = {
      "STATE LIKE 'Waiting for semi-sync%' LIMIT 1"},
 
     /* Whole seconds, one at the least. */
-    {STATEMENT_LOCK_PATIENCE, MYSQL,
+    {STATEMENT_LOCK_TIMEOUT, MYSQL,
      "SET SESSION lock_wait_timeout = $1, innodb_lock_wait_timeout = LEAST($1, 5)"},
     {STATEMENT_APPLIER_HELD, MYSQL,
      "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER = 'system user' AND (STATE LIKE "

@@ -340,7 +340,7 @@ enum error_code mariadb_follow(struct adapter *adapter, struct adapter_call *cal
     bool well = false;
     enum error_code code = sql_ops(adapter, &session, err);
 
-    /* bounded well below the agent's patience: a server that is to follow has nothing to commit */
+    /* bounded well below the agent's timeout: a server that is to follow has nothing to commit */
     if (code == ERR_OK)
         code = mariadb_read_only(adapter, session, clock_now_us() + 5000000, err);
     if (code == ERR_OK)

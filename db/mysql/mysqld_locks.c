@@ -10,7 +10,7 @@
 
 #define GLOBAL_LOCK "FLUSH TABLES WITH READ LOCK"
 #define BACKUP_LOCK "LOCK INSTANCE FOR BACKUP"
-#define PATIENCE_S "1" /* the least */
+#define TIMEOUT_S "1" /* the least */
 
 static enum error_code try_global_lock(struct session *session, bool *held, struct error *err)
 {
@@ -63,11 +63,11 @@ static enum error_code try_all(struct session *session, bool closed, const char 
 
 enum error_code mysqld_try_locks(struct session *session, bool closed, const char **lock, struct error *err)
 {
-    enum error_code code = session_run(session, STATEMENT_LOCK_PATIENCE, ARGUMENTS(PATIENCE_S), err);
+    enum error_code code = session_run(session, STATEMENT_LOCK_TIMEOUT, ARGUMENTS(TIMEOUT_S), err);
 
     *lock = NULL;
     if (code == ERR_OK)
         code = try_all(session, closed, lock, err);
-    return code == ERR_OK ? session_run(session, STATEMENT_LOCK_PATIENCE, ARGUMENTS(SQL_LOCK_PATIENCE_S), err)
+    return code == ERR_OK ? session_run(session, STATEMENT_LOCK_TIMEOUT, ARGUMENTS(SQL_LOCK_TIMEOUT_S), err)
                           : code;
 }

@@ -293,7 +293,7 @@ enum error_code mysqld_follow(struct adapter *adapter, struct adapter_call *call
 
     db_replication_user(adapter->settings, order->standing_by ? DB_STANDBY_NAME : adapter->settings->node,
                         target.user, sizeof target.user);
-    /* bounded well below the agent's patience: a server that is to follow has nothing to commit */
+    /* bounded well below the agent's timeout: a server that is to follow has nothing to commit */
     if (code == ERR_OK)
         code = mysqld_read_only(adapter, session, clock_now_us() + FOLLOW_READ_ONLY_US, err);
     if (code == ERR_OK)

@@ -115,7 +115,7 @@ enum error_code sql_ops_unswept(struct adapter *adapter, struct session **out, s
 enum error_code sql_wait_briefly(struct session *session, bool brief, struct error *err)
 {
     enum error_code code =
-        session_run(session, STATEMENT_LOCK_PATIENCE, ARGUMENTS(brief ? "1" : SQL_LOCK_PATIENCE_S), err);
+        session_run(session, STATEMENT_LOCK_TIMEOUT, ARGUMENTS(brief ? "1" : SQL_LOCK_TIMEOUT_S), err);
 
     if (code != ERR_OK && !brief)
         session_close(session);

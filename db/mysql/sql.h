@@ -241,7 +241,7 @@ struct replica_status {
     bool other_runs;  /* its receiver, that is */
 };
 
-#define SQL_LOCK_PATIENCE_S "10" /* as STATEMENT_SESSION_SETUP says */
+#define SQL_LOCK_TIMEOUT_S "10" /* as STATEMENT_SESSION_SETUP says */
 
 /* sql.c */
 

@@ -74,8 +74,8 @@ static enum error_code ask_donor(struct receive *receive, const struct stream_ta
 
 /* Hours of copying hang on these answers. A donor that restarts, hangs, or reads a cold log for longer than a
  * session waits is asked again, for as long as the copy has taken: another one would be there by then. */
-static enum error_code ask_donor_patiently(struct receive *receive, const struct stream_taker *taker,
-                                           struct position *at, struct position *after, struct error *err)
+static enum error_code ask_donor_with_retries(struct receive *receive, const struct stream_taker *taker,
+                                              struct position *at, struct position *after, struct error *err)
 {
     struct job *job = receive->job;
     uint64_t now_us = clock_now_us(), least_us = (uint64_t)job->settings->rebuild.timeout_s * 1000000u;
@@ -106,7 +106,7 @@ static enum error_code set_position(struct receive *receive, const struct stream
     struct position at, after, state;
     char text[QUERY_TEXT_BYTES / 4];
     struct query *own = receive->own;
-    enum error_code code = ask_donor_patiently(receive, taker, &at, &after, err);
+    enum error_code code = ask_donor_with_retries(receive, taker, &at, &after, err);
 
     if (code != ERR_OK)
         return code;

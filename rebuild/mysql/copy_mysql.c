@@ -231,7 +231,7 @@ static void *run_clone(void *context)
     return NULL;
 }
 
-/* The session of its own is short of patience, and is opened again: a server that hangs gives no answer,
+/* The session of its own has a short timeout, and is opened again: a server that hangs gives no answer,
  * which is no progress, and one that hung for a while is heard again. */
 static enum error_code ask_progress(struct receive *receive, struct clone *clone, MYSQL_RES **result,
                                     struct error *err)

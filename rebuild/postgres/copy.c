@@ -12,7 +12,7 @@
 #include "rebuild/server.h"
 
 #define POLL_US 50000u
-#define PATIENCE_US 3000000u
+#define TIMEOUT_US 3000000u
 #define RATE_KB_MOST 1048576u /* pg_basebackup takes no more */
 
 enum old_data { OLD_SPOILT, OLD_UNTOUCHED, OLD_REPLACED };
@@ -53,7 +53,7 @@ static enum error_code checkpoint_primary(struct receive *receive, struct error 
     code = pg_query_connect_other(primary, &job->settings->database, job->order.primary_host,
                                   job->order.primary_port, "the primary", err);
     if (code == ERR_OK)
-        code = pg_query_patiently(job, primary, "CHECKPOINT", NULL, err);
+        code = pg_query_with_timeout(job, primary, "CHECKPOINT", NULL, err);
     pg_query_free(primary);
     return code;
 }
@@ -73,7 +73,7 @@ static enum error_code checkpoint_donor(struct receive *receive, struct error *e
     for (unsigned tries = 0; code == ERR_OK && !has; tries++) {
         uint64_t progress_us = receive->job->progress_us;
 
-        code = pg_query_patiently(receive->job, donor, "CHECKPOINT", NULL, err);
+        code = pg_query_with_timeout(receive->job, donor, "CHECKPOINT", NULL, err);
         if (tries > 0) /* asking again is no progress */
             receive->job->progress_us = progress_us;
         if (code == ERR_OK)
@@ -97,7 +97,7 @@ static enum error_code describe_donor(struct copy *copy, struct error *err)
         "pg_ls_dir(CASE WHEN d ~ '^[0-9]+$' THEN path || '/' || d END, true, false) f), location FROM spaces";
     struct query *donor = copy->receive->donor;
     PGresult *result;
-    enum error_code code = pg_query_patiently(copy->receive->job, donor, question, &result, err);
+    enum error_code code = pg_query_with_timeout(copy->receive->job, donor, question, &result, err);
 
     if (code != ERR_OK)
         return code == ERR_BUSY ? code : error_prefix(err, "the size of the donor's data");
@@ -261,9 +261,9 @@ static enum error_code start(struct receive *receive, struct error *err)
 
     job_phase(receive->job, "starting");
     receive->own->not_ready_us = 0;
-    receive->own->patience_us = PATIENCE_US;
+    receive->own->timeout_us = TIMEOUT_US;
     code = server_start(receive->job, receive->own, err);
-    receive->own->patience_us = 0;
+    receive->own->timeout_us = 0;
     if (code == ERR_TIMEOUT && receive->own->not_ready_us)
         code = stream_until_ready(receive, err);
     else if (code == ERR_OK && receive->own->look.starting)

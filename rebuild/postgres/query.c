@@ -63,7 +63,7 @@ enum error_code pg_query_connect_own(struct query *own, const struct db_settings
         own->not_ready_us = 0;
     else if (!own->not_ready_us)
         own->not_ready_us = clock_now_us();
-    else if (own->patience_us && clock_now_us() >= own->not_ready_us + own->patience_us)
+    else if (own->timeout_us && clock_now_us() >= own->not_ready_us + own->timeout_us)
         code = err->code = ERR_TIMEOUT;
     return code;
 }
@@ -77,8 +77,8 @@ enum error_code pg_query_connect_other(struct query *other, const struct db_sett
     return ERR_OK;
 }
 
-enum error_code pg_query_patiently(struct job *job, struct query *query, const char *statement,
-                                   PGresult **result, struct error *err)
+enum error_code pg_query_with_timeout(struct job *job, struct query *query, const char *statement,
+                                      PGresult **result, struct error *err)
 {
     enum error_code code = pg_send(pg_query_session(query), statement, NULL, err);
 

@@ -14,7 +14,7 @@ struct query {
     struct pg_session session;
     bool made; /* `session` is initialised */
     bool own;
-    uint64_t patience_us, not_ready_us; /* see pg_query_connect_own; the latter: since when, 0: it is not */
+    uint64_t timeout_us, not_ready_us; /* see pg_query_connect_own; the latter: since when, 0: it is not */
     /* As of the last pg_query_position. The replication account may see less than the agent's: of another
      * server only `system_identifier`, `segment_bytes`, `standby`, `history` and `received` are known. */
     struct pg_known known;
@@ -27,7 +27,7 @@ struct query {
 struct query *pg_query_open(void);
 void pg_query_free(struct query *query);
 /* ERR_IO also while it has not replayed what it had at its start, unless it has paused: that is for
- * pg_compare_quiet. ERR_TIMEOUT: it has been running for `patience_us`, if that is set, and lets nobody in.
+ * pg_compare_quiet. ERR_TIMEOUT: it has been running for `timeout_us`, if that is set, and lets nobody in.
  */
 enum error_code pg_query_connect_own(struct query *own, const struct db_settings *settings, unsigned read_s,
                                      struct error *err);
@@ -38,8 +38,8 @@ void pg_query_close(struct query *query);
 /* Its session, with a deadline for the next statement. */
 struct pg_session *pg_query_session(struct query *query);
 /* A statement that may take long, within the job's limits. `result` may be NULL. */
-enum error_code pg_query_patiently(struct job *job, struct query *query, const char *statement,
-                                   PGresult **result, struct error *err);
+enum error_code pg_query_with_timeout(struct job *job, struct query *query, const char *statement,
+                                      PGresult **result, struct error *err);
 /* Renews `known` and `look`. */
 enum error_code pg_query_look(struct query *query, struct error *err);
 /* All that is on its disk, replayed or not. */

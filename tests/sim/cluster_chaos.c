@@ -156,26 +156,26 @@ void cluster_chaos_end(struct cluster *cluster, struct chaos *chaos)
     }
 }
 
-uint64_t cluster_chaos_patience_us(const struct cluster *cluster)
+uint64_t cluster_chaos_timeout_us(const struct cluster *cluster)
 {
     const struct world *world = cluster->world;
-    uint64_t patience_us = 5 * world->config.election_us; /* I8 */
+    uint64_t timeout_us = 5 * world->config.election_us; /* I8 */
 
     /* What had begun before the faults ended goes on: a pause, statements that hang. */
     if (cluster_check_state(cluster)->pause.id)
-        patience_us += 2 * CLUSTER_PAUSE_LONGEST_US;
+        timeout_us += 2 * CLUSTER_PAUSE_LONGEST_US;
     if (cluster->hangs_until_us > world->now_us)
-        patience_us += cluster->hangs_until_us - world->now_us;
+        timeout_us += cluster->hangs_until_us - world->now_us;
     /* A server that hangs is found out, ended and started again, and another if that one fails. */
-    return patience_us + 2 * (cluster->config.probe_timeout_us + cluster->config.start_max_us) + DRAIN_US;
+    return timeout_us + 2 * (cluster->config.probe_timeout_us + cluster->config.start_max_us) + DRAIN_US;
 }
 
 uint64_t cluster_chaos_redundancy_us(const struct cluster *cluster)
 {
     const struct cluster_state *state = cluster_check_state(cluster);
-    uint64_t patience_us = REDUNDANCY_US + 40 * cluster->world->config.election_us;
+    uint64_t timeout_us = REDUNDANCY_US + 40 * cluster->world->config.election_us;
 
     for (unsigned i = 0; i < state->aside_count; i++)
-        patience_us += state->asides[i].kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? DRAINED_US : 0;
-    return patience_us + 4 * cluster->config.copy_max_us;
+        timeout_us += state->asides[i].kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? DRAINED_US : 0;
+    return timeout_us + 4 * cluster->config.copy_max_us;
 }

@@ -43,7 +43,7 @@ void cluster_chaos_strike(struct cluster *cluster, const struct chaos *chaos, un
 /* No further faults, and all is repaired; in some seeds one host is lost for good, as the last decision. */
 void cluster_chaos_end(struct cluster *cluster, struct chaos *chaos);
 /* How long it may take from then until a primary serves. */
-uint64_t cluster_chaos_patience_us(const struct cluster *cluster);
+uint64_t cluster_chaos_timeout_us(const struct cluster *cluster);
 /* And from there until all replicate again, some of them made anew. */
 uint64_t cluster_chaos_redundancy_us(const struct cluster *cluster);
 

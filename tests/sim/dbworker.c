@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dbworker/patience.h"
+#include "dbworker/timeouts.h"
 #include "tests/sim/agent.h"
 
 #define DOWN_INTERVAL_US 20000u
@@ -191,7 +191,7 @@ static void answered(struct cluster *cluster, unsigned host)
     uint64_t now_us = cluster_clock_us(cluster, host);
 
     if (worker->state == MHA__DB_STATE__DB_HUNG &&
-        patience_late_us(worker->unanswered_us, now_us) >= cluster->config.standstill_timeout_us)
+        timeout_late_us(worker->unanswered_us, now_us) >= cluster->config.standstill_timeout_us)
         worker->hung_us = now_us;
     worker->unanswered_us = 0;
     worker_set_timer(cluster, host, &worker->hung_timer, 0, NULL);
@@ -217,8 +217,9 @@ static void seen_up(struct cluster *cluster, unsigned host)
     worker->ours = !worker->view.foreign || worker->permit.lease.open_epoch;
     if (!worker->view.receiver_stopped)
         worker->frozen_term = 0;
-    worker->answers_again = patience_judge(worker->state, 0, worker->hung_us, cluster_clock_us(cluster, host),
-                                           cluster->config.probe_timeout_us) == PATIENCE_SETTLES;
+    worker->answers_again =
+        timeout_judge_hang(worker->state, 0, worker->hung_us, cluster_clock_us(cluster, host),
+                           cluster->config.probe_timeout_us) == HANG_SETTLES;
     if (worker->answers_again)
         set_state(cluster, host, MHA__DB_STATE__DB_HUNG, "it hung, and answers again");
     else
@@ -294,12 +295,12 @@ static void on_hung(struct cluster *cluster, unsigned host, const void *data);
 static void expect_answer(struct cluster *cluster, unsigned host)
 {
     struct worker_model *worker = worker_of(cluster, host);
-    const struct patience patience = {.standstill_us = cluster->config.standstill_timeout_us,
+    const struct timeouts timeouts = {.standstill_us = cluster->config.standstill_timeout_us,
                                       .timeout_us = cluster->config.probe_timeout_us};
 
     worker_set_timer(cluster, host, &worker->hung_timer,
-                     patience_next_us(worker->unanswered_us, cluster_clock_us(cluster, host), &patience,
-                                      cluster->config.probe_interval_us),
+                     timeout_next_us(worker->unanswered_us, cluster_clock_us(cluster, host), &timeouts,
+                                     cluster->config.probe_interval_us),
                      on_hung);
 }
 
@@ -310,9 +311,9 @@ static void on_hung(struct cluster *cluster, unsigned host, const void *data)
 
     if (!worker_timer_is_due(cluster, host, &worker->hung_timer, on_hung, data) || worker->unanswered_us == 0)
         return;
-    if (patience_late_us(worker->unanswered_us, now_us) >= cluster->config.standstill_timeout_us) {
+    if (timeout_late_us(worker->unanswered_us, now_us) >= cluster->config.standstill_timeout_us) {
         worker->hung_us = now_us;
-        worker->silent_us = patience_late_us(worker->unanswered_us, now_us);
+        worker->silent_us = timeout_late_us(worker->unanswered_us, now_us);
         worker->answers_again = false;
         set_state(cluster, host, MHA__DB_STATE__DB_HUNG, "it accepts, but does not answer");
         worker_judge(cluster, host);

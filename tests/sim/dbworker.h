@@ -1,7 +1,7 @@
 /* dbworker.h - the model of mha4rdb-dbworker, after dbworker: what it looks at and when, what it
  * remembers, one operation at a time in statements that take time and may outlive it. Who may write and when
  * the fence begins, how long an operation may take and when a server hangs decides the product's own code
- * (dbworker/write_permit.c, patience.c).
+ * (dbworker/write_permit.c, timeouts.c).
  *
  * All instants are of the host's clock.  */
 #ifndef MHA_SIM_DBWORKER_H

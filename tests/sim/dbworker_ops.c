@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dbworker/patience.h"
+#include "dbworker/timeouts.h"
 #include "tests/sim/cluster_check.h"
 #include "tests/sim/dbworker.h"
 
@@ -196,8 +196,8 @@ static void begin(struct cluster *cluster, unsigned host)
     uint64_t now_us = cluster_clock_us(cluster, host);
 
     worker->stage = 0;
-    worker->op_deadline_us = now_us + patience_operation_us(operation->op, operation->timeout_us);
-    worker_set_timer(cluster, host, &worker->ops_timer, worker->op_deadline_us + PATIENCE_ALLOWANCE_US,
+    worker->op_deadline_us = now_us + timeout_operation_us(operation->op, operation->timeout_us);
+    worker_set_timer(cluster, host, &worker->ops_timer, worker->op_deadline_us + TIMEOUT_ALLOWANCE_US,
                      on_ops_timer);
     if (operation->op == DB_OP_FOLLOW)
         worker->frozen_term = 0;
@@ -241,7 +241,7 @@ void worker_take_request(struct cluster *cluster, unsigned host, const struct wo
 
     worker_answer(cluster, host, worker->pending.id, "given up for a newer request");
     worker->pending = *request;
-    if (worker->running.id && patience_gives_way(worker->running.op))
+    if (worker->running.id && timeout_gives_way(worker->running.op))
         worker_give_up(cluster, host, "given up for a newer request");
     worker_next_operation(cluster, host);
 }

@@ -85,7 +85,7 @@ static void settle(struct cluster *cluster, struct chaos *chaos)
     if (!cluster->calm)
         cluster_chaos_end(cluster, chaos);
     cluster_check_calm(cluster);
-    until_us = world->now_us + cluster_chaos_patience_us(cluster);
+    until_us = world->now_us + cluster_chaos_timeout_us(cluster);
     while (world->now_us < until_us && world_run(world, world->now_us + 100000))
         if (cluster_serving(cluster) < cluster->data_count &&
             !world_run(world, world->now_us + 5 * world->config.election_us))

@@ -10,7 +10,7 @@
 
 #include "common/base/child.h"
 
-#define PATIENCE_MS 20000
+#define TIMEOUT_MS 20000
 
 static struct child child;
 
@@ -27,7 +27,7 @@ static bool ends(char *how, size_t size, bool *well)
 {
     struct pollfd ended = {.fd = child.pidfd, .events = POLLIN};
 
-    return poll(&ended, 1, PATIENCE_MS) == 1 && child_reap(&child, how, size, well);
+    return poll(&ended, 1, TIMEOUT_MS) == 1 && child_reap(&child, how, size, well);
 }
 
 /* All that comes until the last one who could write has gone. */
@@ -38,7 +38,7 @@ static const char *hear(int fd)
     size_t used = 0;
     ssize_t got = 1;
 
-    while (got > 0 && used < sizeof text - 1 && poll(&readable, 1, PATIENCE_MS) == 1) {
+    while (got > 0 && used < sizeof text - 1 && poll(&readable, 1, TIMEOUT_MS) == 1) {
         got = read(fd, text + used, sizeof text - 1 - used);
         used += got > 0 ? (size_t)got : 0;
     }

@@ -11,7 +11,7 @@
 #include "common/base/clock.h"
 #include "tests/unit/gate_fixture.h"
 
-#define PATIENCE_MS 10000
+#define TIMEOUT_MS 10000
 
 static char directory[] = "/tmp/mha-library-XXXXXX";
 
@@ -146,7 +146,7 @@ static struct mha4rdb *open_handle(const char *endpoints, struct seen *seen)
 /* As a program's loop does: it waits for the descriptor alone. */
 static bool loop_once(struct mha4rdb *h)
 {
-    bool ready = comes(mha4rdb_fd(h), PATIENCE_MS);
+    bool ready = comes(mha4rdb_fd(h), TIMEOUT_MS);
 
     CU_ASSERT_EQUAL(mha4rdb_dispatch(h), 0);
     return ready;
@@ -185,14 +185,14 @@ static void test_follows(void)
     h = open_handle(agent.endpoint, &seen);
     CU_ASSERT_PTR_NULL(mha4rdb_now(h));
     CU_ASSERT_TRUE(loop_once(h));
-    CU_ASSERT_TRUE_FATAL(agent_is_asked(&agent, PATIENCE_MS));
+    CU_ASSERT_TRUE_FATAL(agent_is_asked(&agent, TIMEOUT_MS));
     CU_ASSERT_EQUAL(agent.after, 0);
     make_primary(0, 7);
     agent_tells(&agent, 100);
     loop_until(h, &seen, 1);
     CU_ASSERT_STRING_EQUAL(seen.last, "db1 7");
     kept = mha4rdb_now(h);
-    CU_ASSERT_TRUE_FATAL(agent_is_asked(&agent, PATIENCE_MS));
+    CU_ASSERT_TRUE_FATAL(agent_is_asked(&agent, TIMEOUT_MS));
     CU_ASSERT_EQUAL(agent.after, 100);
     it.database[1].lag_ms = 700; /* no change, but known */
     agent_tells(&agent, 101);
@@ -202,7 +202,7 @@ static void test_follows(void)
         kept = mha4rdb_now(h);
     }
     CU_ASSERT_EQUAL(seen.calls, 1);
-    CU_ASSERT_TRUE_FATAL(agent_is_asked(&agent, PATIENCE_MS));
+    CU_ASSERT_TRUE_FATAL(agent_is_asked(&agent, TIMEOUT_MS));
     make_primary(1, 8);
     agent_tells(&agent, 102);
     loop_until(h, &seen, 2);
@@ -237,7 +237,7 @@ static void test_ten_thousand_changes(void)
     mha4rdb_dispatch(h);
     for (unsigned i = 0; i < 10000; i++) {
         const struct mha4rdb_view *now;
-        CU_ASSERT_TRUE_FATAL(agent_is_asked(&agent, PATIENCE_MS));
+        CU_ASSERT_TRUE_FATAL(agent_is_asked(&agent, TIMEOUT_MS));
         make_primary(i % 2, 7 + i);
         agent_tells(&agent, 100 + i);
         loop_until(h, &seen, i + 1);
@@ -264,7 +264,7 @@ static void test_silence(void)
     agent_begin(&agent, "a");
     h = open_handle(agent.endpoint, &seen);
     mha4rdb_dispatch(h);
-    CU_ASSERT_TRUE_FATAL(agent_is_asked(&agent, PATIENCE_MS));
+    CU_ASSERT_TRUE_FATAL(agent_is_asked(&agent, TIMEOUT_MS));
     stand_beside(0);
     it.status.primary_until_us = clock_now_us() + 300000;
     agent_tells(&agent, 100);
@@ -308,17 +308,17 @@ static void test_endpoints_in_turn(void)
     snprintf(endpoints, sizeof endpoints, "unix:%s/nobody,%s,%s", directory, cut_off.endpoint, well.endpoint);
     h = open_handle(endpoints, &seen);
     mha4rdb_dispatch(h);
-    CU_ASSERT_TRUE_FATAL(agent_is_asked(&cut_off, PATIENCE_MS));
+    CU_ASSERT_TRUE_FATAL(agent_is_asked(&cut_off, TIMEOUT_MS));
     make_no_quorum(&it);
     agent_tells(&cut_off, 100);
     loop_until(h, &seen, 1);
     CU_ASSERT_STRING_EQUAL(seen.last, "none 7");
-    CU_ASSERT_TRUE_FATAL(agent_is_asked(&well, PATIENCE_MS));
+    CU_ASSERT_TRUE_FATAL(agent_is_asked(&well, TIMEOUT_MS));
     make_primary(1, 8);
     agent_tells(&well, 50);
     loop_until(h, &seen, 2);
     CU_ASSERT_STRING_EQUAL(seen.last, "db2 8");
-    CU_ASSERT_TRUE_FATAL(agent_is_asked(&well, PATIENCE_MS));
+    CU_ASSERT_TRUE_FATAL(agent_is_asked(&well, TIMEOUT_MS));
     CU_ASSERT_EQUAL(well.after, 50);
     mha4rdb_close(h);
     agent_end(&cut_off);
@@ -339,7 +339,7 @@ static void *answer_questions(void *context)
 {
     struct helper *helper = context;
 
-    for (unsigned i = 0; i < helper->answers && agent_is_asked(&helper->agent, PATIENCE_MS); i++) {
+    for (unsigned i = 0; i < helper->answers && agent_is_asked(&helper->agent, TIMEOUT_MS); i++) {
         make_primary((helper->epoch + i) % 2, helper->epoch + i);
         it.status.confirmed = true;
         agent_tells(&helper->agent, helper->epoch + i);
@@ -372,7 +372,7 @@ static void test_wait(void)
     h = open_handle(helper.agent.endpoint, NULL);
     begin_helper(&helper);
     while (epoch < 10) {
-        CU_ASSERT_EQUAL_FATAL(mha4rdb_wait(h, last, PATIENCE_MS), 0);
+        CU_ASSERT_EQUAL_FATAL(mha4rdb_wait(h, last, TIMEOUT_MS), 0);
         next = mha4rdb_now(h);
         CU_ASSERT_TRUE(next->epoch > epoch && next->fresh);
         epoch = next->epoch;
@@ -396,15 +396,15 @@ static void test_wait_catches_up(void)
     h = open_handle(helper.agent.endpoint, NULL);
     mha4rdb_dispatch(h);
     for (unsigned epoch = 7; epoch < 9; epoch++) {
-        CU_ASSERT_TRUE_FATAL(agent_is_asked(&helper.agent, PATIENCE_MS));
+        CU_ASSERT_TRUE_FATAL(agent_is_asked(&helper.agent, TIMEOUT_MS));
         make_primary(0, epoch);
         agent_tells(&helper.agent, epoch);
         if (epoch == 7)
-            CU_ASSERT_EQUAL(mha4rdb_wait(h, NULL, PATIENCE_MS), 0);
+            CU_ASSERT_EQUAL(mha4rdb_wait(h, NULL, TIMEOUT_MS), 0);
     }
     poll(NULL, 0, 200); /* the program is busy */
     begin_helper(&helper);
-    CU_ASSERT_EQUAL_FATAL(mha4rdb_wait(h, NULL, PATIENCE_MS), 0);
+    CU_ASSERT_EQUAL_FATAL(mha4rdb_wait(h, NULL, TIMEOUT_MS), 0);
     last = mha4rdb_now(h);
     CU_ASSERT_EQUAL(last->epoch, 9);
     mha4rdb_view_free(last);
@@ -421,10 +421,10 @@ static void test_wait_for_last_words(void)
     agent_begin(&helper.agent, "a");
     h = open_handle(helper.agent.endpoint, NULL);
     begin_helper(&helper);
-    CU_ASSERT_EQUAL_FATAL(mha4rdb_wait(h, NULL, PATIENCE_MS), 0);
+    CU_ASSERT_EQUAL_FATAL(mha4rdb_wait(h, NULL, TIMEOUT_MS), 0);
     last = mha4rdb_now(h);
     if (last->epoch == 8)
-        CU_ASSERT_EQUAL_FATAL(mha4rdb_wait(h, last, PATIENCE_MS), 0);
+        CU_ASSERT_EQUAL_FATAL(mha4rdb_wait(h, last, TIMEOUT_MS), 0);
     next = mha4rdb_now(h);
     CU_ASSERT_TRUE(next->epoch == 9 && next->fresh);
     mha4rdb_view_free(last);
@@ -442,7 +442,7 @@ static void test_confirm(void)
     agent_begin(&helper.agent, "a");
     h = open_handle(helper.agent.endpoint, NULL);
     begin_helper(&helper);
-    CU_ASSERT_EQUAL_FATAL(mha4rdb_confirm(h, PATIENCE_MS), 0);
+    CU_ASSERT_EQUAL_FATAL(mha4rdb_confirm(h, TIMEOUT_MS), 0);
     last = mha4rdb_now(h);
     CU_ASSERT_STRING_EQUAL(last->primary->name, "db1");
     mha4rdb_view_free(last);
@@ -505,7 +505,7 @@ static void test_bad_answers(void)
     for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         h = open_handle(agent.endpoint, NULL);
         mha4rdb_dispatch(h);
-        CU_ASSERT_TRUE_FATAL(agent_is_asked(&agent, PATIENCE_MS));
+        CU_ASSERT_TRUE_FATAL(agent_is_asked(&agent, TIMEOUT_MS));
         CU_ASSERT_EQUAL(send(agent.client, cases[i].bytes, cases[i].size, MSG_NOSIGNAL),
                         (ssize_t)cases[i].size);
         agent_hang_up(&agent);
@@ -530,13 +530,13 @@ static void test_closed_by_callback(void)
     agent_begin(&agent, "a");
     h = open_handle(agent.endpoint, &seen);
     mha4rdb_dispatch(h);
-    CU_ASSERT_TRUE_FATAL(agent_is_asked(&agent, PATIENCE_MS));
+    CU_ASSERT_TRUE_FATAL(agent_is_asked(&agent, TIMEOUT_MS));
     make_primary(0, 7);
     agent_tells(&agent, 100);
-    CU_ASSERT_EQUAL(mha4rdb_wait(h, NULL, PATIENCE_MS), 0);
+    CU_ASSERT_EQUAL(mha4rdb_wait(h, NULL, TIMEOUT_MS), 0);
     CU_ASSERT_EQUAL(seen.calls, 1);
-    CU_ASSERT_FALSE(agent_is_asked(&agent, PATIENCE_MS) &&
-                    agent_is_asked(&agent, PATIENCE_MS)); /* it has gone */
+    CU_ASSERT_FALSE(agent_is_asked(&agent, TIMEOUT_MS) &&
+                    agent_is_asked(&agent, TIMEOUT_MS)); /* it has gone */
     agent_end(&agent);
 }
 

@@ -6,7 +6,7 @@
 #include "client/lib/link.h"
 #include "tests/unit/remote_fixture.h"
 
-#define PATIENCE_MS 10000
+#define TIMEOUT_MS 10000
 
 static struct mha4rdb *open_handle(const char *endpoints)
 {
@@ -19,7 +19,7 @@ static struct mha4rdb *open_handle(const char *endpoints)
 /* As a program's loop does, by the descriptor alone, until the host has so many questions. */
 static void loop_until_asked(struct mha4rdb *h, const struct host *host, unsigned questions)
 {
-    uint64_t until_us = clock_now_us() + MS_TO_US(PATIENCE_MS);
+    uint64_t until_us = clock_now_us() + MS_TO_US(TIMEOUT_MS);
 
     while (host->questions < questions) {
         CU_ASSERT_TRUE_FATAL(clock_now_us() < until_us);
@@ -51,7 +51,7 @@ static void test_follows(void)
     CU_ASSERT_STRING_EQUAL(mha4rdb_why(h), "");
     host_end(db2);
     while (!strstr(mha4rdb_why(h), "nothing is listening there")) {
-        CU_ASSERT_EQUAL_FATAL(poll(&(struct pollfd){.fd = mha4rdb_fd(h), .events = POLLIN}, 1, PATIENCE_MS),
+        CU_ASSERT_EQUAL_FATAL(poll(&(struct pollfd){.fd = mha4rdb_fd(h), .events = POLLIN}, 1, TIMEOUT_MS),
                               1);
         mha4rdb_dispatch(h);
     }
@@ -97,7 +97,7 @@ static void expect_denial(const struct host *host, const char *words)
 
     CU_ASSERT_EQUAL(mha4rdb_wait(h, NULL, -1), MHA4RDB_EAUTH);
     expect_words(mha4rdb_why(h), words);
-    CU_ASSERT_EQUAL(mha4rdb_confirm(h, PATIENCE_MS), MHA4RDB_EAUTH);
+    CU_ASSERT_EQUAL(mha4rdb_confirm(h, TIMEOUT_MS), MHA4RDB_EAUTH);
     CU_ASSERT_PTR_NULL(mha4rdb_now(h));
     CU_ASSERT_EQUAL(ERR_peek_error(), 0);
     mha4rdb_close(h);
@@ -123,9 +123,9 @@ static void test_too_many_with_one_key(void)
     for (unsigned i = 0; i <= REMOTE_SESSIONS_OF_KEY_MAX; i++) {
         handles[i] = open_handle(db2->endpoint);
         if (i < REMOTE_SESSIONS_OF_KEY_MAX)
-            CU_ASSERT_EQUAL(mha4rdb_wait(handles[i], NULL, PATIENCE_MS), 0);
+            CU_ASSERT_EQUAL(mha4rdb_wait(handles[i], NULL, TIMEOUT_MS), 0);
     }
-    CU_ASSERT_EQUAL(mha4rdb_confirm(handles[REMOTE_SESSIONS_OF_KEY_MAX], PATIENCE_MS), MHA4RDB_EIO);
+    CU_ASSERT_EQUAL(mha4rdb_confirm(handles[REMOTE_SESSIONS_OF_KEY_MAX], TIMEOUT_MS), MHA4RDB_EIO);
     expect_words(mha4rdb_why(handles[REMOTE_SESSIONS_OF_KEY_MAX]), "too many connections");
     for (unsigned i = 0; i <= REMOTE_SESSIONS_OF_KEY_MAX; i++)
         mha4rdb_close(handles[i]);

@@ -70,8 +70,8 @@ static void a_crowd_that_stalls_keeps_nobody_out(void)
         room_enter(room, &guests[i].seat);
     room_hold(room, &guests[0].seat, ROOM_STAYS, ROOM_HANDSHAKE_BYTES);
     CU_ASSERT(wait_for(&evicted, 1, WAIT_MS) && guests[1].evicted == 1);
-    CU_ASSERT(clock_now_us() >= begun_us + MS_TO_US(ROOM_PATIENCE_MS));
-    /* With the whole patience for each, this would take 13 s. */
+    CU_ASSERT(clock_now_us() >= begun_us + MS_TO_US(ROOM_TIMEOUT_MS));
+    /* With the whole timeout for each, this would take 13 s. */
     CU_ASSERT(wait_for(&admitted, GUESTS - SEATS, WAIT_MS));
     CU_ASSERT(!guests[0].evicted && evicted == GUESTS - SEATS);
     end();
@@ -83,12 +83,12 @@ static void one_that_stalls_hurries_nobody(void)
 
     begin();
     room_enter(room, &guests[0].seat);
-    CU_ASSERT_FALSE(wait_for(&evicted, 1, ROOM_PATIENCE_MS));
+    CU_ASSERT_FALSE(wait_for(&evicted, 1, ROOM_TIMEOUT_MS));
     begun_us = clock_now_us();
     for (unsigned i = 1; i < GUESTS; i++)
         room_enter(room, &guests[i].seat);
     CU_ASSERT(wait_for(&evicted, 2, WAIT_MS) && guests[0].evicted == 1);
-    CU_ASSERT(clock_now_us() >= begun_us + MS_TO_US(ROOM_PATIENCE_MS));
+    CU_ASSERT(clock_now_us() >= begun_us + MS_TO_US(ROOM_TIMEOUT_MS));
     end();
 }
 

@@ -279,7 +279,7 @@ static void test_the_end_is_told(void)
     CU_ASSERT_STRING_EQUAL(w.out.command.text, "failed: it has left the group");
 }
 
-/* That one drained node was removed in this term says nothing of the next one's patience. */
+/* That one drained node was removed in this term says nothing of the next one's timeout. */
 static void test_each_drain_has_its_own_time(void)
 {
     group_is_well(3, DB_WAITS_COUNT);

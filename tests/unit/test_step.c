@@ -214,11 +214,11 @@ static void test_fences(void)
 
 static void test_hung_worker(void)
 {
-    uint64_t now_us = NOW_US, patience_us;
+    uint64_t now_us = NOW_US, timeout_us;
 
     a_serves();
-    patience_us = 3 * step.facts.settings.probe_timeout_us;
-    while (now_us < NOW_US + patience_us) {
+    timeout_us = 3 * step.facts.settings.probe_timeout_us;
+    while (now_us < NOW_US + timeout_us) {
         now_us += step.facts.settings.heartbeat_us;
         turn_at(now_us);
         CU_ASSERT_PTR_NULL(action(STEP_KILL_WORKER));
@@ -227,7 +227,7 @@ static void test_hung_worker(void)
     CU_ASSERT_PTR_NOT_NULL(action(STEP_KILL_WORKER));
 
     a_serves();
-    turn_at(NOW_US + 10 * patience_us); /* the agent itself stood still */
+    turn_at(NOW_US + 10 * timeout_us); /* the agent itself stood still */
     CU_ASSERT_PTR_NULL(action(STEP_KILL_WORKER));
 }
 

@@ -16,7 +16,7 @@
 #include "vipd.pb-c.h"
 
 #define VIP "192.0.2.10"
-#define PATIENCE_US MS_TO_US(3000)
+#define TIMEOUT_US MS_TO_US(3000)
 
 static struct event_base *base;
 static struct vip *vip;
@@ -83,7 +83,7 @@ static bool readable(int fd)
 #define RUN_UNTIL(condition)                                \
     do {                                                    \
         struct timeval a_bit = {.tv_usec = 2000};           \
-        uint64_t until_us = clock_now_us() + PATIENCE_US;   \
+        uint64_t until_us = clock_now_us() + TIMEOUT_US;    \
         while (!(condition) && clock_now_us() < until_us) { \
             event_base_loopexit(base, &a_bit);              \
             event_base_dispatch(base);                      \
