@@ -250,9 +250,10 @@ struct adapter_kind {
     /* Answered once nobody who writes the server's log is at work: it hangs as commits do where the log's
      * device is full or hangs. NULL: this adapter has no such question. */
     enum error_code (*ask_log)(struct adapter *adapter, enum log_answer *answer, struct error *err);
-    /* Tells the source, by this node's own account, what was received: a commit there that waits for it,
-     * since its acknowledgement was lost, goes on. NULL: this server does so itself when it connects. */
-    enum error_code (*tell)(struct adapter *adapter, struct error *err);
+    /* Acknowledges to the source again, by this node's own account, what was received: a commit there that
+     * waits for it, since its acknowledgement was lost, goes on. NULL: this server does so itself when it
+     * connects. */
+    enum error_code (*resend_ack)(struct adapter *adapter, struct error *err);
 
     /* ---- login connection ---- */
 

@@ -233,11 +233,11 @@ struct worker {
     struct task log_task;
     uint64_t log_began_us; /* when the log was asked last */
     uint64_t log_asked_us; /* since when the log owes an answer; 0: it does not */
-    bool log_tells;        /* what is under way there is no question: it tells its source what it holds */
+    bool log_resends_ack;  /* what is under way there is no question: it tells its source what it holds */
     uint64_t waited_us;    /* commits were last seen to wait for an acknowledgement; 0: never */
-    bool told;             /* since the receiver began */
-    uint64_t told_acknowledgements_sent; /* as the last probe has shown them */
-    char told_relay_log[128];
+    bool ack_resent;       /* since the receiver began */
+    uint64_t last_acknowledgements_sent; /* as the last probe has shown them */
+    char last_relay_log[128];
     enum log_answer log_answer;     /* the last one */
     enum log_answer log_job_answer; /* the job's results */
     enum error_code log_code;

@@ -24,7 +24,7 @@
 #define TIMEOUT_FACTOR_WITH_GROWTH 60
 /* Far more than the probes write, and less than any disk that a database is run on. */
 #define GROWTH_BYTES_PER_S 4000000u
-#define TELL_AGAIN_US 250000
+#define RESEND_ACK_AGAIN_US 250000
 
 #define LET_GO                                                                                              \
     "clients saw commits succeed that no replica had acknowledged (Rpl_semi_sync_master_no_tx has grown); " \
@@ -65,7 +65,7 @@ static bool commits_are_its_work(const struct worker *worker)
  * second one that does holds the log (tried). */
 static uint64_t log_late_us(const struct worker *worker, uint64_t now_us)
 {
-    if (worker->log_tells || worker->log_asked_us == 0)
+    if (worker->log_resends_ack || worker->log_asked_us == 0)
         return 0;
     return timeout_late_us(
         worker->waited_us > worker->log_asked_us ? worker->waited_us : worker->log_asked_us, now_us);
@@ -275,14 +275,14 @@ static void note_growth(struct worker *worker)
     uint64_t before = worker->diagnosis.log_bytes, bytes = worker->diagnosis_found.log_bytes;
     uint64_t passed_us = worker->diagnosis_began_us - worker->diagnosed_us;
 
-    if (!worker->log_tells && worker->log_asked_us && worker->diagnosed_us >= worker->log_asked_us &&
+    if (!worker->log_resends_ack && worker->log_asked_us && worker->diagnosed_us >= worker->log_asked_us &&
         before && bytes > before && (bytes - before) * 1000000 >= passed_us * GROWTH_BYTES_PER_S)
         worker->log_grew_us = worker->diagnosis_began_us;
 }
 
 static bool owes(const struct worker *worker)
 {
-    return worker->unanswered_us || (worker->log_asked_us && !worker->log_tells);
+    return worker->unanswered_us || (worker->log_asked_us && !worker->log_resends_ack);
 }
 
 static void diagnose(struct worker *worker)
@@ -326,33 +326,34 @@ static void log_job(void *context)
 {
     struct worker *worker = context;
 
-    worker->log_code = worker->log_tells ? worker->kind->tell(worker->adapter, &worker->log_error)
-                                         : worker->kind->ask_log(worker->adapter, &worker->log_job_answer,
-                                                                 &worker->log_error);
+    worker->log_code =
+        worker->log_resends_ack
+            ? worker->kind->resend_ack(worker->adapter, &worker->log_error)
+            : worker->kind->ask_log(worker->adapter, &worker->log_job_answer, &worker->log_error);
 }
 
 static void on_log_done(void *context)
 {
     struct worker *worker = context;
-    bool told = worker->log_tells;
+    bool ack_resent = worker->log_resends_ack;
 
     worker->log_asked_us = 0;
-    worker->log_tells = false;
-    if (told && worker->log_code != ERR_OK) {
-        worker->told = false; /* again, after the next probe */
+    worker->log_resends_ack = false;
+    if (ack_resent && worker->log_code != ERR_OK) {
+        worker->ack_resent = false; /* again, after the next probe */
         if (worker->log_code != ERR_BUSY)
             log_info("%s", worker->log_error.text);
     }
-    if (!told && worker->log_code == ERR_OK)
+    if (!ack_resent && worker->log_code == ERR_OK)
         worker->log_answer = worker->log_job_answer;
     worker_expect_answer(worker);
     if (worker->state == MHA__DB_STATE__DB_HUNG || worker->log_answer != LOG_HOLDS_ALL)
         worker_judge_health(worker);
 }
 
-static void run_log_job(struct worker *worker, bool tells)
+static void run_log_job(struct worker *worker, bool resends_ack)
 {
-    worker->log_tells = tells;
+    worker->log_resends_ack = resends_ack;
     worker->log_began_us = worker->log_asked_us = clock_now_us();
     task_run(&worker->log_task, log_job, worker);
     worker_expect_answer(worker);
@@ -360,17 +361,17 @@ static void run_log_job(struct worker *worker, bool tells)
 
 /* A receiver that began, or broke off and began again, has told its source nothing of what is held already.
  */
-static bool wants_to_tell(struct worker *worker, uint64_t now_us)
+static bool wants_to_resend_ack(struct worker *worker, uint64_t now_us)
 {
     const struct probe_result *probed = &worker->probed;
 
-    if (!probed->acknowledging || probed->acknowledgements_sent < worker->told_acknowledgements_sent ||
-        strcmp(probed->relay_log, worker->told_relay_log) != 0)
-        worker->told = false;
-    worker->told_acknowledgements_sent = probed->acknowledgements_sent;
-    memcpy(worker->told_relay_log, probed->relay_log, sizeof worker->told_relay_log);
-    return worker->kind->tell && worker->probed.acknowledging && !worker->told &&
-           now_us >= worker->log_began_us + TELL_AGAIN_US;
+    if (!probed->acknowledging || probed->acknowledgements_sent < worker->last_acknowledgements_sent ||
+        strcmp(probed->relay_log, worker->last_relay_log) != 0)
+        worker->ack_resent = false;
+    worker->last_acknowledgements_sent = probed->acknowledgements_sent;
+    memcpy(worker->last_relay_log, probed->relay_log, sizeof worker->last_relay_log);
+    return worker->kind->resend_ack && worker->probed.acknowledging && !worker->ack_resent &&
+           now_us >= worker->log_began_us + RESEND_ACK_AGAIN_US;
 }
 
 void worker_ask_log(struct worker *worker)
@@ -381,9 +382,9 @@ void worker_ask_log(struct worker *worker)
         worker->waited_us = now_us;
     if (task_busy(&worker->log_task) || worker->permit.fencing)
         return;
-    if (wants_to_tell(worker, now_us)) {
-        /* what was received before this moment is told; what comes later is asked for */
-        worker->told = true;
+    if (wants_to_resend_ack(worker, now_us)) {
+        /* what was received before this moment is acknowledged again; what comes later is asked for */
+        worker->ack_resent = true;
         run_log_job(worker, true);
     } else if (!commits_are_its_work(worker)) {
         worker->log_answer = LOG_HOLDS_ALL;
@@ -440,7 +441,7 @@ void worker_forget_health(struct worker *worker)
     worker->login.refused_in_a_row = 0;
     worker->login.text[0] = '\0';
     worker->hung_us = worker->diagnosed_us = worker->intruded_us = worker->let_go_us = 0;
-    worker->told = false;
+    worker->ack_resent = false;
     worker->log_answer = LOG_HOLDS_ALL;
     worker->writes_refused_in_a_row = 0;
     worker->write_kind = MHA__DB_TROUBLE__DB_TROUBLE_NONE;

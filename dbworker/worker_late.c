@@ -39,7 +39,7 @@ void worker_expect_answer(struct worker *worker)
 
     forgive_own_standstill(worker, now_us);
     probe_late_us = next_diagnosis_us(worker, worker->unanswered_us, now_us);
-    log_us = next_diagnosis_us(worker, worker->log_tells ? 0 : worker->log_asked_us, now_us);
+    log_us = next_diagnosis_us(worker, worker->log_resends_ack ? 0 : worker->log_asked_us, now_us);
     if (log_us < probe_late_us)
         probe_late_us = log_us;
     if (worker->unanswered_us && worker->stands_still && worker->state != MHA__DB_STATE__DB_HUNG)

@@ -78,7 +78,7 @@ static bool log_confirms_reset(struct worker *worker)
 {
     struct worker_numbers *numbers = &worker->numbers;
     bool answered = worker->log_asked_us == 0 && worker->log_began_us > numbers->diagnosed_us &&
-                    worker->log_code == ERR_OK && !worker->log_tells;
+                    worker->log_code == ERR_OK && !worker->log_resends_ack;
 
     if (!numbers->diagnosed_us || (!answered && worker->view_us < numbers->diagnosed_us + DIAGNOSE_US))
         return false;

@@ -153,7 +153,7 @@ static void succeeded(struct worker *worker, const struct operation *operation)
         break;
     case DB_OP_FOLLOW:
         worker_source_changed(worker, operation->order.epoch);
-        worker->told = false;
+        worker->ack_resent = false;
         break;
     case DB_OP_PROMOTE:
         worker_source_changed(worker, 0);

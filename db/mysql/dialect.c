@@ -146,7 +146,7 @@ static const struct row rows[] = {
     {STATEMENT_SERVER_ID, MARIADB, "SELECT @@global.server_id"},
     {STATEMENT_SET_SERVER_ID, MARIADB, "SET GLOBAL server_id = $1"},
     /* A heartbeat each 20 ms: so the source soon sees that the connection was closed. */
-    {STATEMENT_TELL, MARIADB,
+    {STATEMENT_RESEND_ACK, MARIADB,
      "SET @rpl_semi_sync_slave = 1, @master_binlog_checksum = @@global.binlog_checksum, "
      "@mariadb_slave_capability = 4, @master_heartbeat_period = 20000000"},
     {STATEMENT_LOG_FOLDER, MARIADB, "SELECT @@global.log_bin_basename"},

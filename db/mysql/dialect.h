@@ -68,7 +68,7 @@ enum statement {
     STATEMENT_LOG_FILES,
     STATEMENT_SERVER_ID,
     STATEMENT_SET_SERVER_ID,
-    STATEMENT_TELL,
+    STATEMENT_RESEND_ACK,
     STATEMENT_DIAGNOSE,
     /* sessions of others */
     STATEMENT_SESSIONS, /* the last column: it is at STATEMENT_WRITE_LOGGED or STATEMENT_NUDGE */

@@ -1,6 +1,6 @@
 /* mariadb.h - shared by the files of the MariaDB adapter, beside sql.h: mariadb.c (the table, looking),
  * mariadb_words.c (names), mariadb_fence.c, mariadb_rule.c (commit rule), mariadb_replica.c, mariadb_own.c
- * (what changed no data), mariadb_number.c (its server_id), mariadb_tell.c, mariadb_health.c,
+ * (what changed no data), mariadb_number.c (its server_id), mariadb_resend_ack.c, mariadb_health.c,
  * mariadb_locks.c, mariadb_password.c, mariadb_check.c, mariadb_programs.c. */
 #ifndef MHA_DB_MYSQL_MARIADB_H
 #define MHA_DB_MYSQL_MARIADB_H
@@ -84,8 +84,8 @@ enum error_code mariadb_leave_replication(struct session *session, struct error 
 enum error_code mariadb_mask_password(struct session *session, const char *password, char *masked,
                                       size_t size, struct error *err);
 
-/* mariadb_tell.c */
-enum error_code mariadb_tell(struct adapter *adapter, struct error *err);
+/* mariadb_resend_ack.c */
+enum error_code mariadb_resend_ack(struct adapter *adapter, struct error *err);
 
 /* mariadb_rule.c */
 /* No replica can connect: a dump thread that was killed does not end. Setting the rule 0, though it is in

@@ -1,4 +1,4 @@
-/* What this replica holds, told to its source once more.
+/* Acknowledges to the source once more what this replica holds.
  *
  * Tried on MariaDB 10.11: a replica that connects is sent nothing that it holds already, and a commit that
  * waits for its acknowledgement goes on waiting: what was received before a connection broke, or by a node
@@ -21,7 +21,7 @@
 #define DIAL_S 2u
 #define ANSWER_S 10u /* it reads its log from the beginning to the place that is asked for */
 /* No replica has such a number: a source ends the other connection of the same one. */
-#define TELL_SERVER_ID_BIT 0x80000000u
+#define RESEND_SERVER_ID_BIT 0x80000000u
 
 /* Asks for the log from `position` on, and waits for the first event that comes. */
 #ifdef MARIADB_BASE_VERSION
@@ -51,10 +51,11 @@ static bool ask_for_log(MYSQL *mysql, const char *file, uint64_t position, uint3
         .start_position = position,
         .server_id = server_id,
     };
-    bool told = mysql_binlog_open(mysql, &rpl) == 0 && mysql_binlog_fetch(mysql, &rpl) == 0 && rpl.size != 0;
+    bool ack_resent =
+        mysql_binlog_open(mysql, &rpl) == 0 && mysql_binlog_fetch(mysql, &rpl) == 0 && rpl.size != 0;
 
     mysql_binlog_close(mysql, &rpl);
-    return told;
+    return ack_resent;
 }
 #endif
 
@@ -112,9 +113,9 @@ static enum error_code place_is_held(MYSQL *mysql, const struct replica_status *
     return code;
 }
 
-static enum error_code tell(const struct db_settings *settings, const struct replica_status *status,
-                            const struct position *held, const char *prepare, uint32_t server_id,
-                            struct error *err)
+static enum error_code resend_ack(const struct db_settings *settings, const struct replica_status *status,
+                                  const struct position *held, const char *prepare, uint32_t server_id,
+                                  struct error *err)
 {
     MYSQL *mysql = connection_new(DIAL_S, ANSWER_S);
     enum error_code code;
@@ -133,7 +134,7 @@ static enum error_code tell(const struct db_settings *settings, const struct rep
     return code;
 }
 
-enum error_code mariadb_tell(struct adapter *adapter, struct error *err)
+enum error_code mariadb_resend_ack(struct adapter *adapter, struct error *err)
 {
     struct session *session = &adapter->sessions[CONN_LOG];
     struct replica_status status;
@@ -155,6 +156,6 @@ enum error_code mariadb_tell(struct adapter *adapter, struct error *err)
     db_replication_user(adapter->settings, adapter->settings->node, own, sizeof own);
     if (!status.receiving || strcmp(status.user, own) != 0 || status.log_file[0] == '\0')
         return error_set(err, ERR_REFUSED, "it is not replicating with its own account");
-    return tell(adapter->settings, &status, &held, dialect_text(STATEMENT_TELL, session->dialect),
-                (uint32_t)server_id | TELL_SERVER_ID_BIT, err);
+    return resend_ack(adapter->settings, &status, &held, dialect_text(STATEMENT_RESEND_ACK, session->dialect),
+                      (uint32_t)server_id | RESEND_SERVER_ID_BIT, err);
 }
