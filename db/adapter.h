@@ -8,8 +8,8 @@
  * answered. The sweep connection is a second one of the fence's thread, where an adapter ends sessions while
  * its fence connection waits; the check connection looks for what stands in the way, beside all operations;
  * the login connection logs in anew, again and again; the disk connection writes on closed servers; the probe
- * write and nudge connections are the probe's, for statements that it does not wait for. The housekeeping
- * connection is opened now and then, for what may take its time.
+ * write and heartbeat write connections are the probe's, for statements that it does not wait for. The
+ * housekeeping connection is opened now and then, for what may take its time.
  *
  * No late statements (design, section 5): a statement that its caller has given up may still run in the
  * server. So before the first statement of the ops connection, before every opening, and in every fence, all
@@ -52,8 +52,8 @@ enum adapter_connection {
     CONN_LOG,
     CONN_DIAGNOSE,
     CONN_PROBE_WRITE,
-    CONN_NUDGE,
-    CONN_NUDGE_LAST = CONN_NUDGE + 2,
+    CONN_HEARTBEAT_WRITE,
+    CONN_HEARTBEAT_WRITE_LAST = CONN_HEARTBEAT_WRITE + 2,
     CONN_HOUSEKEEPING,
     CONN_RECORD,  /* connected while the epoch record is restored */
     CONN_RESERVE, /* by which the others get a connection on a full server; of whichever thread needs one */

@@ -570,10 +570,10 @@ static const struct row rows[] = {
     {STATEMENT_EPOCH_WRITE, MYSQL, "INSERT INTO mha4rdb.epoch (epoch, node) VALUES ($1, ?2)"},
     /* A row of its own for each session that does it, so that one that is stranded blocks no other; logged,
        and so the same on all servers, unlike row 1. */
-    {STATEMENT_NUDGE, MYSQL,
+    {STATEMENT_HEARTBEAT_WRITE, MYSQL,
      "REPLACE INTO mha4rdb.probe (id, written_us) VALUES (1000 + $1, UNIX_TIMESTAMP(NOW(6)) * 1000000)"},
     /* Logged though there is no such table, and so held up by no lock on one. */
-    {STATEMENT_NUDGE_WITHOUT_TABLE, MYSQL, "DROP TABLE IF EXISTS mha4rdb.no_such_table_$1"},
+    {STATEMENT_HEARTBEAT_WRITE_WITHOUT_TABLE, MYSQL, "DROP TABLE IF EXISTS mha4rdb.no_such_table_$1"},
     {STATEMENT_EPOCH_NEW_CREATE, MYSQL, "CREATE TABLE mha4rdb.epoch_new LIKE mha4rdb.epoch"},
     {STATEMENT_EPOCH_NEW_WRITE, MYSQL, "INSERT INTO mha4rdb.epoch_new (epoch, node) VALUES ($1, ?2)"},
     {STATEMENT_EPOCH_SWAP, MYSQL,

@@ -299,7 +299,7 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
     probed->resets = probe.status.resets;
     judge_read_only(&probe, probed);
     judge_rule(&probe, probed);
-    mysqld_nudge(adapter, probed, &probe.executed);
+    mysqld_heartbeat_write(adapter, probed, &probe.executed);
     sql_judge_account(adapter->settings, &probe.replica, probe.status.replica_on,
                       !probe.status.replica_on && !probe.replica_enabled, probed);
     code = judge_replica(adapter, &probe, probed, err);

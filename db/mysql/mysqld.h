@@ -1,6 +1,6 @@
 /* mysqld.h - shared by the files of the MySQL adapter, beside sql.h: mysqld.c (the table, looking),
- * mysqld_words.c (names), mysqld_position.c, mysqld_fence.c, mysqld_rule.c (commit rule), mysqld_nudge.c,
- * mysqld_health.c, mysqld_locks.c, mysqld_log.c, mysqld_replica.c, mysqld_check.c.
+ * mysqld_words.c (names), mysqld_position.c, mysqld_fence.c, mysqld_rule.c (commit rule),
+ * mysqld_heartbeat_write.c, mysqld_health.c, mysqld_locks.c, mysqld_log.c, mysqld_replica.c, mysqld_check.c.
  *
  * They are named after the server's program: mysql.h and mysql_* belong to the client library. For MySQL
  * 8.0.27 and later with GTIDs. What the comments call tried was tried on 9.7. */
@@ -61,10 +61,10 @@ enum error_code mysqld_release_replica(struct session *session, struct error *er
 /* Others leave the rule as it is, until it is given free again. ERR_TIMEOUT: somebody keeps it. */
 enum error_code mysqld_keep_rule(bool kept, struct error *err);
 
-/* mysqld_nudge.c */
+/* mysqld_heartbeat_write.c */
 /* After each probe: `committed` is gtid_executed alone. */
-void mysqld_nudge(struct adapter *adapter, const struct probe_result *probed,
-                  const struct position *committed);
+void mysqld_heartbeat_write(struct adapter *adapter, const struct probe_result *probed,
+                            const struct position *committed);
 
 /* mysqld_log.c */
 enum error_code mysqld_housekeeping(struct adapter *adapter, struct error *err);

@@ -125,11 +125,11 @@ struct sql_kind {
 
 #define DIAGNOSE_FOLDERS 2
 
-/* See mysqld_nudge.c. */
-struct mysqld_nudging {
+/* See mysqld_heartbeat_write.c. */
+struct mysqld_heartbeat_writes {
     struct position committed; /* as it was last seen to move */
     uint64_t since_us;         /* when */
-    uint64_t nudged_us;
+    uint64_t heartbeat_written_us;
 };
 
 /* See mariadb_own.c. */
@@ -196,10 +196,10 @@ struct adapter {
     struct sql_tables tables;           /* the probe's thread */
     atomic_uint_fast64_t probe_rows_us; /* when the probe's table was last seen with rows */
     bool probe_reloads;                 /* the probe's thread: see sql_probe_may_be_written */
-    struct mysqld_nudging nudging;      /* the probe's thread */
-    struct mariadb_own own;             /* the probe's thread */
-    struct mariadb_start start;         /* the probe's thread */
-    atomic_uint admissions;             /* changes of `admit`: odd while the agent may write */
+    struct mysqld_heartbeat_writes heartbeat_writes; /* the probe's thread */
+    struct mariadb_own own;                          /* the probe's thread */
+    struct mariadb_start start;                      /* the probe's thread */
+    atomic_uint admissions;                          /* changes of `admit`: odd while the agent may write */
     atomic_uint_fast64_t numbers_since_us, noted_logged; /* see note_numbers */
     atomic_uint_fast64_t log_file; /* the number of its current file, as the log connection was told last */
     atomic_bool numbers_unnoted;   /* and the table does not have it yet */

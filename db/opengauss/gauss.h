@@ -92,7 +92,7 @@ struct gauss_memory {
 
 struct adapter {
     const struct db_settings *settings;
-    struct pg_session conns[CONN_COUNT]; /* sweep and nudge are the ops thread's */
+    struct pg_session conns[CONN_COUNT]; /* sweep and heartbeat write are the ops thread's */
     uint64_t swept;                      /* the generation of the ops connection that is the only one */
     pthread_mutex_t lock;
     struct gauss_memory memory; /* under `lock` */

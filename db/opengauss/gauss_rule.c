@@ -94,23 +94,25 @@ static enum error_code outlast_statements(struct adapter *adapter, const struct 
 /* Under a rule that nobody can answer. The commit is left waiting. */
 static enum error_code see_commit_wait(struct adapter *adapter, struct error *err)
 {
-    struct pg_session *session = &adapter->conns[CONN_OPS], *nudge = &adapter->conns[CONN_NUDGE];
+    struct pg_session *session = &adapter->conns[CONN_OPS],
+                      *heartbeat_write = &adapter->conns[CONN_HEARTBEAT_WRITE];
     char statement[sizeof IS_WAITING + 24];
     int64_t pid = 0, waits = 0;
-    enum error_code code = gauss_connect(nudge, NULL, err);
+    enum error_code code = gauss_connect(heartbeat_write, NULL, err);
 
     if (code == ERR_OK) /* by itself, so that the first answer to what follows is the commit's */
-        code = pg_run(nudge, GAUSS_WAIT, NULL, err);
-    if (code == ERR_OK && (code = pg_number(nudge, "SELECT pg_backend_pid()", NULL, &pid, err)) == ERR_OK)
-        code = pg_send(nudge, GAUSS_WRITE, NULL, err);
+        code = pg_run(heartbeat_write, GAUSS_WAIT, NULL, err);
+    if (code == ERR_OK &&
+        (code = pg_number(heartbeat_write, "SELECT pg_backend_pid()", NULL, &pid, err)) == ERR_OK)
+        code = pg_send(heartbeat_write, GAUSS_WRITE, NULL, err);
     snprintf(statement, sizeof statement, IS_WAITING, pid);
     while (code == ERR_OK && !waits && (code = pg_pause(session, GAUSS_POLL_US, err)) == ERR_OK &&
            (code = pg_number(session, statement, NULL, &waits, err)) == ERR_OK)
-        if (pg_has_answered(nudge) && (code = pg_receive(nudge, NULL, err)) == ERR_OK)
+        if (pg_has_answered(heartbeat_write) && (code = pg_receive(heartbeat_write, NULL, err)) == ERR_OK)
             code = error_set(err, ERR_REFUSED,
                              "the server has acknowledged a commit that no standby can have confirmed: it "
                              "does not honour " NAMES);
-    pg_session_close(nudge);
+    pg_session_close(heartbeat_write);
     return code == ERR_TIMEOUT ? error_set(err, code, "no commit was seen to wait for a standby") : code;
 }
 
@@ -123,7 +125,7 @@ static enum error_code prove(struct adapter *adapter, const char *text, struct e
     enum error_code code, restored = ERR_OK;
     struct error later;
 
-    session->deadline_us = adapter->conns[CONN_NUDGE].deadline_us =
+    session->deadline_us = adapter->conns[CONN_HEARTBEAT_WRITE].deadline_us =
         end_us < deadline_us ? end_us : deadline_us;
     code = holds ? ERR_OK : set_names(session, RULE_HOLD, err);
     if (code == ERR_OK)

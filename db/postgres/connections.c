@@ -17,7 +17,7 @@ void pg_conns_interrupt(struct pg_session conns[CONN_COUNT], enum adapter_connec
     pg_session_interrupt(&conns[conn]);
     if (conn == CONN_OPS) {
         pg_session_interrupt(&conns[CONN_SWEEP]);
-        pg_session_interrupt(&conns[CONN_NUDGE]);
+        pg_session_interrupt(&conns[CONN_HEARTBEAT_WRITE]);
     }
 }
 
@@ -35,7 +35,7 @@ enum error_code pg_check_stop(struct adapter_call *call, struct error *err)
 enum error_code pg_conns_begin(struct pg_session conns[CONN_COUNT], struct adapter_call *call,
                                struct error *err)
 {
-    static const enum adapter_connection used[] = {CONN_OPS, CONN_SWEEP, CONN_NUDGE};
+    static const enum adapter_connection used[] = {CONN_OPS, CONN_SWEEP, CONN_HEARTBEAT_WRITE};
 
     for (unsigned i = 0; i < sizeof used / sizeof used[0]; i++) {
         pg_session_resume(&conns[used[i]]);

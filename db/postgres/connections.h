@@ -1,7 +1,7 @@
 /* connections.h - an adapter's sessions, one for each enum adapter_connection: what PostgreSQL and openGauss
  * do alike.
  *
- * The sweep and nudge connections belong to the ops thread. Errors are those of session.h. */
+ * The sweep and heartbeat write connections belong to the ops thread. Errors are those of session.h. */
 #ifndef MHA_DB_POSTGRES_CONNECTIONS_H
 #define MHA_DB_POSTGRES_CONNECTIONS_H
 

@@ -47,7 +47,7 @@ struct pg_memory {
 
 struct adapter {
     const struct db_settings *settings;
-    struct pg_session conns[CONN_COUNT]; /* sweep and nudge are the ops thread's here */
+    struct pg_session conns[CONN_COUNT]; /* sweep and heartbeat write are the ops thread's here */
     struct pg_known known[CONN_COUNT];
     struct pg_records records;
     pthread_mutex_t operating; /* held by whoever uses the ops thread's connections: the housekeeping thread

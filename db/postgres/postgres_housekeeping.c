@@ -33,7 +33,7 @@ static bool borrow_ops_conns(struct adapter *adapter)
 /* The agent's role is no superuser: once clients have taken every connection, it gets none either. */
 static void keep_connected(struct adapter *adapter, struct report *report)
 {
-    static const enum adapter_connection needed[] = {CONN_OPS, CONN_NUDGE};
+    static const enum adapter_connection needed[] = {CONN_OPS, CONN_HEARTBEAT_WRITE};
     enum error_code code = ERR_OK;
     struct error err;
 

@@ -42,30 +42,31 @@ static enum error_code wait_for_none(struct pg_session *session, const char *cou
 }
 
 /* A commit that waits as a client's would. It is one statement, which has no answer before its end. */
-static enum error_code begin_commit(struct pg_session *nudge, struct error *err)
+static enum error_code begin_commit(struct pg_session *heartbeat_write, struct error *err)
 {
     enum error_code code;
 
-    if (!pg_session_settle(nudge))
-        pg_session_close(nudge);
-    code = pg_connect(nudge, NULL, err);
-    return code == ERR_OK ? pg_send(nudge, PG_WAITING_WRITE, NULL, err) : code;
+    if (!pg_session_settle(heartbeat_write))
+        pg_session_close(heartbeat_write);
+    code = pg_connect(heartbeat_write, NULL, err);
+    return code == ERR_OK ? pg_send(heartbeat_write, PG_WAITING_WRITE, NULL, err) : code;
 }
 
 /* Under a rule that nobody can answer. */
 static enum error_code see_commit_wait(struct adapter *adapter, struct error *err)
 {
-    struct pg_session *session = &adapter->conns[CONN_OPS], *nudge = &adapter->conns[CONN_NUDGE];
-    enum error_code code = begin_commit(nudge, err);
+    struct pg_session *session = &adapter->conns[CONN_OPS],
+                      *heartbeat_write = &adapter->conns[CONN_HEARTBEAT_WRITE];
+    enum error_code code = begin_commit(heartbeat_write, err);
     int64_t waits = 0;
     char pid[16];
 
     while (code == ERR_OK && !waits && (code = pg_pause(session, PG_POLL_US, err)) == ERR_OK) {
-        snprintf(pid, sizeof pid, "%d", PQbackendPID(nudge->connection));
+        snprintf(pid, sizeof pid, "%d", PQbackendPID(heartbeat_write->connection));
         code = pg_number(session, IS_WAITING, PG_PARAMETERS(pid), &waits, err);
-        if (code == ERR_OK && !waits && pg_has_answered(nudge) &&
-            (code = pg_receive(nudge, NULL, err)) == ERR_OK)
-            code = begin_commit(nudge, err);
+        if (code == ERR_OK && !waits && pg_has_answered(heartbeat_write) &&
+            (code = pg_receive(heartbeat_write, NULL, err)) == ERR_OK)
+            code = begin_commit(heartbeat_write, err);
     }
     /* It stays connected, with its commit waiting: no other connection may be free next time. */
     return code == ERR_TIMEOUT ? error_set(err, code,
@@ -78,13 +79,13 @@ static enum error_code see_commit_wait(struct adapter *adapter, struct error *er
  * nothing. */
 static enum error_code see_commit_pass(struct adapter *adapter, struct error *err)
 {
-    struct pg_session *nudge = &adapter->conns[CONN_NUDGE];
+    struct pg_session *heartbeat_write = &adapter->conns[CONN_HEARTBEAT_WRITE];
     enum error_code code;
 
-    if (!pg_session_settle(nudge)) /* the commit of the last proof is about to be released */
-        pg_receive(nudge, NULL, &(struct error){0});
-    code = begin_commit(nudge, err);
-    return code == ERR_OK ? pg_receive(nudge, NULL, err) : code;
+    if (!pg_session_settle(heartbeat_write)) /* the commit of the last proof is about to be released */
+        pg_receive(heartbeat_write, NULL, &(struct error){0});
+    code = begin_commit(heartbeat_write, err);
+    return code == ERR_OK ? pg_receive(heartbeat_write, NULL, err) : code;
 }
 
 static void remember(struct adapter *adapter, bool backends_wait, const char *proven)
@@ -120,7 +121,7 @@ static enum error_code prove(struct adapter *adapter, const struct pg_probe *pro
     enum error_code code;
     struct error ignored;
 
-    session->deadline_us = adapter->conns[CONN_NUDGE].deadline_us =
+    session->deadline_us = adapter->conns[CONN_HEARTBEAT_WRITE].deadline_us =
         end_us < deadline_us ? end_us : deadline_us;
     code = hold_commits(adapter, probe, text, backends_wait, err);
     session->deadline_us = clock_now_us() + RESTORE_US;
