@@ -110,8 +110,8 @@ struct probe_result {
      * once the applier has come to it. */
     uint64_t acknowledgements_sent;
     char relay_log[128];
-    uint64_t acknowledged; /* commits so far that one has */
-    uint64_t let_go;       /* commits so far that no replica acknowledged; 0 where it is not told */
+    uint64_t acknowledged;    /* commits so far that one has */
+    uint64_t unacked_commits; /* commits so far that no replica acknowledged; 0 where it is not told */
     bool standing_by;
     bool applier_may_go_on; /* it stopped over what may be over by now (sql_replica.c) */
     bool filtered;          /* it drops a part of what it receives, and acknowledges it all the same */

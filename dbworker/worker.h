@@ -70,7 +70,7 @@ struct check_order {
 struct earlier_probe {
     bool read_only;
     unsigned acks;
-    uint64_t own_writes, let_go;
+    uint64_t own_writes, unacked_commits;
     uint64_t began_us; /* 0: there was none of this incarnation */
 };
 
@@ -250,8 +250,8 @@ struct worker {
     uint64_t log_grew_us;          /* when its disk was last seen at work while the log owed an answer */
     enum error_code diagnose_code; /* the job's results */
     struct diagnosis diagnosis_found;
-    uint64_t let_go_us;   /* a client was told of a commit that no replica had acknowledged; 0: none */
-    uint64_t intruded_us; /* somebody has written to the closed server; 0: nobody */
+    uint64_t unacked_commit_us; /* a client was told of a commit that no replica had acknowledged; 0: none */
+    uint64_t intruded_us;       /* somebody has written to the closed server; 0: nobody */
     char intruder[PROBE_TEXT_BYTES];
     char expelled[PROBE_TEXT_BYTES]; /* the job's result */
 
@@ -410,7 +410,7 @@ void worker_ask_log(struct worker *worker);
 /* After a probe of a server that was closed before: has somebody written all the same? true: worker_expel. */
 bool worker_see_intruder(struct worker *worker, const struct earlier_probe *before);
 /* After a probe of a primary whose commits wait: has one been let go without an acknowledgement? */
-void worker_see_let_go(struct worker *worker, const struct earlier_probe *before);
+void worker_see_unacked_commits(struct worker *worker, const struct earlier_probe *before);
 /* The server has ended. */
 void worker_forget_health(struct worker *worker);
 

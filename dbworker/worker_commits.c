@@ -80,7 +80,7 @@ void worker_report_commits(const struct worker *worker, Mha__DbObservation *out)
 
     if (worker->state != MHA__DB_STATE__DB_UP || !worker->has_probed || worker->probed.read_only)
         return;
-    out->unacknowledged_us = worker->let_go_us;
+    out->unacknowledged_us = worker->unacked_commit_us;
     if (commits->waits_since_us && !worker->view_is_old && now_us > commits->waits_since_us)
         out->acknowledgement_wait_ms = (now_us - commits->waits_since_us) / 1000;
     out->commit_us = commits->commit_us;

@@ -26,7 +26,7 @@
 #define GROWTH_BYTES_PER_S 4000000u
 #define RESEND_ACK_AGAIN_US 250000
 
-#define LET_GO                                                                                              \
+#define UNACKED_COMMITS                                                                                     \
     "clients saw commits succeed that no replica had acknowledged (Rpl_semi_sync_master_no_tx has grown); " \
     "do not KILL a waiting commit, as that has this effect"
 
@@ -209,10 +209,10 @@ static void judge_trouble(struct worker *worker, uint64_t now_us, const struct h
         kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
         text = worker->intruder;
     }
-    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE && worker->let_go_us &&
-        now_us < worker->let_go_us + INTRUDED_US) {
+    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE && worker->unacked_commit_us &&
+        now_us < worker->unacked_commit_us + INTRUDED_US) {
         kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-        text = LET_GO;
+        text = UNACKED_COMMITS;
     }
     if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE) {
         kind = worker->probed.trouble_kind;
@@ -421,16 +421,17 @@ bool worker_see_intruder(struct worker *worker, const struct earlier_probe *befo
 /* Tried on MariaDB 10.11: commits that came together wait in the session of the first of them. KILL of that
  * one, and KILL QUERY of any, lets all of them go, and their clients are told "committed". Nothing in the
  * server prevents it; so it is said. */
-void worker_see_let_go(struct worker *worker, const struct earlier_probe *before)
+void worker_see_unacked_commits(struct worker *worker, const struct earlier_probe *before)
 {
     const struct probe_result *probed = &worker->probed;
 
-    if (before->acks == 0 || probed->acks == 0 || probed->let_go <= before->let_go || worker->running.id ||
-        before->began_us <= worker->operation_us || before->began_us <= worker->permit.settled_us ||
-        worker->permit.fencing)
+    if (before->acks == 0 || probed->acks == 0 || probed->unacked_commits <= before->unacked_commits ||
+        worker->running.id || before->began_us <= worker->operation_us ||
+        before->began_us <= worker->permit.settled_us || worker->permit.fencing)
         return;
-    log_error("%llu commits: %s", (unsigned long long)(probed->let_go - before->let_go), LET_GO);
-    worker->let_go_us = clock_now_us();
+    log_error("%llu commits: %s", (unsigned long long)(probed->unacked_commits - before->unacked_commits),
+              UNACKED_COMMITS);
+    worker->unacked_commit_us = clock_now_us();
 }
 
 /* ---- start, end of a server ---- */
@@ -440,7 +441,7 @@ void worker_forget_health(struct worker *worker)
     trouble_forget(&worker->trouble);
     worker->login.refused_in_a_row = 0;
     worker->login.text[0] = '\0';
-    worker->hung_us = worker->diagnosed_us = worker->intruded_us = worker->let_go_us = 0;
+    worker->hung_us = worker->diagnosed_us = worker->intruded_us = worker->unacked_commit_us = 0;
     worker->ack_resent = false;
     worker->log_answer = LOG_HOLDS_ALL;
     worker->writes_refused_in_a_row = 0;

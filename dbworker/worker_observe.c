@@ -169,7 +169,7 @@ static void seen_up(struct worker *worker)
         .read_only = worker->probed.read_only,
         .acks = worker->probed.acks,
         .own_writes = worker->probed.own_writes,
-        .let_go = worker->probed.let_go,
+        .unacked_commits = worker->probed.unacked_commits,
         .began_us = first ? 0 : worker->view_us,
     };
 
@@ -203,7 +203,7 @@ static void seen_up(struct worker *worker)
     worker_keep_up(worker);
     if (worker_see_intruder(worker, &before))
         worker_expel(worker);
-    worker_see_let_go(worker, &before);
+    worker_see_unacked_commits(worker, &before);
     worker_see_commits(worker);
     worker_judge_health(worker);
     worker_ask_log(worker);

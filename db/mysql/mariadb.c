@@ -237,7 +237,7 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
     probed->waiting_commits = probe.status.waiting;
     probed->acknowledging_clients = probe.status.clients;
     probed->acknowledgements_sent = probe.status.sent;
-    probed->let_go = probe.status.let_go;
+    probed->unacked_commits = probe.status.unacked_commits;
     probed->acknowledged = probe.status.acknowledged;
     judge_rule(&probe, probed);
     sql_judge_account(adapter->settings, &probe.replica, probe.status.replica_on && probe.slave_enabled,

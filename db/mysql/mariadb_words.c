@@ -7,7 +7,7 @@ const struct sql_status_names mariadb_status_names = {
     .waiting = "Rpl_semi_sync_master_wait_sessions",
     .clients = "Rpl_semi_sync_master_clients",
     .sent = "Rpl_semi_sync_slave_send_ack",
-    .let_go = "Rpl_semi_sync_master_no_tx",
+    .unacked_commits = "Rpl_semi_sync_master_no_tx",
     .acknowledged = "Rpl_semi_sync_master_yes_tx",
 };
 

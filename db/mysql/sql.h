@@ -82,9 +82,9 @@ struct sql_check {
 struct sql_status_names {
     const char *source_on, *replica_on, *waiting, *clients;
     const char *acknowledged;
-    const char *sent, *let_go; /* may be NULL */
-    const char *redo_log;      /* MySQL; NULL: it cannot be switched off */
-    const char *resets;        /* NULL: it takes a statement of its own */
+    const char *sent, *unacked_commits; /* may be NULL */
+    const char *redo_log;               /* MySQL; NULL: it cannot be switched off */
+    const char *resets;                 /* NULL: it takes a statement of its own */
 };
 
 struct sql_kind {
@@ -307,10 +307,10 @@ struct semi_sync_status {
     unsigned waiting; /* sessions that wait for an acknowledgement */
     unsigned clients; /* replicas that may acknowledge */
     uint64_t sent;    /* acknowledgements, since the receiver has connected last; 0 where it is not told */
-    uint64_t let_go;  /* commits that were not acknowledged; 0 where it is not told */
-    uint64_t acknowledged; /* those that were */
-    uint64_t resets;       /* RESET statements; 0 where it is not told */
-    bool redo_off;         /* InnoDB's redo log: after a crash the server never starts again (tried on 9.7) */
+    uint64_t unacked_commits; /* commits that were not acknowledged; 0 where it is not told */
+    uint64_t acknowledged;    /* those that were */
+    uint64_t resets;          /* RESET statements; 0 where it is not told */
+    bool redo_off; /* InnoDB's redo log: after a crash the server never starts again (tried on 9.7) */
 };
 enum error_code sql_semi_sync_status(const struct sql_status_names *names, struct session *session,
                                      struct semi_sync_status *out, struct error *err);
