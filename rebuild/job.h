@@ -5,8 +5,8 @@
  * that makes no progress for rebuild.timeout_s has failed.
  *
  * The files: program.c (options), job.c, process.c (children), server.c (start and stop of the own server),
- * save.c (what it has alone, set aside), receive.c (the recipient's course), stream_copy.c and donate.c (a
- * copy that comes as a stream), chunks.c (what donor and recipient say to each other then), relay.c (no
+ * save.c (the errant transactions, set aside), receive.c (the recipient's course), stream_copy.c and donate.c
+ * (a copy that comes as a stream), chunks.c (what donor and recipient say to each other then), relay.c (no
  * faster than the order says), connect.c (a command of agent.conf behind a socket of the service manager's).
  * All that is one kind of server's lies behind kind.h. */
 #ifndef MHA_REBUILD_JOB_H

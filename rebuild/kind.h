@@ -12,7 +12,7 @@
 
 #include "common/base/error.h"
 #include "common/base/text.h"
-#include "db/position/alone.h"
+#include "db/position/errant.h"
 #include "db/position/position.h"
 #include "db/settings.h"
 
@@ -62,24 +62,25 @@ struct rebuild_kind {
     enum error_code (*narrow)(struct receive *receive, struct position *theirs, struct error *err);
     /* ERR_REFUSED: from this donor no copy can be made for this server. */
     enum error_code (*check_donor)(struct receive *receive, struct error *err);
-    /* ERR_REFUSED: how much this server has alone is not known for certain. NULL: its position tells. */
-    enum error_code (*check_alone)(struct receive *receive, const struct alone *alone, struct error *err);
+    /* ERR_REFUSED: the extent of the errant transactions is not known for certain. NULL: its position
+     * tells. */
+    enum error_code (*check_errant)(struct receive *receive, const struct errant *errant, struct error *err);
     /* Of a server that shares nothing with the cluster. ERR_REFUSED: it has data that its log may not have.
      */
     enum error_code (*check_stranger)(struct receive *receive, struct error *err);
 
-    /* ---- what this server has alone, set aside (save.h) ---- */
+    /* ---- the errant transactions, set aside (save.h) ---- */
 
     /* Where in the own log that lies. ERR_REFUSED: not all of it is there any more. parts->list is freed by
      * the caller in every case. */
-    enum error_code (*find_alone)(struct job *job, struct query *own, const struct alone *alone,
-                                  struct save_parts *parts, struct error *err);
+    enum error_code (*find_errant)(struct job *job, struct query *own, const struct errant *errant,
+                                   struct save_parts *parts, struct error *err);
     /* Writes it to place->events, and to other files in place->dir; `written`: so many transactions are
      * there. */
-    enum error_code (*write_alone)(struct job *job, const struct save_parts *parts, struct save_place *place,
-                                   const struct alone *alone, uint64_t *written, struct error *err);
+    enum error_code (*write_errant)(struct job *job, const struct save_parts *parts, struct save_place *place,
+                                    const struct errant *errant, uint64_t *written, struct error *err);
     /* For the README: what read it, from where, how to look at it and how to run some of it again. */
-    void (*explain_alone)(struct text *text, const struct save_parts *parts, const struct alone *alone);
+    void (*explain_errant)(struct text *text, const struct save_parts *parts, const struct errant *errant);
 
     /* ---- copying ---- */
 

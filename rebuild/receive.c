@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/log.h"
-#include "db/position/alone.h"
+#include "db/position/errant.h"
 #include "rebuild/save.h"
 #include "rebuild/server.h"
 
@@ -97,12 +97,12 @@ static enum error_code wait_for_donor(struct receive *receive, const struct posi
     return code;
 }
 
-/* Compares, and sets aside what this server has alone. */
+/* Compares, and sets aside the errant transactions. */
 static enum error_code save(struct receive *receive, struct error *err)
 {
     struct job *job = receive->job;
     struct position theirs, known;
-    struct alone alone;
+    struct errant errant;
     char text[POSITION_TEXT_BYTES];
     enum error_code code = receive->kind->position(receive->own, &receive->mine, err);
 
@@ -125,18 +125,18 @@ static enum error_code save(struct receive *receive, struct error *err)
         code = check_received(receive, &theirs, err);
     if (code != ERR_OK)
         return code;
-    if (!alone_find(&receive->mine, &theirs, &alone))
+    if (!errant_find(&receive->mine, &theirs, &errant))
         return error_set(err, ERR_INVALID, "this server's position cannot be compared with the donor's");
-    if (receive->kind->check_alone)
-        code = receive->kind->check_alone(receive, &alone, err);
+    if (receive->kind->check_errant)
+        code = receive->kind->check_errant(receive, &errant, err);
     if (code != ERR_OK)
         return code;
-    if (alone_is_all(&alone, &receive->mine))
+    if (errant_is_all(&errant, &receive->mine))
         code = receive->kind->check_stranger(receive, err);
     if (code != ERR_OK)
         return code;
-    if (alone.count > 0)
-        code = save_alone(job, receive->own, &alone, text, receive->saved, err);
+    if (errant.count > 0)
+        code = save_errant(job, receive->own, &errant, text, receive->saved, err);
     if (code == ERR_OK && !receive->saved[0])
         job_say(&(struct rebuild_line){.verb = REBUILD_SAVED});
     return code;
@@ -229,7 +229,7 @@ enum error_code receive_run(struct job *job, const char *lock_path, struct error
 
     job->kind->free(receive.own);
     job->kind->free(receive.donor);
-    /* Tried again and again, each time with all that it has alone, it would fill the disk. */
+    /* Tried again and again, each time with all its errant transactions, it would fill the disk. */
     if (code != ERR_OK && receive.saved[0] && !receive_is_marked(&receive)) {
         log_notice("nothing was discarded, so %s is removed again", receive.saved);
         save_remove(receive.saved);

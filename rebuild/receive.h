@@ -15,7 +15,7 @@ struct receive {
     struct position mine;        /* what this server held when that was compared, and saved */
     struct position theirs;      /* what the donor held then */
     bool unfinished;             /* an earlier one had begun to destroy, and has left what there is */
-    char saved[SAVE_PATH_BYTES]; /* the folder with what this server had alone; "": it had nothing */
+    char saved[SAVE_PATH_BYTES]; /* the folder with the errant transactions; "": there were none */
 };
 
 /* Takes the dbworker's lock, then all steps to the end. */

@@ -106,14 +106,14 @@ static void remove_folder(const char *path)
 }
 
 static enum error_code write_readme(struct job *job, const struct save_place *place,
-                                    const struct alone *alone, const struct save_parts *parts,
+                                    const struct errant *errant, const struct save_parts *parts,
                                     const char *theirs, struct error *err)
 {
     struct text text = {0};
-    char what[ALONE_TEXT_BYTES] = "";
+    char what[ERRANT_TEXT_BYTES] = "";
     enum error_code code;
 
-    alone_format(alone, what, sizeof what);
+    errant_format(errant, what, sizeof what);
     text_add(&text,
              "The database of node %s (cluster %s) was rebuilt from %s.\n"
              "%s%s%sIt had these %" PRIu64 " errant transactions, which the cluster does not have:\n\n"
@@ -122,7 +122,7 @@ static enum error_code write_readme(struct job *job, const struct save_place *pl
              job->settings->group.node, job->settings->group.cluster, job->order.donor,
              job->order.reason[0] ? "Why: " : "", job->order.reason, job->order.reason[0] ? "\n" : "",
              parts->transactions, what, theirs[0] ? theirs : "nothing");
-    job->kind->explain_alone(&text, parts, alone);
+    job->kind->explain_errant(&text, parts, errant);
     text_add(&text, "You can remove this folder once it is no longer needed.\n");
     code =
         text.failed ? error_set(err, ERR_NO_MEMORY, "no memory") : save_file(place->readme, text.data, err);
@@ -156,14 +156,14 @@ static void remove_unfinished(const struct job *job)
         closedir(folder);
 }
 
-enum error_code save_alone(struct job *job, struct query *own, const struct alone *alone, const char *theirs,
-                           char folder[SAVE_PATH_BYTES], struct error *err)
+enum error_code save_errant(struct job *job, struct query *own, const struct errant *errant,
+                            const char *theirs, char folder[SAVE_PATH_BYTES], struct error *err)
 {
     struct save_place place = {.events_fd = -1, .log_fd = -1};
     struct save_parts parts;
     uint64_t found = 0;
     struct rebuild_line saved = {.verb = REBUILD_SAVED, .path = place.shown};
-    enum error_code code = job->kind->find_alone(job, own, alone, &parts, err);
+    enum error_code code = job->kind->find_errant(job, own, errant, &parts, err);
     bool made = false;
 
     if (code == ERR_OK && parts.nothing) {
@@ -176,7 +176,7 @@ enum error_code save_alone(struct job *job, struct query *own, const struct alon
         made = place.events_fd >= 0;
     }
     if (code == ERR_OK)
-        code = job->kind->write_alone(job, &parts, &place, alone, &found, err);
+        code = job->kind->write_errant(job, &parts, &place, errant, &found, err);
     if (code == ERR_OK && found < parts.transactions)
         code = error_set(err, ERR_IO,
                          "cannot save this node's errant transactions: %" PRIu64 " transactions of %" PRIu64
@@ -185,7 +185,7 @@ enum error_code save_alone(struct job *job, struct query *own, const struct alon
     if (code == ERR_OK && fsync(place.events_fd) != 0)
         code = error_set(err, ERR_IO, "%s cannot be synced: %s", place.events, strerror(errno));
     if (code == ERR_OK)
-        code = write_readme(job, &place, alone, &parts, theirs, err);
+        code = write_readme(job, &place, errant, &parts, theirs, err);
     if (code == ERR_OK && rename(place.dir, place.shown) != 0)
         code = error_set(err, ERR_IO, "%s cannot be created: %s", place.shown, strerror(errno));
     if (code == ERR_OK) {

@@ -1,4 +1,4 @@
-/* save.h - what this server has alone, set aside where an operator finds it, before it is given up.
+/* save.h - the errant transactions, set aside where an operator finds it, before it is given up.
  *
  * <data_dir>/set-aside/<UTC time>-<node>/ holds transactions.sql, statements that can be run again, with the
  * changed rows; whatever else the kind of server keeps; and README, which says what it is and how to look at
@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "db/position/alone.h"
+#include "db/position/errant.h"
 #include "rebuild/job.h"
 #include "rebuild/kind.h"
 
@@ -45,8 +45,8 @@ struct save_parts {
 /* Reads this server's log. `theirs`, what the donor held, is for the README. ERR_REFUSED: the log does not
  * hold all of it any more; ERR_IO: it cannot be read or written. In every such case nothing may be given up;
  * what was written is removed. `folder` gets its name, if there is one. */
-enum error_code save_alone(struct job *job, struct query *own, const struct alone *alone, const char *theirs,
-                           char folder[SAVE_PATH_BYTES], struct error *err);
+enum error_code save_errant(struct job *job, struct query *own, const struct errant *errant,
+                            const char *theirs, char folder[SAVE_PATH_BYTES], struct error *err);
 /* The server has kept all of it. */
 void save_remove(const char *folder);
 

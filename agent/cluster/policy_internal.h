@@ -328,7 +328,7 @@ bool policy_is_stranger(const Mha__DbObservation *db);
 bool policy_diverged(const char *position, const char *primary);
 /* A replica holds data that somebody wrote there, under a number that the primary gave to a transaction, too:
  * its applier has stopped at that. (In GTID sets each server has numbers of its own.) */
-bool policy_wrote_alone(const Mha__DbObservation *db, const Mha__DbObservation *primary);
+bool policy_has_errant_write(const Mha__DbObservation *db, const Mha__DbObservation *primary);
 enum policy_need policy_needs_rebuild(const struct policy_input *input, const struct policy_node *node);
 /* On every node that does not lead. true: nothing else is to be done with its database. */
 bool policy_rebuild_self(const struct policy_tracker *tracker, const struct policy_input *input,

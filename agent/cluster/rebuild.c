@@ -64,7 +64,7 @@ bool policy_is_stranger(const Mha__DbObservation *db)
     return db->version[0] && !db->empty && !db->received[0];
 }
 
-bool policy_wrote_alone(const Mha__DbObservation *db, const Mha__DbObservation *primary)
+bool policy_has_errant_write(const Mha__DbObservation *db, const Mha__DbObservation *primary)
 {
     struct position own;
 
@@ -94,9 +94,9 @@ enum policy_need policy_needs_rebuild(const struct policy_input *input, const st
                               db)) /* one whose worker does not tell would be rebuilt again and again */
         return db->tells_numbers && primary->tells_numbers ? NEED_OTHER_NUMBERS : NEED_NONE;
     if (db->source_epoch == input->raft->term && db->source[0])
-        return policy_cannot_go_on(db)           ? NEED_PURGED
-               : policy_wrote_alone(db, primary) ? NEED_DIVERGED
-                                                 : NEED_NONE;
+        return policy_cannot_go_on(db)                ? NEED_PURGED
+               : policy_has_errant_write(db, primary) ? NEED_DIVERGED
+                                                      : NEED_NONE;
     if (policy_is_stranger(db)) /* nothing could save them */
         return input->state->init.id && input->state->init.discard_others ? NEED_DIVERGED : NEED_NONE;
     /* what is still received is newer than any look at the primary */

@@ -14,7 +14,7 @@ static void add_range(struct position_lack *out, const char *what)
 }
 
 /* One domain's sequence numbers grow over all its servers, so a server's own need not follow on each other.
- * Of a history that branched this may tell too little (db/position/alone.h does not); it is for people. */
+ * Of a history that branched this may tell too little (db/position/errant.h does not); it is for people. */
 static void lack_of_list(const struct position *whole, const struct position *part, struct position_lack *out)
 {
     for (unsigned i = 0; i < part->count; i++) {

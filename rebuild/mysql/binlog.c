@@ -1,4 +1,4 @@
-/* What this server has alone, as mysqlbinlog or mariadb-binlog reads it from the binary log. */
+/* This server's errant transactions, as mysqlbinlog or mariadb-binlog reads it from the binary log. */
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -110,20 +110,20 @@ static enum error_code run_binlog(struct job *job, struct save_place *place, con
 }
 
 static enum error_code copy_parts(struct job *job, const struct save_parts *parts, struct save_place *place,
-                                  const struct alone *alone, struct error *err)
+                                  const struct errant *errant, struct error *err)
 {
-    bool mariadb = alone->kind == POSITION_GTID_LIST;
+    bool mariadb = errant->kind == POSITION_GTID_LIST;
     const char *named = job->settings->rebuild.mysqlbinlog;
     const char *program = named[0] ? named : mariadb ? "mariadb-binlog" : "mysqlbinlog";
     const char *option = "--defaults-file=/dev/fd/3";
-    char start[64], stop[64], include[ALONE_TEXT_BYTES + 32] = "--include-gtids=";
+    char start[64], stop[64], include[ERRANT_TEXT_BYTES + 32] = "--include-gtids=";
     int options = make_options(job, mariadb);
     enum error_code code = ERR_OK;
 
     if (options < 0)
         return error_set(err, ERR_IO, "no option file for mysqlbinlog: %s", strerror(errno));
     if (!mariadb)
-        alone_format(alone, include + strlen(include), ALONE_TEXT_BYTES);
+        errant_format(errant, include + strlen(include), ERRANT_TEXT_BYTES);
     for (unsigned i = 0; code == ERR_OK && i < parts->count; i++) {
         const struct save_part *part = &parts->list[i];
         const char *const of_mysql[] = {
@@ -140,7 +140,7 @@ static enum error_code copy_parts(struct job *job, const struct save_parts *part
 }
 
 /* How many of the wanted transactions the file names. */
-static uint64_t count_transactions(const struct save_place *place, const struct alone *alone)
+static uint64_t count_transactions(const struct save_place *place, const struct errant *errant)
 {
     FILE *file = fopen(place->events, "re");
     char *line = NULL;
@@ -151,11 +151,11 @@ static uint64_t count_transactions(const struct save_place *place, const struct 
         uint32_t domain, server;
         uint64_t sequence;
         const char *at;
-        if (alone->kind == POSITION_GTID_SET)
+        if (errant->kind == POSITION_GTID_SET)
             count += strncmp(line, "SET @@SESSION.GTID_NEXT= '", 26) == 0 && line[26] != 'A';
         else if (line[0] == '#' && line[1] != '#' && (at = strstr(line, "\tGTID ")) &&
                  sscanf(at, "\tGTID %" SCNu32 "-%" SCNu32 "-%" SCNu64, &domain, &server, &sequence) == 3)
-            count += alone_has_item(alone, domain, server, sequence);
+            count += errant_has_item(errant, domain, server, sequence);
     }
     free(line);
     if (file)
@@ -164,18 +164,18 @@ static uint64_t count_transactions(const struct save_place *place, const struct 
 }
 
 enum error_code binlog_write(struct job *job, const struct save_parts *parts, struct save_place *place,
-                             const struct alone *alone, uint64_t *written, struct error *err)
+                             const struct errant *errant, uint64_t *written, struct error *err)
 {
-    enum error_code code = copy_parts(job, parts, place, alone, err);
+    enum error_code code = copy_parts(job, parts, place, errant, err);
 
     if (code == ERR_OK)
-        *written = count_transactions(place, alone);
+        *written = count_transactions(place, errant);
     return code;
 }
 
-void binlog_explain(struct text *text, const struct save_parts *parts, const struct alone *alone)
+void binlog_explain(struct text *text, const struct save_parts *parts, const struct errant *errant)
 {
-    bool mariadb = alone->kind == POSITION_GTID_LIST;
+    bool mariadb = errant->kind == POSITION_GTID_LIST;
 
     text_add(text,
              "\n"

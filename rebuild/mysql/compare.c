@@ -94,7 +94,7 @@ static void read_branched(const char *path, const struct position *mine, struct 
 /* MariaDB's positions name the newest of each writer. If a writer lost what this server got from it, and has
  * written more since, its number tells of nothing that is here alone; and its log was left at a place that is
  * not known. */
-enum error_code compare_branch(struct receive *receive, const struct alone *alone, struct error *err)
+enum error_code compare_branch(struct receive *receive, const struct errant *errant, struct error *err)
 {
     struct position lacking;
     char text[64] = "", path[1024];
@@ -104,7 +104,7 @@ enum error_code compare_branch(struct receive *receive, const struct alone *alon
     if (code == ERR_OK && lacking.count == 0)
         read_branched(path, &receive->mine, &lacking);
     if (code != ERR_OK || lacking.count == 0 || !position_contains(&receive->mine, &lacking) ||
-        alone_has_item(alone, lacking.items[0].domain, lacking.items[0].server, lacking.items[0].sequence))
+        errant_has_item(errant, lacking.items[0].domain, lacking.items[0].server, lacking.items[0].sequence))
         return code;
     position_format(&lacking, text, sizeof text);
     if (save_file(path, text, err) != ERR_OK)

@@ -47,7 +47,7 @@ static enum error_code read_logged(struct query *donor, const struct stream_take
                       taker->log_offset);
     if (code != ERR_OK)
         return error_prefix(err, "the copy's position in the donor's binary log");
-    if (!position_parse(text, &logged) || !alone_take_newer(at, &logged))
+    if (!position_parse(text, &logged) || !errant_take_newer(at, &logged))
         return error_set(err, ERR_INVALID, "the copy's position cannot be read: %.200s", text);
     return ERR_OK;
 }
@@ -110,7 +110,8 @@ static enum error_code set_position(struct receive *receive, const struct stream
 
     if (code != ERR_OK)
         return code;
-    if (!alone_state_at(&receive->theirs, &after, &at, &state) || !position_format(&state, text, sizeof text))
+    if (!errant_state_at(&receive->theirs, &after, &at, &state) ||
+        !position_format(&state, text, sizeof text))
         return error_set(err, ERR_INVALID, "the copy's position cannot be read: %.200s", taker->position);
     code = query_run(own, err, "RESET MASTER");
     if (code == ERR_OK)

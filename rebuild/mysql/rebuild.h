@@ -26,22 +26,22 @@ enum error_code replica_forget_source(struct query *own, struct error *err);
 enum error_code compare_own_part(struct receive *receive, const struct position *known, struct position *out,
                                  struct error *err);
 enum error_code compare_donor(struct receive *receive, struct error *err);
-enum error_code compare_branch(struct receive *receive, const struct alone *alone, struct error *err);
+enum error_code compare_branch(struct receive *receive, const struct errant *errant, struct error *err);
 enum error_code compare_stranger(struct receive *receive, struct error *err);
 
 /* save_log.c */
 
 /* MariaDB: bytes first .. end-1 of one file each. MySQL: one part, `file` and all after it, to be filtered.
  */
-enum error_code save_log_find(struct job *job, struct query *own, const struct alone *alone,
+enum error_code save_log_find(struct job *job, struct query *own, const struct errant *errant,
                               struct save_parts *out, struct error *err);
 
 /* binlog.c */
 
 /* By the replication account, over TCP. */
 enum error_code binlog_write(struct job *job, const struct save_parts *parts, struct save_place *place,
-                             const struct alone *alone, uint64_t *written, struct error *err);
-void binlog_explain(struct text *text, const struct save_parts *parts, const struct alone *alone);
+                             const struct errant *errant, uint64_t *written, struct error *err);
+void binlog_explain(struct text *text, const struct save_parts *parts, const struct errant *errant);
 
 /* copy_mariadb.c */
 enum error_code copy_mariadb(struct receive *receive, struct error *err);

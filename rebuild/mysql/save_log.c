@@ -73,13 +73,13 @@ static bool parse_history(char *history, struct position *out)
 }
 
 /* Nothing of what is wanted lies before that. */
-static bool begins_before(const struct alone *alone, const struct position *before)
+static bool begins_before(const struct errant *errant, const struct position *before)
 {
     for (unsigned i = 0; i < before->count; i++)
-        for (unsigned k = 0; k < alone->count; k++)
-            if (before->items[i].domain == alone->ranges[k].domain &&
-                before->items[i].server == alone->ranges[k].server &&
-                before->items[i].sequence >= alone->ranges[k].first)
+        for (unsigned k = 0; k < errant->count; k++)
+            if (before->items[i].domain == errant->ranges[k].domain &&
+                before->items[i].server == errant->ranges[k].server &&
+                before->items[i].sequence >= errant->ranges[k].first)
                 return false;
     return true;
 }
@@ -94,23 +94,23 @@ static enum error_code purged(struct error *err)
 /* ---- MySQL ---- */
 
 /* `log`: a session of the replication account, for SHOW BINLOG EVENTS wants REPLICATION SLAVE here. */
-static enum error_code find_mysql(struct query *own, struct query *log, const struct alone *alone,
+static enum error_code find_mysql(struct query *own, struct query *log, const struct errant *errant,
                                   char (*files)[128], unsigned count, struct save_parts *out,
                                   struct error *err)
 {
-    char wanted[ALONE_TEXT_BYTES], history[QUERY_TEXT_BYTES / 2], answer[64];
+    char wanted[ERRANT_TEXT_BYTES], history[QUERY_TEXT_BYTES / 2], answer[64];
     enum error_code code;
     bool told;
 
-    if (!alone_format(alone, wanted, sizeof wanted))
+    if (!errant_format(errant, wanted, sizeof wanted))
         return error_set(err, ERR_INVALID, "this node's errant GTID set has too many parts");
     code = query_text(own, answer, sizeof answer, err,
                       "SELECT GTID_SUBSET('%s', GTID_SUBTRACT(@@global.gtid_executed, @@global.gtid_purged))",
                       wanted);
     if (code == ERR_OK && strcmp(answer, "1") != 0)
         code = purged(err);
-    for (unsigned i = 0; i < alone->count; i++)
-        out->transactions += alone->ranges[i].last - alone->ranges[i].first + 1;
+    for (unsigned i = 0; i < errant->count; i++)
+        out->transactions += errant->ranges[i].last - errant->ranges[i].first + 1;
     /* from the newest file that begins before all of it */
     for (unsigned i = count; code == ERR_OK && i-- > 0;) {
         code = read_history(log, files[i], history, sizeof history, &told, err);
@@ -136,7 +136,7 @@ static enum error_code find_mysql(struct query *own, struct query *log, const st
 
 /* What a file's events say while they are read in their order. */
 struct scan {
-    const struct alone *alone;
+    const struct errant *errant;
     const char *file;
     struct save_parts *out;
     struct save_part *part;      /* ends with the last transaction; NULL: that one was not wanted */
@@ -157,7 +157,7 @@ static void begin_transaction(struct scan *scan, uint64_t begin, const char *inf
     if (gtid &&
         sscanf(gtid, "GTID %" SCNu32 "-%" SCNu32 "-%" SCNu64, &item->domain, &item->server,
                &item->sequence) == 3 &&
-        alone_has_item(scan->alone, item->domain, item->server, item->sequence)) {
+        errant_has_item(scan->errant, item->domain, item->server, item->sequence)) {
         scan->transaction = one;
         scan->begin = begin;
         scan->group = gtid != info;
@@ -264,7 +264,7 @@ static enum error_code check_seen(const struct scan *scan, const struct position
 {
     struct position one = {.kind = POSITION_GTID_LIST, .count = 1, .items = {*item}};
 
-    if (alone_has_item(scan->alone, item->domain, item->server, item->sequence) &&
+    if (errant_has_item(scan->errant, item->domain, item->server, item->sequence) &&
         !position_contains(&scan->seen, &one))
         return purged(err);
     return ERR_OK;
@@ -287,12 +287,12 @@ static enum error_code check_next(struct query *own, const struct scan *scan, co
     return code;
 }
 
-static enum error_code find_mariadb(struct job *job, struct query *own, const struct alone *alone,
+static enum error_code find_mariadb(struct job *job, struct query *own, const struct errant *errant,
                                     char (*files)[128], unsigned count, struct save_parts *out,
                                     struct error *err)
 {
     char history[QUERY_TEXT_BYTES / 2];
-    struct scan scan = {.alone = alone, .out = out, .seen = {.kind = POSITION_GTID_LIST}};
+    struct scan scan = {.errant = errant, .out = out, .seen = {.kind = POSITION_GTID_LIST}};
     struct position logged;
     unsigned from = count;
     bool told;
@@ -307,21 +307,21 @@ static enum error_code find_mariadb(struct job *job, struct query *own, const st
         code = read_history(own, files[from], history, sizeof history, &told, err);
         if (code != ERR_OK)
             return code;
-    } while (!told || !parse_history(history, &logged) || !begins_before(alone, &logged));
+    } while (!told || !parse_history(history, &logged) || !begins_before(errant, &logged));
     for (unsigned i = from; code == ERR_OK && i < count; i++) {
         scan.file = files[i];
         code = scan_file(job, own, &scan, err);
         if (code == ERR_OK && i + 1 < count)
             code = check_next(own, &scan, files[i + 1], err);
     }
-    for (unsigned k = 0; code == ERR_OK && k < alone->count; k++) {
-        const struct alone_range *range = &alone->ranges[k];
+    for (unsigned k = 0; code == ERR_OK && k < errant->count; k++) {
+        const struct errant_range *range = &errant->ranges[k];
         code = check_seen(&scan, &(struct position_item){range->domain, range->server, range->last}, err);
     }
     return code;
 }
 
-enum error_code save_log_find(struct job *job, struct query *own, const struct alone *alone,
+enum error_code save_log_find(struct job *job, struct query *own, const struct errant *errant,
                               struct save_parts *out, struct error *err)
 {
     const struct db_settings *settings = &job->settings->database;
@@ -333,11 +333,11 @@ enum error_code save_log_find(struct job *job, struct query *own, const struct a
     memset(out, 0, sizeof *out);
     code = list_files(own, &files, &count, err);
     if (code == ERR_OK && own->mariadb) {
-        code = find_mariadb(job, own, alone, files, count, out, err);
+        code = find_mariadb(job, own, errant, files, count, out, err);
     } else if (code == ERR_OK) {
         code = query_connect_other(&log, settings, settings->host, settings->port, "this server", err);
         if (code == ERR_OK)
-            code = find_mysql(own, &log, alone, files, count, out, err);
+            code = find_mysql(own, &log, errant, files, count, out, err);
         query_close(&log);
     }
     if (code != ERR_OK)

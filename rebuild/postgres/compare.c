@@ -139,15 +139,15 @@ enum error_code pg_compare_narrow(struct receive *receive, struct position *thei
 {
     const struct position *mine = &receive->mine;
     char here[2 * SAMPLE_BYTES + 1], there[sizeof here];
-    struct alone alone;
+    struct errant errant;
     uint64_t shared;
     uint32_t timeline;
 
     if (!is_same_system(receive))
         theirs->count = 0;
-    if (mine->count == 0 || theirs->count == 0 || !alone_find(mine, &receive->theirs, &alone))
+    if (mine->count == 0 || theirs->count == 0 || !errant_find(mine, &receive->theirs, &errant))
         return ERR_OK;
-    shared = alone.count ? alone.ranges[0].first : mine->timelines[mine->count - 1].lsn;
+    shared = errant.count ? errant.ranges[0].first : mine->timelines[mine->count - 1].lsn;
     if (shared == 0)
         return ERR_OK;
     if (read_sample(receive->own, shared, here, err) != ERR_OK ||

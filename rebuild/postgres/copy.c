@@ -119,14 +119,14 @@ static enum error_code consider_rewind(struct copy *copy, struct error *err)
     struct receive *receive = copy->receive;
     struct query *donor = receive->donor;
     char file[TIMELINE_FILE_BYTES], lsn[20];
-    struct alone alone;
+    struct errant errant;
     int64_t size;
 
     if (receive->unfinished || receive->own->known.system_identifier != donor->known.system_identifier ||
-        !alone_find(&receive->mine, &receive->theirs, &alone) || alone.count == 0 ||
-        alone_is_all(&alone, &receive->mine))
+        !errant_find(&receive->mine, &receive->theirs, &errant) || errant.count == 0 ||
+        errant_is_all(&errant, &receive->mine))
         return ERR_OK;
-    pg_query_wal_file(donor, alone.ranges[0].first, file);
+    pg_query_wal_file(donor, errant.ranges[0].first, file);
     if (pg_number(pg_query_session(donor), "SELECT coalesce((pg_stat_file('pg_wal/' || $1, true)).size, 0)",
                   PG_PARAMETERS(file), &size, err) != ERR_OK)
         return err->code;

@@ -15,8 +15,8 @@ const struct rebuild_kind rebuild_postgresql = {
     .narrow = pg_compare_narrow,
     .check_donor = pg_compare_donor,
     .check_stranger = pg_compare_stranger,
-    .find_alone = save_rows_find,
-    .write_alone = save_rows_write,
-    .explain_alone = save_rows_explain,
+    .find_errant = save_rows_find,
+    .write_errant = save_rows_write,
+    .explain_errant = save_rows_explain,
     .copy = copy_postgresql,
 };

@@ -2,7 +2,8 @@
  * they share.
  *
  * query.c (sessions, positions), compare.c (this server, its donor and the cluster), save_rows.c with tail.c
- * (what it has alone), copy.c (pg_rewind or pg_basebackup), command.c (what runs as the server's user). */
+ * (the errant transactions), copy.c (pg_rewind or pg_basebackup), command.c (what runs as the server's
+ * user). */
 #ifndef MHA_REBUILD_POSTGRES_REBUILD_H
 #define MHA_REBUILD_POSTGRES_REBUILD_H
 
@@ -58,11 +59,11 @@ enum error_code pg_compare_donor(struct receive *receive, struct error *err);
 
 /* ---- save_rows.c ---- */
 
-enum error_code save_rows_find(struct job *job, struct query *own, const struct alone *alone,
+enum error_code save_rows_find(struct job *job, struct query *own, const struct errant *errant,
                                struct save_parts *parts, struct error *err);
 enum error_code save_rows_write(struct job *job, const struct save_parts *parts, struct save_place *place,
-                                const struct alone *alone, uint64_t *written, struct error *err);
-void save_rows_explain(struct text *text, const struct save_parts *parts, const struct alone *alone);
+                                const struct errant *errant, uint64_t *written, struct error *err);
+void save_rows_explain(struct text *text, const struct save_parts *parts, const struct errant *errant);
 
 /* ---- copy.c ---- */
 

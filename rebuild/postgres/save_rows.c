@@ -1,5 +1,5 @@
-/* What this server has alone: the rows that those transactions have left, read from the server itself, and
- * its WAL from the fork on, which has everything else. */
+/* This server's errant transactions: the rows that those transactions have left, read from the server itself,
+ * and its WAL from the fork on, which has everything else. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -166,11 +166,11 @@ static enum error_code cannot_save(const struct job *job, const char *why, struc
                      why);
 }
 
-enum error_code save_rows_find(struct job *job, struct query *own, const struct alone *alone,
+enum error_code save_rows_find(struct job *job, struct query *own, const struct errant *errant,
                                struct save_parts *parts, struct error *err)
 {
     struct tail *tail = &own->tail;
-    uint64_t fork = alone->ranges[0].first, oldest = 0;
+    uint64_t fork = errant->ranges[0].first, oldest = 0;
     enum error_code code;
 
     *parts = (struct save_parts){.own = own, .nothing = true};
@@ -351,23 +351,23 @@ static enum error_code write_rows(struct job *job, struct query *own, const stru
 }
 
 enum error_code save_rows_write(struct job *job, const struct save_parts *parts, struct save_place *place,
-                                const struct alone *alone, uint64_t *written, struct error *err)
+                                const struct errant *errant, uint64_t *written, struct error *err)
 {
     uint64_t size = parts->own->known.segment_bytes, begin = parts->list->first / size * size;
     enum error_code code = check_room(place->top, parts->list->end - begin, err);
 
-    (void)alone;
+    (void)errant;
     for (; code == ERR_OK && begin < parts->list->end; begin += size)
         code = copy_file(job, parts->own, place->dir, begin, err);
     *written = parts->transactions;
     return code == ERR_OK ? write_rows(job, parts->own, place, err) : code;
 }
 
-void save_rows_explain(struct text *text, const struct save_parts *parts, const struct alone *alone)
+void save_rows_explain(struct text *text, const struct save_parts *parts, const struct errant *errant)
 {
     char first[20], last[TIMELINE_FILE_BYTES];
 
-    (void)alone;
+    (void)errant;
     lsn_format(parts->list->first, first, sizeof first);
     pg_query_wal_file(parts->own, parts->list->end - 1, last);
     text_add(text, "\nWhat they changed, in rows:\n\n");

@@ -1,4 +1,4 @@
-/* tail.h - what the WAL that one server has alone has changed, read from the lines of pg_waldump (15 to 18).
+/* tail.h - what one server's errant WAL has changed, read from the lines of pg_waldump (15 to 18).
  * Pure.
  *
  * What counts is the transactions that end in the tail. They may have begun before it: the cluster then has

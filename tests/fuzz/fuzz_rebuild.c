@@ -1,13 +1,13 @@
 /* What mha4rdb-rebuild hears: the agent's lines, a donor's offer, the stream between donor and recipient
  * (db/rebuild_lines.h, rebuild/chunks.h); and what one position has alone
- * (db/position/alone.h). fuzz: runs=40000 max_len=2000
+ * (db/position/errant.h). fuzz: runs=40000 max_len=2000
  *
  * The first byte says which. A stream that ends early or says what it must not is never taken for a whole
  * one; a line survives being written; what is alone and what is not make up the whole. */
 #include <string.h>
 
 #include "common/base/config.h"
-#include "db/position/alone.h"
+#include "db/position/errant.h"
 #include "rebuild/chunks.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -130,21 +130,21 @@ static void check_offer(const char *text)
     FUZZ_CHECK(strlen(text) == strlen(address) + 1 + strlen(token), "and there is nothing else");
 }
 
-static void check_alone(const char *first, const char *second)
+static void check_errant(const char *first, const char *second)
 {
     struct position mine, theirs, rest;
-    struct alone alone;
-    char text[ALONE_TEXT_BYTES];
+    struct errant errant;
+    char text[ERRANT_TEXT_BYTES];
 
     if (!position_parse(first, &mine) || !position_parse(second, &theirs) ||
-        !alone_find(&mine, &theirs, &alone))
+        !errant_find(&mine, &theirs, &errant))
         return;
     for (unsigned i = 0; mine.kind == POSITION_GTID_LIST && i < mine.count; i++)
         if (mine.items[i].sequence == 0)
             return; /* a position may have it, but there is no such transaction */
-    FUZZ_CHECK((alone.count == 0) == position_contains(&theirs, &mine),
+    FUZZ_CHECK((errant.count == 0) == position_contains(&theirs, &mine),
                "nothing is alone if they have it all");
-    if (!alone_format(&alone, text, sizeof text) || alone.kind != POSITION_GTID_SET || !alone.count)
+    if (!errant_format(&errant, text, sizeof text) || errant.kind != POSITION_GTID_SET || !errant.count)
         return;
     /* MySQL's text is a set again: a part of mine, that with theirs holds all of mine */
     if (!position_parse(text, &rest))
@@ -187,7 +187,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check_go(data + 1, size - 1);
         break;
     default:
-        check_alone(first, second);
+        check_errant(first, second);
     }
     return 0;
 }

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "db/position/alone.h"
+#include "db/position/errant.h"
 #include "db/rebuild_lines.h"
 #include "rebuild/process.h"
 
@@ -124,88 +124,88 @@ static void test_offers(void)
 #define U "3e11fa47-71ca-11e1-9e33-c80aa9429562"
 #define V "4e11fa47-71ca-11e1-9e33-c80aa9429562"
 
-static void check_alone(const char *mine, const char *theirs, const char *expected)
+static void check_errant(const char *mine, const char *theirs, const char *expected)
 {
     struct position a, b;
-    struct alone alone;
-    char text[ALONE_TEXT_BYTES];
+    struct errant errant;
+    char text[ERRANT_TEXT_BYTES];
 
     CU_ASSERT_TRUE_FATAL(position_parse(mine, &a));
     CU_ASSERT_TRUE_FATAL(position_parse(theirs, &b));
-    CU_ASSERT_TRUE_FATAL(alone_find(&a, &b, &alone));
-    CU_ASSERT_TRUE_FATAL(alone_format(&alone, text, sizeof text));
+    CU_ASSERT_TRUE_FATAL(errant_find(&a, &b, &errant));
+    CU_ASSERT_TRUE_FATAL(errant_format(&errant, text, sizeof text));
     CU_ASSERT_STRING_EQUAL(text, expected);
-    CU_ASSERT_EQUAL(alone.count == 0, position_contains(&b, &a));
+    CU_ASSERT_EQUAL(errant.count == 0, position_contains(&b, &a));
 }
 
 static void test_alone_of_mysql(void)
 {
-    check_alone("", "", "");
-    check_alone("", U ":1-5", "");
-    check_alone(U ":1-5", U ":1-5", "");
-    check_alone(U ":1-5", U ":1-9", "");
-    check_alone(U ":1-5", "", U ":1-5");
-    check_alone(U ":1-5", V ":1-5", U ":1-5");
-    check_alone(U ":1-5", U ":1-4", U ":5");
-    check_alone(U ":1-5", U ":2-9", U ":1");
-    check_alone(U ":1-9", U ":3-4", U ":1-2:5-9");
-    check_alone(U ":1-9", U ":1:3:5:9", U ":2:4:6-8");
-    check_alone(U ":5-6:8-9", U ":1-5:9", U ":6:8");
-    check_alone(U ":1-3," V ":1-3", U ":1-3," V ":1", V ":2-3");
-    check_alone(U ":1-3," V ":1-3", V ":3", U ":1-3," V ":1-2");
-    check_alone(U ":1-9223372036854775807", U ":1-9223372036854775806", U ":9223372036854775807");
+    check_errant("", "", "");
+    check_errant("", U ":1-5", "");
+    check_errant(U ":1-5", U ":1-5", "");
+    check_errant(U ":1-5", U ":1-9", "");
+    check_errant(U ":1-5", "", U ":1-5");
+    check_errant(U ":1-5", V ":1-5", U ":1-5");
+    check_errant(U ":1-5", U ":1-4", U ":5");
+    check_errant(U ":1-5", U ":2-9", U ":1");
+    check_errant(U ":1-9", U ":3-4", U ":1-2:5-9");
+    check_errant(U ":1-9", U ":1:3:5:9", U ":2:4:6-8");
+    check_errant(U ":5-6:8-9", U ":1-5:9", U ":6:8");
+    check_errant(U ":1-3," V ":1-3", U ":1-3," V ":1", V ":2-3");
+    check_errant(U ":1-3," V ":1-3", V ":3", U ":1-3," V ":1-2");
+    check_errant(U ":1-9223372036854775807", U ":1-9223372036854775806", U ":9223372036854775807");
 }
 
 static void test_alone_of_mariadb(void)
 {
-    check_alone("0-1-5", "", "0-1-1..5");
-    check_alone("0-1-5", "0-1-5", "");
-    check_alone("0-1-5", "0-1-4,0-2-9", "0-1-5");
-    check_alone("0-1-5,0-2-9", "0-1-5,0-2-6", "0-2-7..9");
-    check_alone("0-1-5,1-1-7", "0-1-9", "1-1-1..7");
-    check_alone("0-1-5,0-2-9", "0-3-100", "0-1-1..5,0-2-1..9");
+    check_errant("0-1-5", "", "0-1-1..5");
+    check_errant("0-1-5", "0-1-5", "");
+    check_errant("0-1-5", "0-1-4,0-2-9", "0-1-5");
+    check_errant("0-1-5,0-2-9", "0-1-5,0-2-6", "0-2-7..9");
+    check_errant("0-1-5,1-1-7", "0-1-9", "1-1-1..7");
+    check_errant("0-1-5,0-2-9", "0-3-100", "0-1-1..5,0-2-1..9");
 }
 
 static void test_alone_of_postgresql(void)
 {
-    check_alone("1@0/50", "1@0/50", "");
-    check_alone("1@0/50", "1@0/50,3@0/90", "");
-    check_alone("1@0/70", "1@0/50,3@0/90", "1@0/50..0/70");
-    check_alone("1@0/50,2@1/0", "1@0/50,3@0/90", "2@0/50..1/0");
-    check_alone("1@0/60,2@0/80", "1@0/50,3@0/90", "1@0/50..0/60,2@0/60..0/80");
-    check_alone("1@0/40,2@0/80", "1@0/50,3@0/90", "2@0/40..0/80");
+    check_errant("1@0/50", "1@0/50", "");
+    check_errant("1@0/50", "1@0/50,3@0/90", "");
+    check_errant("1@0/70", "1@0/50,3@0/90", "1@0/50..0/70");
+    check_errant("1@0/50,2@1/0", "1@0/50,3@0/90", "2@0/50..1/0");
+    check_errant("1@0/60,2@0/80", "1@0/50,3@0/90", "1@0/50..0/60,2@0/60..0/80");
+    check_errant("1@0/40,2@0/80", "1@0/50,3@0/90", "2@0/40..0/80");
     /* one number for two promotions */
-    check_alone("1@0/40,2@0/80", "1@0/50,2@0/90", "2@0/40..0/80");
+    check_errant("1@0/40,2@0/80", "1@0/50,2@0/90", "2@0/40..0/80");
     /* histories that are cut at their beginning */
-    check_alone("2@0/60,3@0/90", "1@0/50,2@0/60,3@0/80,4@0/A0", "3@0/80..0/90");
-    check_alone("1@0/50,2@0/60,3@0/90", "3@0/80,4@0/A0", "3@0/80..0/90");
-    check_alone("1@0/70", "3@0/80,4@0/A0", "1@0/0..0/70");
-    check_alone("1@0/70", "", "1@0/0..0/70");
+    check_errant("2@0/60,3@0/90", "1@0/50,2@0/60,3@0/80,4@0/A0", "3@0/80..0/90");
+    check_errant("1@0/50,2@0/60,3@0/90", "3@0/80,4@0/A0", "3@0/80..0/90");
+    check_errant("1@0/70", "3@0/80,4@0/A0", "1@0/0..0/70");
+    check_errant("1@0/70", "", "1@0/0..0/70");
 }
 
 static void test_alone_has(void)
 {
     struct position a, b;
-    struct alone alone;
+    struct errant errant;
 
     position_parse("0-1-12,1-1-4", &a);
     position_parse("0-1-10,1-1-4", &b);
-    CU_ASSERT_TRUE_FATAL(alone_find(&a, &b, &alone));
-    CU_ASSERT_FALSE(alone_has_item(&alone, 0, 1, 10));
-    CU_ASSERT_TRUE(alone_has_item(&alone, 0, 1, 11));
-    CU_ASSERT_TRUE(alone_has_item(&alone, 0, 1, 12));
-    CU_ASSERT_FALSE(alone_has_item(&alone, 0, 1, 13));
-    CU_ASSERT_FALSE(alone_has_item(&alone, 0, 2, 11));
-    CU_ASSERT_FALSE(alone_has_item(&alone, 1, 1, 4));
+    CU_ASSERT_TRUE_FATAL(errant_find(&a, &b, &errant));
+    CU_ASSERT_FALSE(errant_has_item(&errant, 0, 1, 10));
+    CU_ASSERT_TRUE(errant_has_item(&errant, 0, 1, 11));
+    CU_ASSERT_TRUE(errant_has_item(&errant, 0, 1, 12));
+    CU_ASSERT_FALSE(errant_has_item(&errant, 0, 1, 13));
+    CU_ASSERT_FALSE(errant_has_item(&errant, 0, 2, 11));
+    CU_ASSERT_FALSE(errant_has_item(&errant, 1, 1, 4));
 }
 
 static bool is_all(const char *mine, const char *theirs)
 {
     struct position a, b;
-    struct alone alone;
+    struct errant errant;
 
-    return position_parse(mine, &a) && position_parse(theirs, &b) && alone_find(&a, &b, &alone) &&
-           alone_is_all(&alone, &a);
+    return position_parse(mine, &a) && position_parse(theirs, &b) && errant_find(&a, &b, &errant) &&
+           errant_is_all(&errant, &a);
 }
 
 static void test_alone_is_all(void)
@@ -221,18 +221,18 @@ static void test_alone_is_all(void)
 static void test_alone_of_different_kinds(void)
 {
     struct position a, b;
-    struct alone alone;
+    struct errant errant;
     char text[8];
 
     position_parse("0-1-12", &a);
     position_parse(U ":1", &b);
-    CU_ASSERT_FALSE(alone_find(&a, &b, &alone));
-    CU_ASSERT_FALSE(alone_find(&b, &a, &alone));
+    CU_ASSERT_FALSE(errant_find(&a, &b, &errant));
+    CU_ASSERT_FALSE(errant_find(&b, &a, &errant));
     CU_ASSERT_TRUE(position_parse("1@0/3000148", &a));
-    CU_ASSERT_FALSE(alone_find(&a, &b, &alone));
+    CU_ASSERT_FALSE(errant_find(&a, &b, &errant));
     position_parse("", &a);
-    CU_ASSERT_TRUE(alone_find(&b, &a, &alone));
-    CU_ASSERT_FALSE(alone_format(&alone, text, sizeof text));
+    CU_ASSERT_TRUE(errant_find(&b, &a, &errant));
+    CU_ASSERT_FALSE(errant_format(&errant, text, sizeof text));
 }
 
 /* ---- where a copy stands ---- */
@@ -245,7 +245,7 @@ static void check_state(const char *before, const char *after, const char *at, c
     position_parse(before, &b);
     position_parse(after, &a);
     position_parse(at, &x);
-    CU_ASSERT_TRUE_FATAL(alone_state_at(&b, &a, &x, &state));
+    CU_ASSERT_TRUE_FATAL(errant_state_at(&b, &a, &x, &state));
     CU_ASSERT_TRUE_FATAL(position_format(&state, text, sizeof text));
     CU_ASSERT_STRING_EQUAL(text, expected);
 }
@@ -257,7 +257,7 @@ static void check_newer(const char *at, const char *other, const char *expected)
 
     position_parse(at, &a);
     position_parse(other, &o);
-    CU_ASSERT_TRUE_FATAL(alone_take_newer(&a, &o));
+    CU_ASSERT_TRUE_FATAL(errant_take_newer(&a, &o));
     CU_ASSERT_TRUE_FATAL(position_format(&a, text, sizeof text));
     CU_ASSERT_STRING_EQUAL(text, expected);
 }

@@ -1,4 +1,4 @@
-#include "db/position/alone.h"
+#include "db/position/errant.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -6,22 +6,22 @@
 
 #include "db/position/kinds.h"
 
-static bool add(struct alone *out, const struct alone_range *range)
+static bool add(struct errant *out, const struct errant_range *range)
 {
-    if (out->count == ALONE_RANGES_MAX)
+    if (out->count == ERRANT_RANGES_MAX)
         return false;
     out->ranges[out->count++] = *range;
     return true;
 }
 
 static bool subtract_interval(const struct position_interval *mine, const struct position *theirs,
-                              struct alone *out)
+                              struct errant *out)
 {
     struct position_interval rest[POSITION_ITEMS_MAX + 1];
     unsigned count = position_subtract_interval(mine, theirs, rest);
 
     for (unsigned i = 0; i < count; i++) {
-        struct alone_range range = {.first = rest[i].first, .last = rest[i].last};
+        struct errant_range range = {.first = rest[i].first, .last = rest[i].last};
         memcpy(range.uuid, rest[i].uuid, sizeof range.uuid);
         memcpy(range.tag, rest[i].tag, sizeof range.tag);
         if (!add(out, &range))
@@ -30,9 +30,9 @@ static bool subtract_interval(const struct position_interval *mine, const struct
     return true;
 }
 
-static bool subtract_item(const struct position_item *mine, const struct position *theirs, struct alone *out)
+static bool subtract_item(const struct position_item *mine, const struct position *theirs, struct errant *out)
 {
-    struct alone_range rest = {
+    struct errant_range rest = {
         .domain = mine->domain, .server = mine->server, .first = 1, .last = mine->sequence};
 
     for (unsigned i = 0; i < theirs->count; i++)
@@ -61,7 +61,7 @@ static uint64_t find_fork(const struct position *mine, const struct position *th
     return fork;
 }
 
-static void subtract_history(const struct position *mine, const struct position *theirs, struct alone *out)
+static void subtract_history(const struct position *mine, const struct position *theirs, struct errant *out)
 {
     uint64_t from = find_fork(mine, theirs);
 
@@ -69,12 +69,12 @@ static void subtract_history(const struct position *mine, const struct position 
         const struct position_timeline *item = &mine->timelines[i];
         if (item->lsn <= from)
             continue;
-        add(out, &(struct alone_range){.timeline = item->timeline, .first = from, .last = item->lsn - 1});
+        add(out, &(struct errant_range){.timeline = item->timeline, .first = from, .last = item->lsn - 1});
         from = item->lsn;
     }
 }
 
-bool alone_find(const struct position *mine, const struct position *theirs, struct alone *out)
+bool errant_find(const struct position *mine, const struct position *theirs, struct errant *out)
 {
     memset(out, 0, sizeof *out);
     out->kind = mine->kind;
@@ -93,30 +93,30 @@ bool alone_find(const struct position *mine, const struct position *theirs, stru
     return true;
 }
 
-bool alone_is_all(const struct alone *alone, const struct position *mine)
+bool errant_is_all(const struct errant *errant, const struct position *mine)
 {
     const struct position nothing = {0};
-    struct alone all;
+    struct errant all;
 
-    if (!alone_find(mine, &nothing, &all) || all.count != alone->count)
+    if (!errant_find(mine, &nothing, &all) || all.count != errant->count)
         return false;
     for (unsigned i = 0; i < all.count; i++)
-        if (all.ranges[i].first != alone->ranges[i].first || all.ranges[i].last != alone->ranges[i].last)
+        if (all.ranges[i].first != errant->ranges[i].first || all.ranges[i].last != errant->ranges[i].last)
             return false;
     return true;
 }
 
-static int print_range(const struct alone *alone, unsigned i, char *text, size_t size)
+static int print_range(const struct errant *errant, unsigned i, char *text, size_t size)
 {
-    const struct alone_range *range = &alone->ranges[i];
+    const struct errant_range *range = &errant->ranges[i];
     struct position two = {.kind = POSITION_GTID_SET};
     char last[24] = "";
 
-    if (alone->kind == POSITION_TIMELINE)
+    if (errant->kind == POSITION_TIMELINE)
         return snprintf(text, size, "%s%" PRIu32 "@%" PRIX64 "/%" PRIX64 "..%" PRIX64 "/%" PRIX64,
                         i ? "," : "", range->timeline, range->first >> 32, range->first & UINT32_MAX,
                         (range->last + 1) >> 32, (range->last + 1) & UINT32_MAX);
-    if (alone->kind == POSITION_GTID_LIST) {
+    if (errant->kind == POSITION_GTID_LIST) {
         if (range->last > range->first)
             snprintf(last, sizeof last, "..%" PRIu64, range->last);
         return snprintf(text, size, "%s%" PRIu32 "-%" PRIu32 "-%" PRIu64 "%s", i ? "," : "", range->domain,
@@ -125,21 +125,21 @@ static int print_range(const struct alone *alone, unsigned i, char *text, size_t
     /* as a GTID set is written, after the one before it */
     for (unsigned j = i ? i - 1 : 0; j <= i; j++) {
         struct position_interval *interval = &two.intervals[two.count++];
-        interval->first = alone->ranges[j].first;
-        interval->last = alone->ranges[j].last;
-        memcpy(interval->uuid, alone->ranges[j].uuid, sizeof interval->uuid);
-        memcpy(interval->tag, alone->ranges[j].tag, sizeof interval->tag);
+        interval->first = errant->ranges[j].first;
+        interval->last = errant->ranges[j].last;
+        memcpy(interval->uuid, errant->ranges[j].uuid, sizeof interval->uuid);
+        memcpy(interval->tag, errant->ranges[j].tag, sizeof interval->tag);
     }
     return position_print_gtid_set(&two, two.count - 1, text, size);
 }
 
-bool alone_format(const struct alone *alone, char *text, size_t size)
+bool errant_format(const struct errant *errant, char *text, size_t size)
 {
     size_t used = 0;
 
     text[0] = '\0';
-    for (unsigned i = 0; i < alone->count; i++) {
-        int n = print_range(alone, i, text + used, size - used);
+    for (unsigned i = 0; i < errant->count; i++) {
+        int n = print_range(errant, i, text + used, size - used);
         if (n < 0 || (size_t)n >= size - used)
             return false;
         used += (size_t)n;
@@ -147,11 +147,11 @@ bool alone_format(const struct alone *alone, char *text, size_t size)
     return true;
 }
 
-bool alone_has_item(const struct alone *alone, uint32_t domain, uint32_t server, uint64_t sequence)
+bool errant_has_item(const struct errant *errant, uint32_t domain, uint32_t server, uint64_t sequence)
 {
-    for (unsigned i = 0; i < alone->count; i++) {
-        const struct alone_range *range = &alone->ranges[i];
-        if (alone->kind == POSITION_GTID_LIST && range->domain == domain && range->server == server)
+    for (unsigned i = 0; i < errant->count; i++) {
+        const struct errant_range *range = &errant->ranges[i];
+        if (errant->kind == POSITION_GTID_LIST && range->domain == domain && range->server == server)
             return sequence >= range->first && sequence <= range->last;
     }
     return false;
@@ -165,7 +165,7 @@ static const struct position_item *find(const struct position *in, uint32_t doma
     return NULL;
 }
 
-bool alone_take_newer(struct position *at, const struct position *other)
+bool errant_take_newer(struct position *at, const struct position *other)
 {
     for (unsigned i = 0; i < other->count; i++) {
         const struct position_item *item = &other->items[i];
@@ -183,8 +183,8 @@ bool alone_take_newer(struct position *at, const struct position *other)
     return true;
 }
 
-bool alone_state_at(const struct position *before, const struct position *after, const struct position *at,
-                    struct position *out)
+bool errant_state_at(const struct position *before, const struct position *after, const struct position *at,
+                     struct position *out)
 {
     *out = *at;
     if ((before->count && before->kind != POSITION_GTID_LIST) || after->kind != POSITION_GTID_LIST ||
