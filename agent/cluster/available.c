@@ -79,10 +79,10 @@ bool policy_lags_little(const struct policy_input *input, const struct policy_no
     uint64_t lag_us;
 
     if (!policy_lag_us(input, policy_fresh_db(input, node), &lag_us)) {
-        char lack[160];
-        snprintf(lack, sizeof lack, "it lags behind %s too far, or its lag is not known",
+        char missing[160];
+        snprintf(missing, sizeof missing, "it lags behind %s too far, or its lag is not known",
                  policy_node_name(input, input->state->primary.node));
-        return policy_refuse_to_lose(input, node, why, size, lack);
+        return policy_refuse_to_lose(input, node, why, size, missing);
     }
     if (lag_us > input->settings.lag_most_us) {
         snprintf(why, size, "it lags behind %s by %llu ms, more than lag_most_ms allows",

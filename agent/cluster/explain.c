@@ -27,18 +27,18 @@ static void add(struct text_room *room, const char *format, ...)
         room->used = room->size - 1;
 }
 
-static void add_lack(const struct position *target, const struct position *theirs, const char *later,
-                     struct text_room *room)
+static void add_missing(const struct position *target, const struct position *theirs, const char *later,
+                        struct text_room *room)
 {
-    struct position_lack lack;
+    struct position_missing missing;
 
-    if (!position_lack(target, theirs, &lack))
+    if (!position_missing(target, theirs, &missing))
         add(room, ": nothing is missing%s%s.\n", later[0] ? ", except " : "", later);
-    else if (lack.counted)
-        add(room, ": %llu transaction%s missing: %s%s%s.\n", (unsigned long long)lack.count,
-            lack.count == 1 ? " is" : "s are", lack.ranges, later[0] ? ", and " : "", later);
+    else if (missing.counted)
+        add(room, ": %llu transaction%s missing: %s%s%s.\n", (unsigned long long)missing.count,
+            missing.count == 1 ? " is" : "s are", missing.ranges, later[0] ? ", and " : "", later);
     else
-        add(room, ": something is missing: %s.\n", lack.ranges);
+        add(room, ": something is missing: %s.\n", missing.ranges);
 }
 
 /* It was alone, and this agent has heard nothing of it since its own start. */
@@ -54,7 +54,7 @@ static void compare_written(const struct policy_input *input, const struct polic
         return;
     }
     add(room, ", as it reported every %u s while it was alone", POLICY_WRITTEN_US / 1000000);
-    add_lack(target, &theirs, "what it wrote after that", room);
+    add_missing(target, &theirs, "what it wrote after that", room);
 }
 
 /* What `node` said last, however long ago, against what the target holds. */
@@ -83,7 +83,7 @@ static void compare(const struct policy_input *input, const struct policy_node *
     if (!fresh)
         add(room, ", as last reported %llu s ago",
             (unsigned long long)((input->now_us - node->reported_us) / 1000000));
-    add_lack(target, &theirs, fresh ? "" : "what it wrote after that", room);
+    add_missing(target, &theirs, fresh ? "" : "what it wrote after that", room);
 }
 
 void policy_explain_force(const struct policy_input *input, uint64_t to, char *text, size_t size)

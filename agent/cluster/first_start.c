@@ -32,39 +32,40 @@ static const Mha__DbObservation *ready_db(const struct policy_input *input, cons
 }
 
 /* Whether its data would do for the cluster though `other` is given up, or follows: what of the other is lost
- * then, in `lack`, if that is known. */
+ * then, in `missing`, if that is known. */
 static bool contains(const Mha__DbObservation *db, const Mha__DbObservation *other,
-                     struct position_lack *lack)
+                     struct position_missing *missing)
 {
     struct position whole, part;
 
-    memset(lack, 0, sizeof *lack);
+    memset(missing, 0, sizeof *missing);
     if (other->empty)
         return true;
     if (cannot_be_compared(db) || cannot_be_compared(other) || !position_parse(db->received, &whole) ||
         !position_parse(other->received, &part))
         return false;
-    return !position_lack(&whole, &part, lack) && !policy_is_other_history(db, other);
+    return !position_missing(&whole, &part, missing) && !policy_is_other_history(db, other);
 }
 
 /* Of the others, the first whose data this one does not contain; NULL: none. `needed`: all are to be heard.
  */
 static const struct policy_node *not_contained(const struct policy_input *input,
-                                               const struct policy_node *node, struct position_lack *lack)
+                                               const struct policy_node *node,
+                                               struct position_missing *missing)
 {
     const Mha__DbObservation *db = ready_db(input, node);
 
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *other = &input->nodes[i];
         const Mha__DbObservation *theirs = other->arbiter || other->learner ? NULL : ready_db(input, other);
-        if (other != node && theirs && (!db || !contains(db, theirs, lack)))
+        if (other != node && theirs && (!db || !contains(db, theirs, missing)))
             return other;
     }
     return NULL;
 }
 
 /* Whom all must wait for; NULL: all data nodes report. */
-static const struct policy_node *missing(const struct policy_input *input)
+static const struct policy_node *awaited_node(const struct policy_input *input)
 {
     for (unsigned i = 0; i < input->node_count; i++)
         if (!input->nodes[i].arbiter && !input->nodes[i].learner && !ready_db(input, &input->nodes[i]))
@@ -78,8 +79,8 @@ static void tell_both_sides(const struct policy_input *input, struct policy_outp
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i], *other;
         const Mha__DbObservation *db = node->arbiter || node->learner ? NULL : ready_db(input, node), *theirs;
-        struct position_lack lack, back;
-        if (!db || db->empty || !(other = not_contained(input, node, &lack)))
+        struct position_missing missing, back;
+        if (!db || db->empty || !(other = not_contained(input, node, &missing)))
             continue;
         theirs = ready_db(input, other);
         if (cannot_be_compared(db) || cannot_be_compared(theirs)) {
@@ -93,7 +94,7 @@ static void tell_both_sides(const struct policy_input *input, struct policy_outp
         policy_wait(output,
                     "first start refused: only %s has %.44s, only %s has %.44s; choose with mhactl init "
                     "--primary NODE --discard-others",
-                    node->name, back.ranges, other->name, lack.ranges);
+                    node->name, back.ranges, other->name, missing.ranges);
         return;
     }
 }
@@ -104,7 +105,7 @@ static const struct policy_node *choose(const struct policy_input *input, struct
     const struct cluster_init *init = &input->state->init;
     const struct policy_node *chosen = init->id ? policy_find_node(input, init->node) : NULL, *late;
     const struct policy_node *open = NULL;
-    struct position_lack lack;
+    struct position_missing missing;
 
     if (init->id) {
         if (chosen && ready_db(input, chosen))
@@ -113,7 +114,7 @@ static const struct policy_node *choose(const struct policy_input *input, struct
                     policy_node_name(input, init->node));
         return NULL;
     }
-    late = missing(input);
+    late = awaited_node(input);
     if (late) {
         const Mha__DbObservation *db = late->id ? policy_fresh_db(input, late) : NULL;
         policy_wait(output, "first start: waiting for the database of %s%s%s", late->name,
@@ -137,7 +138,7 @@ static const struct policy_node *choose(const struct policy_input *input, struct
     }
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
-        if (node->arbiter || node->learner || (open && node != open) || not_contained(input, node, &lack))
+        if (node->arbiter || node->learner || (open && node != open) || not_contained(input, node, &missing))
             continue;
         if (!chosen || node->self)
             chosen = node; /* of several that hold the same, rather this one */
@@ -205,7 +206,7 @@ bool policy_request_init(const struct policy_input *input, uint64_t node, bool d
                          struct cluster_command *command, char *error, size_t size)
 {
     const struct policy_node *chosen = policy_find_node(input, node), *other;
-    struct position_lack lack;
+    struct position_missing missing;
 
     if (input->raft->role != RAFT_LEADER || !input->raft->ready) {
         snprintf(error, size, "%s is not the leader now; try again", input->self->name);
@@ -225,22 +226,22 @@ bool policy_request_init(const struct policy_input *input, uint64_t node, bool d
                  policy_node_reachable(input, chosen) ? "database is not up" : "agent is unreachable");
         return false;
     }
-    if (!discard_others && (other = missing(input)) != NULL) {
+    if (!discard_others && (other = awaited_node(input)) != NULL) {
         snprintf(error, size,
                  "the position of %s is unknown: bring it up, or add --discard-others: its errant "
                  "transactions are then %s when it returns",
                  other->name, input->settings.kind->begins_as_copy ? "discarded" : "saved");
         return false;
     }
-    if (!discard_others && (other = not_contained(input, chosen, &lack)) != NULL) {
+    if (!discard_others && (other = not_contained(input, chosen, &missing)) != NULL) {
         bool copies = input->settings.kind->begins_as_copy;
         snprintf(error, size,
                  "%s has data that %s lacks: %s; add --discard-others if that may be discarded (%s before "
                  "its server is rebuilt)",
                  other->name, chosen->name,
-                 lack.ranges[0] ? lack.ranges
-                 : copies       ? "data of its own"
-                                : "data without GTIDs",
+                 missing.ranges[0] ? missing.ranges
+                 : copies          ? "data of its own"
+                                   : "data without GTIDs",
                  copies ? "dump what you need of it" : "the part in its binary log is saved");
         return false;
     }

@@ -234,7 +234,7 @@ static void wait_for_rebuild(const struct policy_input *input, struct policy_out
                              const struct policy_node *primary, const Mha__DbObservation *theirs)
 {
     struct position there, here;
-    struct position_lack lack = {.some = false};
+    struct position_missing missing = {.some = false};
 
     if (input->settings.kind->words.rebuild_by_hand) {
         policy_wait(output, "it holds WAL that the primary %s lacks: %s", primary->name,
@@ -242,11 +242,11 @@ static void wait_for_rebuild(const struct policy_input *input, struct policy_out
         return;
     }
     if (position_parse(theirs->executed, &there) && position_parse(input->db->received, &here))
-        position_lack(&there, &here, &lack);
+        position_missing(&there, &here, &missing);
     policy_wait(output,
                 "it holds transactions that the primary %s lacks and is excluded; mhactl rebuild --node %s "
                 "saves them and rebuilds it: %s",
-                primary->name, input->self->name, lack.ranges);
+                primary->name, input->self->name, missing.ranges);
 }
 
 /* true: it is to receive nothing: with the primary's newest record it could not be told from one that has

@@ -28,10 +28,10 @@ void policy_again(struct policy_output *output, uint64_t at_us);
 void policy_db_op(const struct policy_input *input, struct policy_output *output, enum db_op op);
 /* Stop receiving what earlier terms' primaries send; true: done in this term. */
 bool policy_freeze(const struct policy_input *input, struct policy_output *output);
-/* false, and why: `lack` is what this node may lack and the primary has. How to give that up is told only
+/* false, and why: `missing` is what this node may lack and the primary has. How to give that up is told only
  * while the primary does not serve. */
 bool policy_refuse_to_lose(const struct policy_input *input, const struct policy_node *node, char *why,
-                           size_t why_size, const char *lack);
+                           size_t why_size, const char *missing);
 
 /* ---- track.c: since when ---- */
 

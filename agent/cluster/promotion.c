@@ -235,11 +235,11 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
     /* Who was reset itself has all that it acknowledged; the other way round it lacks what came after. */
     if (node->id != state->primary.node && policy_numbers_differ(input, db) &&
         db->numbers_since_us < policy_last_of_primary(input)->numbers_since_us) {
-        char lack[160];
-        snprintf(lack, sizeof lack,
+        char missing[160];
+        snprintf(missing, sizeof missing,
                  "the GTIDs of %s were reset by hand, and it lacks what was written there since",
                  policy_node_name(input, state->primary.node));
-        return policy_refuse_to_lose(input, node, why, why_size, lack);
+        return policy_refuse_to_lose(input, node, why, why_size, missing);
     }
     if (!member && !node->learner && node->id != state->primary.node && policy_may_lose(input))
         return policy_lags_little(input, node, why, why_size);

@@ -55,18 +55,18 @@ static bool first_start_goes_on(const struct policy_input *input, const struct p
 }
 
 bool policy_refuse_to_lose(const struct policy_input *input, const struct policy_node *node, char *why,
-                           size_t why_size, const char *lack)
+                           size_t why_size, const char *missing)
 {
     const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
     const char *name = policy_node_name(input, input->state->primary.node);
 
     if (primary && strcmp(policy_node_role(input, primary), "primary") == 0)
-        snprintf(why, why_size, "%s; %s serves", lack, name);
+        snprintf(why, why_size, "%s; %s serves", missing, name);
     else if (primary && first_start_goes_on(input, primary))
-        snprintf(why, why_size, "%s; %s is about to accept writes", lack, name);
+        snprintf(why, why_size, "%s; %s is about to accept writes", missing, name);
     else
         snprintf(why, why_size,
                  "%s: bring %s back, or accept the loss with mhactl failover --to %s --accept-data-loss",
-                 lack, name, node->name);
+                 missing, name, node->name);
     return false;
 }

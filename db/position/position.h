@@ -76,7 +76,7 @@ bool position_merge(struct position *into, const struct position *from);
 /* Canonical text; false when it does not fit. */
 bool position_format(const struct position *position, char *text, size_t size);
 /* What `part` has and `whole` lacks, for people. */
-struct position_lack {
+struct position_missing {
     bool some;
     bool counted; /* `count` transactions (a list's: at most so many) */
     uint64_t count;
@@ -89,7 +89,8 @@ int position_compare_origins(const struct position_interval *a, const struct pos
 unsigned position_subtract_interval(const struct position_interval *interval, const struct position *taken,
                                     struct position_interval rest[POSITION_ITEMS_MAX + 1]);
 /* false: nothing. */
-bool position_lack(const struct position *whole, const struct position *part, struct position_lack *out);
+bool position_missing(const struct position *whole, const struct position *part,
+                      struct position_missing *out);
 /* What `whole` has of the server that wrote `record`, a position of one transaction. A timeline names no
  * writer: all of it. false: `record` is not one transaction of one server. */
 bool position_of_writer(const struct position *whole, const struct position *record, struct position *out);

@@ -249,12 +249,12 @@ static void test_later_timelines(void)
 static void expect_lack(const char *whole, const char *part, uint64_t count, const char *ranges)
 {
     struct position a, b;
-    struct position_lack lack;
+    struct position_missing missing;
 
     CU_ASSERT_TRUE_FATAL(position_parse(whole, &a) && position_parse(part, &b));
-    CU_ASSERT_EQUAL(position_lack(&a, &b, &lack), ranges[0] != '\0');
-    CU_ASSERT_EQUAL(lack.count, count);
-    CU_ASSERT_STRING_EQUAL(lack.ranges, ranges);
+    CU_ASSERT_EQUAL(position_missing(&a, &b, &missing), ranges[0] != '\0');
+    CU_ASSERT_EQUAL(missing.count, count);
+    CU_ASSERT_STRING_EQUAL(missing.ranges, ranges);
 }
 
 static void test_lack(void)

@@ -1,11 +1,11 @@
-/* position_lack.c - what one position has that another lacks, for people: as ranges, and as a number. */
+/* missing.c - what one position has that another lacks, for people: as ranges, and as a number. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "db/position/kinds.h"
 
-static void add_range(struct position_lack *out, const char *what)
+static void add_range(struct position_missing *out, const char *what)
 {
     size_t used = strlen(out->ranges);
 
@@ -15,7 +15,8 @@ static void add_range(struct position_lack *out, const char *what)
 
 /* One domain's sequence numbers grow over all its servers, so a server's own need not follow on each other.
  * Of a history that branched this may tell too little (db/position/errant.h does not); it is for people. */
-static void lack_of_list(const struct position *whole, const struct position *part, struct position_lack *out)
+static void missing_of_list(const struct position *whole, const struct position *part,
+                            struct position_missing *out)
 {
     for (unsigned i = 0; i < part->count; i++) {
         const struct position_item *item = &part->items[i];
@@ -47,7 +48,8 @@ static void lack_of_list(const struct position *whole, const struct position *pa
     }
 }
 
-static void lack_of_set(const struct position *whole, const struct position *part, struct position_lack *out)
+static void missing_of_set(const struct position *whole, const struct position *part,
+                           struct position_missing *out)
 {
     struct position_interval rest[POSITION_ITEMS_MAX + 1];
 
@@ -63,7 +65,7 @@ static void lack_of_set(const struct position *whole, const struct position *par
     }
 }
 
-bool position_lack(const struct position *whole, const struct position *part, struct position_lack *out)
+bool position_missing(const struct position *whole, const struct position *part, struct position_missing *out)
 {
     memset(out, 0, sizeof *out);
     if (position_contains(whole, part))
@@ -73,10 +75,10 @@ bool position_lack(const struct position *whole, const struct position *part, st
         return true;
     }
     if (part->kind == POSITION_GTID_LIST) {
-        lack_of_list(whole, part, out);
+        missing_of_list(whole, part, out);
         out->counted = true;
     } else if (part->kind == POSITION_GTID_SET) {
-        lack_of_set(whole, part, out);
+        missing_of_set(whole, part, out);
         out->counted = true;
     } else {
         char text[64] = "";
