@@ -126,7 +126,7 @@ struct probe_result {
     bool own_writes_received; /* all of them may have come by replication, after a crash that had cut them off
                                */
     Mha__DbTrouble trouble_kind;
-    /* Of its own log (worker_numbers.c): how far it is, as one number that grows until somebody resets it;
+    /* Of its own log (worker_gtid_reset.c): how far it is, as one number that grows until somebody resets it;
      * how often a RESET of any kind was begun since the server's start; and what its table of the probe's
      * notes. */
     uint64_t logged, resets;
@@ -233,7 +233,7 @@ struct adapter_kind {
 
     /* What is noted beside the probe's row from now on; `unnoted`: on a closed server by the next operation,
      * for the mark is new. */
-    void (*note_numbers)(struct adapter *adapter, uint64_t since_us, bool unnoted, uint64_t logged);
+    void (*note_gtid_reset)(struct adapter *adapter, uint64_t since_us, bool unnoted, uint64_t logged);
     /* The number of the log's current file, as the last answer of ask_log had it; 0: none had. */
     uint64_t (*log_file)(struct adapter *adapter);
 
@@ -319,7 +319,7 @@ struct adapter_kind {
 
     adapter_operation *operations[DB_OPS];
     /* Between two operations, unlogged, on a closed server too; NULL: not needed. The one makes the account
-     * by which `node` replicates, locked; the other writes what note_numbers was told. */
+     * by which `node` replicates, locked; the other writes what note_gtid_reset was told. */
     enum error_code (*make_account)(struct adapter *adapter, const char *node, struct error *err);
     enum error_code (*write_notes)(struct adapter *adapter, struct error *err);
 

@@ -15,7 +15,7 @@
  *   worker_late.c     until when an answer is waited for
  *   worker_health.c   dead, hung or full
  *   worker_housekeeping.c  what is looked after now and then
- *   worker_numbers.c  GTIDs that were reset
+ *   worker_gtid_reset.c  GTIDs that were reset
  *   worker_records.c  epoch records that a dump has replaced
  *   worker_upkeep.c   what is put right without an order
  *   worker_server.c   the server's process
@@ -121,8 +121,8 @@ struct commit_watch {
 /* What the fence's thread is busy with. */
 enum fence_job { FENCE_JOB_PREPARE, FENCE_JOB_FENCE, FENCE_JOB_EXPEL };
 
-/* Of the server's own log, as the last probe has shown it: worker_numbers.c. */
-struct worker_numbers {
+/* Of the server's own log, as the last probe has shown it: worker_gtid_reset.c. */
+struct worker_gtid_reset {
     bool seen; /* the rest is of this start of the server */
     uint64_t probed_us, logged, resets;
     char executed[PROBE_POSITION_BYTES];
@@ -188,7 +188,7 @@ struct worker {
     bool not_ready;   /* it is down though its process lives: it starts, or shuts down */
     bool view_is_old; /* the last probe found it alive, but could not probe it */
     uint64_t view_us; /* when that probe began */
-    struct worker_numbers numbers;
+    struct worker_gtid_reset gtid_reset;
     struct worker_records records;
     char why_closed[PROBE_TEXT_BYTES]; /* it was closed for records that may be from a dump; "": it was not */
     struct worker_upkeep upkeep;
@@ -414,10 +414,10 @@ void worker_see_unacked_commits(struct worker *worker, const struct earlier_prob
 /* The server has ended. */
 void worker_forget_health(struct worker *worker);
 
-/* ---- worker_numbers.c ---- */
+/* ---- worker_gtid_reset.c ---- */
 
 /* After every probe: has somebody reset the server's GTIDs? The mark of that goes into the view. */
-void worker_see_numbers(struct worker *worker);
+void worker_see_gtid_reset(struct worker *worker);
 
 /* ---- worker_records.c ---- */
 

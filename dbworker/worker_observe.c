@@ -199,7 +199,7 @@ static void seen_up(struct worker *worker)
         worker->starts.epoch)
         worker_note_open(worker, 0);
     remember_write(worker);
-    worker_see_numbers(worker);
+    worker_see_gtid_reset(worker);
     worker_keep_up(worker);
     if (worker_see_intruder(worker, &before))
         worker_expel(worker);

@@ -10,7 +10,7 @@
 
 static void forget_incarnation(struct worker *worker)
 {
-    worker->has_probed = worker->numbers.seen = false;
+    worker->has_probed = worker->gtid_reset.seen = false;
     worker->source_epoch = 0;
     worker->frozen_term = 0;
     worker->lost_in_a_row = 0;
@@ -119,7 +119,7 @@ void worker_forget_server(struct worker *worker)
     worker->starts.complete = true;
     worker_expect_answer(worker);
     worker_forget_health(worker);
-    worker->has_probed = worker->numbers.seen = false;
+    worker->has_probed = worker->gtid_reset.seen = false;
     worker->source_epoch = 0;
     worker->frozen_term = 0;
     permit_server_gone(&worker->permit);

@@ -57,7 +57,7 @@ static bool is_needed(const struct worker *worker, enum upkeep_job job)
                !worker->probed.read_only && records->newest == worker->permit.lease.open_epoch &&
                lease_lives(&worker->permit.lease, clock_now_us(), records->newest);
     case UPKEEP_NOTES: /* an open server's probe writes them */
-        return worker->kind->write_notes && worker->probed.read_only && worker->numbers.overwritten;
+        return worker->kind->write_notes && worker->probed.read_only && worker->gtid_reset.overwritten;
     default:
         return worker->kind->make_account && member_without_account(worker);
     }

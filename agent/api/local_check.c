@@ -237,13 +237,13 @@ static void judge_program(struct local_check *check)
                      "this node can neither replicate nor take over: %s", why);
 }
 
-static void judge_numbers(struct local_check *check)
+static void judge_gtid_reset(struct local_check *check)
 {
     const struct agent *agent = check->agent;
     const char *name = agent->settings->group.node;
     char remedy[160];
 
-    if (!agent->step.input.db || !policy_numbers_differ(&agent->step.input, agent->step.input.db))
+    if (!agent->step.input.db || !policy_gtid_resets_differ(&agent->step.input, agent->step.input.db))
         return;
     snprintf(remedy, sizeof remedy, "mhactl rebuild --node %s", name);
     if (agent->settings->database.kind->waits == DB_WAITS_NAMED)
@@ -343,7 +343,7 @@ void local_check_kept(struct server_check *kept, local_check_done done, void *co
     if (kept->reply || kept->error[0])
         take_result(&check, kept->reply, kept->error);
     judge_program(&check);
-    judge_numbers(&check);
+    judge_gtid_reset(&check);
     judge_rebuild(&check);
     answer(&check);
     findings_free(&check.findings);
@@ -384,7 +384,7 @@ bool local_check_step(struct local_check *check)
         return false;
     judge_program(check);
     judge_vip(check);
-    judge_numbers(check);
+    judge_gtid_reset(check);
     hooks_check(agent->config_path, &check->findings);
     if (!check->switchover)
         judge_rebuild(check);

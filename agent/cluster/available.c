@@ -55,7 +55,7 @@ bool policy_lag_us(const struct policy_input *input, const Mha__DbObservation *d
     struct position received;
 
     if (!marks || marks->epoch != input->state->primary.epoch || marks->count == 0 ||
-        policy_numbers_differ(input, db) || !position_parse(db->received, &received))
+        policy_gtid_resets_differ(input, db) || !position_parse(db->received, &received))
         return false;
     *lag_us = out_of_sight_us(input);
     if (position_contains(&received, &marks->last))

@@ -215,7 +215,7 @@ unsigned policy_holders(const struct policy_tracker *tracker, const struct polic
         struct position received;
         if (db && node->id != without && db->state == MHA__DB_STATE__DB_UP &&
             db->incarnation == member->incarnation && db->source_epoch == input->state->primary.epoch &&
-            policy_holds_durably(input, db) && !policy_numbers_differ(input, db) &&
+            policy_holds_durably(input, db) && !policy_gtid_resets_differ(input, db) &&
             position_parse(db->received, &received) && position_contains(&received, &tracker->end))
             holders++;
     }

@@ -273,8 +273,8 @@ static bool has_other_history(struct policy_tracker *tracker, const struct polic
 }
 
 /* true: the same, and known for certain. An empty server is no matter of history: it needs a copy. */
-static bool has_other_numbers(const struct policy_input *input, struct policy_output *output,
-                              const struct policy_node *primary, const Mha__DbObservation *theirs)
+static bool has_other_gtid_reset(const struct policy_input *input, struct policy_output *output,
+                                 const struct policy_node *primary, const Mha__DbObservation *theirs)
 {
     const Mha__DbObservation *db = input->db;
 
@@ -370,7 +370,7 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
                     policy_node_name(input, input->state->primary.node));
         return;
     }
-    if (has_other_numbers(input, output, primary, theirs) ||
+    if (has_other_gtid_reset(input, output, primary, theirs) ||
         has_other_history(tracker, input, output, primary))
         return;
     if (told)

@@ -114,7 +114,7 @@ const Mha__DbObservation *policy_last_of_primary(const struct policy_input *inpu
     return primary->self ? input->db : primary->report ? primary->report->database : NULL;
 }
 
-bool policy_numbers_differ(const struct policy_input *input, const Mha__DbObservation *db)
+bool policy_gtid_resets_differ(const struct policy_input *input, const Mha__DbObservation *db)
 {
     const Mha__DbObservation *theirs = policy_last_of_primary(input);
 
@@ -135,7 +135,7 @@ const Mha__DbObservation *policy_willing(const struct policy_input *input, const
         db->state != MHA__DB_STATE__DB_UP || !db->receiving || !db->applying || db->filtered ||
         policy_disk_trouble(db) || !(db->acknowledging || db->standing_by) ||
         db->source_epoch != input->state->primary.epoch || db->incarnation == 0 ||
-        policy_numbers_differ(input, db))
+        policy_gtid_resets_differ(input, db))
         return NULL;
     return db;
 }

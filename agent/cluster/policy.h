@@ -142,11 +142,11 @@ struct policy_near {
 /* Why a database must be made anew. */
 enum policy_need {
     NEED_NONE,
-    NEED_DIVERGED,      /* it holds transactions that the primary lacks, or databases that are not wanted */
-    NEED_PURGED,        /* it cannot receive any more: its source has not got any more what it lacks, say */
-    NEED_UNFINISHED,    /* its last rebuild came to no end */
-    NEED_OTHER_NUMBERS, /* its GTIDs, or the primary's, were reset by hand */
-    NEED_LOST_LOG,      /* its server cannot start without the binary log that it lost */
+    NEED_DIVERGED,   /* it holds transactions that the primary lacks, or databases that are not wanted */
+    NEED_PURGED,     /* it cannot receive any more: its source has not got any more what it lacks, say */
+    NEED_UNFINISHED, /* its last rebuild came to no end */
+    NEED_OTHER_GTID_RESET, /* its GTIDs, or the primary's, were reset by hand */
+    NEED_LOST_LOG,         /* its server cannot start without the binary log that it lost */
 };
 
 struct policy_ailing {
@@ -375,9 +375,9 @@ const char *policy_node_role(const struct policy_input *input, const struct poli
 const char *policy_node_health(const struct policy_input *input, const struct policy_node *node);
 bool policy_node_reachable(const struct policy_input *input, const struct policy_node *node);
 /* Somebody has reset the GTIDs of its server, or of the primary's, by hand, and its data are no copy of
- * later: the same numbers mean other transactions in the two. What the primary reported last counts, however
+ * later: the same GTIDs mean other transactions in the two. What the primary reported last counts, however
  * long ago. false too where one of them is not known. */
-bool policy_numbers_differ(const struct policy_input *input, const Mha__DbObservation *db);
+bool policy_gtid_resets_differ(const struct policy_input *input, const Mha__DbObservation *db);
 /* What is, in a sentence. What would be after one more failure: verdict.h. */
 void policy_summary(const struct policy_input *input, char *text, size_t size);
 

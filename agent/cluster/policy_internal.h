@@ -82,14 +82,14 @@ bool policy_is_starting(const struct policy_tracker *tracker, const struct polic
 bool policy_holds_durably(const struct policy_input *input, const Mha__DbObservation *db);
 /* It holds all that this node holds, and more. */
 bool policy_is_ahead(const struct policy_input *input, const struct policy_node *node);
-/* Its numbers are those of other transactions: it holds the place of an epoch's record, and has not got that
- * record. A server that was made anew, or restored, writes again under numbers that it had used; who holds
+/* Its GTIDs are those of other transactions: it holds the place of an epoch's record, and has not got that
+ * record. A server that was made anew, or restored, writes again under GTIDs that it had used; who holds
  * what it had written under them before would seem to hold what came after. NULL: it does not. */
 const struct cluster_change *policy_other_history(const struct policy_input *input,
                                                   const Mha__DbObservation *db);
 /* NULL: nothing was heard of it yet. */
 const Mha__DbObservation *policy_last_of_primary(const struct policy_input *input);
-/* As policy_numbers_differ, of any two. */
+/* As policy_gtid_resets_differ, of any two. */
 bool policy_is_other_history(const Mha__DbObservation *one, const Mha__DbObservation *other);
 /* `db` has all that `of` has logged or received. */
 bool policy_has_all_of(const Mha__DbObservation *db, const Mha__DbObservation *of, const char *position);

@@ -86,7 +86,7 @@ static bool has_more(const struct policy_input *input, const struct policy_node 
     const struct cluster_primary *primary = &input->state->primary;
     struct position mine, other, record, own;
 
-    /* The numbers tell nothing then; and that the primary's data went back, its table of epochs does. */
+    /* The GTIDs tell nothing then; and that the primary's data went back, its table of epochs does. */
     if (policy_is_other_history(policy_fresh_db(input, node), theirs))
         return node->id != primary->node || !primary->opened ||
                policy_fresh_db(input, node)->written_epoch < primary->epoch;
@@ -229,11 +229,11 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
     if (policy_is_suspect(input, node, seen, sizeof seen))
         return refuse_suspect(input, node, why, why_size, seen);
     if (input->settings.kind->begins_as_copy &&
-        (db->empty || (node->id != state->primary.node && policy_numbers_differ(input, db))) &&
+        (db->empty || (node->id != state->primary.node && policy_gtid_resets_differ(input, db))) &&
         state->primary.opened)
         return policy_refuse_to_lose(input, node, why, why_size, "its data is not a copy of the cluster's");
     /* Who was reset itself has all that it acknowledged; the other way round it lacks what came after. */
-    if (node->id != state->primary.node && policy_numbers_differ(input, db) &&
+    if (node->id != state->primary.node && policy_gtid_resets_differ(input, db) &&
         db->numbers_since_us < policy_last_of_primary(input)->numbers_since_us) {
         char missing[160];
         snprintf(missing, sizeof missing,

@@ -90,9 +90,9 @@ enum policy_need policy_needs_rebuild(const struct policy_input *input, const st
         return NEED_NONE;
     if (policy_needs_copy(db, primary))
         return NEED_PURGED;
-    if (policy_numbers_differ(input,
-                              db)) /* one whose worker does not tell would be rebuilt again and again */
-        return db->tells_numbers && primary->tells_numbers ? NEED_OTHER_NUMBERS : NEED_NONE;
+    if (policy_gtid_resets_differ(input,
+                                  db)) /* one whose worker does not tell would be rebuilt again and again */
+        return db->tells_numbers && primary->tells_numbers ? NEED_OTHER_GTID_RESET : NEED_NONE;
     if (db->source_epoch == input->raft->term && db->source[0])
         return policy_cannot_go_on(db)                ? NEED_PURGED
                : policy_has_errant_write(db, primary) ? NEED_DIVERGED
@@ -112,7 +112,7 @@ static bool follows_primary(const struct policy_input *input, const struct polic
     return db && !node->self && policy_node_reachable(input, node) && db->state == MHA__DB_STATE__DB_UP &&
            db->receiving && db->applying && db->source_epoch == input->state->primary.epoch &&
            !policy_has_trouble(db) && db->lag_ms <= DONOR_LAG_MS && !policy_other_history(input, db) &&
-           !policy_numbers_differ(input, db) && !cluster_aside_find(input->state, node->id);
+           !policy_gtid_resets_differ(input, db) && !cluster_aside_find(input->state, node->id);
 }
 
 /* "a replica when there is one": the primary has enough to do. NULL: there is none now. */
@@ -368,7 +368,7 @@ static bool by_itself(const struct policy_input *input, const struct policy_node
         return true;
     if (awaits_first_copy(input, node))
         return true;
-    if ((need == NEED_DIVERGED || need == NEED_OTHER_NUMBERS) && db && db->foreign && !db->empty)
+    if ((need == NEED_DIVERGED || need == NEED_OTHER_GTID_RESET) && db && db->foreign && !db->empty)
         return false;
     return input->settings.rejoin_auto;
 }
@@ -384,7 +384,7 @@ static const char *reason_of(enum policy_need need)
         return "its source's log does not continue from its position";
     case NEED_UNFINISHED:
         return "its last rebuild did not finish";
-    case NEED_OTHER_NUMBERS:
+    case NEED_OTHER_GTID_RESET:
         return "its GTIDs, or the primary's, were reset by hand";
     case NEED_LOST_LOG:
         return "its server cannot start without the binary log that it lost";

@@ -78,8 +78,8 @@ static void report_phases(const struct policy_tracker *tracker, const struct pol
     policy_measure_change(tracker, input, &output->command);
 }
 
-/* Of another data node it is not known that the same numbers mean the same transactions there. */
-static bool numbers_mislead(const struct policy_input *input)
+/* Of another data node it is not known that the same GTIDs mean the same transactions there. */
+static bool gtids_mislead(const struct policy_input *input)
 {
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
@@ -92,12 +92,12 @@ static bool numbers_mislead(const struct policy_input *input)
     return false;
 }
 
-/* "" where it has no one writer, or its transactions too many gaps, or where the numbers would mislead. */
+/* "" where it has no one writer, or its transactions too many gaps, or where the GTIDs would mislead. */
 static void own_transactions(const struct policy_input *input, char text[CLUSTER_POSITION_BYTES])
 {
     struct position executed, record, own;
 
-    if (numbers_mislead(input) || !position_parse(input->db->executed, &executed) ||
+    if (gtids_mislead(input) || !position_parse(input->db->executed, &executed) ||
         !position_parse(input->state->primary.epoch_position, &record) ||
         !position_of_writer(&executed, &record, &own) || !position_format(&own, text, CLUSTER_POSITION_BYTES))
         text[0] = '\0';
@@ -115,7 +115,7 @@ static void tell_written(struct policy_tracker *tracker, const struct policy_inp
     if (input->state->sync.acks > 0 || policy_databases(input) < 2 || output->propose ||
         input->proposal_pending ||
         (input->now_us < tracker->written_told_us + POLICY_WRITTEN_US &&
-         !(input->state->primary.written[0] && numbers_mislead(input))))
+         !(input->state->primary.written[0] && gtids_mislead(input))))
         return;
     tracker->written_told_us = input->now_us;
     own_transactions(input, text);

@@ -28,7 +28,7 @@ const char *policy_node_health(const struct policy_input *input, const struct po
     case MHA__DB_STATE__DB_REFUSED:
         return db->trouble[0] ? db->trouble : "database refuses our account";
     case MHA__DB_STATE__DB_UP:
-        if (policy_numbers_differ(input, db) && !policy_needs_copy(db, policy_last_of_primary(input)))
+        if (policy_gtid_resets_differ(input, db) && !policy_needs_copy(db, policy_last_of_primary(input)))
             return db->tells_numbers ? "its GTIDs are not the primary's: reset by hand"
                                      : "its mha4rdb is too old to tell whether its GTIDs are the primary's";
         return db->trouble[0] ? db->trouble : "ok";

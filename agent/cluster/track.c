@@ -44,7 +44,7 @@ static const char *member_trouble(const struct policy_input *input, const struct
         return "its database has restarted";
     if (db->state == MHA__DB_STATE__DB_UP && db->filtered)
         return "it filters what it replicates";
-    if (policy_serving_here(input) && policy_numbers_differ(input, db))
+    if (policy_serving_here(input) && policy_gtid_resets_differ(input, db))
         return "the GTIDs of its server or of the primary's were reset by hand";
     *at_once = false;
     if (db->state != MHA__DB_STATE__DB_UP)

@@ -102,7 +102,7 @@ static bool left_the_history(const struct policy_input *input, const struct poli
 
     if (!policy_rule_names(input) || !input->state->primary.opened || !input->raft->current ||
         (node->id == input->raft->leader && !node->self && input->raft->term > input->state->primary.epoch) ||
-        policy_numbers_differ(input, db) || !position_parse(db->received, &position) ||
+        policy_gtid_resets_differ(input, db) || !position_parse(db->received, &position) ||
         !position_parse(input->state->primary.epoch_position, &record) ||
         position.kind != POSITION_TIMELINE || record.kind != POSITION_TIMELINE || position.count == 0 ||
         record.count == 0)

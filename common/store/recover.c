@@ -39,7 +39,7 @@ static int collect_name(void *context, const char *name)
     return 0;
 }
 
-static int compare_numbers(const void *a, const void *b)
+static int compare_gtid_resets(const void *a, const void *b)
 {
     uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
 
@@ -56,7 +56,7 @@ static enum error_code list_segments(const struct folder *folder, struct names *
     if (result < 0)
         return fileio_error(err, "cannot be listed", folder->path, result);
     if (out->count > 0)
-        qsort(out->numbers, out->count, sizeof out->numbers[0], compare_numbers);
+        qsort(out->numbers, out->count, sizeof out->numbers[0], compare_gtid_resets);
     return ERR_OK;
 }
 

@@ -46,8 +46,8 @@ struct row {
 #define OF_OUR_ACCOUNT \
     "GRANTEE = CONCAT('\\'', REPLACE(CURRENT_USER(), '@', '\\'@\\''), '\\'') AND IS_GRANTABLE = 'YES' AND "
 
-/* Rows 2 and 3 of the probe's table; see worker_numbers.c. */
-#define PROBE_NUMBERS                                                                            \
+/* Rows 2 and 3 of the probe's table; see worker_gtid_reset.c. */
+#define PROBE_GTID_RESET_COLUMNS                                                                 \
     "COALESCE(MAX(IF(id = 2, written_us, 0)), 0), COALESCE(MAX(IF(id = 3, written_us, 0)), 0), " \
     "COUNT(*) FROM mha4rdb.probe WHERE id IN (1, 2, 3)"
 
@@ -131,7 +131,7 @@ static const struct row rows[] = {
      "SET STATEMENT lock_wait_timeout = 0, innodb_lock_wait_timeout = 0, sql_log_bin = 0 FOR "
      "INSERT INTO mha4rdb.probe (id, written_us) VALUES (1, $1) ON DUPLICATE KEY UPDATE written_us = "
      "VALUES(written_us)"},
-    {STATEMENT_NUMBERS, MARIADB, MARIADB_SELECT_NOWAIT PROBE_NUMBERS},
+    {STATEMENT_GTID_RESET, MARIADB, MARIADB_SELECT_NOWAIT PROBE_GTID_RESET_COLUMNS},
     {STATEMENT_RESETS, MARIADB, "SHOW GLOBAL STATUS LIKE 'Com_reset'"},
 
     /* Unlike row 1 it is logged, and so the same on all servers. */
@@ -439,7 +439,7 @@ static const struct row rows[] = {
     {STATEMENT_PROBE_WRITE, MYSQL,
      "INSERT INTO mha4rdb.probe (id, written_us) VALUES (1, $1), (2, $2), (3, $3) AS new ON DUPLICATE KEY "
      "UPDATE written_us = new.written_us"},
-    {STATEMENT_NUMBERS, MYSQL, MYSQL_SELECT_NOWAIT PROBE_NUMBERS},
+    {STATEMENT_GTID_RESET, MYSQL, MYSQL_SELECT_NOWAIT PROBE_GTID_RESET_COLUMNS},
 
     {STATEMENT_SESSIONS, MYSQL,
      "SELECT ID, USER, COMMAND, COALESCE(STATE, ''), INFO LIKE 'REPLACE INTO mha4rdb.probe %' FROM "

@@ -289,7 +289,7 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
     if (code == ERR_OK)
         code = sql_probe_epoch(adapter, session, probed, err);
     if (code == ERR_OK)
-        code = sql_probe_numbers(adapter, session, probed, err);
+        code = sql_probe_gtid_reset(adapter, session, probed, err);
     if (code == ERR_OK)
         code = sql_acknowledgers(adapter, session, probed, err);
     if (code != ERR_OK)
@@ -345,7 +345,7 @@ const struct adapter_kind adapter_mysql = {
     .destroy = sql_destroy,
     .interrupt = sql_interrupt,
     .refuse = sql_refuse,
-    .note_numbers = sql_note_numbers,
+    .note_gtid_reset = sql_note_gtid_reset,
     .log_file = sql_log_file,
     .probe = run_probe,
     .ask_log = mysqld_ask_log,

@@ -3,11 +3,11 @@
  * struct sql_kind.
  *
  * The files, each of which uses those above it: sql.c (the adapter itself, what all use), sql_space.c
- * (folders without room, removed files), sql_probe.c (parts of a probe), sql_numbers.c (notes of the GTIDs),
- * sql_sessions.c (ending sessions), sql_replica.c (status), sql_relay_log.c and sql_drain.c (applying what
- * was received), sql_accounts.c (who may acknowledge), sql_check_accounts.c (rights), sql_login.c (logging in
- * anew), sql_locks.c (locks of a backup), sql_primary.c (promote, open, close), sql_check.c (the preflight).
- */
+ * (folders without room, removed files), sql_probe.c (parts of a probe), sql_gtid_reset.c (notes of the
+ * GTIDs), sql_sessions.c (ending sessions), sql_replica.c (status), sql_relay_log.c and sql_drain.c (applying
+ * what was received), sql_accounts.c (who may acknowledge), sql_check_accounts.c (rights), sql_login.c
+ * (logging in anew), sql_locks.c (locks of a backup), sql_primary.c (promote, open, close), sql_check.c (the
+ * preflight). */
 #ifndef MHA_DB_MYSQL_SQL_H
 #define MHA_DB_MYSQL_SQL_H
 
@@ -200,9 +200,9 @@ struct adapter {
     struct mariadb_own own;                          /* the probe's thread */
     struct mariadb_start start;                      /* the probe's thread */
     atomic_uint admissions;                          /* changes of `admit`: odd while the agent may write */
-    atomic_uint_fast64_t numbers_since_us, noted_logged; /* see note_numbers */
-    atomic_uint_fast64_t log_file; /* the number of its current file, as the log connection was told last */
-    atomic_bool numbers_unnoted;   /* and the table does not have it yet */
+    atomic_uint_fast64_t numbers_since_us, noted_logged; /* see note_gtid_reset */
+    atomic_uint_fast64_t log_file;  /* the number of its current file, as the log connection was told last */
+    atomic_bool gtid_reset_unnoted; /* and the table does not have it yet */
 };
 
 /* Commits waiting under a rule wait this long: 31.7 years. The servers take up to 2^64-1, and MariaDB 10.11
@@ -281,21 +281,21 @@ void sql_finding(struct db_findings *out, bool fatal, enum finding what, const c
 void sql_finding_about(struct db_findings *out, bool fatal, enum finding what, const char *subject,
                        const char *remedy, const char *problem, ...) __attribute__((format(printf, 6, 7)));
 
-/* sql_numbers.c */
+/* sql_gtid_reset.c */
 
 /* What its table notes of its own numbers, and how often somebody began a RESET. After the position: one that
  * changed that is counted by then. */
-enum error_code sql_probe_numbers(struct adapter *adapter, struct session *session,
-                                  struct probe_result *probed, struct error *err);
+enum error_code sql_probe_gtid_reset(struct adapter *adapter, struct session *session,
+                                     struct probe_result *probed, struct error *err);
 /* false: the probe's table has just lost its rows, as it does while a dump is loaded, whose INSERT would fail
  * over a row of ours: on the primary the load would end, on a replica the applier. */
 bool sql_probe_may_be_written(struct adapter *adapter, struct session *session);
 /* Of each row of STATEMENT_LOG_STATUS; the context is the adapter. */
 void sql_read_log_file(void *context, MYSQL_ROW row);
 uint64_t sql_log_file(struct adapter *adapter);
-void sql_note_numbers(struct adapter *adapter, uint64_t since_us, bool unnoted, uint64_t logged);
+void sql_note_gtid_reset(struct adapter *adapter, uint64_t since_us, bool unnoted, uint64_t logged);
 /* On the ops connection: writes that down where the probe writes nothing, for the server is closed. */
-void sql_write_numbers(struct adapter *adapter, struct session *session);
+void sql_write_gtid_reset(struct adapter *adapter, struct session *session);
 /* The same between two operations. */
 enum error_code sql_write_notes(struct adapter *adapter, struct error *err);
 

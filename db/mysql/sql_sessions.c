@@ -208,7 +208,7 @@ enum error_code sql_ops(struct adapter *adapter, struct session **out, struct er
     *out = session;
     /* one that was ended meanwhile, by a fence or a person, is not worth a failed operation */
     if (swept && sql_is_read_only(session, &read_only, err) == ERR_OK) {
-        sql_write_numbers(adapter, session);
+        sql_write_gtid_reset(adapter, session);
         return ERR_OK;
     }
     adapter->swept_session = NULL;
@@ -220,7 +220,7 @@ enum error_code sql_ops(struct adapter *adapter, struct session **out, struct er
         return code;
     if (code == ERR_OK) {
         adapter->swept_session = session->mysql;
-        sql_write_numbers(adapter, session);
+        sql_write_gtid_reset(adapter, session);
     } else {
         error_prefix(err, "an earlier session of the agent's own account does not end");
     }

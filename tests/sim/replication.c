@@ -238,7 +238,7 @@ static void stalled(struct cluster *cluster, unsigned host, const void *data)
 }
 
 /* The source's GTIDs were reset since the receiver's data were the same as its own. */
-static bool numbers_mislead(const struct server *server, const struct server *source)
+static bool gtids_mislead(const struct server *server, const struct server *source)
 {
     return source->numbers_since_us > server->numbers_since_us;
 }
@@ -252,8 +252,7 @@ static bool is_skipped(const struct server *source, unsigned index)
 /* What it is sent of the source's log. */
 static unsigned sendable(const struct server *server, const struct server *source)
 {
-    return numbers_mislead(server, source) && source->log.count < 2 * source->reset_at ? 0
-                                                                                       : source->log.count;
+    return gtids_mislead(server, source) && source->log.count < 2 * source->reset_at ? 0 : source->log.count;
 }
 
 /* The dump thread at the source, for this receiver: the next part of the log, or a look later. */
@@ -285,7 +284,7 @@ static void pump(struct cluster *cluster, unsigned host)
     if (source_is_up && linked && !cluster_stopped(cluster, server->source, PROCESS_SERVER)) {
         while (batch.count < BATCH && batch.first + batch.count < sendable(server, source)) {
             batch.txns[batch.count] = source->log.txns[batch.first + batch.count];
-            if (numbers_mislead(server, source) && is_skipped(source, batch.first + batch.count))
+            if (gtids_mislead(server, source) && is_skipped(source, batch.first + batch.count))
                 batch.txns[batch.count].uid = 0; /* another one of that number */
             batch.count++;
         }

@@ -1,10 +1,10 @@
 /* GTIDs that were reset by hand (RESET MASTER, RESET BINARY LOGS AND GTIDS).
  *
- * The server gives the same numbers to other transactions then. Positions go on being compared by numbers,
+ * The server gives the same GTIDs to other transactions then. Positions go on being compared by GTIDs,
  * and who holds what was written under them before would seem to hold what came after. So each reset gets a
  * mark, its time: in the probe's table, where no log sees it. It comes to another server with a copy of the
  * data, and never by replication: who has another mark than the primary has another history, whatever its
- * numbers are.
+ * GTIDs are.
  *
  * Signs of a reset, the first of which is enough:
  *   - the log has fewer transactions than the last probe has shown. That cannot be missed where commits wait
@@ -49,7 +49,7 @@ static bool went_back_in_list(const struct position *before, const struct positi
     return before->count > 0 && now->count == 0;
 }
 
-static bool went_back(const struct worker_numbers *before, const struct probe_result *now)
+static bool went_back(const struct worker_gtid_reset *before, const struct probe_result *now)
 {
     struct position then, since;
 
@@ -60,9 +60,9 @@ static bool went_back(const struct worker_numbers *before, const struct probe_re
     return now->logged < before->logged;
 }
 
-/* Somebody began a RESET of some kind, and the new numbers may have passed the old ones meanwhile. (A closed
+/* Somebody began a RESET of some kind, and the new GTIDs may have passed the old ones meanwhile. (A closed
  * server gives none; and a replica that was reset lacks all that it had, however much comes after.) */
-static bool is_doubtful(const struct worker *worker, const struct worker_numbers *before)
+static bool is_doubtful(const struct worker *worker, const struct worker_gtid_reset *before)
 {
     const struct probe_result *now = &worker->probed;
     uint64_t most = ((worker->view_us - before->probed_us) / 1000 + 1) * COMMITS_PER_MS;
@@ -76,26 +76,26 @@ static bool is_doubtful(const struct worker *worker, const struct worker_numbers
  * long as commits wait. */
 static bool log_confirms_reset(struct worker *worker)
 {
-    struct worker_numbers *numbers = &worker->numbers;
-    bool answered = worker->log_asked_us == 0 && worker->log_began_us > numbers->diagnosed_us &&
+    struct worker_gtid_reset *gtid_reset = &worker->gtid_reset;
+    bool answered = worker->log_asked_us == 0 && worker->log_began_us > gtid_reset->diagnosed_us &&
                     worker->log_code == ERR_OK && !worker->log_resends_ack;
 
-    if (!numbers->diagnosed_us || (!answered && worker->view_us < numbers->diagnosed_us + DIAGNOSE_US))
+    if (!gtid_reset->diagnosed_us || (!answered && worker->view_us < gtid_reset->diagnosed_us + DIAGNOSE_US))
         return false;
-    numbers->diagnosed_us = 0;
+    gtid_reset->diagnosed_us = 0;
     return !answered || worker->kind->log_file(worker->adapter) <= 1;
 }
 
 static bool was_reset(struct worker *worker)
 {
-    struct worker_numbers *numbers = &worker->numbers;
+    struct worker_gtid_reset *gtid_reset = &worker->gtid_reset;
     const struct probe_result *probed = &worker->probed;
 
-    if (!numbers->seen)
-        return probed->logged < probed->noted_logged || numbers->empty_probes >= EMPTY_PROBES;
-    if (!numbers->diagnosed_us && is_doubtful(worker, numbers))
-        numbers->diagnosed_us = worker->view_us;
-    return went_back(numbers, probed) || log_confirms_reset(worker);
+    if (!gtid_reset->seen)
+        return probed->logged < probed->noted_logged || gtid_reset->empty_probes >= EMPTY_PROBES;
+    if (!gtid_reset->diagnosed_us && is_doubtful(worker, gtid_reset))
+        gtid_reset->diagnosed_us = worker->view_us;
+    return went_back(gtid_reset, probed) || log_confirms_reset(worker);
 }
 
 static uint64_t time_of_day_us(void)
@@ -108,87 +108,88 @@ static uint64_t time_of_day_us(void)
 
 static void remember(struct worker *worker)
 {
-    struct worker_numbers *numbers = &worker->numbers;
+    struct worker_gtid_reset *gtid_reset = &worker->gtid_reset;
     const struct probe_result *probed = &worker->probed;
     /* A transaction that waits for room on the disk has its number already, and a crash takes that back. */
     bool log_waits = worker->log_asked_us && worker->view_us > worker->log_asked_us + DIAGNOSE_US;
 
-    if (!numbers->seen || (!log_waits && worker->view_us >= numbers->steady_us + NOTE_US)) {
-        numbers->noted = numbers->seen ? numbers->steady : probed->noted_logged;
-        numbers->steady = probed->waiting_commits ? numbers->noted : probed->logged;
-        numbers->steady_us = worker->view_us;
+    if (!gtid_reset->seen || (!log_waits && worker->view_us >= gtid_reset->steady_us + NOTE_US)) {
+        gtid_reset->noted = gtid_reset->seen ? gtid_reset->steady : probed->noted_logged;
+        gtid_reset->steady = probed->waiting_commits ? gtid_reset->noted : probed->logged;
+        gtid_reset->steady_us = worker->view_us;
     }
-    numbers->seen = true;
-    numbers->probed_us = worker->view_us;
-    numbers->logged = probed->logged;
-    numbers->resets = probed->resets;
-    memcpy(numbers->executed, probed->executed, sizeof numbers->executed);
+    gtid_reset->seen = true;
+    gtid_reset->probed_us = worker->view_us;
+    gtid_reset->logged = probed->logged;
+    gtid_reset->resets = probed->resets;
+    memcpy(gtid_reset->executed, probed->executed, sizeof gtid_reset->executed);
 }
 
 static void tell_mark(struct worker *worker)
 {
-    if (worker->numbers.since_us)
-        worker->probed.numbers_since_us = worker->numbers.since_us;
+    if (worker->gtid_reset.since_us)
+        worker->probed.numbers_since_us = worker->gtid_reset.since_us;
 }
 
 /* A dump that is loaded brings another server's notes. Those that were seen here go on counting. */
 static void keep_notes(struct worker *worker)
 {
-    struct worker_numbers *numbers = &worker->numbers;
+    struct worker_gtid_reset *gtid_reset = &worker->gtid_reset;
     struct probe_result *probed = &worker->probed;
 
-    numbers->overwritten =
-        numbers->seen && (probed->numbers_since_us != numbers->mark || probed->noted_logged > probed->logged);
-    if (numbers->overwritten)
-        probed->numbers_since_us = numbers->mark;
-    numbers->mark = probed->numbers_since_us;
+    gtid_reset->overwritten = gtid_reset->seen && (probed->numbers_since_us != gtid_reset->mark ||
+                                                   probed->noted_logged > probed->logged);
+    if (gtid_reset->overwritten)
+        probed->numbers_since_us = gtid_reset->mark;
+    gtid_reset->mark = probed->numbers_since_us;
 }
 
 /* As if the last probe had shown no notes: keep_notes then has those in the table overwritten. */
 static void disown_notes(struct worker *worker)
 {
-    struct worker_numbers *numbers = &worker->numbers;
+    struct worker_gtid_reset *gtid_reset = &worker->gtid_reset;
 
     remember(worker);
-    numbers->mark = numbers->noted = numbers->steady = 0;
-    numbers->inherited = false;
+    gtid_reset->mark = gtid_reset->noted = gtid_reset->steady = 0;
+    gtid_reset->inherited = false;
 }
 
-void worker_see_numbers(struct worker *worker)
+void worker_see_gtid_reset(struct worker *worker)
 {
-    struct worker_numbers *numbers = &worker->numbers;
+    struct worker_gtid_reset *gtid_reset = &worker->gtid_reset;
     struct probe_result *probed = &worker->probed;
 
     if (worker->records.foreign) {
-        numbers->inherited = true;
+        gtid_reset->inherited = true;
         probed->numbers_since_us = 0;
     }
-    if (probed->foreign || !probed->log_is_on || !worker->kind->note_numbers) {
-        numbers->seen = false; /* not ours yet: whatever its owner does is done before anybody follows it */
+    if (probed->foreign || !probed->log_is_on || !worker->kind->note_gtid_reset) {
+        gtid_reset->seen =
+            false; /* not ours yet: whatever its owner does is done before anybody follows it */
         return;
     }
-    if (numbers->inherited)
+    if (gtid_reset->inherited)
         disown_notes(worker);
     /* The record of its epoch was logged: a log without anything was reset. No probe is one moment: that
      * record may have been written, or have come by replication, after the position was read. */
-    numbers->empty_probes = numbers->seen || probed->logged ? 0 : numbers->empty_probes + 1;
-    if (numbers->empty_probes && numbers->empty_probes < EMPTY_PROBES) {
+    gtid_reset->empty_probes = gtid_reset->seen || probed->logged ? 0 : gtid_reset->empty_probes + 1;
+    if (gtid_reset->empty_probes && gtid_reset->empty_probes < EMPTY_PROBES) {
         tell_mark(worker);
         return;
     }
     if (was_reset(worker)) {
         log_error("the server's binary log and GTIDs have gone backwards, as after a reset: its GTIDs now "
                   "count as different transactions, and no other server has what was written since");
-        numbers->since_us = time_of_day_us();
-        numbers->seen = false;
-        numbers->diagnosed_us = probed->noted_logged = 0;
-        numbers->empty_probes = 0;
-    } else if (probed->numbers_since_us == numbers->since_us) {
-        numbers->since_us = 0; /* it is noted */
+        gtid_reset->since_us = time_of_day_us();
+        gtid_reset->seen = false;
+        gtid_reset->diagnosed_us = probed->noted_logged = 0;
+        gtid_reset->empty_probes = 0;
+    } else if (probed->numbers_since_us == gtid_reset->since_us) {
+        gtid_reset->since_us = 0; /* it is noted */
     }
     tell_mark(worker);
     keep_notes(worker);
     remember(worker);
-    worker->kind->note_numbers(worker->adapter, probed->numbers_since_us,
-                               numbers->since_us != 0 || numbers->overwritten, numbers->noted);
+    worker->kind->note_gtid_reset(worker->adapter, probed->numbers_since_us,
+                                  gtid_reset->since_us != 0 || gtid_reset->overwritten, gtid_reset->noted);
 }

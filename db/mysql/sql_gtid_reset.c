@@ -1,4 +1,4 @@
-/* What the server's own tables note of its GTIDs; what for: worker_numbers.c. */
+/* What the server's own tables note of its GTIDs; what for: worker_gtid_reset.c. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,7 +30,7 @@ static enum error_code ask_notes(struct adapter *adapter, struct session *sessio
     enum error_code code;
 
     *out = (struct notes){0};
-    code = sql_ask_table(session, STATEMENT_NUMBERS, known, read_notes, out, err);
+    code = sql_ask_table(session, STATEMENT_GTID_RESET, known, read_notes, out, err);
     if (out->rows)
         atomic_store(&adapter->probe_rows_us, clock_now_us());
     return code == ERR_REFUSED && sql_table_missing(session) ? ERR_OK : code;
@@ -72,8 +72,8 @@ uint64_t sql_log_file(struct adapter *adapter)
     return atomic_load(&adapter->log_file);
 }
 
-enum error_code sql_probe_numbers(struct adapter *adapter, struct session *session,
-                                  struct probe_result *probed, struct error *err)
+enum error_code sql_probe_gtid_reset(struct adapter *adapter, struct session *session,
+                                     struct probe_result *probed, struct error *err)
 {
     struct sql_tables *tables = &adapter->tables;
     struct notes notes;
@@ -96,11 +96,11 @@ enum error_code sql_probe_numbers(struct adapter *adapter, struct session *sessi
     return session_ask_rows(session, STATEMENT_RESETS, NO_ARGUMENTS, read_resets, probed, err);
 }
 
-void sql_note_numbers(struct adapter *adapter, uint64_t since_us, bool unnoted, uint64_t logged)
+void sql_note_gtid_reset(struct adapter *adapter, uint64_t since_us, bool unnoted, uint64_t logged)
 {
     atomic_store(&adapter->noted_logged, logged);
     atomic_store(&adapter->numbers_since_us, since_us);
-    atomic_store(&adapter->numbers_unnoted, unnoted);
+    atomic_store(&adapter->gtid_reset_unnoted, unnoted);
 }
 
 static enum error_code write_unlogged(struct adapter *adapter, struct session *session, struct error *err)
@@ -118,14 +118,14 @@ static enum error_code write_unlogged(struct adapter *adapter, struct session *s
     return code;
 }
 
-static enum error_code write_numbers(struct adapter *adapter, struct session *session, struct error *err)
+static enum error_code write_gtid_reset(struct adapter *adapter, struct session *session, struct error *err)
 {
     struct error ignored;
     enum error_code code;
 
-    if (!atomic_load(&adapter->numbers_unnoted) || !sql_probe_may_be_written(adapter, session))
+    if (!atomic_load(&adapter->gtid_reset_unnoted) || !sql_probe_may_be_written(adapter, session))
         return ERR_OK;
-    atomic_store(&adapter->numbers_unnoted, false);
+    atomic_store(&adapter->gtid_reset_unnoted, false);
     code = sql_begin_own_write(adapter, session, err);
     if (code == ERR_OK)
         code = sql_wait_briefly(session, true, err);
@@ -135,15 +135,15 @@ static enum error_code write_numbers(struct adapter *adapter, struct session *se
     sql_end_own_write(adapter, session, &ignored);
     if (code == ERR_OK)
         return ERR_OK;
-    atomic_store(&adapter->numbers_unnoted, true);
+    atomic_store(&adapter->gtid_reset_unnoted, true);
     return error_prefix(err, "the record of its GTIDs is not in mha4rdb.probe yet");
 }
 
-void sql_write_numbers(struct adapter *adapter, struct session *session)
+void sql_write_gtid_reset(struct adapter *adapter, struct session *session)
 {
     struct error err;
 
-    if (write_numbers(adapter, session, &err) != ERR_OK)
+    if (write_gtid_reset(adapter, session, &err) != ERR_OK)
         log_warning("%s", err.text);
 }
 
@@ -152,5 +152,5 @@ enum error_code sql_write_notes(struct adapter *adapter, struct error *err)
     struct session *session;
     enum error_code code = sql_ops_unswept(adapter, &session, err);
 
-    return code == ERR_OK ? write_numbers(adapter, session, err) : code;
+    return code == ERR_OK ? write_gtid_reset(adapter, session, err) : code;
 }
