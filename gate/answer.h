@@ -1,8 +1,8 @@
 /* answer.h - what mha4rdb-gate answers, as pure functions of what it knows.
  *
- * The gate asks the agent, keeps its last StatusReply, and answers strangers from that. Nothing here does
- * I/O, reads a clock or remembers anything, so that each answer can be tested against a situation made by
- * hand. man/mha4rdb-gate.8 lists the routes.
+ * The gate asks the agent, keeps its last StatusReply, and answers unauthenticated clients from that. Nothing
+ * here does I/O, reads a clock or remembers anything, so that each answer can be tested against a situation
+ * made by hand. man/mha4rdb-gate.8 lists the routes.
  *
  * A health route says 200 only for what is known to be so now. The right to be the primary has a deadline of
  * its own, which ends it though the agent hangs. Everything else a node says of itself holds for

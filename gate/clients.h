@@ -1,4 +1,5 @@
-/* clients.h - the strangers that come to the listeners, each from its handshake to its last answer.
+/* clients.h - the unauthenticated clients that come to the listeners, each from its handshake to its last
+ * answer.
  *
  * Nobody is waited for: a client has CLIENTS_ASK_MS for its TLS handshake and its request together. Of more
  * than CLIENTS_MAX clients the one goes that has been silent for longest, so that however many hold

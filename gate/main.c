@@ -1,5 +1,5 @@
-/* main.c - mha4rdb-gate: answers strangers about this member of the cluster, over HTTP, HTTPS and HAProxy's
- * agent check.
+/* main.c - mha4rdb-gate: answers unauthenticated clients about this member of the cluster, over HTTP, HTTPS
+ * and HAProxy's agent check.
  *
  * A process and a user of its own: whatever comes from the network, the agent is not where it arrives. */
 #include <event2/event.h>

@@ -17,7 +17,7 @@
 #include "rebuild/process.h"
 
 #define OFFER_US 60000000u
-#define STRANGER_US 5000000u
+#define UNAUTHENTICATED_US 5000000u
 #define READ_BYTES 65536u
 
 /* A stream's timeout: `until_us` for who has not shown the token yet, the job's own limits afterwards. */
@@ -81,7 +81,7 @@ static enum error_code meet(struct job *job, int listener, const char *token, st
             code = error_set(err, ERR_TIMEOUT, "%s did not connect for its copy in time", job->order.donor);
         if (code != ERR_OK)
             return code;
-        timeout->until_us = clock_now_us() + STRANGER_US;
+        timeout->until_us = clock_now_us() + UNAUTHENTICATED_US;
         code = net_stream_accept(listener, group->cluster, &group->keyring, waiter, &stream, err);
         if (code == ERR_OK)
             code = chunks_hear(stream, token, err);

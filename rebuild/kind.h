@@ -67,7 +67,7 @@ struct rebuild_kind {
     enum error_code (*check_errant)(struct receive *receive, const struct errant *errant, struct error *err);
     /* Of a server that shares nothing with the cluster. ERR_REFUSED: it has data that its log may not have.
      */
-    enum error_code (*check_stranger)(struct receive *receive, struct error *err);
+    enum error_code (*check_foreign)(struct receive *receive, struct error *err);
 
     /* ---- the errant transactions, set aside (save.h) ---- */
 

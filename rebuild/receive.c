@@ -132,7 +132,7 @@ static enum error_code save(struct receive *receive, struct error *err)
     if (code != ERR_OK)
         return code;
     if (errant_is_all(&errant, &receive->mine))
-        code = receive->kind->check_stranger(receive, err);
+        code = receive->kind->check_foreign(receive, err);
     if (code != ERR_OK)
         return code;
     if (errant.count > 0)

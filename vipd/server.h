@@ -31,8 +31,9 @@ struct server {
     struct address *addresses;
     unsigned address_count;
     struct server_connection connections[SERVER_CONNECTIONS_MAX];
-    uint64_t complaint_us; /* of the last line about strangers, and about packets that are none */
-    unsigned complaints;   /* since then */
+    uint64_t
+        complaint_us;    /* of the last line about unauthenticated clients, and about packets that are none */
+    unsigned complaints; /* since then */
     char path[VIPD_SOCKET_BYTES];
 };
 

@@ -40,8 +40,8 @@ static bool may_leave(const struct agent *agent, const char *name, Mha__MemberCh
 
 static bool may_join(const struct agent *agent, const char *name, char *error, size_t size)
 {
-    struct group_stranger strangers[GROUP_STRANGERS_MAX];
-    unsigned count = group_strangers(agent->group, strangers, GROUP_STRANGERS_MAX);
+    struct group_non_member non_members[GROUP_NON_MEMBERS_MAX];
+    unsigned count = group_non_members(agent->group, non_members, GROUP_NON_MEMBERS_MAX);
     unsigned data = 0, arbiters = 0;
 
     for (unsigned i = 0; i < agent->step.input.node_count; i++) {
@@ -49,15 +49,15 @@ static bool may_join(const struct agent *agent, const char *name, char *error, s
         arbiters += agent->step.input.nodes[i].arbiter;
     }
     for (unsigned i = 0; i < count; i++) {
-        if (strcmp(strangers[i].name, name) != 0)
+        if (strcmp(non_members[i].name, name) != 0)
             continue;
-        if (strangers[i].arbiter ? arbiters >= 1 : data >= AGENT_DATA_NODES_MAX) {
+        if (non_members[i].arbiter ? arbiters >= 1 : data >= AGENT_DATA_NODES_MAX) {
             snprintf(error, size, "%s would be one %s too many: a cluster has at most %u of them", name,
-                     strangers[i].arbiter ? "arbiter" : "data node",
-                     strangers[i].arbiter ? 1 : AGENT_DATA_NODES_MAX);
+                     non_members[i].arbiter ? "arbiter" : "data node",
+                     non_members[i].arbiter ? 1 : AGENT_DATA_NODES_MAX);
             return false;
         }
-        if (!strangers[i].arbiter && data >= 2 && !db_tells_nodes_apart(&agent->settings->database)) {
+        if (!non_members[i].arbiter && data >= 2 && !db_tells_nodes_apart(&agent->settings->database)) {
             snprintf(error, size,
                      "%s would be the third data node, but all nodes replicate with one account, \"%s\", so "
                      "their acknowledgements could not be told apart. First create an account for each node, "

@@ -100,8 +100,8 @@ bool policy_accounts_are_locked(const struct policy_input *input)
            policy_databases(input) > 2;
 }
 
-bool policy_strangers_acknowledge(const struct policy_input *input, struct policy_output *output,
-                                  const struct acknowledgers *who)
+bool policy_foreign_replicas_acknowledge(const struct policy_input *input, struct policy_output *output,
+                                         const struct acknowledgers *who)
 {
     if (policy_rule_names(input) || input->db->acknowledging_clients <= who->count)
         return false;

@@ -416,7 +416,7 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
                     primary->name, input->self->name);
         return;
     }
-    if (policy_is_stranger(db)) {
+    if (policy_is_foreign(db)) {
         policy_wait(output,
                     "it has databases of its own (%s) and no GTIDs to show their origin: dump what you need, "
                     "then drop them; it then starts replicating",

@@ -231,7 +231,7 @@ struct policy_tracker {
     uint64_t raise_again_us;  /* after a failed try: not before this */
     uint64_t failed_node;     /* who was to join then: another one goes first */
     uint64_t locked_out_us;   /* when the server let no replica connect, last; 0: never */
-    uint64_t strangers_since_us; /* more replicas acknowledge to it than may; 0: they do not */
+    uint64_t foreign_acks_since_us; /* more replicas acknowledge to it than may; 0: they do not */
 
     bool breached;              /* the open server was seen under a weaker rule, and k is not 0 yet */
     uint64_t unacknowledged_us; /* DbObservation's, as far as it has been dealt with */

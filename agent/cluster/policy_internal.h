@@ -207,8 +207,8 @@ bool policy_acknowledgers_are(const struct policy_input *input, struct policy_ou
 bool policy_accounts_are_locked(const struct policy_input *input);
 /* More replicas acknowledge to the server than are allowed to: one of them is none of ours, and a commit that
  * waits could be answered by it. */
-bool policy_strangers_acknowledge(const struct policy_input *input, struct policy_output *output,
-                                  const struct acknowledgers *who);
+bool policy_foreign_replicas_acknowledge(const struct policy_input *input, struct policy_output *output,
+                                         const struct acknowledgers *who);
 /* true: the server waits for `acks` acknowledgements, and with acks > 0 exactly `who` may acknowledge there.
  * Otherwise the next operation that leads there. */
 bool policy_rule_is(const struct policy_input *input, struct policy_output *output, unsigned acks,
@@ -323,7 +323,7 @@ bool policy_adopts_foreign(const struct policy_input *input);
 bool policy_needs_copy(const Mha__DbObservation *db, const Mha__DbObservation *primary);
 /* It has databases, and no GTID says whose they are: its binary log was off, or its GTIDs were reset. Without
  * a version nothing of it was seen yet. */
-bool policy_is_stranger(const Mha__DbObservation *db);
+bool policy_is_foreign(const Mha__DbObservation *db);
 /* Both are readable, and `position` is not contained in the primary's. */
 bool policy_diverged(const char *position, const char *primary);
 /* A replica holds data that somebody wrote there, under a number that the primary gave to a transaction, too:

@@ -59,7 +59,7 @@ bool policy_needs_copy(const Mha__DbObservation *db, const Mha__DbObservation *p
     return (primary->older_data || primary->numbers_since_us) && db->empty && !db->received[0];
 }
 
-bool policy_is_stranger(const Mha__DbObservation *db)
+bool policy_is_foreign(const Mha__DbObservation *db)
 {
     return db->version[0] && !db->empty && !db->received[0];
 }
@@ -97,7 +97,7 @@ enum policy_need policy_needs_rebuild(const struct policy_input *input, const st
         return policy_cannot_go_on(db)                ? NEED_PURGED
                : policy_has_errant_write(db, primary) ? NEED_DIVERGED
                                                       : NEED_NONE;
-    if (policy_is_stranger(db)) /* nothing could save them */
+    if (policy_is_foreign(db)) /* nothing could save them */
         return input->state->init.id && input->state->init.discard_others ? NEED_DIVERGED : NEED_NONE;
     /* what is still received is newer than any look at the primary */
     return !db->receiving && policy_diverged(db->received, primary->executed) ? NEED_DIVERGED : NEED_NONE;

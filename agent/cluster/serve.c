@@ -134,8 +134,8 @@ static bool opening_fails(const struct policy_tracker *tracker, const struct pol
            tracker->opening_failed_us >= tracker->opening_fails_since_us + input->settings.election_us;
 }
 
-/* Moving helps only where the address can be held: not while a stranger has it, nor where the network is down
- * for all. */
+/* Moving helps only where the address can be held: not while a foreign host has it, nor where the network is
+ * down for all. */
 static bool another_could_hold_it(const struct policy_input *input)
 {
     const struct policy_node *other = policy_best_other(input);

@@ -40,7 +40,7 @@
 /* And what keeps who acknowledges from connecting comes again meanwhile. */
 #define LOCKED_OUT_US 30000000u
 /* A replica that connects anew is counted twice for a moment. */
-#define STRANGERS_US 10000000u
+#define FOREIGN_ACKS_US 10000000u
 /* While nothing waits for it yet, who is allowed to acknowledge has so long to change over. */
 #define PREPARE_TIMEOUT_US 10000000u
 
@@ -255,7 +255,7 @@ static bool prepared(const struct policy_tracker *tracker, const struct policy_i
             return false;
         }
     }
-    return was_near(tracker, input, node->id) && !policy_strangers_acknowledge(input, output, who);
+    return was_near(tracker, input, node->id) && !policy_foreign_replicas_acknowledge(input, output, who);
 }
 
 /* It may come back to what it is prepared for. */
@@ -297,18 +297,18 @@ static bool laggards_stand_by(const struct policy_tracker *tracker, const struct
 }
 
 /* true: a replica that is none of the cluster's acknowledges, and not for a moment only. */
-static bool strangers_stay(const struct policy_tracker *tracker, const struct policy_input *input,
-                           struct policy_output *output)
+static bool foreign_acks_persist(const struct policy_tracker *tracker, const struct policy_input *input,
+                                 struct policy_output *output)
 {
     struct acknowledgers who = {.count = policy_acknowledgers_most(input)};
 
-    if (!tracker->strangers_since_us)
+    if (!tracker->foreign_acks_since_us)
         return false;
-    if (input->now_us - tracker->strangers_since_us >= STRANGERS_US / 4)
-        policy_strangers_acknowledge(input, output, &who);
-    if (input->now_us - tracker->strangers_since_us >= STRANGERS_US)
+    if (input->now_us - tracker->foreign_acks_since_us >= FOREIGN_ACKS_US / 4)
+        policy_foreign_replicas_acknowledge(input, output, &who);
+    if (input->now_us - tracker->foreign_acks_since_us >= FOREIGN_ACKS_US)
         return true;
-    policy_again(output, tracker->strangers_since_us + STRANGERS_US);
+    policy_again(output, tracker->foreign_acks_since_us + FOREIGN_ACKS_US);
     return false;
 }
 
@@ -322,7 +322,8 @@ static void raise_first(struct policy_tracker *tracker, const struct policy_inpu
         under_way ? policy_find_node(input, tracker->change_node) : next_to_join(tracker, input);
     const Mha__DbObservation *replica = node ? policy_willing(input, node) : NULL;
     bool gone = (input->db->acks > 0 || !under_way ? !replica : is_lost(input, node)) ||
-                (!under_way && policy_accounts_are_locked(input)) || strangers_stay(tracker, input, output);
+                (!under_way && policy_accounts_are_locked(input)) ||
+                foreign_acks_persist(tracker, input, output);
     struct acknowledgers who = {.count = 1};
     struct position received;
 
@@ -370,7 +371,8 @@ static bool raise(struct policy_tracker *tracker, const struct policy_input *inp
     policy_acknowledgers(tracker, input, &who);
     /* Commits wait for them from then on, and may not wait for one that is far behind. */
     if (acks > policy_most_acks(input) || sound < acks || (under_way && took_too_long(tracker, input)) ||
-        (input->db->acks < acks && (near < acks || policy_strangers_acknowledge(input, output, &who)))) {
+        (input->db->acks < acks &&
+         (near < acks || policy_foreign_replicas_acknowledge(input, output, &who)))) {
         if (under_way)
             give_up_change(tracker, input, took_too_long(tracker, input));
         return false;
@@ -444,7 +446,7 @@ static void keep_members(struct policy_tracker *tracker, const struct policy_inp
         policy_propose_lower(input, output, "fewer acknowledgements");
         return;
     }
-    if (strangers_stay(tracker, input, output)) {
+    if (foreign_acks_persist(tracker, input, output)) {
         policy_propose_lower(input, output, "fewer acknowledgements: a non-member is acknowledging");
         return;
     }

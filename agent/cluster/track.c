@@ -285,9 +285,9 @@ void policy_track(struct policy_tracker *tracker, const struct policy_input *inp
     track_opening(tracker, input);
     track_near(tracker, input);
     if (policy_rule_names(input) || db->acknowledging_clients <= policy_acknowledgers_most(input))
-        tracker->strangers_since_us = 0;
+        tracker->foreign_acks_since_us = 0;
     else
-        first_seen(&tracker->strangers_since_us, true, input->now_us);
+        first_seen(&tracker->foreign_acks_since_us, true, input->now_us);
     first_seen(&tracker->open_us, input->state->primary.opened && db->open, input->now_us);
     first_seen(&tracker->announced_us,
                tracker->open_us && (!input->settings.has_vip || (input->vip && input->vip->held)),

@@ -196,11 +196,11 @@ static void ask_leader(const struct invited *invited, struct net_conn *conn, Mha
 /* Does another identity present itself in the name of a member? Then that one has lost its disk. */
 static bool replaces(const struct agent *agent, const char *name)
 {
-    struct group_stranger strangers[GROUP_STRANGERS_MAX];
-    unsigned count = group_strangers(agent->group, strangers, GROUP_STRANGERS_MAX);
+    struct group_non_member non_members[GROUP_NON_MEMBERS_MAX];
+    unsigned count = group_non_members(agent->group, non_members, GROUP_NON_MEMBERS_MAX);
 
     for (unsigned i = 0; i < count; i++)
-        if (strcmp(strangers[i].name, name) == 0 && strangers[i].replaces)
+        if (strcmp(non_members[i].name, name) == 0 && non_members[i].replaces)
             return true;
     return false;
 }

@@ -25,16 +25,17 @@ static void show_member(struct table *table, const Mha__NodeStatus *node)
                                 : "unreachable");
 }
 
-static void print_strangers(const struct ctl *ctl, const Mha__StatusReply *status)
+static void print_non_members(const struct ctl *ctl, const Mha__StatusReply *status)
 {
     for (size_t i = 0; i < status->n_strangers; i++) {
-        const Mha__Stranger *stranger = status->strangers[i];
+        const Mha__Stranger *non_member = status->strangers[i];
         fprintf(ctl->out,
                 "%s (%016" PRIx64
                 ", %s) is trying to connect but is not a member%s; to admit it: mhactl member %s %s\n",
-                stranger->name, stranger->id, stranger->address[0] ? stranger->address : "address unknown",
-                stranger->replaces ? ", because its data directory has changed" : "",
-                stranger->replaces ? "replace" : "add", stranger->name);
+                non_member->name, non_member->id,
+                non_member->address[0] ? non_member->address : "address unknown",
+                non_member->replaces ? ", because its data directory has changed" : "",
+                non_member->replaces ? "replace" : "add", non_member->name);
     }
 }
 
@@ -53,7 +54,7 @@ void members_print(const struct ctl *ctl, const Mha__StatusReply *status)
         fprintf(ctl->out, "%s\n", status->removed);
     if (status->changing[0])
         fprintf(ctl->out, "%s\n", status->changing);
-    print_strangers(ctl, status);
+    print_non_members(ctl, status);
 }
 
 enum ctl_exit members_list(struct ctl *ctl, int argc, char **argv)

@@ -185,11 +185,11 @@ static void show_members(struct table *facts, const Mha__StatusReply *status)
         table_set(facts, 1, CTL_YELLOW, "%s", status->changing);
     }
     for (size_t i = 0; i < status->n_strangers; i++) {
-        const Mha__Stranger *stranger = status->strangers[i];
+        const Mha__Stranger *non_member = status->strangers[i];
         heading(facts, "non-member");
         table_set(facts, 1, CTL_YELLOW,
                   "%s is trying to connect but is not a member; to admit it: mhactl member %s %s",
-                  stranger->name, stranger->replaces ? "replace" : "add", stranger->name);
+                  non_member->name, non_member->replaces ? "replace" : "add", non_member->name);
     }
 }
 

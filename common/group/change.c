@@ -175,21 +175,21 @@ static enum error_code check_idle(const struct raft_group *group, const struct r
 }
 
 /* The node of that name that presents itself now. */
-static enum error_code find_stranger(const struct raft_group *group, const char *name,
-                                     struct group_membership_member *out, struct error *err)
+static enum error_code find_non_member(const struct raft_group *group, const char *name,
+                                       struct group_membership_member *out, struct error *err)
 {
-    const struct stranger *stranger = greeting_stranger(group, name, clock_now_us());
+    const struct non_member *non_member = greeting_non_member(group, name, clock_now_us());
 
-    if (!stranger)
+    if (!non_member)
         return error_set(err, ERR_REFUSED,
                          "no new %s has connected to %s, the leader; start it with the cluster's key and "
                          "with %s in its `nodes`, and try again",
                          name, group->name, group->name);
     memset(out, 0, sizeof *out);
-    memcpy(out->name, stranger->name, sizeof out->name);
-    memcpy(out->address, stranger->address, sizeof out->address);
-    out->id = stranger->id;
-    out->arbiter = stranger->arbiter;
+    memcpy(out->name, non_member->name, sizeof out->name);
+    memcpy(out->address, non_member->address, sizeof out->address);
+    out->id = non_member->id;
+    out->arbiter = non_member->arbiter;
     return ERR_OK;
 }
 
@@ -220,7 +220,7 @@ static enum error_code make_change(const struct raft_group *group, enum group_ch
     if (old && old->id == group->id)
         return error_set(err, ERR_REFUSED, "%s leads the group; move that first: mhactl switchover", name);
     if (change != GROUP_REMOVE)
-        failed = find_stranger(group, name, &member, err);
+        failed = find_non_member(group, name, &member, err);
     if (failed)
         return failed;
     if (change == GROUP_REPLACE && is_there(group, old))
@@ -309,22 +309,22 @@ bool group_settled(const struct raft_group *group)
            (group_membership_voters(now) == now->count || waits_for_third(now));
 }
 
-unsigned group_strangers(const struct raft_group *group, struct group_stranger *out, unsigned most)
+unsigned group_non_members(const struct raft_group *group, struct group_non_member *out, unsigned most)
 {
     uint64_t now_us = clock_now_us();
     unsigned count = 0;
 
-    for (unsigned i = 0; i < STRANGERS_MAX && count < most; i++) {
-        const struct stranger *stranger = &group->strangers[i];
-        if (!greeting_stranger(group, stranger->name, now_us))
+    for (unsigned i = 0; i < NON_MEMBERS_MAX && count < most; i++) {
+        const struct non_member *non_member = &group->non_members[i];
+        if (!greeting_non_member(group, non_member->name, now_us))
             continue;
-        out[count++] = (struct group_stranger){
-            .id = stranger->id,
-            .name = stranger->name,
-            .address = stranger->address,
-            .arbiter = stranger->arbiter,
-            .seen_us = stranger->seen_us,
-            .replaces = group_membership_by_name(&group->membership, stranger->name) != NULL};
+        out[count++] = (struct group_non_member){
+            .id = non_member->id,
+            .name = non_member->name,
+            .address = non_member->address,
+            .arbiter = non_member->arbiter,
+            .seen_us = non_member->seen_us,
+            .replaces = group_membership_by_name(&group->membership, non_member->name) != NULL};
     }
     return count;
 }

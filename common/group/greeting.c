@@ -9,7 +9,7 @@
 #include "common/group/formation.h"
 #include "common/group/internal.h"
 
-#define STRANGER_SEEN_US MS_TO_US(10000) /* whoever is there dials more often, in any profile */
+#define NON_MEMBER_SEEN_US MS_TO_US(10000) /* whoever is there dials more often, in any profile */
 
 bool greeting_pack(const struct raft_group *group, const char *to, const char *refused,
                    struct wire_bytes *out)
@@ -43,42 +43,43 @@ bool greeting_pack(const struct raft_group *group, const char *to, const char *r
     return packed;
 }
 
-/* ---- strangers ---- */
+/* ---- non-members ---- */
 
-const struct stranger *greeting_stranger(const struct raft_group *group, const char *name, uint64_t now_us)
+const struct non_member *greeting_non_member(const struct raft_group *group, const char *name,
+                                             uint64_t now_us)
 {
-    for (unsigned i = 0; i < STRANGERS_MAX; i++) {
-        const struct stranger *stranger = &group->strangers[i];
-        if (name[0] != '\0' && strcmp(stranger->name, name) == 0 &&
-            now_us < stranger->seen_us + STRANGER_SEEN_US)
-            return stranger;
+    for (unsigned i = 0; i < NON_MEMBERS_MAX; i++) {
+        const struct non_member *non_member = &group->non_members[i];
+        if (name[0] != '\0' && strcmp(non_member->name, name) == 0 &&
+            now_us < non_member->seen_us + NON_MEMBER_SEEN_US)
+            return non_member;
     }
     return NULL;
 }
 
 void greeting_forget(struct raft_group *group, uint64_t id)
 {
-    for (unsigned i = 0; i < STRANGERS_MAX; i++)
-        if (group->strangers[i].id == id)
-            memset(&group->strangers[i], 0, sizeof group->strangers[i]);
+    for (unsigned i = 0; i < NON_MEMBERS_MAX; i++)
+        if (group->non_members[i].id == id)
+            memset(&group->non_members[i], 0, sizeof group->non_members[i]);
 }
 
 /* One for each name, the newest that was seen; the one that was silent for longest gives way. */
 static void remember(struct raft_group *group, const struct wire_hello *hello)
 {
-    struct stranger *slot = &group->strangers[0];
+    struct non_member *slot = &group->non_members[0];
     const struct peer *peer;
 
     if (hello->id == 0)
         return;
-    for (unsigned i = 0; i < STRANGERS_MAX; i++) {
-        struct stranger *stranger = &group->strangers[i];
-        if (strcmp(stranger->name, hello->name) == 0) {
-            slot = stranger;
+    for (unsigned i = 0; i < NON_MEMBERS_MAX; i++) {
+        struct non_member *non_member = &group->non_members[i];
+        if (strcmp(non_member->name, hello->name) == 0) {
+            slot = non_member;
             break;
         }
-        if (stranger->seen_us < slot->seen_us)
-            slot = stranger;
+        if (non_member->seen_us < slot->seen_us)
+            slot = non_member;
     }
     memcpy(slot->name, hello->name, sizeof slot->name);
     memcpy(slot->address, hello->address, sizeof slot->address);

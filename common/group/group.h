@@ -98,7 +98,7 @@ struct group_member {
 };
 
 /* One that presented itself lately and is no member: by what command it could be let in says `replaces`. */
-struct group_stranger {
+struct group_non_member {
     uint64_t id;
     const char *name;
     const char *address;
@@ -106,7 +106,7 @@ struct group_stranger {
     bool replaces; /* a member has its name: member replace; else: member add */
     uint64_t seen_us;
 };
-#define GROUP_STRANGERS_MAX 8
+#define GROUP_NON_MEMBERS_MAX 8
 
 enum error_code group_open(struct event_base *base, struct net *net, const struct group_config *config,
                            const struct group_callbacks *callbacks, void *context, struct raft_group **out,
@@ -173,7 +173,7 @@ struct group_stalls {
 };
 struct group_stalls group_stalls(const struct raft_group *group);
 /* How many were written to `out`. */
-unsigned group_strangers(const struct raft_group *group, struct group_stranger *out, unsigned most);
+unsigned group_non_members(const struct raft_group *group, struct group_non_member *out, unsigned most);
 
 /* A linearizable read: everything that was committed anywhere before this call is applied here when
  * callbacks.read_done says so. ERR_NOT_LEADER; ERR_BUSY: too many, or the leadership is a moment old;

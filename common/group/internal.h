@@ -49,9 +49,9 @@ struct peer { /* a slot; its name is "" while it is free */
                                   newer. 0: none */
 };
 
-#define STRANGERS_MAX 8
+#define NON_MEMBERS_MAX 8
 /* One that greeted, or answered a greeting, and is no member: an operator may let it in. */
-struct stranger {
+struct non_member {
     char name[GROUP_NAME_BYTES]; /* "": a free slot */
     uint64_t id;
     char address[GROUP_ADDRESS_BYTES]; /* as it said itself; "" from an older program */
@@ -98,7 +98,7 @@ struct raft_group {
     unsigned peer_count;
     struct peer peers[GROUP_PEERS_MAX];
     struct refusals refusals;
-    struct stranger strangers[STRANGERS_MAX];
+    struct non_member non_members[NON_MEMBERS_MAX];
     bool removed;             /* as told to the log last */
     uint64_t noted_index;     /* membership_index + 1 when the members were noted last; 0: not yet */
     uint64_t change_again_us; /* the leader's next try to go on with a change */
@@ -214,7 +214,8 @@ void greeting_judge(struct raft_group *group, const struct wire_hello *hello, ch
 /* It refuses us, and its membership is newer than ours and does not have us: the index of that; 0: not so. */
 uint64_t greeting_lacks_us(const struct raft_group *group, const struct wire_hello *hello);
 /* NULL: none of that name was seen lately. */
-const struct stranger *greeting_stranger(const struct raft_group *group, const char *name, uint64_t now_us);
+const struct non_member *greeting_non_member(const struct raft_group *group, const char *name,
+                                             uint64_t now_us);
 void greeting_forget(struct raft_group *group, uint64_t id);
 
 /* ---- peers.c ---- */

@@ -1,4 +1,4 @@
-/* Accepted connections: strangers until their handshake is done, then a group's, then gone. */
+/* Accepted connections: unauthenticated until their handshake is done, then a group's, then gone. */
 #include <event2/buffer.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,9 +17,9 @@
 static void list_remove(struct net_conn *conn)
 {
     switch (conn->state) {
-    case CONN_STRANGER:
-        TAILQ_REMOVE(&conn->net->strangers, conn, entry);
-        conn->net->stranger_count--;
+    case CONN_UNAUTHENTICATED:
+        TAILQ_REMOVE(&conn->net->unauthenticated, conn, entry);
+        conn->net->unauthenticated_count--;
         break;
     case CONN_OPEN:
         TAILQ_REMOVE(&conn->peer.group->conns, conn, entry);
@@ -73,7 +73,7 @@ void net_conn_destroy(struct net_conn *conn)
 /* The end that the owner did not ask for. */
 static void lose(struct net_conn *conn, const char *why)
 {
-    if (conn->state == CONN_STRANGER && !conn->peer.tries_again)
+    if (conn->state == CONN_UNAUTHENTICATED && !conn->peer.tries_again)
         refusals_log(&conn->net->refusals, clock_now_us(), conn->address, why);
     if (conn->state == CONN_OPEN) {
         const struct net_group *group = conn->peer.group;
@@ -207,7 +207,7 @@ static void on_event(struct bufferevent *bev, short what, void *context)
             lose(conn, "its handshake did not prove that it knows a cluster's key");
         return;
     }
-    net_explain(bev, what, &conn->peer, conn->state == CONN_STRANGER, why);
+    net_explain(bev, what, &conn->peer, conn->state == CONN_UNAUTHENTICATED, why);
     lose(conn, why);
 }
 
@@ -306,13 +306,13 @@ void net_conn_accept(struct net *net, int fd, const struct sockaddr *address, so
     conn->net = net;
     conn->peer.net = net;
     sockets_address_text(address, size, conn->address);
-    if (net->stranger_count >= NET_STRANGERS_MAX) {
-        struct net_conn *oldest = TAILQ_FIRST(&net->strangers);
+    if (net->unauthenticated_count >= NET_UNAUTHENTICATED_MAX) {
+        struct net_conn *oldest = TAILQ_FIRST(&net->unauthenticated);
         lose(oldest, "too many unauthenticated connections are open, and this is the oldest");
     }
-    conn->state = CONN_STRANGER;
-    TAILQ_INSERT_TAIL(&net->strangers, conn, entry);
-    net->stranger_count++;
+    conn->state = CONN_UNAUTHENTICATED;
+    TAILQ_INSERT_TAIL(&net->unauthenticated, conn, entry);
+    net->unauthenticated_count++;
     sockets_prepare(fd, NET_SILENCE_MS);
     conn->deadline = evtimer_new(net->base, on_deadline, conn);
     conn->handshake.owner = conn->queue.owner = conn;

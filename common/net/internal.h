@@ -31,8 +31,8 @@ struct net {
     unsigned port;
     struct refusals refusals;
     struct net_group_list groups;
-    struct net_conn_list strangers; /* accepted, not authenticated; the oldest first */
-    unsigned stranger_count;
+    struct net_conn_list unauthenticated; /* accepted, not authenticated; the oldest first */
+    unsigned unauthenticated_count;
     struct net_conn_list closing; /* only flush what was sent */
     /* All NULL without net_limit_memory. */
     struct room *handshakes, *queues;
@@ -53,7 +53,7 @@ struct net_group {
     struct net_link_list links;
 };
 
-enum net_conn_state { CONN_STRANGER, CONN_OPEN, CONN_CLOSING };
+enum net_conn_state { CONN_UNAUTHENTICATED, CONN_OPEN, CONN_CLOSING };
 
 struct net_conn {
     TAILQ_ENTRY(net_conn) entry; /* in the list that `state` says */

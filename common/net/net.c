@@ -20,8 +20,8 @@
 
 #define LISTEN_BACKLOG 128
 #define ACCEPT_AGAIN_MS 100
-/* libevent accepts until nobody waits: where strangers come faster than that goes, the loop would come to
- * nothing else. So after a few there is a rest. */
+/* libevent accepts until nobody waits: where new connections come faster than that goes, the loop would come
+ * to nothing else. So after a few there is a rest. */
 #define ACCEPT_IN_A_ROW 8
 #define ACCEPT_REST_MS 5
 
@@ -150,7 +150,7 @@ static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struc
 static void on_accept_error(struct evconnlistener *listener, void *context)
 {
     struct net *net = context;
-    struct net_conn *oldest = TAILQ_FIRST(&net->strangers);
+    struct net_conn *oldest = TAILQ_FIRST(&net->unauthenticated);
 
     refusals_log(&net->refusals, clock_now_us(), "a peer", strerror(EVUTIL_SOCKET_ERROR()));
     if (oldest)
@@ -235,7 +235,7 @@ enum error_code net_new(struct event_base *base, struct net **out, struct error 
         return error_set(err, ERR_NO_MEMORY, "no memory for the network");
     net->base = base;
     LIST_INIT(&net->groups);
-    TAILQ_INIT(&net->strangers);
+    TAILQ_INIT(&net->unauthenticated);
     TAILQ_INIT(&net->closing);
     net->accept_again = evtimer_new(base, accept_again, net);
     failed = net->accept_again ? tls_context_new(&net->tls, err)
@@ -255,8 +255,8 @@ void net_free(struct net *net)
         return;
     while (!LIST_EMPTY(&net->groups))
         net_group_free(LIST_FIRST(&net->groups));
-    while (!TAILQ_EMPTY(&net->strangers))
-        net_conn_destroy(TAILQ_FIRST(&net->strangers));
+    while (!TAILQ_EMPTY(&net->unauthenticated))
+        net_conn_destroy(TAILQ_FIRST(&net->unauthenticated));
     while (!TAILQ_EMPTY(&net->closing))
         net_conn_destroy(TAILQ_FIRST(&net->closing));
     if (net->listener)
@@ -380,7 +380,7 @@ void net_group_free(struct net_group *group)
     while (!LIST_EMPTY(&group->links))
         net_link_free(LIST_FIRST(&group->links));
     destroy_conns_of(&group->conns, group);
-    destroy_conns_of(&group->net->strangers, group);
+    destroy_conns_of(&group->net->unauthenticated, group);
     destroy_conns_of(&group->net->closing, group);
     LIST_REMOVE(group, entry);
     tls_keys_free(&group->keys);

@@ -4,8 +4,8 @@
  * cluster's name, the key its shared 256-bit key. One listening socket serves any number of clusters; the
  * handshake picks the key by the identity. Frames: u32 big-endian length (1 .. NET_FRAME_BYTES_MAX), then
  * that many bytes. An unfinished handshake, an oversized frame, or a silent start is closed after
- * NET_HANDSHAKE_MS; at most NET_STRANGERS_MAX unauthenticated connections are held, the oldest goes first. A
- * refusal is logged once per address and reason, at most every minute.
+ * NET_HANDSHAKE_MS; at most NET_UNAUTHENTICATED_MAX unauthenticated connections are held, the oldest goes
+ * first. A refusal is logged once per address and reason, at most every minute.
  *
  * A group may have two keys (keyring.h). The dialler names its keys by their fingerprints in an extension of
  * its ClientHello, says which one it uses, and tries the second one at once where the first is refused. A
@@ -40,7 +40,7 @@
 #define NET_HANDSHAKE_MS 2000
 #define NET_SILENCE_MS 2000 /* the default and the most */
 #define NET_SILENCE_LEAST_MS 400
-#define NET_STRANGERS_MAX 64
+#define NET_UNAUTHENTICATED_MAX 64
 #define NET_CONNS_MAX 64                      /* accepted connections per group; the newest is refused */
 #define NET_QUEUE_BYTES_MAX (4 * 1024 * 1024) /* what may wait on one connection */
 #define NET_CLUSTER_BYTES 64                  /* a cluster's name with its NUL */

@@ -300,7 +300,7 @@ void raft_chunks_receive_reply(struct raft *raft, unsigned peer, const struct ra
 /* The members' slots and the departing one's. */
 unsigned raft_slot_count(const struct raft *raft);
 uint64_t raft_peer_id(const struct raft *raft, unsigned slot);
-/* RAFT_NO_SLOT: a stranger. */
+/* RAFT_NO_SLOT: a non-member. */
 unsigned raft_peer_slot(const struct raft *raft, uint64_t id);
 /* false: the entry holds no valid membership, or none are taken here. */
 bool raft_change_decode(const struct raft *raft, const struct raft_entry *entry, struct raft_membership *out);

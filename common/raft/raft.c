@@ -173,7 +173,7 @@ static bool is_for_us(const struct raft *raft, unsigned slot, const struct raft_
         return false;
     if (slot < raft->membership.count)
         return true;
-    /* A stranger's requests are answered, as this member's membership may be an old one (dissertation 4.1,
+    /* A non-member's requests are answered, as this member's membership may be an old one (dissertation 4.1,
      * 4.2.1); its answers mean nothing. A departing member's do, but its higher term must not disturb. */
     if (is_request(message))
         return raft->config.decode_membership != NULL;

@@ -151,17 +151,18 @@ static json_t *nodes_to_json(const Mha__StatusReply *status)
     return array;
 }
 
-static json_t *strangers_to_json(const Mha__StatusReply *status)
+static json_t *non_members_to_json(const Mha__StatusReply *status)
 {
     json_t *array = json_array();
 
     for (size_t i = 0; i < status->n_strangers; i++) {
-        const Mha__Stranger *stranger = status->strangers[i];
-        json_array_append_new(
-            array, json_pack("{s:o s:o s:s s:o s:o s:s}", "name", text_to_json(stranger->name), "id",
-                             identity(stranger->id), "kind", status_kind_name(stranger->kind), "address",
-                             text_or_null(stranger->address), "seen_ms_ago", number(stranger->seen_ms_ago),
-                             "let_in_by", stranger->replaces ? "replace" : "add"));
+        const Mha__Stranger *non_member = status->strangers[i];
+        json_array_append_new(array, json_pack("{s:o s:o s:s s:o s:o s:s}", "name",
+                                               text_to_json(non_member->name), "id", identity(non_member->id),
+                                               "kind", status_kind_name(non_member->kind), "address",
+                                               text_or_null(non_member->address), "seen_ms_ago",
+                                               number(non_member->seen_ms_ago), "let_in_by",
+                                               non_member->replaces ? "replace" : "add"));
     }
     return array;
 }
@@ -178,7 +179,7 @@ json_t *members_to_json(const Mha__StatusReply *status)
                                         "voter", node->voter, "address", text_or_null(node->address), "self",
                                         node->self, "reachable", node->self || node->reachable));
     }
-    return json_pack("{s:o s:o s:o s:o}", "members", array, "strangers", strangers_to_json(status),
+    return json_pack("{s:o s:o s:o s:o}", "members", array, "strangers", non_members_to_json(status),
                      "changing", text_or_null(status->changing), "removed", text_or_null(status->removed));
 }
 
@@ -341,9 +342,9 @@ json_t *status_to_json(const Mha__StatusReply *status)
         status_is_arbiters(status) ? json_null() : durability_to_json(status), "rejoin",
         status_is_arbiters(status) ? json_null() : json_string(status->rejoin_auto ? "auto" : "manual"),
         "asides", asides_to_json(status), "init", init_to_json(status), "last_request",
-        last_request_to_json(status), "nodes", nodes_to_json(status), "strangers", strangers_to_json(status),
-        "changing", text_or_null(status->changing), "removed", text_or_null(status->removed), "history",
-        history_to_json(status), "feature_level",
+        last_request_to_json(status), "nodes", nodes_to_json(status), "strangers",
+        non_members_to_json(status), "changing", text_or_null(status->changing), "removed",
+        text_or_null(status->removed), "history", history_to_json(status), "feature_level",
         status->feature_level ? number(status->feature_level) : json_null(), "upgrade",
         text_or_null(status->upgrade));
 }

@@ -21,7 +21,7 @@
 #include "common/base/clock.h"
 #include "db/mysql/mysqld.h"
 
-#define STRANGERS_US 3000000
+#define FOREIGN_SESSIONS_US 3000000
 
 static enum error_code send_read_only(struct session *session, uint64_t deadline_us, struct error *err)
 {
@@ -62,8 +62,8 @@ enum error_code mysqld_read_only(struct adapter *adapter, struct session *sessio
     session_close(session);
     code = session_connect(session, err);
     if (code == ERR_OK)
-        code =
-            sql_end_sessions(adapter, session, VICTIMS_STRANGERS, clock_now_us() + STRANGERS_US, NULL, err);
+        code = sql_end_sessions(adapter, session, VICTIMS_FOREIGN, clock_now_us() + FOREIGN_SESSIONS_US, NULL,
+                                err);
     if (code != ERR_OK)
         return code;
     if (session->conn == CONN_OPS)

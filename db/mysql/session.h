@@ -4,7 +4,7 @@
  * backstop), limits inside the statements, and session_interrupt, with which the main thread shuts a
  * session's socket down so that its thread returns at once. The statement may go on at the server: whoever
  * opens the next session ends it there first (sessions of our own account that are not in the list are
- * strangers; adapter.h: "no late statements").
+ * foreign; adapter.h: "no late statements").
  *
  * The list (struct sessions) is shared by the threads and locked; a struct session belongs to its thread. */
 #ifndef MHA_DB_MYSQL_SESSION_H

@@ -180,11 +180,11 @@ struct adapter {
     const struct db_settings *settings;
     struct sessions list;
     struct session sessions[CONN_COUNT];
-    struct round probe;       /* the probe connection's */
-    char log_end[512];        /* what the log connection was told last */
-    unsigned log_end_missing; /* so many answers in a row named a place that the log's file does not have */
-    const void
-        *swept_session; /* the ops connection's session that has seen the strangers gone; only compared */
+    struct round probe;        /* the probe connection's */
+    char log_end[512];         /* what the log connection was told last */
+    unsigned log_end_missing;  /* so many answers in a row named a place that the log's file does not have */
+    const void *swept_session; /* the ops connection's session that has seen the foreign sessions gone; only
+                                  compared */
     char folders[DIAGNOSE_FOLDERS][DB_PATH_BYTES]; /* where the server writes; the diagnosis connection's */
     dev_t disks[DB_DISKS_MAX];                     /* the same; all 0: one is not known */
     atomic_bool was_full;                          /* MySQL: one of them, since its log was written on last */
@@ -361,13 +361,13 @@ void sql_diagnose_disks(const struct adapter *adapter, struct diagnosis *out);
 
 /* sql_sessions.c */
 
-/* The ops connection, open, with no stranger left. */
+/* The ops connection, open, with no foreign session left. */
 enum error_code sql_ops(struct adapter *adapter, struct session **out, struct error *err);
 enum sql_victims {
-    VICTIMS_BUSY_STRANGERS,  /* sessions of our own account on no connection that do more than commit */
-    VICTIMS_STRANGERS,       /* and those that only do that */
+    VICTIMS_BUSY_FOREIGN,    /* sessions of our own account on no connection that do more than commit */
+    VICTIMS_FOREIGN,         /* and those that only do that */
     VICTIMS_RECORD,          /* and our record and commits connections, which no other kind includes */
-    VICTIMS_CLIENTS,         /* the strangers, and sessions of all other accounts */
+    VICTIMS_CLIENTS,         /* the foreign sessions, and sessions of all other accounts */
     VICTIMS_CLIENTS_AND_OPS, /* and our own ops connection: a fence */
 };
 /* Ends them and sees them gone; those that come later are not waited for. ERR_TIMEOUT: some are left;

@@ -250,7 +250,7 @@ enum error_code sql_promote(struct adapter *adapter, struct adapter_call *call, 
     enum error_code code = sql_ops(adapter, &session, err);
 
     if (code == ERR_OK)
-        code = sql_end_sessions(adapter, session, VICTIMS_STRANGERS, clock_now_us() + SWEEP_US, NULL, err);
+        code = sql_end_sessions(adapter, session, VICTIMS_FOREIGN, clock_now_us() + SWEEP_US, NULL, err);
     if (code == ERR_OK)
         code = sql_is_read_only(session, &read_only, err);
     if (code == ERR_OK && read_only)
@@ -280,7 +280,7 @@ enum error_code sql_open(struct adapter *adapter, struct adapter_call *call, str
     enum error_code code = sql_ops(adapter, &session, err);
 
     if (code == ERR_OK)
-        code = sql_end_sessions(adapter, session, VICTIMS_STRANGERS, clock_now_us() + SWEEP_US, NULL, err);
+        code = sql_end_sessions(adapter, session, VICTIMS_FOREIGN, clock_now_us() + SWEEP_US, NULL, err);
     if (code == ERR_OK)
         code = session_ask_number(session, STATEMENT_WRITTEN_EPOCH, NO_ARGUMENTS, &written, err);
     if (code == ERR_OK && written != epoch)
@@ -335,7 +335,8 @@ static enum error_code undo_close(struct adapter *adapter, struct adapter_call *
 
     if (atomic_load(&call->stop) == STOP_FENCE || clock_now_us() >= atomic_load(&call->writable_until_us))
         return ERR_BUSY;
-    /* On a new session the strangers, among them the statement that was given up, are seen gone first. */
+    /* On a new session the foreign sessions, among them the statement that was given up, are seen gone
+     * first. */
     code = sql_ops(adapter, &session, err);
     if (code == ERR_OK)
         code = sql_is_read_only(session, &read_only, err);

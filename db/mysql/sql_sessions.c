@@ -123,11 +123,11 @@ static enum error_code sweep_once(struct adapter *adapter, struct session *sessi
             continue;
         if (victims <= VICTIMS_RECORD && !own_account)
             continue;
-        if (victims == VICTIMS_BUSY_STRANGERS && only_commits(row[2], row[3]))
+        if (victims == VICTIMS_BUSY_FOREIGN && only_commits(row[2], row[3]))
             continue;
         /* The row that an earlier worker has logged does no harm however late it comes, and on MariaDB a KILL
          * would let go the clients that commit with it. */
-        if (victims == VICTIMS_BUSY_STRANGERS && sql_truth(row[4]))
+        if (victims == VICTIMS_BUSY_FOREIGN && sql_truth(row[4]))
             continue;
         if (id > highest)
             highest = id;
@@ -214,8 +214,7 @@ enum error_code sql_ops(struct adapter *adapter, struct session **out, struct er
     adapter->swept_session = NULL;
     code = session_connect(session, err);
     if (code == ERR_OK)
-        code =
-            sql_end_sessions(adapter, session, VICTIMS_BUSY_STRANGERS, clock_now_us() + 3000000, NULL, err);
+        code = sql_end_sessions(adapter, session, VICTIMS_BUSY_FOREIGN, clock_now_us() + 3000000, NULL, err);
     else
         return code;
     if (code == ERR_OK) {

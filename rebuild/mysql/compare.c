@@ -121,7 +121,7 @@ enum error_code compare_branch(struct receive *receive, const struct errant *err
  * and all of their rows, cannot be told. The account sees nobody's tables: any database counts, and of
  * `test`, which MariaDB's packages make, what InnoDB tells of it. (To MariaDB each folder is a database, a
  * hidden one, too.) */
-enum error_code compare_stranger(struct receive *receive, struct error *err)
+enum error_code compare_foreign(struct receive *receive, struct error *err)
 {
     char databases[640];
     enum error_code code = query_text(

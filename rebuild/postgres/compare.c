@@ -163,7 +163,7 @@ enum error_code pg_compare_narrow(struct receive *receive, struct position *thei
     return ERR_OK;
 }
 
-enum error_code pg_compare_stranger(struct receive *receive, struct error *err)
+enum error_code pg_compare_foreign(struct receive *receive, struct error *err)
 {
     char databases[256];
 

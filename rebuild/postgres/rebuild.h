@@ -54,7 +54,7 @@ enum error_code pg_compare_quiet(struct job *job, struct query *own, struct erro
 enum error_code pg_compare_own_part(struct receive *receive, const struct position *known,
                                     struct position *out, struct error *err);
 enum error_code pg_compare_narrow(struct receive *receive, struct position *theirs, struct error *err);
-enum error_code pg_compare_stranger(struct receive *receive, struct error *err);
+enum error_code pg_compare_foreign(struct receive *receive, struct error *err);
 enum error_code pg_compare_donor(struct receive *receive, struct error *err);
 
 /* ---- save_rows.c ---- */

@@ -1,4 +1,4 @@
-/* What strangers ask the gate, and what it makes of an agent's status (gate/). fuzz: runs=4000
+/* What unauthenticated clients ask the gate, and what it makes of an agent's status (gate/). fuzz: runs=4000
  * max_len=4096
  *
  * An input is a request's target, its length in the first byte, and a packed StatusReply. Each target gets an

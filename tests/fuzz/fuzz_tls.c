@@ -1,5 +1,5 @@
-/* What strangers say before they are authenticated: the PSK identity, and key files (common/net).
- * fuzz: runs=60000 max_len=300
+/* What unauthenticated clients say before they are authenticated: the PSK identity, and key files
+ * (common/net). fuzz: runs=60000 max_len=300
  *
  * The first byte picks. An identity finds a group exactly if it is that group's name, byte by byte; what goes
  * into the log is printable and ends. A key file is taken exactly if it is 64 hexadecimal digits, with or

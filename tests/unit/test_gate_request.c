@@ -1,4 +1,4 @@
-/* Requests as clients, balancers and strangers send them. */
+/* Requests as clients, balancers and unauthenticated clients send them. */
 #include <CUnit/Basic.h>
 #include <stdlib.h>
 #include <string.h>

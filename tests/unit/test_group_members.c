@@ -41,12 +41,12 @@ static uint64_t id_of(const struct node *node, const char *name)
 static const char *awaited, *also_awaited;
 static bool leader_sees_stranger(struct node *nodes, unsigned count)
 {
-    struct group_stranger strangers[GROUP_STRANGERS_MAX];
+    struct group_non_member non_members[GROUP_NON_MEMBERS_MAX];
     struct node *lead = leader_now(nodes, count);
-    unsigned found = lead ? group_strangers(lead->group, strangers, GROUP_STRANGERS_MAX) : 0;
+    unsigned found = lead ? group_non_members(lead->group, non_members, GROUP_NON_MEMBERS_MAX) : 0;
 
     for (unsigned i = 0; i < found; i++)
-        if (strcmp(strangers[i].name, awaited) == 0)
+        if (strcmp(non_members[i].name, awaited) == 0)
             return true;
     return false;
 }

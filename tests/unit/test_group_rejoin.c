@@ -10,7 +10,7 @@ static bool wiped_is_seen(struct node *nodes, unsigned count)
 {
     struct node *lead = leader_now(nodes, count);
 
-    return lead && greeting_stranger(lead->group, "xarb", clock_now_us());
+    return lead && greeting_non_member(lead->group, "xarb", clock_now_us());
 }
 
 static bool three_vote(struct node *nodes, unsigned count)
@@ -68,9 +68,9 @@ static void strangers_are_forgotten(void)
     open_node(&nodes[2]);
     CU_ASSERT_FATAL(wait_until(wiped_is_seen, nodes, 3, WAIT_MS));
     lead = leader(nodes, 3)->group;
-    seen_us = greeting_stranger(lead, "xarb", clock_now_us())->seen_us;
-    CU_ASSERT_PTR_NOT_NULL(greeting_stranger(lead, "xarb", seen_us + MS_TO_US(9000)));
-    CU_ASSERT_PTR_NULL(greeting_stranger(lead, "xarb", seen_us + MS_TO_US(11000)));
+    seen_us = greeting_non_member(lead, "xarb", clock_now_us())->seen_us;
+    CU_ASSERT_PTR_NOT_NULL(greeting_non_member(lead, "xarb", seen_us + MS_TO_US(9000)));
+    CU_ASSERT_PTR_NULL(greeting_non_member(lead, "xarb", seen_us + MS_TO_US(11000)));
     stop(nodes);
 }
 

@@ -278,7 +278,8 @@ static void test_link_of_the_address_is_down(void)
     CU_ASSERT_STRING_EQUAL(w.out.order.reason, "the link of the virtual IP is down");
 }
 
-/* A stranger has the address, or the network is down for both: moving would only end everybody's sessions. */
+/* A foreign host has the address, or the network is down for both: moving would only end everybody's
+ * sessions. */
 static void test_address_trouble_that_moving_does_not_mend(void)
 {
     all_well();

@@ -217,7 +217,7 @@ static void test_strangers(void)
     fixture_receive(raft, A, now_us, (struct raft_message){.kind = RAFT_PREVOTE, .from = 0, .term = 9});
     CU_ASSERT_EQUAL(fixture_status(raft, now_us).dropped_messages, 6);
     raft_free(raft);
-    raft = fixture_new(A, NULL); /* a group that does not change has no strangers */
+    raft = fixture_new(A, NULL); /* a group that does not change has no non-members */
     fixture_receive(raft, A, now_us, (struct raft_message){.kind = RAFT_VOTE, .from = D, .term = 9});
     CU_ASSERT_EQUAL(fixture_status(raft, now_us).dropped_messages, 1);
     raft_free(raft);

@@ -242,27 +242,27 @@ static void silent_start(void)
 static void slow_loris(void)
 {
     struct side server = {.answer = true}, client = {0};
-    int fds[NET_STRANGERS_MAX * 2];
+    int fds[NET_UNAUTHENTICATED_MAX * 2];
     unsigned closed = 0;
 
     side_open(&server, "shop", key_one, "127.0.0.1:0");
-    for (unsigned i = 0; i < NET_STRANGERS_MAX * 2; i++) {
+    for (unsigned i = 0; i < NET_UNAUTHENTICATED_MAX * 2; i++) {
         fds[i] = dial_plain(net_port(server.net));
         (void)!write(fds[i], "\x16", 1);
         run_ms(1);
     }
     run_ms(50);
-    for (unsigned i = 0; i < NET_STRANGERS_MAX * 2; i++)
+    for (unsigned i = 0; i < NET_UNAUTHENTICATED_MAX * 2; i++)
         closed += is_closed(fds[i]);
-    CU_ASSERT_EQUAL(closed, NET_STRANGERS_MAX); /* the oldest went, the bound is full */
+    CU_ASSERT_EQUAL(closed, NET_UNAUTHENTICATED_MAX); /* the oldest went, the bound is full */
     CU_ASSERT(is_closed(fds[0]));
-    CU_ASSERT(!is_closed(fds[NET_STRANGERS_MAX * 2 - 1]));
+    CU_ASSERT(!is_closed(fds[NET_UNAUTHENTICATED_MAX * 2 - 1]));
     side_open(&client, "shop", key_one, NULL);
     side_dial(&client, "127.0.0.1", net_port(server.net));
     CU_ASSERT(wait_for(&client.up, 1, WAIT_MS)); /* a member gets in all the same */
     CU_ASSERT(net_link_send(client.link, "hello", 5));
     run_ms(NET_HANDSHAKE_MS + 200);
-    for (unsigned i = 0; i < NET_STRANGERS_MAX * 2; i++) {
+    for (unsigned i = 0; i < NET_UNAUTHENTICATED_MAX * 2; i++) {
         CU_ASSERT(is_closed(fds[i]));
         close(fds[i]);
     }
@@ -348,7 +348,7 @@ int main(void)
 {
     CU_pSuite suite;
 
-    fixture_begin("test_net_strangers");
+    fixture_begin("test_net_unauthenticated");
     suite = CU_add_suite("strangers", NULL, NULL);
     CU_ADD_TEST(suite, keys_do_not_age);
     CU_ADD_TEST(suite, wrong_key);
