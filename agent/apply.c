@@ -32,7 +32,7 @@ static void log_sync(const struct agent *agent, const char *reason)
     log_notice("sync set: {%s}, acknowledgements %u%s%s", members, sync->acks, reason[0] ? ": " : "", reason);
 }
 
-static void log_aside(const struct agent *agent, const struct cluster_command *command)
+static void log_exclusion(const struct agent *agent, const struct cluster_command *command)
 {
     const char *what = "to be rebuilt";
     const char *why = command->by_operator ? "an operator asked for it" : command->text;
@@ -101,13 +101,13 @@ static void log_command(const struct agent *agent, const struct cluster_command 
         log_warning("failover to %s forced by an operator, who accepts the loss of data",
                     name_of(agent, command->node));
         break;
-    case COMMAND_ASIDE:
-        log_aside(agent, command);
+    case COMMAND_EXCLUSION:
+        log_exclusion(agent, command);
         break;
-    case COMMAND_ASIDE_CANCEL:
+    case COMMAND_EXCLUSION_CANCEL:
         log_notice("request %llu is cancelled", (unsigned long long)command->id);
         break;
-    case COMMAND_ASIDE_END:
+    case COMMAND_EXCLUSION_END:
         log_notice("request %llu: %s", (unsigned long long)command->id, command->text);
         break;
     case COMMAND_INIT:

@@ -69,9 +69,10 @@ static bool replicates(const Mha__NodeStatus *node)
 static bool is_in_maintenance(const Mha__StatusReply *status, const Mha__NodeStatus *node)
 {
     for (size_t i = 0; status->state && i < status->state->n_asides; i++) {
-        const Mha__Aside *aside = status->state->asides[i];
-        if (aside->node == node->id && aside->kind == MHA__ASIDE_KIND__ASIDE_DRAIN && aside->reason[0])
-            return !aside->cancelled;
+        const Mha__Aside *exclusion = status->state->asides[i];
+        if (exclusion->node == node->id && exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN &&
+            exclusion->reason[0])
+            return !exclusion->cancelled;
     }
     return false;
 }

@@ -120,13 +120,13 @@ static bool init_seen(const struct agent *agent, const struct outcome *outcome, 
 static bool rebuild_seen(const struct agent *agent, const struct outcome *outcome, char *message, size_t size)
 {
     const struct cluster_state *state = &agent->state;
-    const struct cluster_aside *aside = cluster_aside_find(state, outcome->node);
+    const struct cluster_exclusion *exclusion = cluster_exclusion_find(state, outcome->node);
     const char *name = name_of(agent, outcome->node);
 
-    if (outcome->cancels && (!aside || aside->cancelled))
+    if (outcome->cancels && (!exclusion || exclusion->cancelled))
         snprintf(message, size, "the rebuild of %s is %s", name,
-                 aside ? "being cancelled; mhactl status shows when it has ended" : "over");
-    else if (!outcome->cancels && aside && aside->kind == MHA__ASIDE_KIND__ASIDE_REBUILD)
+                 exclusion ? "being cancelled; mhactl status shows when it has ended" : "over");
+    else if (!outcome->cancels && exclusion && exclusion->kind == MHA__ASIDE_KIND__ASIDE_REBUILD)
         snprintf(message, size, "%s is being rebuilt; mhactl status shows the progress", name);
     else if (!outcome->cancels && state->last_request_id != outcome->ended_before)
         snprintf(message, size, "the rebuild of %s has already ended: %s", name, state->last_request_outcome);
@@ -137,13 +137,13 @@ static bool rebuild_seen(const struct agent *agent, const struct outcome *outcom
 static bool maintenance_seen(const struct agent *agent, const struct outcome *outcome, char *message,
                              size_t size)
 {
-    const struct cluster_aside *aside = cluster_aside_find(&agent->state, outcome->node);
+    const struct cluster_exclusion *exclusion = cluster_exclusion_find(&agent->state, outcome->node);
     const char *name = name_of(agent, outcome->node);
 
-    if (outcome->cancels && !aside)
+    if (outcome->cancels && !exclusion)
         snprintf(message, size, "the maintenance of %s is over; mhactl status shows when it is in sync again",
                  name);
-    else if (!outcome->cancels && aside && !cluster_sync_find(&agent->state.sync, outcome->node))
+    else if (!outcome->cancels && exclusion && !cluster_sync_find(&agent->state.sync, outcome->node))
         snprintf(message, size, "%s is in maintenance, until mhactl maintenance %s off", name, name);
     return message[0] != '\0';
 }

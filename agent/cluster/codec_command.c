@@ -16,7 +16,7 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
     Mha__ForceCommand force = MHA__FORCE_COMMAND__INIT;
     Mha__ForceEndCommand force_end = MHA__FORCE_END_COMMAND__INIT;
     Mha__PhasesCommand phases = MHA__PHASES_COMMAND__INIT;
-    Mha__AsideCommand aside = MHA__ASIDE_COMMAND__INIT;
+    Mha__AsideCommand exclusion = MHA__ASIDE_COMMAND__INIT;
     Mha__AsideCancelCommand aside_cancel = MHA__ASIDE_CANCEL_COMMAND__INIT;
     Mha__AsideEndCommand aside_end = MHA__ASIDE_END_COMMAND__INIT;
     Mha__InitCommand init = MHA__INIT_COMMAND__INIT;
@@ -109,23 +109,23 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
         message.body_case = MHA__COMMAND__BODY_PHASES;
         message.phases = &phases;
         break;
-    case COMMAND_ASIDE:
-        aside.node = command->node;
-        aside.kind = command->aside;
-        aside.donor = command->donor;
-        aside.by_operator = command->by_operator;
-        aside.rate_mb = command->rate_mb;
-        if (level >= LEVEL_ASIDE_REASON)
-            aside.reason = text;
+    case COMMAND_EXCLUSION:
+        exclusion.node = command->node;
+        exclusion.kind = command->aside;
+        exclusion.donor = command->donor;
+        exclusion.by_operator = command->by_operator;
+        exclusion.rate_mb = command->rate_mb;
+        if (level >= LEVEL_EXCLUSION_REASON)
+            exclusion.reason = text;
         message.body_case = MHA__COMMAND__BODY_ASIDE;
-        message.aside = &aside;
+        message.aside = &exclusion;
         break;
-    case COMMAND_ASIDE_CANCEL:
+    case COMMAND_EXCLUSION_CANCEL:
         aside_cancel.id = command->id;
         message.body_case = MHA__COMMAND__BODY_ASIDE_CANCEL;
         message.aside_cancel = &aside_cancel;
         break;
-    case COMMAND_ASIDE_END:
+    case COMMAND_EXCLUSION_END:
         aside_end.id = command->id;
         aside_end.outcome = text;
         message.body_case = MHA__COMMAND__BODY_ASIDE_END;
@@ -252,20 +252,20 @@ static bool command_from_message(const Mha__Command *message, struct cluster_com
         out->epoch = message->written->epoch;
         return codec_copy_text(out->position, sizeof out->position, message->written->position);
     case MHA__COMMAND__BODY_ASIDE:
-        out->kind = COMMAND_ASIDE;
+        out->kind = COMMAND_EXCLUSION;
         out->node = message->aside->node;
         out->aside = message->aside->kind;
         out->donor = message->aside->donor;
         out->by_operator = message->aside->by_operator;
         out->rate_mb = message->aside->rate_mb;
-        return codec_aside_known(out->aside) &&
+        return codec_exclusion_known(out->aside) &&
                codec_copy_text(out->text, sizeof out->text, message->aside->reason);
     case MHA__COMMAND__BODY_ASIDE_CANCEL:
-        out->kind = COMMAND_ASIDE_CANCEL;
+        out->kind = COMMAND_EXCLUSION_CANCEL;
         out->id = message->aside_cancel->id;
         return true;
     case MHA__COMMAND__BODY_ASIDE_END:
-        out->kind = COMMAND_ASIDE_END;
+        out->kind = COMMAND_EXCLUSION_END;
         out->id = message->aside_end->id;
         return codec_copy_text(out->text, sizeof out->text, message->aside_end->outcome);
     case MHA__COMMAND__BODY_INIT:

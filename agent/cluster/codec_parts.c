@@ -12,7 +12,7 @@ bool codec_change_known(Mha__ChangeKind kind)
     return kind >= MHA__CHANGE_KIND__CHANGE_FIRST_START && kind <= MHA__CHANGE_KIND__CHANGE_LOSSY_FAILOVER;
 }
 
-bool codec_aside_known(Mha__AsideKind kind)
+bool codec_exclusion_known(Mha__AsideKind kind)
 {
     return kind == MHA__ASIDE_KIND__ASIDE_REBUILD || kind == MHA__ASIDE_KIND__ASIDE_DRAIN;
 }

@@ -7,7 +7,7 @@
 /* Is all of it known to this program? A part (a message) that is not there stands for its default. */
 bool codec_known(const void *part);
 bool codec_change_known(Mha__ChangeKind kind);
-bool codec_aside_known(Mha__AsideKind kind);
+bool codec_exclusion_known(Mha__AsideKind kind);
 /* false: too long. */
 bool codec_copy_text(char *out, size_t size, const char *text);
 

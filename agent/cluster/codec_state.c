@@ -15,8 +15,8 @@ Mha__ClusterState *cluster_state_to_message(const struct cluster_state *state)
     Mha__Pause pause = MHA__PAUSE__INIT;
     Mha__Force force = MHA__FORCE__INIT;
     Mha__Init init = MHA__INIT__INIT;
-    Mha__Aside asides[CLUSTER_ASIDES_MAX];
-    Mha__Aside *aside_pointers[CLUSTER_ASIDES_MAX];
+    Mha__Aside exclusions[CLUSTER_EXCLUSIONS_MAX];
+    Mha__Aside *exclusion_pointers[CLUSTER_EXCLUSIONS_MAX];
     Mha__Change changes[CLUSTER_HISTORY_MAX];
     Mha__Change *change_pointers[CLUSTER_HISTORY_MAX];
     Mha__Phases phases[CLUSTER_HISTORY_MAX];
@@ -54,20 +54,20 @@ Mha__ClusterState *cluster_state_to_message(const struct cluster_state *state)
     init.node = state->init.node;
     init.discard_others = state->init.discard_others;
     init.by = (char *)state->init.by;
-    message.n_asides = state->aside_count;
-    message.asides = aside_pointers;
-    for (unsigned i = 0; i < state->aside_count; i++) {
-        const struct cluster_aside *aside = &state->asides[i];
-        mha__aside__init(&asides[i]);
-        asides[i].id = aside->id;
-        asides[i].node = aside->node;
-        asides[i].kind = aside->kind;
-        asides[i].donor = aside->donor;
-        asides[i].by_operator = aside->by_operator;
-        asides[i].cancelled = aside->cancelled;
-        asides[i].rate_mb = aside->rate_mb;
-        asides[i].reason = (char *)aside->reason;
-        aside_pointers[i] = &asides[i];
+    message.n_asides = state->exclusion_count;
+    message.asides = exclusion_pointers;
+    for (unsigned i = 0; i < state->exclusion_count; i++) {
+        const struct cluster_exclusion *exclusion = &state->exclusions[i];
+        mha__aside__init(&exclusions[i]);
+        exclusions[i].id = exclusion->id;
+        exclusions[i].node = exclusion->node;
+        exclusions[i].kind = exclusion->kind;
+        exclusions[i].donor = exclusion->donor;
+        exclusions[i].by_operator = exclusion->by_operator;
+        exclusions[i].cancelled = exclusion->cancelled;
+        exclusions[i].rate_mb = exclusion->rate_mb;
+        exclusions[i].reason = (char *)exclusion->reason;
+        exclusion_pointers[i] = &exclusions[i];
     }
     message.n_history = state->history_count;
     message.history = change_pointers;
@@ -136,23 +136,23 @@ static bool requests_from_message(const Mha__ClusterState *message, struct clust
     const Mha__Init *init = message->init;
 
     if (!codec_known(switchover) || !codec_known(pause) || !codec_known(force) || !codec_known(init) ||
-        message->n_asides > CLUSTER_ASIDES_MAX)
+        message->n_asides > CLUSTER_EXCLUSIONS_MAX)
         return false;
     if (init)
         out->init =
             (struct cluster_init){.id = init->id, .node = init->node, .discard_others = init->discard_others};
     for (size_t i = 0; i < message->n_asides; i++) {
-        const Mha__Aside *aside = message->asides[i];
-        struct cluster_aside *into = &out->asides[out->aside_count++];
-        *into = (struct cluster_aside){.id = aside->id,
-                                       .node = aside->node,
-                                       .kind = aside->kind,
-                                       .donor = aside->donor,
-                                       .by_operator = aside->by_operator,
-                                       .cancelled = aside->cancelled,
-                                       .rate_mb = aside->rate_mb};
-        if (!codec_known(aside) || !codec_aside_known(aside->kind) ||
-            !codec_copy_text(into->reason, sizeof into->reason, aside->reason))
+        const Mha__Aside *exclusion = message->asides[i];
+        struct cluster_exclusion *into = &out->exclusions[out->exclusion_count++];
+        *into = (struct cluster_exclusion){.id = exclusion->id,
+                                           .node = exclusion->node,
+                                           .kind = exclusion->kind,
+                                           .donor = exclusion->donor,
+                                           .by_operator = exclusion->by_operator,
+                                           .cancelled = exclusion->cancelled,
+                                           .rate_mb = exclusion->rate_mb};
+        if (!codec_known(exclusion) || !codec_exclusion_known(exclusion->kind) ||
+            !codec_copy_text(into->reason, sizeof into->reason, exclusion->reason))
             return false;
     }
     if (switchover)

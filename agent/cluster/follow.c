@@ -107,7 +107,7 @@ static bool stands_by(const struct policy_input *input, const Mha__DbObservation
 {
     if (!policy_tells_nodes_apart(input, primary))
         return false;
-    if (cluster_aside_find(input->state, input->self->id) &&
+    if (cluster_exclusion_find(input->state, input->self->id) &&
         !cluster_sync_find(&input->state->sync, input->self->id))
         return true;
     return !policy_counts_there(primary, input->self->name) ||
@@ -385,7 +385,7 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
     }
     if (told && db->frozen_term == input->raft->term)
         told = false; /* it was drained where the nodes are not told apart */
-    if (!policy_tells_nodes_apart(input, theirs) && cluster_aside_find(input->state, input->self->id) &&
+    if (!policy_tells_nodes_apart(input, theirs) && cluster_exclusion_find(input->state, input->self->id) &&
         !cluster_sync_find(&input->state->sync, input->self->id)) {
         if (policy_freeze(input, output))
             policy_wait(output, "drained: it no longer replicates");

@@ -303,6 +303,6 @@ void policy_lead(struct policy_tracker *tracker, const struct policy_input *inpu
         take_over(tracker, input, output);
     serves = input->db && input->db->open && input->db->state == MHA__DB_STATE__DB_UP;
     if (!serves && !output->transfer_to)
-        policy_end_asides(tracker, input, output); /* one that serves does more: policy_keep_asides */
+        policy_end_exclusions(tracker, input, output); /* one that serves does more: policy_keep_exclusions */
     policy_end_standing(tracker, input, output);
 }

@@ -20,10 +20,10 @@
 #ifndef MHA_CLUSTER_LEVEL_H
 #define MHA_CLUSTER_LEVEL_H
 
-#define LEVEL_FIRST 1u        /* the first release, commit e9840e4 */
-#define LEVEL_ASIDE_REASON 2u /* why a node's data are replaced; the level itself */
-#define LEVEL_HISTORY 3u      /* when a change of primary was, who asked for it, how long nobody served */
-#define LEVEL_SETTINGS 4u     /* settings that are changed while the cluster runs (dynamic.h) */
+#define LEVEL_FIRST 1u            /* the first release, commit e9840e4 */
+#define LEVEL_EXCLUSION_REASON 2u /* why a node's data are replaced; the level itself */
+#define LEVEL_HISTORY 3u          /* when a change of primary was, who asked for it, how long nobody served */
+#define LEVEL_SETTINGS 4u         /* settings that are changed while the cluster runs (dynamic.h) */
 
 /* What this program understands. The tests build one from the future. */
 #ifndef LEVEL_NEWEST

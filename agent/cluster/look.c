@@ -130,10 +130,10 @@ const Mha__DbObservation *policy_willing(const struct policy_input *input, const
 {
     const Mha__DbObservation *db = policy_fresh_db(input, node);
 
-    if (node->self || node->arbiter || node->learner || cluster_aside_find(input->state, node->id) || !db ||
-        policy_is_leaving(node) || policy_is_too_old(node) || node->report->term != input->raft->term ||
-        db->state != MHA__DB_STATE__DB_UP || !db->receiving || !db->applying || db->filtered ||
-        policy_disk_trouble(db) || !(db->acknowledging || db->standing_by) ||
+    if (node->self || node->arbiter || node->learner || cluster_exclusion_find(input->state, node->id) ||
+        !db || policy_is_leaving(node) || policy_is_too_old(node) ||
+        node->report->term != input->raft->term || db->state != MHA__DB_STATE__DB_UP || !db->receiving ||
+        !db->applying || db->filtered || policy_disk_trouble(db) || !(db->acknowledging || db->standing_by) ||
         db->source_epoch != input->state->primary.epoch || db->incarnation == 0 ||
         policy_gtid_resets_differ(input, db))
         return NULL;

@@ -113,7 +113,7 @@ struct policy_input {
     bool rebuilding; /* a rebuild of the own database runs: nothing else is done to it, and no worker sees it
                       */
     bool rebuild_unfinished; /* one has come to no end: no worker looks at the database, nothing starts it */
-    uint64_t rebuild_id;     /* of the one that runs or ran last in this agent (cluster_aside.id); 0: none */
+    uint64_t rebuild_id; /* of the one that runs or ran last in this agent (cluster_exclusion.id); 0: none */
     uint64_t rebuild_failed_us; /* when the last one ended without success; 0: it did not */
     unsigned rebuild_failures;  /* so many in a row */
     uint64_t rebuild_done_us;   /* when the last one that ended well did so; 0: none has in this agent */
@@ -278,11 +278,11 @@ struct policy_output {
 
     enum policy_server_op server_op;
     uint64_t rebuild_from;    /* make the own database anew from this node's; 0: no */
-    uint64_t rebuild_id;      /* for which cluster_aside */
+    uint64_t rebuild_id;      /* for which cluster_exclusion */
     uint32_t rebuild_rate_mb; /* MB a second at most; 0: as configured */
     bool rebuild_unsaved;     /* if what this node has alone cannot be seen, nothing of it is needed */
     bool rebuild_cancel;      /* the one that runs */
-    uint64_t aside_over;      /* for the report: of this cluster_aside nothing is under way here; 0: none */
+    uint64_t aside_over; /* for the report: of this cluster_exclusion nothing is under way here; 0: none */
 
     bool propose;
     struct cluster_command command;
@@ -328,7 +328,7 @@ void policy_explain_force(const struct policy_input *input, uint64_t to, char *t
 
 /* `donor` 0: a replica when there is one, else the primary. A member of the sync set is dropped from it
  * first. Committed is not done: the outcome is that of any request (cluster_state.last_request_id), and until
- * then the node stands in cluster_state.asides. */
+ * then the node stands in cluster_state.exclusions. */
 bool policy_request_rebuild(const struct policy_input *input, uint64_t node, uint64_t donor, uint32_t rate_mb,
                             struct cluster_command *command, char *error, size_t error_size);
 /* Of a rebuild, or of a drain. */

@@ -336,10 +336,10 @@ bool policy_rebuild_self(const struct policy_tracker *tracker, const struct poli
 /* Whether the own rebuilds helped. */
 void policy_track_rebuilds(struct policy_tracker *tracker, const struct policy_input *input);
 /* On a leader, with a primary or without: ends what is cancelled or over. */
-void policy_end_asides(struct policy_tracker *tracker, const struct policy_input *input,
-                       struct policy_output *output);
-void policy_keep_asides(struct policy_tracker *tracker, const struct policy_input *input,
-                        struct policy_output *output);
+void policy_end_exclusions(struct policy_tracker *tracker, const struct policy_input *input,
+                           struct policy_output *output);
+void policy_keep_exclusions(struct policy_tracker *tracker, const struct policy_input *input,
+                            struct policy_output *output);
 
 /* Frozen, with an applier that has stopped before the end: it is started again, at growing intervals. */
 void policy_apply_again(struct policy_tracker *tracker, const struct policy_input *input,

@@ -165,11 +165,11 @@ static bool holds_what_others_represent(const struct policy_input *input, const 
 bool policy_kept_out(const struct policy_input *input, const struct policy_node *node, char *why,
                      size_t why_size)
 {
-    const struct cluster_aside *aside = cluster_aside_find(input->state, node->id);
+    const struct cluster_exclusion *exclusion = cluster_exclusion_find(input->state, node->id);
 
-    if (!aside || cluster_sync_find(&input->state->sync, node->id))
+    if (!exclusion || cluster_sync_find(&input->state->sync, node->id))
         return false;
-    if (cluster_aside_maintained(aside))
+    if (cluster_exclusion_maintained(exclusion))
         snprintf(why, why_size, "it is in maintenance; to end that, run: mhactl maintenance %s off",
                  node->name);
     else

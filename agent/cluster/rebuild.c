@@ -1,15 +1,15 @@
 /* rebuild.c - databases that are made anew, and nodes that are drained.
  *
  * "Nothing is cut, rewound, cloned or rebuilt on a member of M: its removal is committed first." Who is to be
- * rebuilt stands in the replicated state (cluster_aside). While it stands there no command takes the node
- * into the sync set, so a node that sees in its own copy of the state that it is set aside and is no member
+ * rebuilt stands in the replicated state (cluster_exclusion). While it stands there no command takes the node
+ * into the sync set, so a node that sees in its own copy of the state that it is excluded and is no member
  * may begin: whatever its copy lacks, it is no member before the end is committed. And that is proposed only
  * once the node itself has said that nothing of it is under way any more.
  *
  * Without a primary nothing is set aside or copied, and any leader ends what is over: whose data an operator
  * wants to go on with is cancelled first, and must not wait for a primary.
  *
- * The leader whose database is the open primary sets aside who holds something alone, who cannot receive any
+ * The leader whose database is the open primary excludes who holds something alone, who cannot receive any
  * more because its source has purged what it lacks, and whose last rebuild came to no end; the node does the
  * work, and tries again after a failure, after growing pauses.
  *
@@ -112,17 +112,17 @@ static bool follows_primary(const struct policy_input *input, const struct polic
     return db && !node->self && policy_node_reachable(input, node) && db->state == MHA__DB_STATE__DB_UP &&
            db->receiving && db->applying && db->source_epoch == input->state->primary.epoch &&
            !policy_has_trouble(db) && db->lag_ms <= DONOR_LAG_MS && !policy_other_history(input, db) &&
-           !policy_gtid_resets_differ(input, db) && !cluster_aside_find(input->state, node->id);
+           !policy_gtid_resets_differ(input, db) && !cluster_exclusion_find(input->state, node->id);
 }
 
 /* "a replica when there is one": the primary has enough to do. NULL: there is none now. */
 static const struct policy_node *choose_donor(const struct policy_input *input,
-                                              const struct cluster_aside *aside)
+                                              const struct cluster_exclusion *exclusion)
 {
     const struct policy_node *best = policy_find_node(input, input->state->primary.node);
 
-    if (aside->donor) {
-        const struct policy_node *asked = policy_find_node(input, aside->donor);
+    if (exclusion->donor) {
+        const struct policy_node *asked = policy_find_node(input, exclusion->donor);
         return asked && (asked == best || follows_primary(input, asked)) ? asked : NULL;
     }
     if (input->rebuild_failures % 2 == 1) /* a replica that cannot donate does not say so beforehand */
@@ -138,18 +138,18 @@ static const struct policy_node *choose_donor(const struct policy_input *input,
 }
 
 /* What was asked for by the state is over here, and nothing of it is under way. */
-static bool is_over(const struct policy_input *input, const struct cluster_aside *aside)
+static bool is_over(const struct policy_input *input, const struct cluster_exclusion *exclusion)
 {
-    if (aside->cancelled)
+    if (exclusion->cancelled)
         return true;
-    if (aside->kind == MHA__ASIDE_KIND__ASIDE_DRAIN || input->rebuild_unfinished)
+    if (exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN || input->rebuild_unfinished)
         return false;
-    if (input->rebuild_id == aside->id && (input->rebuild_failed_us == 0 || aside->by_operator))
+    if (input->rebuild_id == exclusion->id && (input->rebuild_failed_us == 0 || exclusion->by_operator))
         return true;
     /* An earlier agent has done it, or it has mended itself: after a try that failed, it receives again. */
-    return !aside->by_operator && open_primary(input) && policy_fresh_db(input, input->self) &&
+    return !exclusion->by_operator && open_primary(input) && policy_fresh_db(input, input->self) &&
            input->db->state == MHA__DB_STATE__DB_UP && input->db->version[0] && !input->db->open &&
-           (input->rebuild_id != aside->id || input->db->receiving) &&
+           (input->rebuild_id != exclusion->id || input->db->receiving) &&
            policy_holds(open_primary(input)->executed, input->db->received) &&
            policy_needs_rebuild(input, input->self) == NEED_NONE;
 }
@@ -163,30 +163,30 @@ static uint64_t growing_us(uint64_t least_us, unsigned times)
 }
 
 /* What an operator asks for anew begins at once. */
-static uint64_t again_at_us(const struct policy_input *input, const struct cluster_aside *aside)
+static uint64_t again_at_us(const struct policy_input *input, const struct cluster_exclusion *exclusion)
 {
-    if (input->rebuild_failed_us == 0 || input->rebuild_id != aside->id)
+    if (input->rebuild_failed_us == 0 || input->rebuild_id != exclusion->id)
         return 0;
     return input->rebuild_failed_us + growing_us(AGAIN_LEAST_US, input->rebuild_failures);
 }
 
 /* 0: at any time */
 static uint64_t after_vain_us(const struct policy_tracker *tracker, const struct policy_input *input,
-                              const struct cluster_aside *aside)
+                              const struct cluster_exclusion *exclusion)
 {
     uint64_t least_us = input->rebuild_took_us > IN_VAIN_LEAST_US ? input->rebuild_took_us : IN_VAIN_LEAST_US;
 
-    if (aside->by_operator || input->rebuild_unfinished || tracker->rebuilds_in_vain == 0)
+    if (exclusion->by_operator || input->rebuild_unfinished || tracker->rebuilds_in_vain == 0)
         return 0;
     return input->rebuild_done_us + growing_us(least_us, tracker->rebuilds_in_vain);
 }
 
 void policy_rebuild_reason(const struct policy_input *input, char *text, size_t size)
 {
-    const struct cluster_aside *aside = cluster_aside_find(input->state, input->self->id);
+    const struct cluster_exclusion *exclusion = cluster_exclusion_find(input->state, input->self->id);
 
     snprintf(text, size, "%s",
-             aside && aside->by_operator          ? "an operator asked for it"
+             exclusion && exclusion->by_operator  ? "an operator asked for it"
              : input->rebuild_unfinished          ? "its last rebuild did not finish"
              : input->db && input->db->trouble[0] ? input->db->trouble
                                                   : "it had errant transactions");
@@ -207,13 +207,14 @@ static void wait_after_vain(const struct policy_tracker *tracker, const struct p
 }
 
 static void begin(const struct policy_tracker *tracker, const struct policy_input *input,
-                  struct policy_output *output, const struct cluster_aside *aside)
+                  struct policy_output *output, const struct cluster_exclusion *exclusion)
 {
-    const struct policy_node *donor = choose_donor(input, aside);
-    uint64_t at_us = again_at_us(input, aside), after_us = after_vain_us(tracker, input, aside);
+    const struct policy_node *donor = choose_donor(input, exclusion);
+    uint64_t at_us = again_at_us(input, exclusion), after_us = after_vain_us(tracker, input, exclusion);
 
     if (!donor) {
-        policy_wait(output, "to be rebuilt; waiting for its donor %s", policy_node_name(input, aside->donor));
+        policy_wait(output, "to be rebuilt; waiting for its donor %s",
+                    policy_node_name(input, exclusion->donor));
     } else if (input->server_busy) {
         policy_wait(output, "to be rebuilt; a command that starts its server is still running");
     } else if (input->now_us < at_us) {
@@ -224,8 +225,8 @@ static void begin(const struct policy_tracker *tracker, const struct policy_inpu
         wait_after_vain(tracker, input, output, after_us);
     } else {
         output->rebuild_from = donor->id;
-        output->rebuild_id = aside->id;
-        output->rebuild_rate_mb = aside->rate_mb;
+        output->rebuild_id = exclusion->id;
+        output->rebuild_rate_mb = exclusion->rate_mb;
         output->rebuild_unsaved = policy_others_have_all(input, input->self->id);
         policy_wait(output, "its database is being rebuilt from %s", donor->name);
     }
@@ -234,14 +235,14 @@ static void begin(const struct policy_tracker *tracker, const struct policy_inpu
 /* What runs here and is not asked for any more is ended; what is over here the leader hears of. Whether a
  * rebuild is still asked for. */
 static bool keep_own(const struct policy_input *input, struct policy_output *output,
-                     const struct cluster_aside *aside)
+                     const struct cluster_exclusion *exclusion)
 {
-    bool wanted = aside && aside->kind == MHA__ASIDE_KIND__ASIDE_REBUILD && !aside->cancelled;
+    bool wanted = exclusion && exclusion->kind == MHA__ASIDE_KIND__ASIDE_REBUILD && !exclusion->cancelled;
 
     if (input->rebuilding) {
-        output->rebuild_cancel = !wanted || aside->id != input->rebuild_id;
-    } else if (aside && is_over(input, aside)) {
-        output->aside_over = aside->id;
+        output->rebuild_cancel = !wanted || exclusion->id != input->rebuild_id;
+    } else if (exclusion && is_over(input, exclusion)) {
+        output->aside_over = exclusion->id;
         return false;
     }
     return wanted;
@@ -269,8 +270,8 @@ void policy_track_rebuilds(struct policy_tracker *tracker, const struct policy_i
 bool policy_rebuild_self(const struct policy_tracker *tracker, const struct policy_input *input,
                          struct policy_output *output)
 {
-    const struct cluster_aside *aside = cluster_aside_find(input->state, input->self->id);
-    bool wanted = keep_own(input, output, aside);
+    const struct cluster_exclusion *exclusion = cluster_exclusion_find(input->state, input->self->id);
+    bool wanted = keep_own(input, output, exclusion);
 
     if (input->rebuilding) {
         policy_wait(output, output->rebuild_cancel ? "ending the rebuild of its database"
@@ -279,7 +280,7 @@ bool policy_rebuild_self(const struct policy_tracker *tracker, const struct poli
     }
     if (wanted && input->raft->current && open_primary(input) &&
         !cluster_sync_find(&input->state->sync, input->self->id) && !(input->db && input->db->open)) {
-        begin(tracker, input, output, aside);
+        begin(tracker, input, output, exclusion);
         if (output->rebuild_from)
             return true;
     }
@@ -295,46 +296,47 @@ bool policy_rebuild_self(const struct policy_tracker *tracker, const struct poli
 
 /* ---- the leader ---- */
 
-static void propose_end(struct policy_output *output, const struct cluster_aside *aside, const char *outcome,
-                        const char *detail)
+static void propose_end(struct policy_output *output, const struct cluster_exclusion *exclusion,
+                        const char *outcome, const char *detail)
 {
     output->propose = true;
-    output->command = (struct cluster_command){.kind = COMMAND_ASIDE_END, .id = aside->id};
+    output->command = (struct cluster_command){.kind = COMMAND_EXCLUSION_END, .id = exclusion->id};
     snprintf(output->command.text, sizeof output->command.text, "%s%s", outcome, detail);
 }
 
 static void end_if_over(struct policy_tracker *tracker, const struct policy_input *input,
-                        struct policy_output *output, const struct cluster_aside *aside)
+                        struct policy_output *output, const struct cluster_exclusion *exclusion)
 {
-    const struct policy_node *node = policy_find_node(input, aside->node);
+    const struct policy_node *node = policy_find_node(input, exclusion->node);
     const Mha__NodeReport *report = node ? node->report : NULL;
-    bool drained = aside->kind == MHA__ASIDE_KIND__ASIDE_DRAIN;
+    bool drained = exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN;
     const char *failed;
 
     if (!node) {
         tracker->drained_since_us = 0;
-        propose_end(output, aside, drained ? "done: it has left the group" : "failed: it has left the group",
-                    "");
+        propose_end(output, exclusion,
+                    drained ? "done: it has left the group" : "failed: it has left the group", "");
         return;
     }
-    if (drained && !aside->reason[0] && !tracker->drained_since_us)
+    if (drained && !exclusion->reason[0] && !tracker->drained_since_us)
         tracker->drained_since_us = input->now_us;
-    if (drained &&
-        (aside->cancelled || (!aside->reason[0] && input->now_us - tracker->drained_since_us > DRAINED_US))) {
-        propose_end(output, aside,
-                    aside->cancelled ? "done: no longer drained" : "failed: it has not left the group", "");
+    if (drained && (exclusion->cancelled ||
+                    (!exclusion->reason[0] && input->now_us - tracker->drained_since_us > DRAINED_US))) {
+        propose_end(output, exclusion,
+                    exclusion->cancelled ? "done: no longer drained" : "failed: it has not left the group",
+                    "");
         tracker->drained_since_us = 0;
         return;
     }
-    if (!report || report->term != input->raft->term || report->aside_over != aside->id)
+    if (!report || report->term != input->raft->term || report->aside_over != exclusion->id)
         return;
     failed = report->rebuild ? report->rebuild->failed : "";
-    if (aside->cancelled)
-        propose_end(output, aside, "failed: cancelled", "");
+    if (exclusion->cancelled)
+        propose_end(output, exclusion, "failed: cancelled", "");
     else if (failed[0])
-        propose_end(output, aside, "failed: ", failed);
+        propose_end(output, exclusion, "failed: ", failed);
     else
-        propose_end(output, aside, "done: rebuilt", "");
+        propose_end(output, exclusion, "done: rebuilt", "");
 }
 
 /* Since when each has been in need. */
@@ -392,15 +394,16 @@ static const char *reason_of(enum policy_need need)
     return "";
 }
 
-static void set_aside(struct policy_tracker *tracker, const struct policy_input *input,
-                      struct policy_output *output)
+static void exclude(struct policy_tracker *tracker, const struct policy_input *input,
+                    struct policy_output *output)
 {
     for (unsigned i = 0; i < input->node_count && !output->propose; i++) {
         const struct policy_node *node = &input->nodes[i];
         enum policy_need need = node->self ? NEED_NONE : policy_needs_rebuild(input, node);
         uint64_t since_us = in_need_since(tracker, input, i, need);
         uint64_t least_us = need == NEED_PURGED ? RECEIVER_FAILS_US : input->settings.election_us;
-        if (need == NEED_NONE || cluster_aside_find(input->state, node->id) || !by_itself(input, node, need))
+        if (need == NEED_NONE || cluster_exclusion_find(input->state, node->id) ||
+            !by_itself(input, node, need))
             continue;
         if (need == NEED_DIVERGED && input->db->observed_us <= since_us)
             continue; /* this look is older than what the node received last */
@@ -410,7 +413,7 @@ static void set_aside(struct policy_tracker *tracker, const struct policy_input 
         }
         output->propose = true;
         output->command = (struct cluster_command){
-            .kind = COMMAND_ASIDE, .node = node->id, .aside = MHA__ASIDE_KIND__ASIDE_REBUILD};
+            .kind = COMMAND_EXCLUSION, .node = node->id, .aside = MHA__ASIDE_KIND__ASIDE_REBUILD};
         snprintf(output->command.text, sizeof output->command.text, "%s", reason_of(need));
     }
 }
@@ -439,23 +442,23 @@ static void end_init(const struct policy_input *input, struct policy_output *out
     output->command = (struct cluster_command){.kind = COMMAND_INIT_END, .id = init->id};
 }
 
-void policy_end_asides(struct policy_tracker *tracker, const struct policy_input *input,
-                       struct policy_output *output)
+void policy_end_exclusions(struct policy_tracker *tracker, const struct policy_input *input,
+                           struct policy_output *output)
 {
-    keep_own(input, output, cluster_aside_find(input->state, input->self->id));
+    keep_own(input, output, cluster_exclusion_find(input->state, input->self->id));
     if (input->proposal_pending)
         return;
-    for (unsigned i = 0; i < input->state->aside_count && !output->propose; i++)
-        end_if_over(tracker, input, output, &input->state->asides[i]);
+    for (unsigned i = 0; i < input->state->exclusion_count && !output->propose; i++)
+        end_if_over(tracker, input, output, &input->state->exclusions[i]);
 }
 
-void policy_keep_asides(struct policy_tracker *tracker, const struct policy_input *input,
-                        struct policy_output *output)
+void policy_keep_exclusions(struct policy_tracker *tracker, const struct policy_input *input,
+                            struct policy_output *output)
 {
     if (input->proposal_pending || output->propose)
         return;
-    policy_end_asides(tracker, input, output);
-    set_aside(tracker, input, output);
+    policy_end_exclusions(tracker, input, output);
+    exclude(tracker, input, output);
     end_init(input, output);
 }
 
@@ -478,22 +481,22 @@ static bool open_here(const struct policy_input *input, char *error, size_t size
     return true;
 }
 
-static bool may_set_aside(const struct policy_input *input, uint64_t node, char *error, size_t size)
+static bool may_exclude(const struct policy_input *input, uint64_t node, char *error, size_t size)
 {
     const struct policy_node *found = policy_find_node(input, node);
-    const struct cluster_aside *aside = cluster_aside_find(input->state, node);
+    const struct cluster_exclusion *exclusion = cluster_exclusion_find(input->state, node);
 
     if (!found || found->arbiter)
         return fail(error, size, "no data node of that name; see mhactl status%s%s", "", "");
     if (node == input->state->primary.node)
         return fail(error, size, "%s is the primary: move it first with mhactl switchover%s", found->name,
                     "");
-    if (aside && cluster_aside_maintained(aside))
+    if (exclusion && cluster_exclusion_maintained(exclusion))
         return fail(error, size, "%s is in maintenance; to end that, run: mhactl maintenance %s off",
                     found->name, found->name);
-    if (aside)
+    if (exclusion)
         return fail(error, size, "%s is already %s; to end that, run: mhactl rebuild --node NODE --cancel",
-                    found->name, aside->kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? "drained" : "rebuilt");
+                    found->name, exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? "drained" : "rebuilt");
     if (input->state->switchover.id && input->state->switchover.to == node)
         return fail(error, size, "a switchover to %s is under way; wait for its outcome%s", found->name, "");
     return true;
@@ -504,7 +507,7 @@ bool policy_request_rebuild(const struct policy_input *input, uint64_t node, uin
 {
     const struct policy_node *target = policy_find_node(input, node), *from = policy_find_node(input, donor);
 
-    if (!open_here(input, error, error_size) || !may_set_aside(input, node, error, error_size))
+    if (!open_here(input, error, error_size) || !may_exclude(input, node, error, error_size))
         return false;
     if (input->settings.kind->words.rebuild_by_hand)
         return fail(error, error_size, "%s must be rebuilt by hand: %s", target->name,
@@ -521,7 +524,7 @@ bool policy_request_rebuild(const struct policy_input *input, uint64_t node, uin
     if (donor && donor != input->state->primary.node && !follows_primary(input, from))
         return fail(error, error_size, "%s cannot be the donor: it is not caught up with the primary%s",
                     from->name, "");
-    *command = (struct cluster_command){.kind = COMMAND_ASIDE,
+    *command = (struct cluster_command){.kind = COMMAND_EXCLUSION,
                                         .node = node,
                                         .aside = MHA__ASIDE_KIND__ASIDE_REBUILD,
                                         .donor = donor,
@@ -533,25 +536,25 @@ bool policy_request_rebuild(const struct policy_input *input, uint64_t node, uin
 bool policy_request_cancel(const struct policy_input *input, uint64_t node, struct cluster_command *command,
                            char *error, size_t error_size)
 {
-    const struct cluster_aside *aside = cluster_aside_find(input->state, node);
+    const struct cluster_exclusion *exclusion = cluster_exclusion_find(input->state, node);
 
     if (input->raft->role != RAFT_LEADER)
         return fail(error, error_size, "%s is not the leader now; try again%s", input->self->name, "");
-    if (!aside)
+    if (!exclusion)
         return fail(error, error_size, "no rebuild of %s is under way%s", policy_node_name(input, node), "");
-    if (aside->cancelled)
+    if (exclusion->cancelled)
         return fail(error, error_size, "the rebuild of %s is being cancelled already%s",
                     policy_node_name(input, node), "");
-    *command = (struct cluster_command){.kind = COMMAND_ASIDE_CANCEL, .id = aside->id};
+    *command = (struct cluster_command){.kind = COMMAND_EXCLUSION_CANCEL, .id = exclusion->id};
     return true;
 }
 
 bool policy_request_drain(const struct policy_input *input, uint64_t node, struct cluster_command *command,
                           char *error, size_t error_size)
 {
-    if (!open_here(input, error, error_size) || !may_set_aside(input, node, error, error_size))
+    if (!open_here(input, error, error_size) || !may_exclude(input, node, error, error_size))
         return false;
     *command = (struct cluster_command){
-        .kind = COMMAND_ASIDE, .node = node, .aside = MHA__ASIDE_KIND__ASIDE_DRAIN, .by_operator = true};
+        .kind = COMMAND_EXCLUSION, .node = node, .aside = MHA__ASIDE_KIND__ASIDE_DRAIN, .by_operator = true};
     return true;
 }

@@ -225,9 +225,10 @@ static bool fail_for_no_successor(const struct policy_input *input, char *error,
 {
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
-        const struct cluster_aside *aside = node->id ? cluster_aside_find(input->state, node->id) : NULL;
+        const struct cluster_exclusion *exclusion =
+            node->id ? cluster_exclusion_find(input->state, node->id) : NULL;
 
-        if (aside && cluster_aside_maintained(aside))
+        if (exclusion && cluster_exclusion_maintained(exclusion))
             return fail(error, error_size,
                         "no node may be promoted: %s is in maintenance (to end that: mhactl maintenance %s "
                         "off); see mhactl status for each node's reason",
@@ -301,11 +302,11 @@ bool policy_request_failover(const struct policy_input *input, uint64_t to, bool
                     "%s has no vote yet, so it cannot lead; wait until mhactl member list shows that it "
                     "votes%s",
                     target->name, "");
-    if (cluster_aside_find(input->state, to) &&
-        cluster_aside_maintained(cluster_aside_find(input->state, to)))
+    if (cluster_exclusion_find(input->state, to) &&
+        cluster_exclusion_maintained(cluster_exclusion_find(input->state, to)))
         return fail(error, error_size, "%s is in maintenance; end that first with mhactl maintenance %s off",
                     target->name, target->name);
-    if (cluster_aside_find(input->state, to) && !cluster_sync_find(&input->state->sync, to))
+    if (cluster_exclusion_find(input->state, to) && !cluster_sync_find(&input->state->sync, to))
         return fail(
             error, error_size,
             "%s is being rebuilt or is drained; end that first with mhactl rebuild --node %s --cancel",

@@ -362,7 +362,7 @@ void policy_serve(struct policy_tracker *tracker, const struct policy_input *inp
     }
     policy_keep_sync_set(tracker, input, output);
     if (db->open)
-        policy_keep_asides(tracker, input, output);
+        policy_keep_exclusions(tracker, input, output);
     if (trouble) /* said last, so that no lesser matter takes its place */
         policy_wait(output, "%s, and no other node may be promoted", trouble);
     report_phases(tracker, input, output);

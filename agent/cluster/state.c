@@ -18,11 +18,11 @@ const struct sync_member *cluster_sync_find(const struct sync_set *sync, uint64_
     return NULL;
 }
 
-const struct cluster_aside *cluster_aside_find(const struct cluster_state *state, uint64_t node)
+const struct cluster_exclusion *cluster_exclusion_find(const struct cluster_state *state, uint64_t node)
 {
-    for (unsigned i = 0; i < state->aside_count; i++)
-        if (state->asides[i].node == node)
-            return &state->asides[i];
+    for (unsigned i = 0; i < state->exclusion_count; i++)
+        if (state->exclusions[i].node == node)
+            return &state->exclusions[i];
     return NULL;
 }
 
@@ -88,30 +88,31 @@ static void end_request(struct cluster_state *state, uint64_t id, const char *ou
     snprintf(state->last_request_outcome, sizeof state->last_request_outcome, "%s", outcome);
 }
 
-static const struct cluster_aside *find_aside_id(const struct cluster_state *state, uint64_t id)
+static const struct cluster_exclusion *find_exclusion_id(const struct cluster_state *state, uint64_t id)
 {
-    for (unsigned i = 0; i < state->aside_count; i++)
-        if (state->asides[i].id == id)
-            return &state->asides[i];
+    for (unsigned i = 0; i < state->exclusion_count; i++)
+        if (state->exclusions[i].id == id)
+            return &state->exclusions[i];
     return NULL;
 }
 
-static void end_aside(struct cluster_state *state, uint64_t id, const char *outcome)
+static void end_exclusion(struct cluster_state *state, uint64_t id, const char *outcome)
 {
-    unsigned i = (unsigned)(find_aside_id(state, id) - state->asides);
+    unsigned i = (unsigned)(find_exclusion_id(state, id) - state->exclusions);
 
-    if (state->asides[i].by_operator)
+    if (state->exclusions[i].by_operator)
         end_request(state, id, outcome);
-    memmove(&state->asides[i], &state->asides[i + 1], (--state->aside_count - i) * sizeof state->asides[0]);
-    memset(&state->asides[state->aside_count], 0, sizeof state->asides[0]);
+    memmove(&state->exclusions[i], &state->exclusions[i + 1],
+            (--state->exclusion_count - i) * sizeof state->exclusions[0]);
+    memset(&state->exclusions[state->exclusion_count], 0, sizeof state->exclusions[0]);
 }
 
-/* "Nothing is cut, rewound, cloned or rebuilt on a member of M": who is set aside does not come in. */
-static const char *takes_in_one_aside(const struct cluster_state *state, const struct sync_set *new)
+/* "Nothing is cut, rewound, cloned or rebuilt on a member of M": who is excluded does not come in. */
+static const char *takes_in_one_excluded(const struct cluster_state *state, const struct sync_set *new)
 {
     for (unsigned i = 0; i < new->count; i++)
         if (!cluster_sync_find(&state->sync, new->members[i].node) &&
-            cluster_aside_find(state, new->members[i].node))
+            cluster_exclusion_find(state, new->members[i].node))
             return "it includes a node that is being rebuilt or is drained";
     return NULL;
 }
@@ -119,10 +120,10 @@ static const char *takes_in_one_aside(const struct cluster_state *state, const s
 static const char *apply_promote(struct cluster_state *state, const struct cluster_command *command)
 {
     const char *unsound = sync_unsound(&command->sync, command->node);
-    const struct cluster_aside *aside = cluster_aside_find(state, command->node);
+    const struct cluster_exclusion *exclusion = cluster_exclusion_find(state, command->node);
 
     if (!unsound)
-        unsound = takes_in_one_aside(state, &command->sync);
+        unsound = takes_in_one_excluded(state, &command->sync);
 
     if (unsound)
         return unsound;
@@ -162,8 +163,8 @@ static const char *apply_promote(struct cluster_state *state, const struct clust
         else
             memset(&state->pause, 0, sizeof state->pause);
     }
-    if (aside)
-        end_aside(state, aside->id, "failed: it was promoted meanwhile");
+    if (exclusion)
+        end_exclusion(state, exclusion->id, "failed: it was promoted meanwhile");
     if (state->init.id && state->primary.node == 0 &&
         (state->init.node != command->node || !state->init.discard_others)) {
         end_request(state, state->init.id,
@@ -204,7 +205,7 @@ static const char *apply_sync(struct cluster_state *state, const struct cluster_
     const char *unsound = sync_unsound(&command->sync, state->primary.node);
 
     if (!unsound)
-        unsound = takes_in_one_aside(state, &command->sync);
+        unsound = takes_in_one_excluded(state, &command->sync);
     if (unsound)
         return unsound;
     if (command->epoch != state->primary.epoch)
@@ -269,39 +270,39 @@ static const char *apply_phases(struct cluster_state *state, const struct cluste
     return "no change of that epoch is in the history";
 }
 
-static const char *apply_aside(struct cluster_state *state, const struct cluster_command *command)
+static const char *apply_exclusion(struct cluster_state *state, const struct cluster_command *command)
 {
     if (command->node == 0)
         return "it names no node";
     if (command->node == state->primary.node)
         return "it is the primary";
-    if (cluster_aside_find(state, command->node))
+    if (cluster_exclusion_find(state, command->node))
         return "it is rebuilt or drained already";
-    if (state->aside_count == CLUSTER_ASIDES_MAX)
+    if (state->exclusion_count == CLUSTER_EXCLUSIONS_MAX)
         return "too many nodes are rebuilt or drained";
-    struct cluster_aside *aside = &state->asides[state->aside_count++];
-    *aside = (struct cluster_aside){.id = state->next_id++,
-                                    .node = command->node,
-                                    .kind = command->aside,
-                                    .donor = command->donor,
-                                    .by_operator = command->by_operator,
-                                    .rate_mb = command->rate_mb};
-    memcpy(aside->reason, command->text, sizeof aside->reason);
+    struct cluster_exclusion *exclusion = &state->exclusions[state->exclusion_count++];
+    *exclusion = (struct cluster_exclusion){.id = state->next_id++,
+                                            .node = command->node,
+                                            .kind = command->aside,
+                                            .donor = command->donor,
+                                            .by_operator = command->by_operator,
+                                            .rate_mb = command->rate_mb};
+    memcpy(exclusion->reason, command->text, sizeof exclusion->reason);
     return NULL;
 }
 
-static const char *apply_aside_step(struct cluster_state *state, const struct cluster_command *command)
+static const char *apply_exclusion_step(struct cluster_state *state, const struct cluster_command *command)
 {
-    const struct cluster_aside *aside = find_aside_id(state, command->id);
+    const struct cluster_exclusion *exclusion = find_exclusion_id(state, command->id);
 
-    if (!aside)
+    if (!exclusion)
         return "nothing of that number is under way";
-    if (command->kind == COMMAND_ASIDE_END)
-        end_aside(state, command->id, command->text);
-    else if (aside->cancelled)
+    if (command->kind == COMMAND_EXCLUSION_END)
+        end_exclusion(state, command->id, command->text);
+    else if (exclusion->cancelled)
         return "it is cancelled already";
     else
-        state->asides[aside - state->asides].cancelled = true;
+        state->exclusions[exclusion - state->exclusions].cancelled = true;
     return NULL;
 }
 
@@ -376,11 +377,11 @@ const char *cluster_state_apply(struct cluster_state *state, const struct cluste
             return "it is of another epoch";
         memcpy(state->primary.written, command->position, sizeof state->primary.written);
         return NULL;
-    case COMMAND_ASIDE:
-        return apply_aside(state, command);
-    case COMMAND_ASIDE_CANCEL:
-    case COMMAND_ASIDE_END:
-        return apply_aside_step(state, command);
+    case COMMAND_EXCLUSION:
+        return apply_exclusion(state, command);
+    case COMMAND_EXCLUSION_CANCEL:
+    case COMMAND_EXCLUSION_END:
+        return apply_exclusion_step(state, command);
     case COMMAND_INIT:
     case COMMAND_INIT_END:
         return apply_init(state, command);

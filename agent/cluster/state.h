@@ -17,7 +17,7 @@
 
 #define CLUSTER_SYNC_MAX 7
 #define CLUSTER_HISTORY_MAX 32
-#define CLUSTER_ASIDES_MAX 16
+#define CLUSTER_EXCLUSIONS_MAX 16
 #define CLUSTER_TEXT_BYTES 192    /* reasons and outcomes */
 #define CLUSTER_POSITION_BYTES 64 /* one GTID */
 #define CLUSTER_BY_BYTES 96       /* user@host */
@@ -90,7 +90,7 @@ struct cluster_force {
 /* The reason of a drain that lasts until an operator ends it. */
 #define CLUSTER_MAINTENANCE "maintenance"
 
-struct cluster_aside {
+struct cluster_exclusion {
     uint64_t id;
     uint64_t node;
     Mha__AsideKind kind;
@@ -117,8 +117,8 @@ struct cluster_state {
     struct cluster_force force;
     struct cluster_init init;
     struct dynamic_settings settings;
-    unsigned aside_count;
-    struct cluster_aside asides[CLUSTER_ASIDES_MAX];
+    unsigned exclusion_count;
+    struct cluster_exclusion exclusions[CLUSTER_EXCLUSIONS_MAX];
     unsigned history_count;
     struct cluster_change history[CLUSTER_HISTORY_MAX]; /* the newest last */
     uint64_t next_id;                                   /* of changes and requests, from 1 */
@@ -137,9 +137,9 @@ enum cluster_command_kind {
     COMMAND_FORCE,
     COMMAND_FORCE_END,
     COMMAND_PHASES,
-    COMMAND_ASIDE,
-    COMMAND_ASIDE_CANCEL,
-    COMMAND_ASIDE_END,
+    COMMAND_EXCLUSION,
+    COMMAND_EXCLUSION_CANCEL,
+    COMMAND_EXCLUSION_END,
     COMMAND_INIT,
     COMMAND_INIT_END,
     COMMAND_WRITTEN,
@@ -186,12 +186,12 @@ const char *cluster_state_apply(struct cluster_state *state, const struct cluste
 const struct sync_member *cluster_sync_find(const struct sync_set *sync,
                                             uint64_t node); /* NULL: not a member */
 
-static inline bool cluster_aside_maintained(const struct cluster_aside *aside)
+static inline bool cluster_exclusion_maintained(const struct cluster_exclusion *exclusion)
 {
-    return aside->kind == MHA__ASIDE_KIND__ASIDE_DRAIN && aside->reason[0];
+    return exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN && exclusion->reason[0];
 }
-const struct cluster_aside *cluster_aside_find(const struct cluster_state *state,
-                                               uint64_t node); /* NULL: none */
+const struct cluster_exclusion *cluster_exclusion_find(const struct cluster_state *state,
+                                                       uint64_t node); /* NULL: none */
 
 /* For members that understand `level`: what is newer stays out. The packed size, 0 if it does not fit. */
 size_t cluster_command_pack(const struct cluster_command *command, unsigned level, uint8_t *out, size_t size);

@@ -141,7 +141,7 @@ struct step {
     bool resuming;              /* the leases are being shortened; then the resume is proposed */
     struct cluster_command resume;
 
-    uint64_t rebuild_id; /* of the one that runs or ran last here (cluster_aside.id) */
+    uint64_t rebuild_id; /* of the one that runs or ran last here (cluster_exclusion.id) */
     unsigned rebuild_failures;
     uint64_t rebuild_began_us, rebuild_done_us, rebuild_took_us, rebuild_failed_us;
     uint64_t rebuild_again_us; /* not before this */

@@ -218,9 +218,9 @@ static void add_state(struct text *text, const struct cluster_state *state)
              " switchover=%" PRIu64 " pause=%" PRIu64 " force=%" PRIu64 " init=%" PRIu64 " ended=%" PRIu64
              " asides=",
              state->switchover.id, state->pause.id, state->force.id, state->init.id, state->last_request_id);
-    for (unsigned i = 0; i < state->aside_count; i++)
-        text_add(text, "%s%" PRIu64 ":%" PRIu64 "%s", i > 0 ? "," : "", state->asides[i].id,
-                 state->asides[i].node, state->asides[i].cancelled ? "-" : "");
+    for (unsigned i = 0; i < state->exclusion_count; i++)
+        text_add(text, "%s%" PRIu64 ":%" PRIu64 "%s", i > 0 ? "," : "", state->exclusions[i].id,
+                 state->exclusions[i].node, state->exclusions[i].cancelled ? "-" : "");
 }
 
 void policy_trace_applied(struct policy_tracer *tracer, uint64_t now_us, uint64_t index, const void *data,

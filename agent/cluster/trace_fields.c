@@ -12,17 +12,25 @@ static const char *const db_ops[] = {[DB_OP_NONE] = "none",
                                      [DB_OP_SET_COMMIT_RULE] = "rule",
                                      [DB_OP_SET_ACKNOWLEDGING] = "acknowledging"};
 static const char *const server_ops[] = {"none", "start-in-place", "start-to-follow"};
-const char *const policy_trace_commands[POLICY_TRACE_COMMANDS] = {
-    [COMMAND_PROMOTE] = "promote",     [COMMAND_OPENED] = "opened",
-    [COMMAND_SYNC] = "sync",           [COMMAND_SWITCHOVER] = "switchover",
-    [COMMAND_PAUSE] = "pause",         [COMMAND_SWITCHOVER_END] = "switchover-end",
-    [COMMAND_RESUME] = "resume",       [COMMAND_FORCE] = "force",
-    [COMMAND_FORCE_END] = "force-end", [COMMAND_PHASES] = "phases",
-    [COMMAND_ASIDE] = "aside",         [COMMAND_ASIDE_CANCEL] = "aside-cancel",
-    [COMMAND_ASIDE_END] = "aside-end", [COMMAND_INIT] = "init",
-    [COMMAND_INIT_END] = "init-end",   [COMMAND_WRITTEN] = "written",
-    [COMMAND_LEVEL] = "level",         [COMMAND_SETTINGS] = "settings"};
-static const char *const asides[] = {"rebuild", "drain", "init"};
+const char *const policy_trace_commands[POLICY_TRACE_COMMANDS] = {[COMMAND_PROMOTE] = "promote",
+                                                                  [COMMAND_OPENED] = "opened",
+                                                                  [COMMAND_SYNC] = "sync",
+                                                                  [COMMAND_SWITCHOVER] = "switchover",
+                                                                  [COMMAND_PAUSE] = "pause",
+                                                                  [COMMAND_SWITCHOVER_END] = "switchover-end",
+                                                                  [COMMAND_RESUME] = "resume",
+                                                                  [COMMAND_FORCE] = "force",
+                                                                  [COMMAND_FORCE_END] = "force-end",
+                                                                  [COMMAND_PHASES] = "phases",
+                                                                  [COMMAND_EXCLUSION] = "aside",
+                                                                  [COMMAND_EXCLUSION_CANCEL] = "aside-cancel",
+                                                                  [COMMAND_EXCLUSION_END] = "aside-end",
+                                                                  [COMMAND_INIT] = "init",
+                                                                  [COMMAND_INIT_END] = "init-end",
+                                                                  [COMMAND_WRITTEN] = "written",
+                                                                  [COMMAND_LEVEL] = "level",
+                                                                  [COMMAND_SETTINGS] = "settings"};
+static const char *const exclusions[] = {"rebuild", "drain", "init"};
 const char *const policy_trace_changes[POLICY_TRACE_CHANGES] = {"first-start", "failover", "switchover",
                                                                 "restart",     "forced",   "lossy"};
 
@@ -127,7 +135,7 @@ const struct field policy_trace_command_fields[] = {
     FIELD(struct cluster_command, timeout_us, U64),
     FIELD(struct cluster_command, length_us, U64),
     FIELD(struct cluster_command, old_primary_is_off, BOOL),
-    FIELD_OF_ENUM(struct cluster_command, aside, asides),
+    FIELD_OF_ENUM(struct cluster_command, aside, exclusions),
     FIELD(struct cluster_command, donor, U64),
     FIELD(struct cluster_command, rate_mb, UNSIGNED),
     FIELD(struct cluster_command, by_operator, BOOL),

@@ -19,14 +19,14 @@ static const char *member_trouble(const struct policy_input *input, const struct
     const struct policy_node *node = policy_find_node(input, member->node);
     const Mha__DbObservation *db = node ? policy_fresh_db(input, node) : NULL;
 
-    const struct cluster_aside *aside = cluster_aside_find(input->state, member->node);
+    const struct cluster_exclusion *exclusion = cluster_exclusion_find(input->state, member->node);
 
     *at_once = true;
     if (!node)
         return "it is not a member of the group";
-    if (aside)
-        return aside->kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? "an operator drains it"
-                                                           : "its database is to be rebuilt";
+    if (exclusion)
+        return exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? "an operator drains it"
+                                                               : "its database is to be rebuilt";
     if (!policy_node_reachable(input, node) || (!db && node->reported_us))
         return "its agent is unreachable";
     if (policy_is_leaving(node) && input->db &&
@@ -159,7 +159,7 @@ static void track_members(struct policy_tracker *tracker, const struct policy_in
     memcpy(before, tracker->nodes, before_count * sizeof before[0]);
     for (unsigned i = 0; i < before_count; i++)
         if (before[i].trouble_since_us && !cluster_sync_find(sync, before[i].id) &&
-            !cluster_aside_find(input->state, before[i].id))
+            !cluster_exclusion_find(input->state, before[i].id))
             note_drop(tracker, input, before[i].id);
     tracker->node_count = 0;
     for (unsigned i = 0; i < sync->count; i++) {

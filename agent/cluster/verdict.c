@@ -38,7 +38,8 @@ bool verdict_takes_part(const struct policy_input *input, const struct policy_no
 {
     const Mha__DbObservation *db = policy_fresh_db(input, node);
 
-    if (!policy_node_reachable(input, node) || node->learner || cluster_aside_find(input->state, node->id))
+    if (!policy_node_reachable(input, node) || node->learner ||
+        cluster_exclusion_find(input->state, node->id))
         return false;
     return node->arbiter || (db && db->state != MHA__DB_STATE__DB_UNKNOWN && !policy_dead(db));
 }

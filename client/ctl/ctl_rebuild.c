@@ -29,7 +29,7 @@ enum rebuild_progress rebuild_progress(const Mha__StatusReply *status, const cha
                                        size_t size)
 {
     const Mha__NodeStatus *node = status_find_name(status, name);
-    const Mha__Aside *aside = NULL;
+    const Mha__Aside *exclusion = NULL;
 
     snprintf(text, size, "%s is not a member", name);
     if (!node)
@@ -37,11 +37,11 @@ enum rebuild_progress rebuild_progress(const Mha__StatusReply *status, const cha
     for (size_t i = 0; status->state && i < status->state->n_asides; i++)
         if (status->state->asides[i]->node == node->id &&
             status->state->asides[i]->kind == MHA__ASIDE_KIND__ASIDE_REBUILD)
-            aside = status->state->asides[i];
+            exclusion = status->state->asides[i];
     rebuild_describe(node, text, size);
     if (text[0])
         return REBUILD_GOES_ON;
-    if (aside) {
+    if (exclusion) {
         snprintf(text, size, "%s",
                  !node->self && !node->reachable ? "its agent is unreachable"
                  : node->in_sync                 ? "waiting for it to leave the sync set"

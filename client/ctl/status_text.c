@@ -111,27 +111,27 @@ static void show_quorum(struct table *facts, const Mha__StatusReply *status)
 }
 
 /* Nodes that are kept out of the sync set, to be made anew or by an operator's wish. */
-static void show_asides(struct table *facts, const Mha__StatusReply *status)
+static void show_exclusions(struct table *facts, const Mha__StatusReply *status)
 {
     for (size_t i = 0; status->state && i < status->state->n_asides; i++) {
-        const Mha__Aside *aside = status->state->asides[i];
-        const Mha__NodeStatus *node = status_find_node(status, aside->node);
+        const Mha__Aside *exclusion = status->state->asides[i];
+        const Mha__NodeStatus *node = status_find_node(status, exclusion->node);
         char progress[TABLE_CELL_BYTES / 2] = "";
         if (node)
             rebuild_describe(node, progress, sizeof progress);
-        if (aside->kind == MHA__ASIDE_KIND__ASIDE_DRAIN) {
-            heading(facts, aside->reason[0] ? aside->reason : "drained");
+        if (exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN) {
+            heading(facts, exclusion->reason[0] ? exclusion->reason : "drained");
             table_set(facts, 1, CTL_YELLOW, "%s: it is kept out of the sync set",
-                      status_node_name(status, aside->node));
+                      status_node_name(status, exclusion->node));
             continue;
         }
         heading(facts, "rebuild");
-        table_set(facts, 1, CTL_YELLOW, "%s%s: %s%s%s%s", status_node_name(status, aside->node),
-                  aside->cancelled ? ", being cancelled" : "",
+        table_set(facts, 1, CTL_YELLOW, "%s%s: %s%s%s%s", status_node_name(status, exclusion->node),
+                  exclusion->cancelled ? ", being cancelled" : "",
                   progress[0]             ? progress
                   : node && node->in_sync ? "waiting for it to leave the sync set"
                                           : "about to begin",
-                  aside->reason[0] ? " (" : "", aside->reason, aside->reason[0] ? ")" : "");
+                  exclusion->reason[0] ? " (" : "", exclusion->reason, exclusion->reason[0] ? ")" : "");
     }
 }
 
@@ -160,7 +160,7 @@ static void show_under_way(struct table *facts, const Mha__StatusReply *status)
                   status->state->init->discard_others ? "; errant transactions of the other nodes are saved"
                                                       : "");
     }
-    show_asides(facts, status);
+    show_exclusions(facts, status);
     if (force) {
         heading(facts, "failover");
         table_set(facts, 1, CTL_YELLOW, "an operator accepted the loss of data for %s%s",
@@ -325,7 +325,7 @@ static void note_database(const struct ctl *ctl, bool *any, const Mha__StatusRep
                   database->waiting_commits == 1 ? " waits" : "s wait");
 }
 
-static bool is_aside(const Mha__StatusReply *status, const Mha__NodeStatus *node)
+static bool is_excluded(const Mha__StatusReply *status, const Mha__NodeStatus *node)
 {
     for (size_t i = 0; status->state && i < status->state->n_asides; i++)
         if (status->state->asides[i]->node == node->id)
@@ -344,7 +344,7 @@ static void note_receiver(const struct ctl *ctl, bool *any, const Mha__StatusRep
 
     if (!database->receiver_stopped || database->frozen_term || database->state != MHA__DB_STATE__DB_UP ||
         !(node->self || node->reachable) || strcmp(node->role, "replica") != 0 ||
-        !status_has_open_primary(status) || is_aside(status, node))
+        !status_has_open_primary(status) || is_excluded(status, node))
         return;
     if (!database->applying)
         show_note(ctl, any, node->name, "its receiver and its applier are stopped");

@@ -242,19 +242,19 @@ static json_t *force_to_json(const Mha__StatusReply *status)
                      force->old_primary_is_off);
 }
 
-static json_t *asides_to_json(const Mha__StatusReply *status)
+static json_t *exclusions_to_json(const Mha__StatusReply *status)
 {
     json_t *array = json_array();
 
     for (size_t i = 0; status->state && i < status->state->n_asides; i++) {
-        const Mha__Aside *aside = status->state->asides[i];
+        const Mha__Aside *exclusion = status->state->asides[i];
         json_array_append_new(
-            array, json_pack("{s:o s:o s:s s:o s:b s:b s:i s:o}", "id", number(aside->id), "node",
-                             text_or_null(status_node_name(status, aside->node)), "kind",
-                             aside->kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? "drain" : "rebuild", "donor",
-                             text_or_null(status_node_name(status, aside->donor)), "by_operator",
-                             aside->by_operator, "cancelled", aside->cancelled, "rate_mb",
-                             (int)aside->rate_mb, "reason", text_or_null(aside->reason)));
+            array, json_pack("{s:o s:o s:s s:o s:b s:b s:i s:o}", "id", number(exclusion->id), "node",
+                             text_or_null(status_node_name(status, exclusion->node)), "kind",
+                             exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? "drain" : "rebuild", "donor",
+                             text_or_null(status_node_name(status, exclusion->donor)), "by_operator",
+                             exclusion->by_operator, "cancelled", exclusion->cancelled, "rate_mb",
+                             (int)exclusion->rate_mb, "reason", text_or_null(exclusion->reason)));
     }
     return array;
 }
@@ -341,7 +341,7 @@ json_t *status_to_json(const Mha__StatusReply *status)
         pause_to_json(status), "force", force_to_json(status), "durability",
         status_is_arbiters(status) ? json_null() : durability_to_json(status), "rejoin",
         status_is_arbiters(status) ? json_null() : json_string(status->rejoin_auto ? "auto" : "manual"),
-        "asides", asides_to_json(status), "init", init_to_json(status), "last_request",
+        "asides", exclusions_to_json(status), "init", init_to_json(status), "last_request",
         last_request_to_json(status), "nodes", nodes_to_json(status), "strangers",
         non_members_to_json(status), "changing", text_or_null(status->changing), "removed",
         text_or_null(status->removed), "history", history_to_json(status), "feature_level",

@@ -71,11 +71,12 @@ static void fill_state(struct cluster_state *state)
     state->primary.node = state->primary.incarnation = UINT64_MAX;
     fill(state->primary.epoch_position, sizeof state->primary.epoch_position);
     fill(state->primary.written, sizeof state->primary.written);
-    state->aside_count = CLUSTER_ASIDES_MAX;
-    for (unsigned i = 0; i < CLUSTER_ASIDES_MAX; i++) {
-        state->asides[i] = (struct cluster_aside){.id = UINT32_MAX, .node = UINT64_MAX, .donor = UINT64_MAX};
-#ifdef LEVEL_ASIDE_REASON /* the first release has none */
-        fill(state->asides[i].reason, sizeof state->asides[i].reason);
+    state->exclusion_count = CLUSTER_EXCLUSIONS_MAX;
+    for (unsigned i = 0; i < CLUSTER_EXCLUSIONS_MAX; i++) {
+        state->exclusions[i] =
+            (struct cluster_exclusion){.id = UINT32_MAX, .node = UINT64_MAX, .donor = UINT64_MAX};
+#ifdef LEVEL_EXCLUSION_REASON /* the first release has none */
+        fill(state->exclusions[i].reason, sizeof state->exclusions[i].reason);
 #endif
     }
     state->history_count = CLUSTER_HISTORY_MAX;

@@ -175,7 +175,7 @@ uint64_t cluster_chaos_redundancy_us(const struct cluster *cluster)
     const struct cluster_state *state = cluster_check_state(cluster);
     uint64_t timeout_us = REDUNDANCY_US + 40 * cluster->world->config.election_us;
 
-    for (unsigned i = 0; i < state->aside_count; i++)
-        timeout_us += state->asides[i].kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? DRAINED_US : 0;
+    for (unsigned i = 0; i < state->exclusion_count; i++)
+        timeout_us += state->exclusions[i].kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? DRAINED_US : 0;
     return timeout_us + 4 * cluster->config.copy_max_us;
 }

@@ -361,7 +361,7 @@ static void check_level(struct cluster *cluster, const struct cluster_command *c
     unsigned leader = world_leader(cluster->world);
     const struct raft_membership *membership;
 
-    if (command->kind == COMMAND_ASIDE && command->text[0] && state->level < LEVEL_ASIDE_REASON)
+    if (command->kind == COMMAND_EXCLUSION && command->text[0] && state->level < LEVEL_EXCLUSION_REASON)
         world_violate(cluster->world, "I10: a command has a reason under feature level %u", state->level);
     if (command->kind == COMMAND_SETTINGS && state->level < LEVEL_SETTINGS)
         world_violate(cluster->world, "I10: settings are changed under feature level %u", state->level);

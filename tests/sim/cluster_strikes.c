@@ -345,7 +345,7 @@ static void cancel(struct cluster *cluster, struct dice *dice)
 {
     (void)dice;
     for (unsigned i = 0; i < cluster->data_count; i++)
-        if (cluster_aside_find(cluster_check_state(cluster), cluster->world->nodes[i].id))
+        if (cluster_exclusion_find(cluster_check_state(cluster), cluster->world->nodes[i].id))
             operator_cancel(cluster, i);
 }
 

@@ -212,7 +212,7 @@ void operator_upgrade(struct cluster *cluster, uint64_t pace_us)
 
 /* ---- rebuilding ---- */
 
-static bool is_set_aside(const struct cluster *cluster, unsigned host)
+static bool is_excluded(const struct cluster *cluster, unsigned host)
 {
     return cluster->world->nodes[host].up &&
            strstr(agent_waiting_for(cluster, host), "mhactl rebuild") != NULL;
@@ -220,7 +220,7 @@ static bool is_set_aside(const struct cluster *cluster, unsigned host)
 
 bool operator_rebuild(struct cluster *cluster, unsigned host)
 {
-    return !cluster->config.rejoin_auto && is_set_aside(cluster, host) &&
+    return !cluster->config.rejoin_auto && is_excluded(cluster, host) &&
            ask(cluster, REQUEST_REBUILD, host, 0);
 }
 

@@ -227,13 +227,13 @@ static bool is_change(struct policy_story *story, unsigned count, char **words, 
     return true;
 }
 
-static bool is_aside(struct policy_story *story, unsigned count, char **words, bool *ok)
+static bool is_excluded(struct policy_story *story, unsigned count, char **words, bool *ok)
 {
     unsigned host;
 
     if (!one_host(story, count, words, &host))
         return false;
-    *ok = cluster_aside_find(cluster_check_state(story->cluster), story->cluster->world->nodes[host].id);
+    *ok = cluster_exclusion_find(cluster_check_state(story->cluster), story->cluster->world->nodes[host].id);
     return true;
 }
 
@@ -311,8 +311,8 @@ static const struct {
     {"if-one-fails", is_next_failure, false},
     {"outcome", is_outcome, false},
     {"change", is_change, false},
-    {"aside", is_aside, false},
-    {"no-aside", is_aside, true},
+    {"aside", is_excluded, false},
+    {"no-aside", is_excluded, true},
     {"changes", is_changes, false},
     {"answers", is_answering, false},
     {"no-answers", is_answering, true},

@@ -225,15 +225,15 @@ static void look_at_requests(struct policy_story *story, const struct cluster_st
 static void look_at_asides(struct policy_story *story, const struct cluster_state *before,
                            const struct cluster_state *now)
 {
-    for (unsigned i = 0; i < now->aside_count; i++)
-        if (!cluster_aside_find(before, now->asides[i].node))
-            story_tell(&story->base, "-", "%s is to be %s%s%s", name_of(story, now->asides[i].node),
-                       now->asides[i].kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? "drained" : "rebuilt",
-                       now->asides[i].reason[0] ? ": " : "", now->asides[i].reason);
-    for (unsigned i = 0; i < before->aside_count; i++)
-        if (!cluster_aside_find(now, before->asides[i].node))
-            story_tell(&story->base, "-", "%s is no longer %s", name_of(story, before->asides[i].node),
-                       before->asides[i].kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? "drained" : "rebuilt");
+    for (unsigned i = 0; i < now->exclusion_count; i++)
+        if (!cluster_exclusion_find(before, now->exclusions[i].node))
+            story_tell(&story->base, "-", "%s is to be %s%s%s", name_of(story, now->exclusions[i].node),
+                       now->exclusions[i].kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? "drained" : "rebuilt",
+                       now->exclusions[i].reason[0] ? ": " : "", now->exclusions[i].reason);
+    for (unsigned i = 0; i < before->exclusion_count; i++)
+        if (!cluster_exclusion_find(now, before->exclusions[i].node))
+            story_tell(&story->base, "-", "%s is no longer %s", name_of(story, before->exclusions[i].node),
+                       before->exclusions[i].kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? "drained" : "rebuilt");
 }
 
 static void look_at_clients(struct policy_story *story, struct policy_watch *watch)

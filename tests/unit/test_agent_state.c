@@ -18,8 +18,8 @@ static void random_command(const struct cluster_state *state, struct cluster_com
     command->replaces_epoch = state->primary.epoch;
     command->incarnation = (uint64_t)rand();
     command->id = rand() % 2 ? state->switchover.id : rand() % 2 ? state->pause.id : state->force.id;
-    if (command->kind == COMMAND_ASIDE_CANCEL || command->kind == COMMAND_ASIDE_END)
-        command->id = state->asides[0].id;
+    if (command->kind == COMMAND_EXCLUSION_CANCEL || command->kind == COMMAND_EXCLUSION_END)
+        command->id = state->exclusions[0].id;
     if (command->kind == COMMAND_INIT_END)
         command->id = state->init.id;
     command->aside = (Mha__AsideKind)(rand() % 2);
@@ -193,7 +193,7 @@ static void test_newer_commands_are_refused(void)
 /* What members of an older level are given they can read: nothing of it is newer than that. */
 static void test_nothing_newer_for_older_ones(void)
 {
-    struct cluster_command command = {.kind = COMMAND_ASIDE, .node = 2, .text = "it has diverged"}, back;
+    struct cluster_command command = {.kind = COMMAND_EXCLUSION, .node = 2, .text = "it has diverged"}, back;
     struct cluster_command raise = {.kind = COMMAND_LEVEL, .level = LEVEL_NEWEST + 1};
     uint8_t bytes[CLUSTER_COMMAND_BYTES_MAX];
     size_t size = cluster_command_pack(&command, LEVEL_FIRST, bytes, sizeof bytes);
@@ -203,7 +203,7 @@ static void test_nothing_newer_for_older_ones(void)
 
     CU_ASSERT_EQUAL(size, sizeof as_the_first_release);
     CU_ASSERT_EQUAL(memcmp(bytes, as_the_first_release, size), 0);
-    size = cluster_command_pack(&command, LEVEL_ASIDE_REASON, bytes, sizeof bytes);
+    size = cluster_command_pack(&command, LEVEL_EXCLUSION_REASON, bytes, sizeof bytes);
     CU_ASSERT_TRUE(cluster_command_unpack(bytes, size, &back));
     CU_ASSERT_STRING_EQUAL(back.text, command.text);
     size = cluster_command_pack(&raise, LEVEL_NEWEST, bytes, sizeof bytes);

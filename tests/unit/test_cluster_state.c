@@ -221,7 +221,7 @@ static void test_history_is_bounded(void)
 static void test_asides(void)
 {
     struct cluster_state state;
-    struct cluster_command command = {.kind = COMMAND_ASIDE, .node = 1, .by_operator = true};
+    struct cluster_command command = {.kind = COMMAND_EXCLUSION, .node = 1, .by_operator = true};
     uint64_t id;
 
     make_serving(&state);
@@ -229,7 +229,7 @@ static void test_asides(void)
     command.node = 2;
     CU_ASSERT_FALSE(is_void(&state, &command)); /* a member: it is to leave */
     CU_ASSERT_TRUE(is_void(&state, &command));
-    id = state.asides[0].id;
+    id = state.exclusions[0].id;
     struct cluster_command sync = {.kind = COMMAND_SYNC, .epoch = state.primary.epoch, .sync = state.sync};
     sync.sync.version++;
     CU_ASSERT_FALSE(is_void(&state, &sync)); /* it stays for now */
@@ -243,16 +243,16 @@ static void test_asides(void)
     CU_ASSERT_TRUE(is_void(&state, &sync)); /* out is out */
     struct cluster_command forced = promote(&state, 2, state.primary.epoch + 1, 0);
     CU_ASSERT_TRUE(is_void(&state, &forced));
-    struct cluster_command step = {.kind = COMMAND_ASIDE_CANCEL, .id = id + 1, .text = "done"};
+    struct cluster_command step = {.kind = COMMAND_EXCLUSION_CANCEL, .id = id + 1, .text = "done"};
     CU_ASSERT_TRUE(is_void(&state, &step));
     step.id = id;
     CU_ASSERT_FALSE(is_void(&state, &step));
     CU_ASSERT_TRUE(is_void(&state, &step));
-    CU_ASSERT_TRUE(state.asides[0].cancelled);
+    CU_ASSERT_TRUE(state.exclusions[0].cancelled);
     CU_ASSERT_TRUE(is_void(&state, &sync)); /* until it has stopped */
-    step.kind = COMMAND_ASIDE_END;
+    step.kind = COMMAND_EXCLUSION_END;
     CU_ASSERT_FALSE(is_void(&state, &step));
-    CU_ASSERT_EQUAL(state.aside_count, 0);
+    CU_ASSERT_EQUAL(state.exclusion_count, 0);
     CU_ASSERT_EQUAL(state.last_request_id, id);
     CU_ASSERT_STRING_EQUAL(state.last_request_outcome, "done");
     CU_ASSERT_FALSE(is_void(&state, &sync));
@@ -261,7 +261,7 @@ static void test_asides(void)
     CU_ASSERT_FALSE(is_void(&state, &command));
     command = promote(&state, 2, state.primary.epoch + 1, 0);
     CU_ASSERT_FALSE(is_void(&state, &command));
-    CU_ASSERT_EQUAL(state.aside_count, 0);
+    CU_ASSERT_EQUAL(state.exclusion_count, 0);
     CU_ASSERT_STRING_EQUAL(state.last_request_outcome, "failed: it was promoted meanwhile");
 }
 

@@ -203,10 +203,10 @@ static void test_an_operator_chooses(void)
     later(2 * E_US);
     decide();
     applied();
-    CU_ASSERT_EQUAL(w.state.asides[0].node, B);
+    CU_ASSERT_EQUAL(w.state.exclusions[0].node, B);
     replica_of_a(B);
     replica_of_a(C);
-    w.state.aside_count = 0;
+    w.state.exclusion_count = 0;
     for (unsigned i = 0; i < 8 && w.state.init.id; i++) {
         later(1000);
         decide();

@@ -1,10 +1,10 @@
 /* Databases that are made anew, and nodes that are drained. */
 #include "tests/unit/policy_fixture.h"
 
-static void set_aside(uint64_t node, Mha__AsideKind kind, bool by_operator)
+static void exclude(uint64_t node, Mha__AsideKind kind, bool by_operator)
 {
     struct cluster_command command = {
-        .kind = COMMAND_ASIDE, .node = node, .aside = kind, .by_operator = by_operator};
+        .kind = COMMAND_EXCLUSION, .node = node, .aside = kind, .by_operator = by_operator};
 
     CU_ASSERT_PTR_NULL(cluster_state_apply(&w.state, &command));
 }
@@ -29,8 +29,8 @@ static void test_who_is_set_aside(void)
     w.input.settings.rejoin_auto = true;
     decide();
     applied();
-    CU_ASSERT_EQUAL(w.state.asides[0].node, C);
-    CU_ASSERT_FALSE(w.state.asides[0].by_operator);
+    CU_ASSERT_EQUAL(w.state.exclusions[0].node, C);
+    CU_ASSERT_FALSE(w.state.exclusions[0].by_operator);
     decide();
     CU_ASSERT_FALSE(w.out.propose);
 
@@ -53,7 +53,7 @@ static void test_who_is_set_aside(void)
     decide();
     later(2 * E_US);
     decide();
-    CU_ASSERT_TRUE(w.out.propose && w.out.command.kind == COMMAND_ASIDE);
+    CU_ASSERT_TRUE(w.out.propose && w.out.command.kind == COMMAND_EXCLUSION);
 
     c_has_diverged(); /* data of its own from before it came: an operator's decision, whatever the settings
                          say */
@@ -75,7 +75,7 @@ static void test_who_is_set_aside(void)
     decide();
     later(2 * E_US);
     decide();
-    CU_ASSERT_TRUE(w.out.propose && w.out.command.kind == COMMAND_ASIDE);
+    CU_ASSERT_TRUE(w.out.propose && w.out.command.kind == COMMAND_EXCLUSION);
 
     c_has_diverged(); /* not while it receives: that is newer than what was seen of the primary */
     w.input.settings.rejoin_auto = true;
@@ -92,7 +92,7 @@ static void test_who_is_set_aside(void)
     CU_ASSERT_FALSE(w.out.propose);
     w.db[A].observed_us++;
     decide();
-    CU_ASSERT_TRUE(w.out.propose && w.out.command.kind == COMMAND_ASIDE);
+    CU_ASSERT_TRUE(w.out.propose && w.out.command.kind == COMMAND_EXCLUSION);
 
     group_is_well(3, DB_WAITS_COUNT); /* its source has purged what it lacks */
     sync_is(2, 1);
@@ -115,7 +115,7 @@ static void test_who_is_set_aside(void)
     w.db[C].receiving = false;
     later(4 * E_US);
     decide();
-    CU_ASSERT_TRUE(w.out.propose && w.out.command.kind == COMMAND_ASIDE);
+    CU_ASSERT_TRUE(w.out.propose && w.out.command.kind == COMMAND_EXCLUSION);
     w.db[C].trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED; /* a rebuild would not help */
     decide();
     CU_ASSERT_FALSE(w.out.propose);
@@ -132,7 +132,7 @@ static void test_the_reason_is_told(void)
     later(2 * E_US);
     decide();
     applied();
-    CU_ASSERT_EQUAL(w.state.asides[0].node, C);
+    CU_ASSERT_EQUAL(w.state.exclusions[0].node, C);
     CU_ASSERT_PTR_NOT_NULL(strstr(w.out.command.text, "reset by hand"));
 }
 
@@ -140,7 +140,7 @@ static void test_the_reason_is_told(void)
 static void test_never_a_member(void)
 {
     group_is_well(3, DB_WAITS_COUNT);
-    set_aside(C, MHA__ASIDE_KIND__ASIDE_REBUILD, true);
+    exclude(C, MHA__ASIDE_KIND__ASIDE_REBUILD, true);
     w.raft.role = RAFT_FOLLOWER;
     seen_from(C);
     decide();
@@ -168,7 +168,7 @@ static void test_never_a_member(void)
     w.raft.term = TERM;
     decide();
     CU_ASSERT_EQUAL(w.out.rebuild_from, B); /* a replica is there */
-    CU_ASSERT_EQUAL(w.out.rebuild_id, w.state.asides[0].id);
+    CU_ASSERT_EQUAL(w.out.rebuild_id, w.state.exclusions[0].id);
     w.db[B].trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
     decide();
     CU_ASSERT_EQUAL(w.out.rebuild_from, A);
@@ -178,7 +178,7 @@ static void test_never_a_member(void)
     w.db[B].lag_ms = 60000;
     decide();
     CU_ASSERT_EQUAL(w.out.rebuild_from, A);
-    w.state.asides[0].donor = B;
+    w.state.exclusions[0].donor = B;
     decide();
     CU_ASSERT_EQUAL(w.out.rebuild_from, 0);
     w.db[B].lag_ms = 0;
@@ -189,28 +189,28 @@ static void test_never_a_member(void)
 static void test_while_it_runs(void)
 {
     c_has_diverged();
-    set_aside(C, MHA__ASIDE_KIND__ASIDE_REBUILD, false);
+    exclude(C, MHA__ASIDE_KIND__ASIDE_REBUILD, false);
     w.raft.role = RAFT_FOLLOWER;
     seen_from(C);
     w.input.db = NULL;
     w.input.rebuilding = true;
-    w.input.rebuild_id = w.state.asides[0].id;
+    w.input.rebuild_id = w.state.exclusions[0].id;
     decide();
     CU_ASSERT_FALSE(w.out.rebuild_cancel || w.out.rebuild_from || w.out.aside_over);
     CU_ASSERT_FALSE(w.out.promotable);
-    w.state.asides[0].cancelled = true;
+    w.state.exclusions[0].cancelled = true;
     decide();
     CU_ASSERT_TRUE(w.out.rebuild_cancel);
     CU_ASSERT_EQUAL(w.out.aside_over, 0); /* it has not ended yet */
     w.input.rebuilding = false;
     w.input.rebuild_failed_us = NOW_US;
     decide();
-    CU_ASSERT_EQUAL(w.out.aside_over, w.state.asides[0].id);
+    CU_ASSERT_EQUAL(w.out.aside_over, w.state.exclusions[0].id);
     w.input.rebuild_unfinished = true; /* that ends by another one only, and nothing starts the server */
     usable(&w.db[C], 0);
     w.db[C].state = MHA__DB_STATE__DB_DOWN;
     w.input.db = &w.db[C];
-    w.state.aside_count = 0;
+    w.state.exclusion_count = 0;
     decide();
     CU_ASSERT_EQUAL(w.out.server_op, SERVER_OP_NONE);
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
@@ -220,10 +220,10 @@ static void test_while_it_runs(void)
 static void test_a_failure(void)
 {
     c_has_diverged();
-    set_aside(C, MHA__ASIDE_KIND__ASIDE_REBUILD, false);
+    exclude(C, MHA__ASIDE_KIND__ASIDE_REBUILD, false);
     w.raft.role = RAFT_FOLLOWER;
     seen_from(C);
-    w.input.rebuild_id = w.state.asides[0].id;
+    w.input.rebuild_id = w.state.exclusions[0].id;
     w.input.rebuild_failed_us = NOW_US;
     w.input.rebuild_failures = 2;
     decide();
@@ -244,13 +244,13 @@ static void test_a_failure(void)
     CU_ASSERT_EQUAL(w.out.aside_over, 0);
     w.db[C].receiving = true;
     decide();
-    CU_ASSERT_EQUAL(w.out.aside_over, w.state.asides[0].id);
+    CU_ASSERT_EQUAL(w.out.aside_over, w.state.exclusions[0].id);
     w.db[C].received = w.db[C].executed = (char *)"0-1-10,0-3-11";
     w.db[C].receiving = false;
-    w.state.asides[0].by_operator = true; /* he decides again */
+    w.state.exclusions[0].by_operator = true; /* he decides again */
     decide();
     CU_ASSERT_EQUAL(w.out.rebuild_from, 0);
-    CU_ASSERT_EQUAL(w.out.aside_over, w.state.asides[0].id);
+    CU_ASSERT_EQUAL(w.out.aside_over, w.state.exclusions[0].id);
 }
 
 static void test_the_end_is_told(void)
@@ -258,22 +258,22 @@ static void test_the_end_is_told(void)
     Mha__RebuildState state;
 
     c_has_diverged();
-    set_aside(C, MHA__ASIDE_KIND__ASIDE_REBUILD, true);
+    exclude(C, MHA__ASIDE_KIND__ASIDE_REBUILD, true);
     mha__rebuild_state__init(&state);
     w.report[C].rebuild = &state;
     decide();
     CU_ASSERT_FALSE(w.out.propose);
-    w.report[C].aside_over = w.state.asides[0].id;
+    w.report[C].aside_over = w.state.exclusions[0].id;
     decide();
-    CU_ASSERT_TRUE(w.out.propose && w.out.command.kind == COMMAND_ASIDE_END);
+    CU_ASSERT_TRUE(w.out.propose && w.out.command.kind == COMMAND_EXCLUSION_END);
     CU_ASSERT_STRING_EQUAL(w.out.command.text, "done: rebuilt");
     state.failed = (char *)"the donor is gone";
     decide();
     CU_ASSERT_STRING_EQUAL(w.out.command.text, "failed: the donor is gone");
-    w.state.asides[0].cancelled = true;
+    w.state.exclusions[0].cancelled = true;
     decide();
     CU_ASSERT_STRING_EQUAL(w.out.command.text, "failed: cancelled");
-    w.state.asides[0].cancelled = false;
+    w.state.exclusions[0].cancelled = false;
     w.input.node_count = 2; /* it is removed */
     decide();
     CU_ASSERT_STRING_EQUAL(w.out.command.text, "failed: it has left the group");
@@ -284,7 +284,7 @@ static void test_each_drain_has_its_own_time(void)
 {
     group_is_well(3, DB_WAITS_COUNT);
     sync_is(2, 1);
-    set_aside(C, MHA__ASIDE_KIND__ASIDE_DRAIN, true);
+    exclude(C, MHA__ASIDE_KIND__ASIDE_DRAIN, true);
     decide();
     CU_ASSERT_FALSE(w.out.propose);
     w.input.node_count = 2;
@@ -292,7 +292,7 @@ static void test_each_drain_has_its_own_time(void)
     CU_ASSERT_STRING_EQUAL(w.out.command.text, "done: it has left the group");
     applied();
     w.input.node_count = 3;
-    set_aside(C, MHA__ASIDE_KIND__ASIDE_DRAIN, true);
+    exclude(C, MHA__ASIDE_KIND__ASIDE_DRAIN, true);
     later(3600u * E_US);
     decide();
     CU_ASSERT_FALSE(w.out.propose);
@@ -302,13 +302,13 @@ static void test_each_drain_has_its_own_time(void)
 static void test_ended_while_the_primary_hangs(void)
 {
     c_has_diverged();
-    set_aside(C, MHA__ASIDE_KIND__ASIDE_REBUILD, true);
+    exclude(C, MHA__ASIDE_KIND__ASIDE_REBUILD, true);
     sync_is(1, 0);
     w.db[A].state = MHA__DB_STATE__DB_HUNG;
     decide();
     CU_ASSERT_FALSE(w.out.propose);
-    w.state.asides[0].cancelled = true;
-    w.report[C].aside_over = w.state.asides[0].id;
+    w.state.exclusions[0].cancelled = true;
+    w.report[C].aside_over = w.state.exclusions[0].id;
     decide();
     CU_ASSERT_TRUE(w.out.propose);
     CU_ASSERT_STRING_EQUAL(w.out.command.text, "failed: cancelled");
@@ -343,7 +343,7 @@ static void test_requests(void)
     CU_ASSERT_TRUE(command.by_operator);
     CU_ASSERT_TRUE(
         refused(policy_request_cancel(&w.input, C, &command, error, sizeof error), error, "no rebuild"));
-    set_aside(C, MHA__ASIDE_KIND__ASIDE_REBUILD, true);
+    exclude(C, MHA__ASIDE_KIND__ASIDE_REBUILD, true);
     CU_ASSERT_TRUE(refused(policy_request_rebuild(&w.input, C, B, 0, &command, error, sizeof error), error,
                            "rebuilt already"));
     CU_ASSERT_TRUE(
@@ -397,7 +397,7 @@ static void test_maintenance(void)
     w.state.next_id = 9;
     w.state.level = LEVEL_FIRST;
     CU_ASSERT_FALSE(policy_request_maintenance(&w.input, C, false, &command, error, sizeof error));
-    w.state.level = LEVEL_ASIDE_REASON;
+    w.state.level = LEVEL_EXCLUSION_REASON;
     CU_ASSERT_TRUE(refused(policy_request_maintenance(&w.input, C, true, &command, error, sizeof error),
                            error, "not in maintenance"));
     CU_ASSERT_TRUE(refused(policy_request_maintenance(&w.input, A, false, &command, error, sizeof error),
@@ -421,7 +421,7 @@ static void test_maintenance(void)
     CU_ASSERT_PTR_NULL(cluster_state_apply(&w.state, &command));
     decide();
     CU_ASSERT_TRUE_FATAL(w.out.propose);
-    CU_ASSERT_EQUAL(w.out.command.kind, COMMAND_ASIDE_END);
+    CU_ASSERT_EQUAL(w.out.command.kind, COMMAND_EXCLUSION_END);
 }
 
 /* Where the nodes are told apart a drained one stands by; else it receives nothing. */
@@ -429,7 +429,7 @@ static void test_drained(void)
 {
     group_is_well(3, DB_WAITS_COUNT);
     sync_is(2, 1);
-    set_aside(C, MHA__ASIDE_KIND__ASIDE_DRAIN, true);
+    exclude(C, MHA__ASIDE_KIND__ASIDE_DRAIN, true);
     w.raft.role = RAFT_FOLLOWER;
     seen_from(C);
     decide();
@@ -439,7 +439,7 @@ static void test_drained(void)
 
     all_well();
     sync_is(1, 0);
-    set_aside(B, MHA__ASIDE_KIND__ASIDE_DRAIN, true);
+    exclude(B, MHA__ASIDE_KIND__ASIDE_DRAIN, true);
     w.raft.role = RAFT_FOLLOWER;
     seen_from(B);
     decide();
@@ -448,7 +448,7 @@ static void test_drained(void)
     w.db[B].receiving = w.db[B].acknowledging = false;
     decide();
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
-    w.state.aside_count = 0; /* no more: it follows again */
+    w.state.exclusion_count = 0; /* no more: it follows again */
     decide();
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FOLLOW);
 }
@@ -473,7 +473,7 @@ static void c_has_lost_its_log(enum db_waits kind)
 static void test_a_lost_log(void)
 {
     c_has_lost_its_log(DB_WAITS_ONE);
-    CU_ASSERT_TRUE(w.out.propose && w.out.command.kind == COMMAND_ASIDE && w.out.command.node == C);
+    CU_ASSERT_TRUE(w.out.propose && w.out.command.kind == COMMAND_EXCLUSION && w.out.command.node == C);
     c_has_lost_its_log(
         DB_WAITS_COUNT); /* one of MySQL would have to run to be rebuilt: each try is in vain */
     CU_ASSERT_FALSE(w.out.propose);

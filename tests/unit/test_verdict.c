@@ -41,7 +41,7 @@ static void cause(uint64_t id, enum trouble trouble)
     if (trouble == NOT_PROMOTABLE)
         w.report[id].promotable = false;
     if (trouble == MAINTENANCE)
-        w.state.asides[w.state.aside_count++] = (struct cluster_aside){.id = id, .node = id};
+        w.state.exclusions[w.state.exclusion_count++] = (struct cluster_exclusion){.id = id, .node = id};
 }
 
 /* Read as an operator would: by its words. */
