@@ -126,7 +126,8 @@ bool policy_has_all_of(const Mha__DbObservation *db, const Mha__DbObservation *o
     return !policy_is_other_history(db, of) && policy_holds(db->received, position);
 }
 
-const Mha__DbObservation *policy_willing(const struct policy_input *input, const struct policy_node *node)
+const Mha__DbObservation *policy_eligible_replica(const struct policy_input *input,
+                                                  const struct policy_node *node)
 {
     const Mha__DbObservation *db = policy_fresh_db(input, node);
 
@@ -142,7 +143,7 @@ const Mha__DbObservation *policy_willing(const struct policy_input *input, const
 
 bool policy_acknowledges(const struct policy_input *input, const struct policy_node *node)
 {
-    const Mha__DbObservation *db = policy_willing(input, node);
+    const Mha__DbObservation *db = policy_eligible_replica(input, node);
 
     return db && db->acknowledging;
 }

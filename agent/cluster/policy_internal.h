@@ -62,7 +62,8 @@ const Mha__DbObservation *policy_fresh_db(const struct policy_input *input, cons
 const Mha__DbObservation *policy_frozen_db(const struct policy_input *input, const struct policy_node *node);
 /* The same if it is a replica that follows the primary of this epoch, and acknowledges or stands by: that it
  * changes over by itself once the primary lets it. */
-const Mha__DbObservation *policy_willing(const struct policy_input *input, const struct policy_node *node);
+const Mha__DbObservation *policy_eligible_replica(const struct policy_input *input,
+                                                  const struct policy_node *node);
 /* It does so already. */
 bool policy_acknowledges(const struct policy_input *input, const struct policy_node *node);
 /* The server tells whose acknowledgements count there, and each node has an account of its own for them. */

@@ -26,7 +26,7 @@ static bool may_join(const struct policy_input *input, const struct policy_node 
     const struct sync_set *sync = &input->state->sync;
 
     return sync->acks > 0 && sync->count < CLUSTER_SYNC_MAX && !cluster_sync_find(sync, node->id) &&
-           policy_willing(input, node);
+           policy_eligible_replica(input, node);
 }
 
 #define APPLIED_WITHIN_US 250000u

@@ -66,7 +66,7 @@ static bool was_near(const struct policy_tracker *tracker, const struct policy_i
 bool policy_is_near(const struct policy_tracker *tracker, const struct policy_input *input,
                     const struct policy_node *node)
 {
-    return !cluster_sync_find(&input->state->sync, node->id) && policy_willing(input, node) &&
+    return !cluster_sync_find(&input->state->sync, node->id) && policy_eligible_replica(input, node) &&
            was_near(tracker, input, node->id) && input->now_us >= policy_calm_until_us(tracker, node->id);
 }
 
@@ -320,7 +320,7 @@ static void raise_first(struct policy_tracker *tracker, const struct policy_inpu
     bool under_way = tracker->change == RULE_CHANGE_FIRST;
     const struct policy_node *node =
         under_way ? policy_find_node(input, tracker->change_node) : next_to_join(tracker, input);
-    const Mha__DbObservation *replica = node ? policy_willing(input, node) : NULL;
+    const Mha__DbObservation *replica = node ? policy_eligible_replica(input, node) : NULL;
     bool gone = (input->db->acks > 0 || !under_way ? !replica : is_lost(input, node)) ||
                 (!under_way && policy_accounts_are_locked(input)) ||
                 foreign_acks_persist(tracker, input, output);
@@ -476,7 +476,7 @@ bool policy_join_closed(const struct policy_tracker *tracker, const struct polic
         input->db->observed_us <= tracker->closed_us)
         return false;
     for (unsigned i = 0; i < input->node_count; i++) {
-        const Mha__DbObservation *replica = policy_willing(input, &input->nodes[i]);
+        const Mha__DbObservation *replica = policy_eligible_replica(input, &input->nodes[i]);
         if (!replica || !policy_holds(replica->received, input->db->executed))
             continue;
         if (!policy_holds_durably(input, replica)) {

@@ -193,7 +193,7 @@ static void track_near(struct policy_tracker *tracker, const struct policy_input
         const Mha__DbObservation *db;
         struct position position;
         if ((all_acks && cluster_sync_find(&input->state->sync, node->id)) ||
-            !(db = policy_willing(input, node)))
+            !(db = policy_eligible_replica(input, node)))
             continue;
         *near = (struct policy_near){.id = node->id, .since_us = input->now_us};
         for (unsigned j = 0; j < before_count; j++)

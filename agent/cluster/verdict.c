@@ -185,7 +185,7 @@ static bool has_standby(const struct policy_input *input)
 {
     for (unsigned i = 0; i < input->node_count; i++)
         if (!cluster_sync_find(&input->state->sync, input->nodes[i].id) &&
-            policy_willing(input, &input->nodes[i]))
+            policy_eligible_replica(input, &input->nodes[i]))
             return true;
     return false;
 }
