@@ -77,8 +77,9 @@ bool policy_acknowledgers_are(const struct policy_input *input, struct policy_ou
     if (!db->acknowledgers_known) {
         if (policy_databases(input) <= 2)
             return true; /* there is nobody else */
-        policy_wait(output, "the database adapter does not report which replicas may acknowledge: with more "
-                            "than two data nodes no commit can wait for a replica");
+        policy_set_reason(output,
+                          "the database adapter does not report which replicas may acknowledge: with more "
+                          "than two data nodes no commit can wait for a replica");
         return false;
     }
     for (unsigned i = 0; i < who->count; i++)
@@ -105,10 +106,11 @@ bool policy_foreign_replicas_acknowledge(const struct policy_input *input, struc
 {
     if (policy_rule_names(input) || input->db->acknowledging_clients <= who->count)
         return false;
-    policy_wait(output,
-                "%u replicas acknowledge to this server, but only %u may: one is connected with an account "
-                "that belongs to no node; switch its %s off",
-                input->db->acknowledging_clients, who->count, input->settings.kind->words.acknowledging);
+    policy_set_reason(
+        output,
+        "%u replicas acknowledge to this server, but only %u may: one is connected with an account "
+        "that belongs to no node; switch its %s off",
+        input->db->acknowledging_clients, who->count, input->settings.kind->words.acknowledging);
     return true;
 }
 

@@ -84,17 +84,19 @@ static void tell_both_sides(const struct policy_input *input, struct policy_outp
             continue;
         theirs = ready_db(input, other);
         if (cannot_be_compared(db) || cannot_be_compared(theirs)) {
-            policy_wait(output,
-                        "first start refused: the data on %s cannot be compared (no GTIDs); choose with "
-                        "mhactl init --primary NODE --discard-others",
-                        cannot_be_compared(db) ? node->name : other->name);
+            policy_set_reason(
+                output,
+                "first start refused: the data on %s cannot be compared (no GTIDs); choose with "
+                "mhactl init --primary NODE --discard-others",
+                cannot_be_compared(db) ? node->name : other->name);
             return;
         }
         contains(theirs, db, &back);
-        policy_wait(output,
-                    "first start refused: only %s has %.44s, only %s has %.44s; choose with mhactl init "
-                    "--primary NODE --discard-others",
-                    node->name, back.ranges, other->name, missing.ranges);
+        policy_set_reason(
+            output,
+            "first start refused: only %s has %.44s, only %s has %.44s; choose with mhactl init "
+            "--primary NODE --discard-others",
+            node->name, back.ranges, other->name, missing.ranges);
         return;
     }
 }
@@ -110,15 +112,15 @@ static const struct policy_node *choose(const struct policy_input *input, struct
     if (init->id) {
         if (chosen && ready_db(input, chosen))
             return chosen;
-        policy_wait(output, "first start: waiting for the database of %s, which an operator chose",
-                    policy_node_name(input, init->node));
+        policy_set_reason(output, "first start: waiting for the database of %s, which an operator chose",
+                          policy_node_name(input, init->node));
         return NULL;
     }
     late = awaited_node(input);
     if (late) {
         const Mha__DbObservation *db = late->id ? policy_fresh_db(input, late) : NULL;
-        policy_wait(output, "first start: waiting for the database of %s%s%s", late->name,
-                    db && db->trouble[0] ? ": " : "", db ? db->trouble : "");
+        policy_set_reason(output, "first start: waiting for the database of %s%s%s", late->name,
+                          db && db->trouble[0] ? ": " : "", db ? db->trouble : "");
         return NULL;
     }
     for (unsigned i = 0; i < input->node_count; i++) {
@@ -126,12 +128,12 @@ static const struct policy_node *choose(const struct policy_input *input, struct
         if (node->arbiter || node->learner || !ready_db(input, node)->open)
             continue;
         if (open) {
-            policy_wait(output,
-                        "first start refused: both %s and %s accept writes; %s, or choose "
-                        "with mhactl init --primary NODE",
-                        open->name, node->name,
-                        input->settings.kind->closes_by_stopping ? "stop one of them"
-                                                                 : "make one of them read-only");
+            policy_set_reason(output,
+                              "first start refused: both %s and %s accept writes; %s, or choose "
+                              "with mhactl init --primary NODE",
+                              open->name, node->name,
+                              input->settings.kind->closes_by_stopping ? "stop one of them"
+                                                                       : "make one of them read-only");
             return NULL;
         }
         open = node;

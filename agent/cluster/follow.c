@@ -57,7 +57,7 @@ static bool is_needed_in_place(struct policy_tracker *tracker, const struct poli
         tracker->needed_from_us = input->now_us + input->settings.election_us;
     if (!input->settings.kind->cuts_unacknowledged || input->now_us >= tracker->needed_from_us)
         return true;
-    policy_again(output, tracker->needed_from_us);
+    policy_wake_at(output, tracker->needed_from_us);
     return false;
 }
 
@@ -70,7 +70,7 @@ static void start_server(struct policy_tracker *tracker, const struct policy_inp
     if (!input->raft->current) {
         /* The log as far as it is known here may be old, even empty: it does not tell whether the tail may be
          * cut. */
-        policy_wait(output, "the database is down; waiting for a leader to determine how to start it");
+        policy_set_reason(output, "the database is down; waiting for a leader to determine how to start it");
         return;
     }
     if (state->primary.node == input->self->id ||
@@ -80,7 +80,8 @@ static void start_server(struct policy_tracker *tracker, const struct policy_inp
          * pause. Who is no member may have what was acknowledged all the same, and nobody else may have it
          * any more. */
         if (!policy_paused_here(input) && !is_needed_in_place(tracker, input, output)) {
-            policy_wait(output, "the database is down; waiting to see whether another node is promoted");
+            policy_set_reason(output,
+                              "the database is down; waiting to see whether another node is promoted");
             return;
         }
         output->server_op = SERVER_OP_START_IN_PLACE;
@@ -90,11 +91,11 @@ static void start_server(struct policy_tracker *tracker, const struct policy_inp
         /* Its removal is committed, and while it is down it is not taken in again. */
         start_to_follow(tracker, input, output);
     }
-    policy_wait(output, "starting the database");
+    policy_set_reason(output, "starting the database");
     if (input->db->log_lost && input->settings.kind->copies_itself)
-        policy_wait(output, "%s; see `mhactl check`", input->db->trouble);
+        policy_set_reason(output, "%s; see `mhactl check`", input->db->trouble);
     else if (input->db->log_lost)
-        policy_wait(output, "%s; mhactl rebuild --node %s", input->db->trouble, input->self->name);
+        policy_set_reason(output, "%s; mhactl rebuild --node %s", input->db->trouble, input->self->name);
     if (!policy_can_start(input))
         output->server_op = SERVER_OP_NONE;
 }
@@ -144,7 +145,7 @@ static bool is_due_again(struct policy_tracker *tracker, const struct policy_inp
     }
     if (input->now_us >= tracker->follow_again_us)
         return true;
-    policy_again(output, tracker->follow_again_us);
+    policy_wake_at(output, tracker->follow_again_us);
     return false;
 }
 
@@ -220,13 +221,13 @@ static void change_over(struct policy_tracker *tracker, const struct policy_inpu
     tell_to_follow(input, output, primary, standing_by);
     if (again) {
         was_told_again(tracker, input, output);
-        policy_wait(output, "restarting replication from %s: the %s had stopped", primary->name,
-                    db->applier_may_go_on ? "applier" : "receiver");
+        policy_set_reason(output, "restarting replication from %s: the %s had stopped", primary->name,
+                          db->applier_may_go_on ? "applier" : "receiver");
         return;
     }
-    policy_wait(output, "%s",
-                standing_by ? "standing by: commits do not wait for this node"
-                            : "beginning to acknowledge commits");
+    policy_set_reason(output, "%s",
+                      standing_by ? "standing by: commits do not wait for this node"
+                                  : "beginning to acknowledge commits");
 }
 
 /* For an operator, where rebuilds do not begin by themselves. */
@@ -237,16 +238,17 @@ static void wait_for_rebuild(const struct policy_input *input, struct policy_out
     struct position_missing missing = {.some = false};
 
     if (input->settings.kind->words.rebuild_by_hand) {
-        policy_wait(output, "it holds WAL that the primary %s lacks: %s", primary->name,
-                    input->settings.kind->words.rebuild_by_hand);
+        policy_set_reason(output, "it holds WAL that the primary %s lacks: %s", primary->name,
+                          input->settings.kind->words.rebuild_by_hand);
         return;
     }
     if (position_parse(theirs->executed, &there) && position_parse(input->db->received, &here))
         position_missing(&there, &here, &missing);
-    policy_wait(output,
-                "it holds transactions that the primary %s lacks and is excluded; mhactl rebuild --node %s "
-                "saves them and rebuilds it: %s",
-                primary->name, input->self->name, missing.ranges);
+    policy_set_reason(
+        output,
+        "it holds transactions that the primary %s lacks and is excluded; mhactl rebuild --node %s "
+        "saves them and rebuilds it: %s",
+        primary->name, input->self->name, missing.ranges);
 }
 
 /* true: it is to receive nothing: with the primary's newest record it could not be told from one that has
@@ -261,14 +263,15 @@ static bool has_other_history(struct policy_tracker *tracker, const struct polic
     if (!other)
         return false;
     if (input->now_us - tracker->other_since_us < OTHER_HISTORY_US) {
-        policy_again(output, tracker->other_since_us + OTHER_HISTORY_US);
+        policy_wake_at(output, tracker->other_since_us + OTHER_HISTORY_US);
         return !input->db->receiving;
     }
     if (policy_freeze(input, output))
-        policy_wait(output,
-                    "it has diverged from %s (same GTIDs, different transactions): it holds %s without the "
-                    "record of epoch %llu; save what you need, then run: mhactl rebuild --node %s",
-                    primary->name, other->position, (unsigned long long)other->epoch, input->self->name);
+        policy_set_reason(
+            output,
+            "it has diverged from %s (same GTIDs, different transactions): it holds %s without the "
+            "record of epoch %llu; save what you need, then run: mhactl rebuild --node %s",
+            primary->name, other->position, (unsigned long long)other->epoch, input->self->name);
     return true;
 }
 
@@ -283,24 +286,26 @@ static bool has_other_gtid_reset(const struct policy_input *input, struct policy
     if (!policy_freeze(input, output))
         return true;
     if (input->settings.kind->words.rebuild_by_hand)
-        policy_wait(output, "its data is not a copy of the data on %s: %s", primary->name,
-                    input->settings.kind->words.rebuild_by_hand);
+        policy_set_reason(output, "its data is not a copy of the data on %s: %s", primary->name,
+                          input->settings.kind->words.rebuild_by_hand);
     else if (input->settings.kind->begins_as_copy)
-        policy_wait(output,
-                    "its data is not a copy of the data on %s; dump what you need, then replace it with a "
-                    "newly initialised server that has the accounts: it then receives a copy",
-                    primary->name);
+        policy_set_reason(
+            output,
+            "its data is not a copy of the data on %s; dump what you need, then replace it with a "
+            "newly initialised server that has the accounts: it then receives a copy",
+            primary->name);
     else if (theirs->tells_numbers)
-        policy_wait(output,
-                    "the binary log and GTIDs of %s were reset by hand: the same GTIDs name different "
-                    "transactions here and on %s; run: mhactl rebuild --node %s",
-                    db->numbers_since_us > theirs->numbers_since_us ? input->self->name : primary->name,
-                    primary->name, input->self->name);
+        policy_set_reason(output,
+                          "the binary log and GTIDs of %s were reset by hand: the same GTIDs name different "
+                          "transactions here and on %s; run: mhactl rebuild --node %s",
+                          db->numbers_since_us > theirs->numbers_since_us ? input->self->name : primary->name,
+                          primary->name, input->self->name);
     else
-        policy_wait(output,
-                    "GTIDs were reset by hand, and mha4rdb on %s is too old to check whether this node has "
-                    "diverged: upgrade mha4rdb there",
-                    primary->name);
+        policy_set_reason(
+            output,
+            "GTIDs were reset by hand, and mha4rdb on %s is too old to check whether this node has "
+            "diverged: upgrade mha4rdb there",
+            primary->name);
     return true;
 }
 
@@ -350,8 +355,8 @@ static bool goes_on(struct policy_tracker *tracker, const struct policy_input *i
     until_us = tracker->own_mark_us + input->settings.election_us / 2;
     if (input->now_us >= until_us)
         return false;
-    policy_wait(output, "comparing its transactions with those of %s", primary->name);
-    policy_again(output, until_us);
+    policy_set_reason(output, "comparing its transactions with those of %s", primary->name);
+    policy_wake_at(output, until_us);
     return true;
 }
 
@@ -366,8 +371,8 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
     if (!theirs || primary->report->term != input->raft->term) {
         if (told)
             return;
-        policy_wait(output, "waiting for a report from %s",
-                    policy_node_name(input, input->state->primary.node));
+        policy_set_reason(output, "waiting for a report from %s",
+                          policy_node_name(input, input->state->primary.node));
         return;
     }
     if (has_other_gtid_reset(input, output, primary, theirs) ||
@@ -388,7 +393,7 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
     if (!policy_tells_nodes_apart(input, theirs) && cluster_exclusion_find(input->state, input->self->id) &&
         !cluster_sync_find(&input->state->sync, input->self->id)) {
         if (policy_freeze(input, output))
-            policy_wait(output, "drained: it no longer replicates");
+            policy_set_reason(output, "drained: it no longer replicates");
         return;
     }
     if (told) {
@@ -398,29 +403,31 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
     /* What the end of a fence reports still shows the log as it was before. */
     if (db->observed_us <= tracker->fenced_us) {
         output->db_watch = true;
-        policy_wait(output, "waiting for the log position after the fence");
+        policy_set_reason(output, "waiting for the log position after the fence");
         return;
     }
     if (!db->version[0]) {
-        policy_wait(output, "the position of its database is not known yet");
+        policy_set_reason(output, "the position of its database is not known yet");
         return;
     }
     if (policy_needs_copy(db, theirs) && input->settings.kind->begins_as_copy) {
-        policy_wait(output, "it is empty, and gets a copy of the data on %s", primary->name);
+        policy_set_reason(output, "it is empty, and gets a copy of the data on %s", primary->name);
         return;
     }
     if (policy_needs_copy(db, theirs)) {
-        policy_wait(output,
-                    "it is empty, and %s had data before it was prepared for the cluster, which its log may "
-                    "not have; to copy it, run: mhactl rebuild --node %s",
-                    primary->name, input->self->name);
+        policy_set_reason(
+            output,
+            "it is empty, and %s had data before it was prepared for the cluster, which its log may "
+            "not have; to copy it, run: mhactl rebuild --node %s",
+            primary->name, input->self->name);
         return;
     }
     if (policy_is_foreign(db)) {
-        policy_wait(output,
-                    "it has databases of its own (%s) and no GTIDs to show their origin: dump what you need, "
-                    "then drop them; it then starts replicating",
-                    input->settings.kind->words.list_databases);
+        policy_set_reason(
+            output,
+            "it has databases of its own (%s) and no GTIDs to show their origin: dump what you need, "
+            "then drop them; it then starts replicating",
+            input->settings.kind->words.list_databases);
         return;
     }
     if (!policy_holds(theirs->executed, db->received)) {
@@ -430,22 +437,22 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
     const struct sync_member *self = cluster_sync_find(&input->state->sync, input->self->id);
     if (self && self->incarnation != db->incarnation) {
         /* Its acknowledgements would be taken for those of the member that it was. */
-        policy_wait(output,
-                    "the database has restarted since it was in sync: %s drops it from the sync set first",
-                    primary->name);
+        policy_set_reason(
+            output, "the database has restarted since it was in sync: %s drops it from the sync set first",
+            primary->name);
         return;
     }
     if (self && !db->drained && !db->applying) {
-        policy_wait(output, "what it received cannot be applied: %s drops it from the sync set first",
-                    primary->name);
+        policy_set_reason(output, "what it received cannot be applied: %s drops it from the sync set first",
+                          primary->name);
         return;
     }
     if (would_be_counted(input, theirs)) {
-        policy_wait(output,
-                    "not in the sync set, and the server of %s cannot tell its acknowledgements from a "
-                    "member's: give "
-                    "each node a replication account of its own",
-                    primary->name);
+        policy_set_reason(output,
+                          "not in the sync set, and the server of %s cannot tell its acknowledgements from a "
+                          "member's: give "
+                          "each node a replication account of its own",
+                          primary->name);
         return;
     }
     tell_to_follow(input, output, primary, stands_by(input, theirs));
@@ -471,16 +478,16 @@ void policy_follow(struct policy_tracker *tracker, const struct policy_input *in
     if (db->state == MHA__DB_STATE__DB_HUNG && cluster_sync_find(&state->sync, input->self->id) &&
         !(primary_of_this_term(input) && state->primary.opened) &&
         (policy_paused_here(input) || !policy_start_loses_nothing(input))) {
-        policy_wait(output, "the database hangs, and there is no primary: not killed, as it may hold "
-                            "acknowledged writes that are not applied yet");
+        policy_set_reason(output, "the database hangs, and there is no primary: not killed, as it may hold "
+                                  "acknowledged writes that are not applied yet");
         return;
     }
     if (policy_is_starting(tracker, input)) {
-        policy_wait(output, "the database was started and does not respond yet");
+        policy_set_reason(output, "the database was started and does not respond yet");
         return;
     }
     if (db->state == MHA__DB_STATE__DB_HUNG && (db->left_alone || !policy_ends_hung(input))) {
-        policy_wait(output, "the database hangs: %s", db->trouble);
+        policy_set_reason(output, "the database hangs: %s", db->trouble);
         return;
     }
     if (db->state == MHA__DB_STATE__DB_HUNG) {
@@ -502,10 +509,11 @@ void policy_follow(struct policy_tracker *tracker, const struct policy_input *in
     if (db->open && db->foreign && state->primary.node == 0)
         return; /* it serves, and is not ours yet: first_start.c */
     if (db->open && db->foreign && !db->opened_here && !db->empty && !input->state->init.id) {
-        policy_wait(output,
-                    "its server accepts writes, has data, and never belonged to this cluster: it is left as "
-                    "it is; %s to make it a replica",
-                    input->settings.kind->words.close_by_hand);
+        policy_set_reason(
+            output,
+            "its server accepts writes, has data, and never belonged to this cluster: it is left as "
+            "it is; %s to make it a replica",
+            input->settings.kind->words.close_by_hand);
         return;
     }
     if (db->open) {
@@ -515,7 +523,7 @@ void policy_follow(struct policy_tracker *tracker, const struct policy_input *in
     if (input->self->outside) {
         /* Nobody knows what it holds, and nothing counts it: it acknowledges and follows no more. */
         if (policy_freeze(input, output))
-            policy_wait(output, "it is not a member of the group: add it with mhactl member add");
+            policy_set_reason(output, "it is not a member of the group: add it with mhactl member add");
         return;
     }
     if (state->primary.node == 0)

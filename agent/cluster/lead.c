@@ -75,10 +75,10 @@ static bool pause_forbids(const struct policy_input *input, struct policy_output
         policy_hand_over(input, output, holder->id);
         return true;
     }
-    policy_wait(output, "paused for %s: no promotion for another %llu s",
-                policy_node_name(input, pause->holder),
-                (unsigned long long)((until_us - input->now_us) / 1000000));
-    policy_again(output, until_us);
+    policy_set_reason(output, "paused for %s: no promotion for another %llu s",
+                      policy_node_name(input, pause->holder),
+                      (unsigned long long)((until_us - input->now_us) / 1000000));
+    policy_wake_at(output, until_us);
     return true;
 }
 
@@ -105,7 +105,7 @@ static void lead_for_others(struct policy_tracker *tracker, const struct policy_
         policy_apply_again(tracker, input, output);
     }
     memcpy(why, output->waiting_for, sizeof why);
-    policy_wait(output, "no node may be promoted; here: %.*s", (int)sizeof why - 48, why);
+    policy_set_reason(output, "no node may be promoted; here: %.*s", (int)sizeof why - 48, why);
 }
 
 /* The old primary has all that it acknowledged, so it needs nobody else's position. */
@@ -132,8 +132,8 @@ static bool awaits_positions(const struct policy_input *input, struct policy_out
     if (!input->db || input->db->state != MHA__DB_STATE__DB_UP || input->db->open)
         return false;
     if (policy_freeze(input, output))
-        policy_wait(output, "waiting for the position of %s", late->name);
-    policy_again(output, until_us);
+        policy_set_reason(output, "waiting for the position of %s", late->name);
+    policy_wake_at(output, until_us);
     return true;
 }
 
@@ -184,7 +184,7 @@ static bool positions_suffice(const struct policy_input *input, struct policy_ou
     if (heard && !other)
         return true;
     if (!heard)
-        policy_wait(output, "%s", why);
+        policy_set_reason(output, "%s", why);
     if (!other && input->now_us >= input->raft->leader_since_us + input->settings.election_us) {
         /* Said to all: where nobody can be promoted the old primary's database is started in place. */
         output->promotable = false;
@@ -208,7 +208,7 @@ static void let_old_primary_go_before(const struct policy_input *input, struct p
     if (input->state->force.id || input->state->switchover.id)
         return;
     if (input->now_us < until_us) {
-        policy_again(output, until_us);
+        policy_wake_at(output, until_us);
         return;
     }
     output->promotable = false; /* said to all: if its database is down it is started in place */
@@ -238,10 +238,11 @@ static void take_over(struct policy_tracker *tracker, const struct policy_input 
         const struct policy_node *old = policy_find_node(input, state->primary.node);
         const Mha__DbObservation *old_db = old ? policy_fresh_db(input, old) : NULL;
         if (!policy_closed(old_db)) {
-            policy_wait(output,
-                        "forced failover: the fence of %s is not confirmed; if its host is off, confirm with "
-                        "--old-primary-is-off",
-                        policy_node_name(input, state->primary.node));
+            policy_set_reason(
+                output,
+                "forced failover: the fence of %s is not confirmed; if its host is off, confirm with "
+                "--old-primary-is-off",
+                policy_node_name(input, state->primary.node));
             return;
         }
     }
@@ -260,12 +261,12 @@ static void take_over(struct policy_tracker *tracker, const struct policy_input 
     if (!policy_adopts_open_database(input) && input->db->observed_us <= tracker->shut_us &&
         tracker->shut_us) {
         output->db_watch = true;
-        policy_wait(output, "waiting for the log position after the fence");
+        policy_set_reason(output, "waiting for the log position after the fence");
         return;
     }
     if (!input->db->drained) {
         policy_db_op(input, output, DB_OP_DRAIN);
-        policy_wait(output, "applying received transactions before enabling writes");
+        policy_set_reason(output, "applying received transactions before enabling writes");
         let_old_primary_go_before(input, output);
         return;
     }
@@ -288,7 +289,7 @@ void policy_lead(struct policy_tracker *tracker, const struct policy_input *inpu
     if (!input->raft->ready) {
         if (input->state->primary.node != 0)
             policy_freeze(input, output); /* the term is ours: no reason to wait for the no-op */
-        policy_wait(output, "elected; the first entry of the term is not committed yet");
+        policy_set_reason(output, "elected; the first entry of the term is not committed yet");
         return;
     }
     if (!tracker->breached && policy_end_force(tracker, input, output))

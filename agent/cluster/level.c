@@ -43,7 +43,7 @@ void policy_raise_level(struct policy_tracker *tracker, const struct policy_inpu
     if (tracker->level_since_us == 0)
         tracker->level_since_us = input->now_us;
     if (input->now_us - tracker->level_since_us < LEVEL_CALM_US) {
-        policy_again(output, tracker->level_since_us + LEVEL_CALM_US);
+        policy_wake_at(output, tracker->level_since_us + LEVEL_CALM_US);
         return;
     }
     /* While an operator moves or restarts something, a step that cannot be taken back would come at a bad
@@ -126,5 +126,5 @@ void policy_stand_back(const struct policy_tracker *tracker, const struct policy
         policy_hand_over(input, output, able->id);
         return;
     }
-    policy_wait(output, "%s", input->cannot_apply);
+    policy_set_reason(output, "%s", input->cannot_apply);
 }

@@ -22,8 +22,9 @@
 
 /* ---- say.c: what is to be done, and why it is not ---- */
 
-void policy_wait(struct policy_output *output, const char *format, ...) __attribute__((format(printf, 2, 3)));
-void policy_again(struct policy_output *output, uint64_t at_us);
+void policy_set_reason(struct policy_output *output, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+void policy_wake_at(struct policy_output *output, uint64_t at_us);
 /* Emits an operation on the database unless one runs, or the same one failed a moment ago. */
 void policy_db_op(const struct policy_input *input, struct policy_output *output, enum db_op op);
 /* Stop receiving what earlier terms' primaries send; true: done in this term. */

@@ -62,11 +62,11 @@ bool policy_give_up_powers(const struct policy_tracker *tracker, const struct po
         output->released = true;
         return true;
     }
-    policy_wait(output, "giving up the primary's role (%s)", reason);
+    policy_set_reason(output, "giving up the primary's role (%s)", reason);
     /* Who enforces may hang, as it may be dead with its agent: all leases of this term are over then, and the
      * commit rule does the rest. */
     if (tracker->lease_ended_since_us) {
-        policy_again(output, tracker->lease_ended_since_us + input->settings.election_us);
+        policy_wake_at(output, tracker->lease_ended_since_us + input->settings.election_us);
         return input->now_us - tracker->lease_ended_since_us >= input->settings.election_us;
     }
     return false;
@@ -75,7 +75,7 @@ bool policy_give_up_powers(const struct policy_tracker *tracker, const struct po
 void policy_hand_over(const struct policy_input *input, struct policy_output *output, uint64_t to)
 {
     output->transfer_to = to;
-    policy_wait(output, "handing over to %s", policy_node_name(input, to));
+    policy_set_reason(output, "handing over to %s", policy_node_name(input, to));
 }
 
 /* That nobody else is promoted meanwhile is known only to a leader that a quorum has answered since: one that
@@ -102,8 +102,8 @@ static bool sends_the_rest(const struct policy_tracker *tracker, const struct po
         policy_has_all_of(policy_fresh_db(input, other), db, db->executed))
         return false;
     output->db_watch = true;
-    policy_wait(output, "waiting until %s has received everything", other->name);
-    policy_again(output, until_us);
+    policy_set_reason(output, "waiting until %s has received everything", other->name);
+    policy_wake_at(output, until_us);
     return true;
 }
 
@@ -119,9 +119,9 @@ void policy_lose_primary(struct policy_tracker *tracker, const struct policy_inp
         output->vip_hold = output->vip_leave = false;
         output->lease_epoch = 0;
         output->end_lease = true;
-        policy_wait(output,
-                    "%s; no other node may be promoted: it was restarted in place and does not respond yet",
-                    reason);
+        policy_set_reason(
+            output, "%s; no other node may be promoted: it was restarted in place and does not respond yet",
+            reason);
         return;
     }
     if (!policy_give_up_powers(tracker, input, output, reason))
@@ -137,15 +137,15 @@ void policy_lose_primary(struct policy_tracker *tracker, const struct policy_inp
     if (other) {
         policy_hand_over(input, output, other->id);
     } else if (input->stopping) {
-        policy_wait(output, "%s; no other node may be promoted", reason);
+        policy_set_reason(output, "%s; no other node may be promoted", reason);
     } else if (input->db && (input->db->left_alone || input->db->state == MHA__DB_STATE__DB_REFUSED)) {
         /* It runs, closed, so that its account can be mended there: then it is opened by itself. */
-        policy_wait(output, "%s; no other node may be promoted: %s", reason, input->db->trouble);
+        policy_set_reason(output, "%s; no other node may be promoted: %s", reason, input->db->trouble);
     } else if (policy_dead(input->db)) {
         policy_start_in_place(tracker, input, output);
-        policy_wait(output, "%s; no other node may be promoted: restarting it in place", reason);
+        policy_set_reason(output, "%s; no other node may be promoted: restarting it in place", reason);
     } else if (input->db && input->db->state == MHA__DB_STATE__DB_UP) {
         output->renew_term = true;
-        policy_wait(output, "%s; re-enabling writes under a new epoch", reason);
+        policy_set_reason(output, "%s; re-enabling writes under a new epoch", reason);
     }
 }

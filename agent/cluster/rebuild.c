@@ -200,10 +200,10 @@ static void wait_after_vain(const struct policy_tracker *tracker, const struct p
     if (tracker->rebuilds_in_vain > 1)
         snprintf(times, sizeof times, " %u times in a row", tracker->rebuilds_in_vain);
     policy_rebuild_reason(input, reason, sizeof reason);
-    policy_wait(output,
-                "its database was rebuilt%s and needs another rebuild: %s; the next rebuild is in %llu s",
-                times, reason, (unsigned long long)((at_us - input->now_us) / 1000000 + 1));
-    policy_again(output, at_us);
+    policy_set_reason(
+        output, "its database was rebuilt%s and needs another rebuild: %s; the next rebuild is in %llu s",
+        times, reason, (unsigned long long)((at_us - input->now_us) / 1000000 + 1));
+    policy_wake_at(output, at_us);
 }
 
 static void begin(const struct policy_tracker *tracker, const struct policy_input *input,
@@ -213,14 +213,14 @@ static void begin(const struct policy_tracker *tracker, const struct policy_inpu
     uint64_t at_us = again_at_us(input, exclusion), after_us = after_vain_us(tracker, input, exclusion);
 
     if (!donor) {
-        policy_wait(output, "to be rebuilt; waiting for its donor %s",
-                    policy_node_name(input, exclusion->donor));
+        policy_set_reason(output, "to be rebuilt; waiting for its donor %s",
+                          policy_node_name(input, exclusion->donor));
     } else if (input->server_busy) {
-        policy_wait(output, "to be rebuilt; a command that starts its server is still running");
+        policy_set_reason(output, "to be rebuilt; a command that starts its server is still running");
     } else if (input->now_us < at_us) {
-        policy_wait(output, "to be rebuilt; the last attempt failed, the next one is in %llu s",
-                    (unsigned long long)((at_us - input->now_us) / 1000000 + 1));
-        policy_again(output, at_us);
+        policy_set_reason(output, "to be rebuilt; the last attempt failed, the next one is in %llu s",
+                          (unsigned long long)((at_us - input->now_us) / 1000000 + 1));
+        policy_wake_at(output, at_us);
     } else if (input->now_us < after_us) {
         wait_after_vain(tracker, input, output, after_us);
     } else {
@@ -228,7 +228,7 @@ static void begin(const struct policy_tracker *tracker, const struct policy_inpu
         output->rebuild_id = exclusion->id;
         output->rebuild_rate_mb = exclusion->rate_mb;
         output->rebuild_unsaved = policy_others_have_all(input, input->self->id);
-        policy_wait(output, "its database is being rebuilt from %s", donor->name);
+        policy_set_reason(output, "its database is being rebuilt from %s", donor->name);
     }
 }
 
@@ -274,8 +274,8 @@ bool policy_rebuild_self(const struct policy_tracker *tracker, const struct poli
     bool wanted = keep_own(input, output, exclusion);
 
     if (input->rebuilding) {
-        policy_wait(output, output->rebuild_cancel ? "ending the rebuild of its database"
-                                                   : "its database is being rebuilt");
+        policy_set_reason(output, output->rebuild_cancel ? "ending the rebuild of its database"
+                                                         : "its database is being rebuilt");
         return true;
     }
     if (wanted && input->raft->current && open_primary(input) &&
@@ -287,10 +287,11 @@ bool policy_rebuild_self(const struct policy_tracker *tracker, const struct poli
     if (!input->rebuild_unfinished)
         return false;
     if (!wanted)
-        policy_wait(output,
-                    "a rebuild of its database did not finish, so its data may be incomplete; run: mhactl "
-                    "rebuild --node %s",
-                    input->self->name);
+        policy_set_reason(
+            output,
+            "a rebuild of its database did not finish, so its data may be incomplete; run: mhactl "
+            "rebuild --node %s",
+            input->self->name);
     return true;
 }
 
@@ -408,7 +409,7 @@ static void exclude(struct policy_tracker *tracker, const struct policy_input *i
         if (need == NEED_DIVERGED && input->db->observed_us <= since_us)
             continue; /* this look is older than what the node received last */
         if (input->now_us - since_us < least_us && !awaits_first_copy(input, node)) {
-            policy_again(output, since_us + least_us);
+            policy_wake_at(output, since_us + least_us);
             continue;
         }
         output->propose = true;

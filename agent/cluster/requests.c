@@ -71,7 +71,7 @@ static void let_target_join(const struct policy_tracker *tracker, const struct p
     } else if (waited_too_long(tracker, input)) {
         end_switchover(input, output, "the target receives too slowly to catch up in time", target->name);
     } else {
-        policy_wait(output, "switchover: waiting until %s has caught up", target->name);
+        policy_set_reason(output, "switchover: waiting until %s has caught up", target->name);
     }
 }
 
@@ -86,10 +86,10 @@ static bool waits_for_votes(const struct policy_tracker *tracker, const struct p
         return false;
     if (waited_too_long(tracker, input))
         end_switchover(input, output, "too many members have just restarted", "");
-    policy_wait(output, "switchover: waiting until %s again, after %s restart",
-                target_us ? target->name : "a majority votes", target_us ? "its" : "their");
+    policy_set_reason(output, "switchover: waiting until %s again, after %s restart",
+                      target_us ? target->name : "a majority votes", target_us ? "its" : "their");
     if (target_us)
-        policy_again(output, target_us);
+        policy_wake_at(output, target_us);
     return true;
 }
 
@@ -152,7 +152,7 @@ bool policy_switchover_step(struct policy_tracker *tracker, const struct policy_
             if (waited_too_long(tracker, input))
                 end_switchover(input, output, "the target applies too slowly to catch up in time",
                                target->name);
-            policy_wait(output, "switchover: waiting until %s keeps up with the writes", target->name);
+            policy_set_reason(output, "switchover: waiting until %s keeps up with the writes", target->name);
             return true;
         }
         if (tracker->closed_since_us == 0)
@@ -161,7 +161,7 @@ bool policy_switchover_step(struct policy_tracker *tracker, const struct policy_
         output->order.timeout_us = until_us > input->now_us ? until_us - input->now_us : 1;
         if (input->settings.kind->closes_by_stopping)
             snprintf(output->order.target, sizeof output->order.target, "%s", target->name);
-        policy_wait(output, "switchover: stopping writes");
+        policy_set_reason(output, "switchover: stopping writes");
         return true;
     }
     /* Applied, not only received: a lock that came in this moment holds its applier up for as long as it
@@ -172,8 +172,8 @@ bool policy_switchover_step(struct policy_tracker *tracker, const struct policy_
         if (input->now_us > until_us)
             end_switchover(input, output, "the target did not apply everything in time", target->name);
         else
-            policy_again(output, until_us + 1);
-        policy_wait(output, "switchover: waiting until %s has applied everything", target->name);
+            policy_wake_at(output, until_us + 1);
+        policy_set_reason(output, "switchover: waiting until %s has applied everything", target->name);
         return true;
     }
     if (policy_give_up_powers(tracker, input, output, "switchover"))

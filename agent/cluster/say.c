@@ -5,7 +5,7 @@
 
 #include "agent/cluster/policy_internal.h"
 
-void policy_wait(struct policy_output *output, const char *format, ...)
+void policy_set_reason(struct policy_output *output, const char *format, ...)
 {
     va_list args;
 
@@ -14,7 +14,7 @@ void policy_wait(struct policy_output *output, const char *format, ...)
     va_end(args);
 }
 
-void policy_again(struct policy_output *output, uint64_t at_us)
+void policy_wake_at(struct policy_output *output, uint64_t at_us)
 {
     if (at_us < output->again_us)
         output->again_us = at_us;
@@ -24,8 +24,8 @@ void policy_db_op(const struct policy_input *input, struct policy_output *output
 {
     output->db_watch = true;
     if (input->failed_op == op && input->now_us < input->failed_us + POLICY_RETRY_US) {
-        policy_wait(output, "%s; trying again", input->failed_error);
-        policy_again(output, input->failed_us + POLICY_RETRY_US);
+        policy_set_reason(output, "%s; trying again", input->failed_error);
+        policy_wake_at(output, input->failed_us + POLICY_RETRY_US);
         return;
     }
     if (!input->db_busy || op == DB_OP_FENCE)

@@ -51,8 +51,9 @@ static void write_epoch_record(const struct policy_tracker *tracker, const struc
         return;
     }
     if (strlen(db->written_epoch_position) >= CLUSTER_POSITION_BYTES) {
-        policy_wait(output, "the position of the epoch record is too long: %.80s...; use one GTID domain",
-                    db->written_epoch_position);
+        policy_set_reason(output,
+                          "the position of the epoch record is too long: %.80s...; use one GTID domain",
+                          db->written_epoch_position);
         return;
     }
     output->propose = true;
@@ -234,22 +235,24 @@ static void open_database(struct policy_tracker *tracker, const struct policy_in
     policy_acknowledgers(tracker, input, &who);
     output->db_watch = true;
     if (tracker->opening_fails_since_us && input->now_us < tracker->opening_failed_us + OPEN_AGAIN_US) {
-        policy_wait(output, "enabling writes failed; trying again");
-        policy_again(output, tracker->opening_failed_us + OPEN_AGAIN_US);
+        policy_set_reason(output, "enabling writes failed; trying again");
+        policy_wake_at(output, tracker->opening_failed_us + OPEN_AGAIN_US);
     } else if (input->raft->lease_until_us < input->now_us + input->settings.election_us / 4) {
-        policy_wait(output, "waiting for lease renewal before enabling writes");
+        policy_set_reason(output, "waiting for lease renewal before enabling writes");
     } else if (input->proposal_pending)
-        policy_wait(output, "not enabling writes yet: a pending proposal may change the commit rule");
+        policy_set_reason(output, "not enabling writes yet: a pending proposal may change the commit rule");
     else if (!policy_rule_is(input, output, acks, &who))
         return;
     else if (!input->db_settled) /* nor may a late statement of an earlier worker undo it */
         policy_set_rule(input, output, DB_OP_SET_COMMIT_RULE, acks, &who);
     else if (acks > 0 && !input->db->acks_enforced)
-        policy_wait(output, "not enabling writes until the server's commits wait for %u acknowledgement%s",
-                    acks, acks == 1 ? "" : "s");
+        policy_set_reason(output,
+                          "not enabling writes until the server's commits wait for %u acknowledgement%s",
+                          acks, acks == 1 ? "" : "s");
     else if (!epoch_record_held(tracker, input))
-        policy_wait(output, "waiting until %u member%s of the sync set hold%s the record of epoch %llu", acks,
-                    acks == 1 ? "" : "s", acks == 1 ? "s" : "", (unsigned long long)state->primary.epoch);
+        policy_set_reason(output, "waiting until %u member%s of the sync set hold%s the record of epoch %llu",
+                          acks, acks == 1 ? "" : "s", acks == 1 ? "s" : "",
+                          (unsigned long long)state->primary.epoch);
     else {
         policy_db_op(input, output, DB_OP_OPEN);
         output->order.epoch = input->raft->term;
@@ -317,10 +320,10 @@ void policy_serve(struct policy_tracker *tracker, const struct policy_input *inp
         output->vip_hold = input->vip && input->vip->held;
         output->vip_leave =
             output->vip_leave || !input->vip; /* vipd does not answer now, and may hold it all the same */
-        policy_wait(output, "the database %s%s%s",
-                    policy_is_held_up(db) ? "does not accept writes now, and is left alone"
-                                          : "cannot be observed",
-                    db && db->trouble[0] ? ": " : "", db ? db->trouble : "");
+        policy_set_reason(output, "the database %s%s%s",
+                          policy_is_held_up(db) ? "does not accept writes now, and is left alone"
+                                                : "cannot be observed",
+                          db && db->trouble[0] ? ": " : "", db ? db->trouble : "");
         return;
     }
     if (opening_fails(tracker, input) && !db->open) {
@@ -364,7 +367,7 @@ void policy_serve(struct policy_tracker *tracker, const struct policy_input *inp
     if (db->open)
         policy_keep_exclusions(tracker, input, output);
     if (trouble) /* said last, so that no lesser matter takes its place */
-        policy_wait(output, "%s, and no other node may be promoted", trouble);
+        policy_set_reason(output, "%s, and no other node may be promoted", trouble);
     report_phases(tracker, input, output);
     if (db->open)
         tell_written(tracker, input, output);

@@ -113,7 +113,7 @@ static unsigned first_gone(const struct policy_tracker *tracker, const struct po
         if (!since_us || input->now_us < due_us) {
             (*sound)++;
             if (since_us)
-                policy_again(output, due_us);
+                policy_wake_at(output, due_us);
         } else if (input->raft->round_sent_us > since_us && gone == tracker->node_count) {
             gone = i;
         }
@@ -251,7 +251,7 @@ static bool prepared(const struct policy_tracker *tracker, const struct policy_i
         /* A receiver says so from its login on. Until its source counts it, it can still be held up there by
          * a CREATE USER, which would then wait for it in turn. */
         if (!policy_acknowledges(input, node) || input->db->acknowledging_clients == 0) {
-            policy_wait(output, "waiting until %s acknowledges", node->name);
+            policy_set_reason(output, "waiting until %s acknowledges", node->name);
             return false;
         }
     }
@@ -308,7 +308,7 @@ static bool foreign_acks_persist(const struct policy_tracker *tracker, const str
         policy_foreign_replicas_acknowledge(input, output, &who);
     if (input->now_us - tracker->foreign_acks_since_us >= FOREIGN_ACKS_US)
         return true;
-    policy_again(output, tracker->foreign_acks_since_us + FOREIGN_ACKS_US);
+    policy_wake_at(output, tracker->foreign_acks_since_us + FOREIGN_ACKS_US);
     return false;
 }
 
@@ -532,12 +532,12 @@ void policy_keep_sync_set(struct policy_tracker *tracker, const struct policy_in
     } else if (sync->acks > 0) {
         keep_members(tracker, input, output);
     } else if (input->db->replicas_locked_out) {
-        policy_wait(output, "the server refuses all replicas; setting its commit rule again");
+        policy_set_reason(output, "the server refuses all replicas; setting its commit rule again");
         tracker->locked_out_us = input->now_us;
         who.count = 0;
         policy_set_rule(input, output, DB_OP_SET_COMMIT_RULE, 0, &who);
     } else if (tracker->change == RULE_CHANGE_NONE && !laggards_stand_by(tracker, input, output)) {
-        policy_wait(output, "a replica lags behind: it stands by until it has caught up");
+        policy_set_reason(output, "a replica lags behind: it stands by until it has caught up");
     } else if (!input->settings.durability_available) {
         raise_first(tracker, input, output);
     }
