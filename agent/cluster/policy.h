@@ -9,8 +9,8 @@
  * when). Where each lives:
  *
  *   policy.c       the decision: leader or not; when to campaign
- *   say.c          how its parts say what is to be done
- *   look.c         what is: questions to the input that all parts ask
+ *   output.c       how its parts say what is to be done
+ *   predicates.c   what is: questions to the input that all parts ask
  *   track.c        since when: what is remembered of earlier inputs
  *   service.c      since when nobody serves
  *   promotion.c    who may be promoted: the promotion rule, on every node alike

@@ -20,7 +20,7 @@
 /* A failed operation on the database is tried again after this. */
 #define POLICY_RETRY_US 200000u
 
-/* ---- say.c: what is to be done, and why it is not ---- */
+/* ---- output.c: what is to be done, and why it is not ---- */
 
 void policy_set_reason(struct policy_output *output, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
@@ -39,7 +39,7 @@ bool policy_refuse_to_lose(const struct policy_input *input, const struct policy
 /* Dropped for its trouble more than once: it is not taken in before this; 0: at any time. */
 uint64_t policy_calm_until_us(const struct policy_tracker *tracker, uint64_t id);
 
-/* ---- look.c: what is ---- */
+/* ---- predicates.c: what is ---- */
 
 const struct policy_node *policy_find_node(const struct policy_input *input, uint64_t id); /* NULL: unknown */
 const char *policy_node_name(const struct policy_input *input, uint64_t id);

@@ -387,7 +387,7 @@ def test_many_commits_that_wait_are_no_trouble(make_server, make_worker):
 
 
 def test_numbers_are_given_twice_by_a_server_that_was_made_anew(primary):
-    """Its identity stays, and with it the numbers that its donor lacked are free again: policy_other_history (look.c) is for who has the first ones."""
+    """Its identity stays, and with it the numbers that its donor lacked are free again: policy_other_history (predicates.c) is for who has the first ones."""
     server = primary.server
     server.query("INSERT INTO shop.orders (v) VALUES (1)")
     before = server.position()

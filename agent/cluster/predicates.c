@@ -1,4 +1,4 @@
-/* look.c - what is: questions to an input, which every part of the policy answers alike. */
+/* predicates.c - what is: questions to an input, which every part of the policy answers alike. */
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"

@@ -1,4 +1,4 @@
-/* say.c - how the parts of the policy say what is to be done, and why it is not. */
+/* output.c - how the parts of the policy say what is to be done, and why it is not. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
