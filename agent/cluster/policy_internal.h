@@ -177,12 +177,12 @@ void policy_end_standing(const struct policy_tracker *tracker, const struct poli
                          struct policy_output *output);
 bool policy_commits_are_stuck(struct policy_tracker *tracker, const struct policy_input *input);
 
-/* ---- take_back.c ---- */
+/* ---- failback.c ---- */
 
 /* `node` served last, cannot follow the primary, whose epoch was never opened, and holds all that may have
  * been acknowledged of what `primary`, that one's observation or NULL, shows. A promotion may rest only on an
  * observation that is frozen in this term. */
-bool policy_may_take_back(const struct policy_input *input, const struct policy_node *node,
+bool policy_may_fail_back(const struct policy_input *input, const struct policy_node *node,
                           const Mha__DbObservation *primary);
 
 /* ---- commit_rule.c ---- */

@@ -18,7 +18,7 @@
  * acknowledged. Where fewer are, the old primary stands for all of them, and nothing that it has may be
  * missing: which of it was acknowledged is not known. (With two data nodes one position is enough, the
  * member's own.) The old primary itself has all that it acknowledged. For one that was never opened,
- * see take_back.c. */
+ * see failback.c. */
 #include <stdio.h>
 #include <string.h>
 
@@ -244,7 +244,7 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
     if (!member && !node->learner && node->id != state->primary.node && policy_may_lose(input))
         return policy_lags_little(input, node, why, why_size);
     if (!member && !holds_what_others_represent(input, node) &&
-        !policy_may_take_back(input, node, old_primary_heard(input)))
+        !policy_may_fail_back(input, node, old_primary_heard(input)))
         return policy_refuse_to_lose(input, node, why, why_size,
                                      "it is not in the sync set, so it may lack acknowledged writes");
     if (node->id == state->primary.node) {
@@ -351,7 +351,7 @@ bool policy_positions_heard(const struct policy_input *input, const struct polic
         return true;
     if (old && policy_has_all_of(input->db, old, old->executed))
         return true;
-    if (policy_may_take_back(input, input->self, old_primary_fenced(input)))
+    if (policy_may_fail_back(input, input->self, old_primary_fenced(input)))
         return true;
     snprintf(why, why_size, "positions of %u of the %u other sync members are needed, %u reported%s",
              r.needed, r.others, r.heard, old ? "; the old primary holds writes that this node lacks" : "");

@@ -1,4 +1,4 @@
-/* take_back.c - the node that served last takes the primary back from one that cannot be opened.
+/* failback.c - the node that served last takes the primary back from one that cannot be opened.
  *
  * A primary that stands alone and cannot be opened lets a replica join, and hands over to it (sync_set.c,
  * policy_join_closed). One with an unacknowledged tail cannot follow, so it cannot join; and a rebuild would
@@ -24,7 +24,7 @@ static const struct cluster_change *last_opened(const struct cluster_state *stat
     return NULL;
 }
 
-bool policy_may_take_back(const struct policy_input *input, const struct policy_node *node,
+bool policy_may_fail_back(const struct policy_input *input, const struct policy_node *node,
                           const Mha__DbObservation *primary)
 {
     const struct cluster_state *state = input->state;
