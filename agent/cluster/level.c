@@ -89,15 +89,14 @@ static const struct policy_node *able_other(const struct policy_input *input)
 }
 
 /* A server that was never opened by a cluster is nobody's to close, and the leadership gave it no power. */
-static bool gives_up_powers(const struct policy_tracker *tracker, const struct policy_input *input,
-                            struct policy_output *output)
+static bool demotes(const struct policy_tracker *tracker, const struct policy_input *input,
+                    struct policy_output *output)
 {
     if (input->db && input->db->open && input->db->foreign) {
         output->end_lease = output->released = true;
         return true;
     }
-    return policy_give_up_powers(tracker, input, output,
-                                 "its mha4rdb is older than the cluster's feature level");
+    return policy_demote(tracker, input, output, "its mha4rdb is older than the cluster's feature level");
 }
 
 /* The next primary may need to know what this node has received. Not while it receives from one of this very
@@ -122,7 +121,7 @@ void policy_stand_back(const struct policy_tracker *tracker, const struct policy
          * vipd end it in time. */
         output->vip_leave = !input->db || input->db->open;
         stop_receiving(input, output);
-    } else if (gives_up_powers(tracker, input, output) && able) {
+    } else if (demotes(tracker, input, output) && able) {
         policy_hand_over(input, output, able->id);
         return;
     }

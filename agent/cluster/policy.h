@@ -16,7 +16,7 @@
  *   promotion.c    who may be promoted: the promotion rule, on every node alike
  *   first_start.c  the leader of a cluster that has had no primary yet
  *   lead.c         the leader: whom to promote, take over
- *   powers.c       the leader: how its powers end, and who gets them
+ *   demote.c       the leader: how it is demoted, and who takes over
  *   serve.c        the leader whose database is the primary: open, serve
  *   sync_set.c     the leader: members of the sync set and k, one step at a time
  *   sync_change.c  what such a step proposes

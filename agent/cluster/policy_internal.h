@@ -240,16 +240,16 @@ void policy_propose_raise(const struct policy_input *input, struct policy_output
 void policy_propose_lower(const struct policy_input *input, struct policy_output *output, const char *format,
                           ...) __attribute__((format(printf, 3, 4)));
 
-/* ---- powers.c ---- */
+/* ---- demote.c ---- */
 
 /* Has the server closed that is open here and should not be: by the whole fence, or, if it was never this
  * cluster's, only as far as it lets itself be closed. */
 void policy_shut(const struct policy_input *input, struct policy_output *output, const char *reason);
-/* Gives up the powers of this term; true once the address is gone and the database closed or dead, or the
- * leases have run out by themselves. */
-bool policy_give_up_powers(const struct policy_tracker *tracker, const struct policy_input *input,
-                           struct policy_output *output, const char *reason);
-/* Hands the leadership over; call only once policy_give_up_powers has answered true. */
+/* Demotes this node, giving up the leases of this term; true once the address is gone and the database closed
+ * or dead, or the leases have run out by themselves. */
+bool policy_demote(const struct policy_tracker *tracker, const struct policy_input *input,
+                   struct policy_output *output, const char *reason);
+/* Hands the leadership over; call only once policy_demote has answered true. */
 void policy_hand_over(const struct policy_input *input, struct policy_output *output, uint64_t to);
 /* The database that was opened under this term is lost: another node takes over, or it starts again under a
  * new epoch. */

@@ -119,7 +119,7 @@ bool policy_switchover_step(struct policy_tracker *tracker, const struct policy_
         if (!target || !policy_node_reachable(input, target) ||
             input->now_us - tracker->lease_ended_since_us > 4 * input->settings.election_us)
             end_switchover(input, output, "the target was lost during the handover", "");
-        else if (policy_give_up_powers(tracker, input, output, "switchover"))
+        else if (policy_demote(tracker, input, output, "switchover"))
             policy_hand_over(input, output, switchover->to);
         return true;
     }
@@ -176,7 +176,7 @@ bool policy_switchover_step(struct policy_tracker *tracker, const struct policy_
         policy_set_reason(output, "switchover: waiting until %s has applied everything", target->name);
         return true;
     }
-    if (policy_give_up_powers(tracker, input, output, "switchover"))
+    if (policy_demote(tracker, input, output, "switchover"))
         policy_hand_over(input, output, target->id);
     return true;
 }

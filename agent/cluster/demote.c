@@ -1,4 +1,4 @@
-/* powers.c - how the primary's powers end: the database closed, the address let go, the leadership handed
+/* demote.c - how the primary is demoted: the database closed, the address let go, the leadership handed
  * over. */
 #include <stdio.h>
 
@@ -45,8 +45,8 @@ void policy_shut(const struct policy_input *input, struct policy_output *output,
     }
 }
 
-bool policy_give_up_powers(const struct policy_tracker *tracker, const struct policy_input *input,
-                           struct policy_output *output, const char *reason)
+bool policy_demote(const struct policy_tracker *tracker, const struct policy_input *input,
+                   struct policy_output *output, const char *reason)
 {
     /* What was seen before the end of an operation that runs says nothing: it may be opening the database. */
     bool closed = policy_closed(input->db) && !input->db_busy;
@@ -124,7 +124,7 @@ void policy_lose_primary(struct policy_tracker *tracker, const struct policy_inp
             reason);
         return;
     }
-    if (!policy_give_up_powers(tracker, input, output, reason))
+    if (!policy_demote(tracker, input, output, reason))
         return;
     if (other && sends_the_rest(tracker, input, output, other))
         return;
