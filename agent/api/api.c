@@ -1,9 +1,9 @@
 #include "agent/api/api.h"
 #include "agent/api/accept.h"
-#include "agent/api/before.h"
 #include "agent/api/check.h"
 #include "agent/api/donor.h"
 #include "agent/api/doors.h"
+#include "agent/api/switchover_hooks.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,7 +19,7 @@
 
 #define FORWARD_TIMEOUT_US 3000000u
 /* The leader looks at itself and the target first, and asks the hooks of its host. */
-#define FORWARD_CHECKED_TIMEOUT_US (LOCAL_CHECK_US + BEFORE_US + 5000000u)
+#define FORWARD_CHECKED_TIMEOUT_US (LOCAL_CHECK_US + SWITCHOVER_HOOKS_US + 5000000u)
 #define PENDING_MAX 16
 /* Of them may wait for observers, who are many and must be in no operator's way. */
 #define PENDING_OBSERVERS_MAX 8
@@ -61,7 +61,7 @@ struct api {
     struct doors *doors;
     struct forwards forwards;
     struct checks *checks;
-    struct before *before;
+    struct switchover_hooks *switchover_hooks;
     struct donor *donor;
     struct join *join;
     struct watch *watch;
@@ -267,7 +267,7 @@ static void ask_hooks(struct api *api, const struct asker *asker, const Mha__Con
     uint64_t target;
 
     if (api_switchover_target(api->agent, asked->switchover, &target, error, sizeof error))
-        before_ask(api->before, asker, asked, name_of(api->agent, target));
+        switchover_hooks_ask(api->switchover_hooks, asker, asked, name_of(api->agent, target));
     else
         asker_reply_text(api->agent, asker, error, "");
 }
@@ -557,17 +557,17 @@ enum error_code api_start(struct agent *agent, struct api **out, struct error *e
     api->agent = agent;
     api->forwards.agent = agent;
     api->checks = checks_new(agent, &api->forwards, on_switchover_checked, api);
-    api->before = before_new(agent, on_hooks_asked, api);
+    api->switchover_hooks = switchover_hooks_new(agent, on_hooks_asked, api);
     api->donor = donor_new(agent, &api->forwards);
     api->join = join_new(agent, &api->forwards);
     api->watch = watch_new(agent);
-    if (api->checks && api->before && api->donor && api->join && api->watch)
+    if (api->checks && api->switchover_hooks && api->donor && api->join && api->watch)
         code = doors_new(agent, on_request, api, &api->doors, err);
     else
         code = error_set(err, ERR_NO_MEMORY, "no memory for the control socket");
     if (code != ERR_OK) {
         checks_free(api->checks);
-        before_free(api->before);
+        switchover_hooks_free(api->switchover_hooks);
         donor_free(api->donor);
         join_free(api->join);
         watch_free(api->watch);
@@ -591,7 +591,7 @@ void api_free(struct api *api)
         if (api->pending[i].kind != PENDING_NONE)
             finish(&api->pending[i], "the agent is being stopped", "");
     checks_free(api->checks);
-    before_free(api->before);
+    switchover_hooks_free(api->switchover_hooks);
     donor_free(api->donor);
     join_free(api->join);
     watch_free(api->watch);

@@ -3,7 +3,7 @@
  *   api.c          which request goes where; commands, from their asking to their outcome
  *   accept.c       the leader's word on a command
  *   check.c        `mhactl check` and the look before a switchover: several nodes' answers, put together
- *   before.c       the hooks of this host, asked before a switchover
+ *   switchover_hooks.c  the hooks of this host, asked before a switchover
  *   local_check.c  what this node alone finds and knows of itself
  *   regular.c      the check that the agent makes by itself; server_check.c is its own server's part
  *   lasting.c      which findings of that have lasted; pure

@@ -1,4 +1,4 @@
-#include "agent/api/before.h"
+#include "agent/api/switchover_hooks.h"
 
 #include <errno.h>
 #include <event2/bufferevent.h>
@@ -17,9 +17,9 @@
 /* For an answer that was given at the last moment to arrive. */
 #define ARRIVAL_MS 500u
 
-struct before {
+struct switchover_hooks {
     struct agent *agent;
-    before_done done;
+    switchover_hooks_done done;
     void *context;
     struct event *deadline;
     struct bufferevent *bev; /* NULL: nobody is asked */
@@ -29,61 +29,61 @@ struct before {
     char to[GROUP_NAME_BYTES];
 };
 
-static void finish(struct before *before, const char *refusal)
+static void finish(struct switchover_hooks *hooks, const char *refusal)
 {
-    Mha__ControlRequest *asked = before->asked;
-    struct asker asker = before->asker;
+    Mha__ControlRequest *asked = hooks->asked;
+    struct asker asker = hooks->asker;
     char text[1024];
 
     if (refusal[0])
         snprintf(text, sizeof text, "nothing was changed: a hook refused the switchover: %s", refusal);
-    event_del(before->deadline);
-    if (before->bev)
-        bufferevent_free(before->bev);
-    before->bev = NULL;
-    before->asked = NULL;
-    before->done(before->context, &asker, asked, refusal[0] ? text : "");
+    event_del(hooks->deadline);
+    if (hooks->bev)
+        bufferevent_free(hooks->bev);
+    hooks->bev = NULL;
+    hooks->asked = NULL;
+    hooks->done(hooks->context, &asker, asked, refusal[0] ? text : "");
     mha__control_request__free_unpacked(asked, NULL);
 }
 
-static void allow(struct before *before, uint64_t ms)
+static void allow(struct switchover_hooks *hooks, uint64_t ms)
 {
     struct timeval time = {.tv_sec = (time_t)(ms / 1000), .tv_usec = (suseconds_t)(ms % 1000 * 1000)};
 
-    evtimer_add(before->deadline, &time);
+    evtimer_add(hooks->deadline, &time);
 }
 
 static void on_deadline(evutil_socket_t fd, short what, void *context)
 {
-    struct before *before = context;
+    struct switchover_hooks *hooks = context;
 
     (void)fd;
     (void)what;
-    finish(before,
-           before->running
+    finish(hooks,
+           hooks->running
                ? "the hooks timed out; see journalctl -u mha4rdb-hooks"
                : "mha4rdb-hooks does not respond; run: systemctl restart mha4rdb-hooks, then try again");
 }
 
-static void ask(struct before *before, bool run)
+static void ask(struct switchover_hooks *hooks, bool run)
 {
     Mha__BeforeSwitchoverRequest request = MHA__BEFORE_SWITCHOVER_REQUEST__INIT;
     uint8_t bytes[GROUP_NAME_BYTES + CLUSTER_BY_BYTES + 64];
     char by[CLUSTER_BY_BYTES];
 
-    snprintf(by, sizeof by, "%s", before->asked->by);
+    snprintf(by, sizeof by, "%s", hooks->asked->by);
     request.run = run;
-    request.to = before->to;
+    request.to = hooks->to;
     request.by = by;
-    before->running = run;
-    if (!frames_send(before->bev, bytes, mha__before_switchover_request__pack(&request, bytes),
+    hooks->running = run;
+    if (!frames_send(hooks->bev, bytes, mha__before_switchover_request__pack(&request, bytes),
                      2 * sizeof bytes))
-        finish(before, "the agent is out of memory");
+        finish(hooks, "the agent is out of memory");
 }
 
 static void on_readable(struct bufferevent *bev, void *context)
 {
-    struct before *before = context;
+    struct switchover_hooks *hooks = context;
     Mha__BeforeSwitchoverReply *reply;
     enum frames_result result;
     const uint8_t *data;
@@ -96,14 +96,15 @@ static void on_readable(struct bufferevent *bev, void *context)
     if (result == FRAMES_ONE)
         frames_drain(bev, size);
     if (!reply) {
-        finish(before, "the response of mha4rdb-hooks cannot be read; is it the same version as the agent?");
-    } else if (before->running || reply->refusal[0]) {
-        finish(before, reply->refusal);
+        finish(hooks, "the response of mha4rdb-hooks cannot be read; is it the same version as the agent?");
+    } else if (hooks->running || reply->refusal[0]) {
+        finish(hooks, reply->refusal);
     } else {
-        uint64_t ms = reply->timeout_ms < BEFORE_US / 1000 ? reply->timeout_ms : BEFORE_US / 1000;
-        log_info("the hooks before a switchover to %s may take %llu ms", before->to, (unsigned long long)ms);
-        allow(before, ms + ARRIVAL_MS);
-        ask(before, true);
+        uint64_t ms =
+            reply->timeout_ms < SWITCHOVER_HOOKS_US / 1000 ? reply->timeout_ms : SWITCHOVER_HOOKS_US / 1000;
+        log_info("the hooks before a switchover to %s may take %llu ms", hooks->to, (unsigned long long)ms);
+        allow(hooks, ms + ARRIVAL_MS);
+        ask(hooks, true);
     }
     mha__before_switchover_reply__free_unpacked(reply, NULL);
 }
@@ -117,9 +118,9 @@ static void on_event(struct bufferevent *bev, short what, void *context)
 }
 
 /* NULL: nobody listens. `why` "": as it should be where there is no such hook. */
-static struct bufferevent *dial(const struct before *before, const char **why)
+static struct bufferevent *dial(const struct switchover_hooks *hooks, const char **why)
 {
-    const char *path = before->agent->settings->hooks_socket;
+    const char *path = hooks->agent->settings->hooks_socket;
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     struct bufferevent *bev;
     int fd;
@@ -136,7 +137,7 @@ static struct bufferevent *dial(const struct before *before, const char **why)
             close(fd);
         return NULL;
     }
-    bev = bufferevent_socket_new(before->agent->base, fd, BEV_OPT_CLOSE_ON_FREE | BEV_OPT_DEFER_CALLBACKS);
+    bev = bufferevent_socket_new(hooks->agent->base, fd, BEV_OPT_CLOSE_ON_FREE | BEV_OPT_DEFER_CALLBACKS);
     if (!bev) {
         *why = "no memory";
         close(fd);
@@ -166,64 +167,64 @@ static Mha__ControlRequest *copy(const Mha__ControlRequest *asked, const char *t
     return result;
 }
 
-void before_ask(struct before *before, const struct asker *asked_by, const Mha__ControlRequest *asked,
-                const char *to)
+void switchover_hooks_ask(struct switchover_hooks *hooks, const struct asker *asked_by,
+                          const Mha__ControlRequest *asked, const char *to)
 {
     char text[256] = "";
     const char *why;
 
-    if (before->bev) {
-        before->done(before->context, asked_by, asked,
-                     "another switchover is being prepared: its hooks are still running; see mhactl status");
+    if (hooks->bev) {
+        hooks->done(hooks->context, asked_by, asked,
+                    "another switchover is being prepared: its hooks are still running; see mhactl status");
         return;
     }
-    before->bev = dial(before, &why);
-    if (!before->bev) {
+    hooks->bev = dial(hooks, &why);
+    if (!hooks->bev) {
         if (why[0])
             snprintf(text, sizeof text, "nothing was changed: the hooks cannot be run: %s: %s",
-                     before->agent->settings->hooks_socket, why);
-        before->done(before->context, asked_by, asked, text);
+                     hooks->agent->settings->hooks_socket, why);
+        hooks->done(hooks->context, asked_by, asked, text);
         return;
     }
-    before->asked = copy(asked, to);
-    if (!before->asked) {
-        bufferevent_free(before->bev);
-        before->bev = NULL;
-        before->done(before->context, asked_by, asked, "the agent is out of memory");
+    hooks->asked = copy(asked, to);
+    if (!hooks->asked) {
+        bufferevent_free(hooks->bev);
+        hooks->bev = NULL;
+        hooks->done(hooks->context, asked_by, asked, "the agent is out of memory");
         return;
     }
-    before->asker = *asked_by;
-    snprintf(before->to, sizeof before->to, "%s", to);
-    frames_open(before->bev);
-    bufferevent_setcb(before->bev, on_readable, NULL, on_event, before);
-    bufferevent_enable(before->bev, EV_READ | EV_WRITE);
-    allow(before, BEFORE_BEGIN_US / 1000);
-    ask(before, false);
+    hooks->asker = *asked_by;
+    snprintf(hooks->to, sizeof hooks->to, "%s", to);
+    frames_open(hooks->bev);
+    bufferevent_setcb(hooks->bev, on_readable, NULL, on_event, hooks);
+    bufferevent_enable(hooks->bev, EV_READ | EV_WRITE);
+    allow(hooks, SWITCHOVER_HOOKS_BEGIN_US / 1000);
+    ask(hooks, false);
 }
 
-struct before *before_new(struct agent *agent, before_done done, void *context)
+struct switchover_hooks *switchover_hooks_new(struct agent *agent, switchover_hooks_done done, void *context)
 {
-    struct before *before = calloc(1, sizeof *before);
+    struct switchover_hooks *hooks = calloc(1, sizeof *hooks);
 
-    if (!before)
+    if (!hooks)
         return NULL;
-    *before = (struct before){.agent = agent, .done = done, .context = context};
-    before->deadline = evtimer_new(agent->base, on_deadline, before);
-    if (before->deadline)
-        return before;
-    free(before);
+    *hooks = (struct switchover_hooks){.agent = agent, .done = done, .context = context};
+    hooks->deadline = evtimer_new(agent->base, on_deadline, hooks);
+    if (hooks->deadline)
+        return hooks;
+    free(hooks);
     return NULL;
 }
 
-void before_free(struct before *before)
+void switchover_hooks_free(struct switchover_hooks *hooks)
 {
-    if (!before)
+    if (!hooks)
         return;
-    if (before->bev) {
-        asker_reply_text(before->agent, &before->asker, "the agent is being stopped", "");
-        bufferevent_free(before->bev);
-        mha__control_request__free_unpacked(before->asked, NULL);
+    if (hooks->bev) {
+        asker_reply_text(hooks->agent, &hooks->asker, "the agent is being stopped", "");
+        bufferevent_free(hooks->bev);
+        mha__control_request__free_unpacked(hooks->asked, NULL);
     }
-    event_free(before->deadline);
-    free(before);
+    event_free(hooks->deadline);
+    free(hooks);
 }
