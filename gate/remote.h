@@ -2,8 +2,8 @@
  *
  * Whoever has a personal key (common/net/client_key.h) speaks the control protocol here, one request at a
  * time, and gets what the agent of this host answers at its remote_socket. This program says who asks; what
- * he may, decides the agent (agent/api/doors.h). So nothing here can do more than the agent lets it: where
- * unauthenticated clients arrive there is no secret but the client key, and no power of an admin's. */
+ * he may, decides the agent (agent/api/listeners.h). So nothing here can do more than the agent lets it:
+ * where unauthenticated clients arrive there is no secret but the client key, and no power of an admin's. */
 #ifndef MHA_GATE_REMOTE_H
 #define MHA_GATE_REMOTE_H
 

@@ -2,7 +2,7 @@
 #include "agent/api/accept.h"
 #include "agent/api/check.h"
 #include "agent/api/donor.h"
-#include "agent/api/doors.h"
+#include "agent/api/listeners.h"
 #include "agent/api/switchover_hooks.h"
 
 #include <stdio.h>
@@ -58,7 +58,7 @@ struct leaving {
 struct api {
     struct agent *agent;
     struct leaving leaving;
-    struct doors *doors;
+    struct listeners *listeners;
     struct forwards forwards;
     struct checks *checks;
     struct switchover_hooks *switchover_hooks;
@@ -562,7 +562,7 @@ enum error_code api_start(struct agent *agent, struct api **out, struct error *e
     api->join = join_new(agent, &api->forwards);
     api->watch = watch_new(agent);
     if (api->checks && api->switchover_hooks && api->donor && api->join && api->watch)
-        code = doors_new(agent, on_request, api, &api->doors, err);
+        code = listeners_new(agent, on_request, api, &api->listeners, err);
     else
         code = error_set(err, ERR_NO_MEMORY, "no memory for the control socket");
     if (code != ERR_OK) {
@@ -595,6 +595,6 @@ void api_free(struct api *api)
     donor_free(api->donor);
     join_free(api->join);
     watch_free(api->watch);
-    doors_free(api->doors);
+    listeners_free(api->listeners);
     free(api);
 }

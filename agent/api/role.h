@@ -1,7 +1,7 @@
 /* role.h - what a role may ask: the one table of it. Pure.
  *
  * Each role may all that the one before it may. Which role somebody has is decided by the socket that he was
- * able to open (doors.h). */
+ * able to open (listeners.h). */
 #ifndef MHA_API_ROLE_H
 #define MHA_API_ROLE_H
 

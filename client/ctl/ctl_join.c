@@ -22,7 +22,7 @@ struct joining {
     const char *host, *node, *address, *interface;
     char code[2 * INVITATION_TEXT_BYTES]; /* as it was typed */
     bool arbiter, dry_run;
-    struct join_door door;
+    struct join_listener listener;
     struct setup_host here;
     struct setup_wish wish;
     char own_address[SETUP_ADDRESS_BYTES];
@@ -59,7 +59,7 @@ static enum error_code ask(const struct joining *joining, Mha__JoinStep step, Mh
     request.server_kind = (char *)kinds[joining->here.server];
     request.server_version = (char *)joining->here.version;
     request.program_version = (char *)MHA_VERSION;
-    failed = join_ask(&joining->door, &request, reply, err);
+    failed = join_ask(&joining->listener, &request, reply, err);
     if (!failed)
         ctl_make_printable(&(*reply)->base);
     return failed;
@@ -119,12 +119,12 @@ static enum ctl_exit get_settings(struct joining *joining)
     if (ask(joining, MHA__JOIN_STEP__JOIN_STEP_SETTINGS, &reply, &err) != ERR_OK)
         return complain(joining, &err);
     if (reply->error[0]) {
-        fprintf(joining->ctl->err, "mhactl join: %s: %s\n", joining->door.address, reply->error);
+        fprintf(joining->ctl->err, "mhactl join: %s: %s\n", joining->listener.address, reply->error);
         result = CTL_REFUSED;
     } else if (!fill_wish(joining, reply)) {
         fprintf(joining->ctl->err,
                 "mhactl join: the settings of %s are too large; set this host up by hand, see mha4rdb(7)\n",
-                joining->door.address);
+                joining->listener.address);
         result = CTL_REFUSED;
     }
     mha__join_reply__free_unpacked(reply, NULL);
@@ -139,8 +139,8 @@ static enum ctl_exit look_here(struct joining *joining)
     struct error err;
 
     wish->role = joining->arbiter ? SETUP_ARBITER : SETUP_DATABASE;
-    if (join_find_door(joining->host, joining->code, &joining->door, &err) != ERR_OK ||
-        setup_find(wish->role, joining->door.ip, &joining->here, &err) != ERR_OK)
+    if (join_find_listener(joining->host, joining->code, &joining->listener, &err) != ERR_OK ||
+        setup_find(wish->role, joining->listener.ip, &joining->here, &err) != ERR_OK)
         return complain(joining, &err);
     snprintf(wish->node, sizeof wish->node, "%s", joining->node[0] ? joining->node : joining->here.node);
     snprintf(wish->interface, sizeof wish->interface, "%s", joining->interface);
@@ -435,7 +435,7 @@ enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv)
         result = enter(&joining);
     memcpy(cluster, joining.wish.cluster, sizeof cluster);
     explicit_bzero(&joining.wish, sizeof joining.wish);
-    explicit_bzero(&joining.door, sizeof joining.door);
+    explicit_bzero(&joining.listener, sizeof joining.listener);
     explicit_bzero(joining.code, sizeof joining.code);
     if (joining.arbiter && strcmp(ctl->socket, CONTROL_SOCKET) == 0)
         ctl->socket = CONTROL_ARBITER_SOCKET;

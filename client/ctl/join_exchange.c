@@ -20,7 +20,7 @@ struct timeout {
 
 /* ---- where to ---- */
 
-static enum error_code resolve(struct join_door *door, const char *host, struct error *err)
+static enum error_code resolve(struct join_listener *listener, const char *host, struct error *err)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found;
     int result = getaddrinfo(host, NULL, &hints, &found);
@@ -28,13 +28,14 @@ static enum error_code resolve(struct join_door *door, const char *host, struct 
     if (result != 0)
         return error_set(err, ERR_INVALID, "%s: %s; give the address of a member of the cluster", host,
                          gai_strerror(result));
-    result =
-        getnameinfo(found->ai_addr, found->ai_addrlen, door->ip, sizeof door->ip, NULL, 0, NI_NUMERICHOST);
+    result = getnameinfo(found->ai_addr, found->ai_addrlen, listener->ip, sizeof listener->ip, NULL, 0,
+                         NI_NUMERICHOST);
     freeaddrinfo(found);
     return result == 0 ? ERR_OK : error_set(err, ERR_INVALID, "%s: %s", host, gai_strerror(result));
 }
 
-enum error_code join_find_door(const char *host, const char *code, struct join_door *out, struct error *err)
+enum error_code join_find_listener(const char *host, const char *code, struct join_listener *out,
+                                   struct error *err)
 {
     uint8_t secret[INVITATION_BYTES], binary[sizeof(struct in6_addr)];
     char name[256];
@@ -115,13 +116,14 @@ static enum error_code receive_reply(struct net_stream *stream, Mha__JoinReply *
     return failed;
 }
 
-enum error_code join_ask(const struct join_door *door, const Mha__JoinRequest *request,
+enum error_code join_ask(const struct join_listener *listener, const Mha__JoinRequest *request,
                          Mha__JoinReply **reply, struct error *err)
 {
-    struct timeout timeout = {door->address, clock_now_us() + MS_TO_US(JOIN_ANSWER_MS)};
+    struct timeout timeout = {listener->address, clock_now_us() + MS_TO_US(JOIN_ANSWER_MS)};
     const struct net_stream_waiter waiter = {wait_until, &timeout};
     struct net_stream *stream;
-    enum error_code failed = net_stream_dial(door->address, door->identity, door->key, &waiter, &stream, err);
+    enum error_code failed =
+        net_stream_dial(listener->address, listener->identity, listener->key, &waiter, &stream, err);
 
     *reply = NULL;
     if (failed)

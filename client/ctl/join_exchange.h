@@ -10,7 +10,7 @@
 #define JOIN_ANSWER_MS 10000
 
 /* Whom to ask, and by which code. */
-struct join_door {
+struct join_listener {
     char address[280]; /* host:port */
     char ip[64];       /* the first address of that name */
     char identity[NET_CLUSTER_BYTES];
@@ -18,10 +18,11 @@ struct join_door {
 };
 
 /* `host` is a name or an address, with or without a port. ERR_INVALID: it, or the code, has a mistake. */
-enum error_code join_find_door(const char *host, const char *code, struct join_door *out, struct error *err);
+enum error_code join_find_listener(const char *host, const char *code, struct join_listener *out,
+                                   struct error *err);
 /* One question on a connection of its own. ERR_OK: *reply is the caller's, from malloc, and may hold an
  * error. ERR_REFUSED: nobody there knows the code. ERR_IO, ERR_TIMEOUT, ERR_INVALID. */
-enum error_code join_ask(const struct join_door *door, const Mha__JoinRequest *request,
+enum error_code join_ask(const struct join_listener *listener, const Mha__JoinRequest *request,
                          Mha__JoinReply **reply, struct error *err);
 
 #endif

@@ -11,7 +11,7 @@ int main(int argc, char **argv)
 {
     Mha__JoinRequest request = MHA__JOIN_REQUEST__INIT;
     Mha__JoinReply *reply;
-    struct join_door door;
+    struct join_listener listener;
     struct error err;
     json_t *nodes, *settings, *answer;
 
@@ -24,8 +24,8 @@ int main(int argc, char **argv)
     request.address = argv[5];
     request.arbiter = strcmp(argv[6], "arbiter") == 0;
     request.server_kind = argc > 7 ? argv[7] : (char *)"";
-    if (join_find_door(argv[1], argv[2], &door, &err) != ERR_OK ||
-        join_ask(&door, &request, &reply, &err) != ERR_OK) {
+    if (join_find_listener(argv[1], argv[2], &listener, &err) != ERR_OK ||
+        join_ask(&listener, &request, &reply, &err) != ERR_OK) {
         fprintf(stderr, "%s\n", err.text);
         return 1;
     }

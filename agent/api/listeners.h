@@ -1,4 +1,4 @@
-/* doors.h - the agent's sockets: by which one somebody came decides what he may ask (role.h).
+/* listeners.h - the agent's sockets: by which one somebody came decides what he may ask (role.h).
  *
  *   control_socket   admin: root and the group mha4rdb
  *   operate_socket   operator: a group of its own, which may read no secret of the cluster
@@ -8,21 +8,21 @@
  *
  * Only the first one must be there. Every command is noted with who gave it and what became of it, also one
  * that is refused (author.h); of many refusals only the first ones, for everybody may cause them. */
-#ifndef MHA_API_DOORS_H
-#define MHA_API_DOORS_H
+#ifndef MHA_API_LISTENERS_H
+#define MHA_API_LISTENERS_H
 
 #include "agent/agent.h"
 #include "agent/api/role.h"
 #include "common/net/control.h"
 
-struct doors;
+struct listeners;
 
 /* A request that `role` may ask. It is to be answered once; `asked` is valid until this returns. */
-typedef void (*doors_handler)(void *context, struct control_request *request, enum role role,
-                              Mha__ControlRequest *asked);
+typedef void (*listeners_handler)(void *context, struct control_request *request, enum role role,
+                                  Mha__ControlRequest *asked);
 
-enum error_code doors_new(struct agent *agent, doors_handler handler, void *context, struct doors **out,
-                          struct error *err);
-void doors_free(struct doors *doors); /* NULL is allowed */
+enum error_code listeners_new(struct agent *agent, listeners_handler handler, void *context,
+                              struct listeners **out, struct error *err);
+void listeners_free(struct listeners *listeners); /* NULL is allowed */
 
 #endif
