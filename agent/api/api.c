@@ -70,13 +70,13 @@ struct api {
 
 static void answer(struct api *api, struct control_request *request, Mha__ControlReply *reply)
 {
-    asker_reply(api->agent, &(struct asker){.request = request}, reply);
+    requester_reply(api->agent, &(struct requester){.request = request}, reply);
 }
 
 static void answer_text(struct api *api, struct control_request *request, const char *error,
                         const char *message)
 {
-    asker_reply_text(api->agent, &(struct asker){.request = request}, error, message);
+    requester_reply_text(api->agent, &(struct requester){.request = request}, error, message);
 }
 
 static struct pending *new_pending(struct api *api, struct control_request *request,
@@ -225,13 +225,13 @@ static bool changes_nothing(const Mha__ControlRequest *asked)
 }
 
 /* The leader, this agent or another one, carries the command out. */
-static void accept_here(struct api *api, const struct asker *asker, const Mha__ControlRequest *asked)
+static void accept_here(struct api *api, const struct requester *requester, const Mha__ControlRequest *asked)
 {
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
-    struct pending *pending = asker->request ? new_pending(api, asker->request, asked) : NULL;
+    struct pending *pending = requester->request ? new_pending(api, requester->request, asked) : NULL;
     char error[API_ANSWER_BYTES], message[API_ANSWER_BYTES];
 
-    if (asker->request && !pending)
+    if (requester->request && !pending)
         return;
     api_accept(api->agent, asked, error, sizeof error, message, sizeof message);
     if (!error[0] && api_waits_for_drain(api->agent, asked)) {
@@ -246,34 +246,35 @@ static void accept_here(struct api *api, const struct asker *asker, const Mha__C
     } else {
         reply.error = error;
         reply.message = message;
-        asker_reply(api->agent, asker, &reply);
+        requester_reply(api->agent, requester, &reply);
     }
 }
 
-static void on_hooks_asked(void *context, const struct asker *asker, const Mha__ControlRequest *asked,
+static void on_hooks_asked(void *context, const struct requester *requester, const Mha__ControlRequest *asked,
                            const char *refusal)
 {
     struct api *api = context;
 
     if (refusal[0])
-        asker_reply_text(api->agent, asker, refusal, "");
+        requester_reply_text(api->agent, requester, refusal, "");
     else
-        accept_here(api, asker, asked);
+        accept_here(api, requester, asked);
 }
 
-static void ask_hooks(struct api *api, const struct asker *asker, const Mha__ControlRequest *asked)
+static void ask_hooks(struct api *api, const struct requester *requester, const Mha__ControlRequest *asked)
 {
     char error[API_ANSWER_BYTES];
     uint64_t target;
 
     if (api_switchover_target(api->agent, asked->switchover, &target, error, sizeof error))
-        switchover_hooks_ask(api->switchover_hooks, asker, asked, name_of(api->agent, target));
+        switchover_hooks_ask(api->switchover_hooks, requester, asked, name_of(api->agent, target));
     else
-        asker_reply_text(api->agent, asker, error, "");
+        requester_reply_text(api->agent, requester, error, "");
 }
 
-static void on_switchover_checked(void *context, const struct asker *asker, const Mha__ControlRequest *asked,
-                                  const char *error, const struct findings *findings)
+static void on_switchover_checked(void *context, const struct requester *requester,
+                                  const Mha__ControlRequest *asked, const char *error,
+                                  const struct findings *findings)
 {
     struct api *api = context;
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
@@ -284,17 +285,17 @@ static void on_switchover_checked(void *context, const struct asker *asker, cons
     if (!error[0] && findings_fatal(findings) && !asked->switchover->check)
         reply.error = (char *)"nothing was changed: something is blocking a switchover";
     else if (!error[0] && !asked->switchover->check) {
-        ask_hooks(api, asker, asked);
+        ask_hooks(api, requester, asked);
         return;
     } else if (!error[0] && findings->count == 0) {
         reply.message = (char *)"nothing is blocking a switchover";
     }
-    asker_reply(api->agent, asker, &reply);
+    requester_reply(api->agent, requester, &reply);
 }
 
 /* A node that cannot apply what is committed can neither judge a request nor see what becomes of it. true: it
  * has said so. */
-static bool refuse_too_old(struct api *api, const struct asker *asker)
+static bool refuse_too_old(struct api *api, const struct requester *requester)
 {
     char error[API_ANSWER_BYTES];
     const char *why = group_cannot_apply(api->agent->group);
@@ -303,23 +304,23 @@ static bool refuse_too_old(struct api *api, const struct asker *asker)
         return false;
     snprintf(error, sizeof error, "%s cannot handle cluster requests; use another node: %s",
              api->agent->settings->group.node, why);
-    asker_reply_text(api->agent, asker, error, "");
+    requester_reply_text(api->agent, requester, error, "");
     return true;
 }
 
-static void lead_command(struct api *api, const struct asker *asker, const Mha__ControlRequest *asked)
+static void lead_command(struct api *api, const struct requester *requester, const Mha__ControlRequest *asked)
 {
     char error[API_ANSWER_BYTES];
     uint64_t target;
 
-    if (refuse_too_old(api, asker))
+    if (refuse_too_old(api, requester))
         return;
     if (asked->body_case != MHA__CONTROL_REQUEST__BODY_SWITCHOVER)
-        accept_here(api, asker, asked);
+        accept_here(api, requester, asked);
     else if (api_switchover_target(api->agent, asked->switchover, &target, error, sizeof error))
-        checks_switchover(api->checks, asker, asked, target);
+        checks_switchover(api->checks, requester, asked, target);
     else
-        asker_reply_text(api->agent, asker, error, "");
+        requester_reply_text(api->agent, requester, error, "");
 }
 
 /* The leader's word on a command that was asked for here. */
@@ -362,7 +363,7 @@ static void handle_command(struct api *api, struct control_request *request, Mha
 
     agent_gather(agent);
     if (agent->raft.leader == 0 && changes_nothing(asked))
-        lead_command(api, &(struct asker){.request = request},
+        lead_command(api, &(struct requester){.request = request},
                      asked); /* this node's word, for want of a better */
     else if (agent->raft.leader == 0)
         answer_text(
@@ -370,8 +371,8 @@ static void handle_command(struct api *api, struct control_request *request, Mha
             "no leader is known here, so nothing can be decided; run mhactl status to see what is missing",
             "");
     else if (agent->raft.role == RAFT_LEADER)
-        lead_command(api, &(struct asker){.request = request}, asked);
-    else if (changes_nothing(asked) || !refuse_too_old(api, &(struct asker){.request = request}))
+        lead_command(api, &(struct requester){.request = request}, asked);
+    else if (changes_nothing(asked) || !refuse_too_old(api, &(struct requester){.request = request}))
         forward_command(api, request, asked);
 }
 
@@ -379,19 +380,19 @@ static void handle_command(struct api *api, struct control_request *request, Mha
 
 static void on_forwarded(struct api *api, uint64_t from, const Mha__ForwardedRequest *forwarded)
 {
-    struct asker asker = {.node = from, .id = forwarded->id};
+    struct requester requester = {.node = from, .id = forwarded->id};
     const Mha__ControlRequest *asked = forwarded->request;
 
     if (!asked)
         return;
     if (asked->body_case == MHA__CONTROL_REQUEST__BODY_CHECK && asked->check->regular)
-        checks_kept(api->checks, &asker);
+        checks_kept(api->checks, &requester);
     else if (asked->body_case == MHA__CONTROL_REQUEST__BODY_CHECK)
-        checks_local(api->checks, &asker, asked->check->switchover);
+        checks_local(api->checks, &requester, asked->check->switchover);
     else if (asked->body_case == MHA__CONTROL_REQUEST__BODY_DONATE)
-        donor_answer(api->donor, &asker, asked->donate);
+        donor_answer(api->donor, &requester, asked->donate);
     else
-        lead_command(api, &asker, asked);
+        lead_command(api, &requester, asked);
 }
 
 static void on_ask_donor(void *context, const char *name, unsigned rate_mb)
@@ -509,7 +510,7 @@ static void on_request(void *context, struct control_request *request, enum role
                        Mha__ControlRequest *asked)
 {
     struct api *api = context;
-    struct asker asker = {.request = request};
+    struct requester requester = {.request = request};
     Mha__ControlReply version = MHA__CONTROL_REPLY__INIT;
 
     switch (asked->body_case) {
@@ -523,11 +524,11 @@ static void on_request(void *context, struct control_request *request, enum role
         break;
     case MHA__CONTROL_REQUEST__BODY_CHECK:
         if (role == ROLE_OBSERVER)
-            checks_observe(api->checks, &asker);
+            checks_observe(api->checks, &requester);
         else if (asked->check->local)
-            checks_local(api->checks, &asker, asked->check->switchover);
+            checks_local(api->checks, &requester, asked->check->switchover);
         else
-            checks_all(api->checks, &asker);
+            checks_all(api->checks, &requester);
         break;
     case MHA__CONTROL_REQUEST__BODY_VERSION:
         version.version = (char *)MHA_VERSION;
@@ -540,7 +541,7 @@ static void on_request(void *context, struct control_request *request, enum role
         answer_keys(api, request, asked->key);
         break;
     case MHA__CONTROL_REQUEST__BODY_INVITE:
-        join_invite(api->join, &asker, asked->invite);
+        join_invite(api->join, &requester, asked->invite);
         break;
     default:
         handle_command(api, request, asked);

@@ -1,6 +1,6 @@
 /* author.h - who asked for what, as the journal and the history keep it.
  *
- * A command is noted twice: when it comes, and with its outcome, whatever that is (asker.c). */
+ * A command is noted twice: when it comes, and with its outcome, whatever that is (requester.c). */
 #ifndef MHA_API_AUTHOR_H
 #define MHA_API_AUTHOR_H
 

@@ -42,7 +42,7 @@ struct part {
 struct gathering {
     enum purpose purpose;
     struct checks *checks;
-    struct asker asker;
+    struct requester requester;
     Mha__ControlRequest *asked; /* a copy; PURPOSE_SWITCHOVER */
     struct local_check *local;
     unsigned count;
@@ -52,7 +52,7 @@ struct gathering {
 /* One more who waits for the look that is under way for observers. */
 struct observer {
     TAILQ_ENTRY(observer) entry;
-    struct asker asker;
+    struct requester requester;
 };
 TAILQ_HEAD(observer_list, observer);
 
@@ -264,7 +264,7 @@ static void answer_observers(struct checks *checks, Mha__ControlReply *reply)
 
     while ((observer = TAILQ_FIRST(&checks->observers))) {
         TAILQ_REMOVE(&checks->observers, observer, entry);
-        asker_reply(checks->agent, &observer->asker, reply);
+        requester_reply(checks->agent, &observer->requester, reply);
         free(observer);
     }
 }
@@ -294,7 +294,7 @@ static void finish_all(struct gathering *gathering)
         reply.error = (char *)"the agent is out of memory, so the findings are incomplete; try again";
     else if (findings.count == 0)
         reply.message = (char *)"nothing stands in the way";
-    asker_reply(gathering->checks->agent, &gathering->asker, &reply);
+    requester_reply(gathering->checks->agent, &gathering->requester, &reply);
     if (gathering->purpose == PURPOSE_OBSERVE)
         keep_for_observers(gathering->checks, &reply);
     findings_free(&findings);
@@ -325,7 +325,7 @@ static void finish_switchover(struct gathering *gathering)
             snprintf(error, sizeof error, "%s could not be checked before the switchover: %s", part->name,
                      part->reply->error);
     }
-    gathering->checks->done(gathering->checks->context, &gathering->asker, gathering->asked, error,
+    gathering->checks->done(gathering->checks->context, &gathering->requester, gathering->asked, error,
                             &findings);
     findings_free(&findings);
 }
@@ -341,24 +341,25 @@ static void finish(struct gathering *gathering)
     else if (gathering->purpose == PURPOSE_REGULAR)
         finish_round(gathering);
     else if (gathering->parts[0].reply)
-        asker_reply(agent, &gathering->asker, gathering->parts[0].reply);
+        requester_reply(agent, &gathering->requester, gathering->parts[0].reply);
     else
-        asker_reply_text(agent, &gathering->asker, gathering->parts[0].trouble, "");
+        requester_reply_text(agent, &gathering->requester, gathering->parts[0].trouble, "");
     free_gathering(gathering);
 }
 
 /* ---- questions ---- */
 
-static struct gathering *begin(struct checks *checks, const struct asker *asker, enum purpose purpose)
+static struct gathering *begin(struct checks *checks, const struct requester *requester, enum purpose purpose)
 {
     for (unsigned i = 0; i < CHECKS_MAX; i++) {
         struct gathering *gathering = &checks->list[i];
         if (gathering->purpose != PURPOSE_NONE)
             continue;
-        *gathering = (struct gathering){.purpose = purpose, .checks = checks, .asker = *asker};
+        *gathering = (struct gathering){.purpose = purpose, .checks = checks, .requester = *requester};
         return gathering;
     }
-    asker_reply_text(checks->agent, asker, "too many checks are under way; try again in a moment", "");
+    requester_reply_text(checks->agent, requester, "too many checks are under way; try again in a moment",
+                         "");
     return NULL;
 }
 
@@ -401,9 +402,9 @@ static void ask_members(struct gathering *gathering, bool all, uint64_t other, b
     agent_wake(gathering->checks->agent);
 }
 
-void checks_local(struct checks *checks, const struct asker *asker, bool switchover)
+void checks_local(struct checks *checks, const struct requester *requester, bool switchover)
 {
-    struct gathering *gathering = begin(checks, asker, PURPOSE_LOCAL);
+    struct gathering *gathering = begin(checks, requester, PURPOSE_LOCAL);
 
     if (gathering)
         ask_members(gathering, false, 0, switchover);
@@ -411,40 +412,40 @@ void checks_local(struct checks *checks, const struct asker *asker, bool switcho
 
 struct kept_answer {
     struct agent *agent;
-    const struct asker *asker;
+    const struct requester *requester;
 };
 
 static void on_kept(void *context, const Mha__ControlReply *reply)
 {
     const struct kept_answer *answer = context;
 
-    asker_reply(answer->agent, answer->asker, (Mha__ControlReply *)reply);
+    requester_reply(answer->agent, answer->requester, (Mha__ControlReply *)reply);
 }
 
-void checks_kept(struct checks *checks, const struct asker *asker)
+void checks_kept(struct checks *checks, const struct requester *requester)
 {
-    local_check_kept(&checks->server, on_kept, &(struct kept_answer){checks->agent, asker});
+    local_check_kept(&checks->server, on_kept, &(struct kept_answer){checks->agent, requester});
 }
 
-void checks_all(struct checks *checks, const struct asker *asker)
+void checks_all(struct checks *checks, const struct requester *requester)
 {
-    struct gathering *gathering = begin(checks, asker, PURPOSE_ALL);
+    struct gathering *gathering = begin(checks, requester, PURPOSE_ALL);
 
     if (gathering)
         ask_members(gathering, true, 0, false);
 }
 
-void checks_observe(struct checks *checks, const struct asker *asker)
+void checks_observe(struct checks *checks, const struct requester *requester)
 {
     struct gathering *gathering;
     struct observer *observer;
 
     if (checks->told && clock_now_us() - checks->told_us < CHECKS_FRESH_US) {
-        asker_reply(checks->agent, asker, checks->told);
+        requester_reply(checks->agent, requester, checks->told);
         return;
     }
     if (!checks->observed) {
-        gathering = begin(checks, asker, PURPOSE_OBSERVE);
+        gathering = begin(checks, requester, PURPOSE_OBSERVE);
         checks->observed = gathering != NULL;
         if (gathering)
             ask_members(gathering, true, 0, false);
@@ -452,17 +453,17 @@ void checks_observe(struct checks *checks, const struct asker *asker)
     }
     observer = calloc(1, sizeof *observer);
     if (!observer) {
-        asker_reply_text(checks->agent, asker, "the agent is out of memory", "");
+        requester_reply_text(checks->agent, requester, "the agent is out of memory", "");
         return;
     }
-    observer->asker = *asker;
+    observer->requester = *requester;
     TAILQ_INSERT_TAIL(&checks->observers, observer, entry);
 }
 
-void checks_switchover(struct checks *checks, const struct asker *asker, const Mha__ControlRequest *asked,
-                       uint64_t target)
+void checks_switchover(struct checks *checks, const struct requester *requester,
+                       const Mha__ControlRequest *asked, uint64_t target)
 {
-    struct gathering *gathering = begin(checks, asker, PURPOSE_SWITCHOVER);
+    struct gathering *gathering = begin(checks, requester, PURPOSE_SWITCHOVER);
     size_t size = mha__control_request__get_packed_size(asked);
     uint8_t *bytes = malloc(size ? size : 1);
 
@@ -474,7 +475,7 @@ void checks_switchover(struct checks *checks, const struct asker *asker, const M
     if (gathering && gathering->asked) {
         ask_members(gathering, false, target, true);
     } else if (gathering) {
-        asker_reply_text(checks->agent, asker, "the agent is out of memory", "");
+        requester_reply_text(checks->agent, requester, "the agent is out of memory", "");
         gathering->purpose = PURPOSE_NONE;
     }
 }
@@ -535,7 +536,7 @@ void checks_free(struct checks *checks)
     for (unsigned i = 0; i < CHECKS_MAX; i++) {
         if (checks->list[i].purpose == PURPOSE_NONE)
             continue;
-        asker_reply_text(checks->agent, &checks->list[i].asker, "the agent is being stopped", "");
+        requester_reply_text(checks->agent, &checks->list[i].requester, "the agent is being stopped", "");
         free_gathering(&checks->list[i]);
     }
     if (checks->round.purpose != PURPOSE_NONE)

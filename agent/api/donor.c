@@ -11,7 +11,7 @@ struct donor {
     struct agent *agent;
     struct forwards *forwards;
     bool answering;
-    struct asker asker; /* of the donation that is being prepared here */
+    struct requester requester; /* of the donation that is being prepared here */
 };
 
 static void on_answered(void *context, const Mha__ControlReply *reply)
@@ -55,24 +55,24 @@ static void on_donating(void *context, const char *message, const char *error)
     struct donor *donor = context;
 
     donor->answering = false;
-    asker_reply_text(donor->agent, &donor->asker, error ? error : "", error ? "" : message);
+    requester_reply_text(donor->agent, &donor->requester, error ? error : "", error ? "" : message);
 }
 
-void donor_answer(struct donor *donor, const struct asker *asker, const Mha__DonateRequest *asked)
+void donor_answer(struct donor *donor, const struct requester *requester, const Mha__DonateRequest *asked)
 {
     struct error err;
 
     if (donor->answering) {
-        asker_reply_text(donor->agent, asker, "this node is already preparing to be a donor", "");
+        requester_reply_text(donor->agent, requester, "this node is already preparing to be a donor", "");
         return;
     }
-    donor->asker = *asker;
+    donor->requester = *requester;
     donor->answering = true;
     if (rebuild_child_donate(donor->agent->rebuild, asked->to, asked->rate_mb, on_donating, donor, &err) ==
         ERR_OK)
         return;
     donor->answering = false;
-    asker_reply_text(donor->agent, asker, err.text, "");
+    requester_reply_text(donor->agent, requester, err.text, "");
 }
 
 struct donor *donor_new(struct agent *agent, struct forwards *forwards)

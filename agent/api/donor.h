@@ -3,8 +3,8 @@
 #ifndef MHA_API_DONOR_H
 #define MHA_API_DONOR_H
 
-#include "agent/api/asker.h"
 #include "agent/api/forward.h"
+#include "agent/api/requester.h"
 
 struct donor;
 
@@ -15,6 +15,6 @@ void donor_free(struct donor *donor); /* before the agent's rebuild_child */
 /* The own database wants one: for agent->ask_donor. */
 void donor_ask(struct donor *donor, const char *name, unsigned rate_mb);
 /* Another agent wants this one; it is answered, sooner or later. */
-void donor_answer(struct donor *donor, const struct asker *asker, const Mha__DonateRequest *asked);
+void donor_answer(struct donor *donor, const struct requester *requester, const Mha__DonateRequest *asked);
 
 #endif

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/api/asker.h"
 #include "agent/api/author.h"
+#include "agent/api/requester.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
 
@@ -89,28 +89,29 @@ static void explain(const struct listener *listener, const Mha__ControlRequest *
         role_explain(asked, role, listener->remote, why, WHY_BYTES);
 }
 
-static void refuse(const struct listeners *listeners, const struct asker *asker, char *why, bool denied)
+static void refuse(const struct listeners *listeners, const struct requester *requester, char *why,
+                   bool denied)
 {
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
 
     reply.error = why;
     reply.denied = denied;
-    asker_reply(listeners->agent, asker, &reply);
+    requester_reply(listeners->agent, requester, &reply);
 }
 
 static void on_request(void *context, struct control_request *request, const uint8_t *data, size_t size)
 {
     struct listener *listener = context;
     struct listeners *listeners = listener->listeners;
-    struct asker asker = {.request = request};
+    struct requester requester = {.request = request};
     Mha__ControlRequest *asked = mha__control_request__unpack(NULL, size, data);
     enum role role;
     char why[WHY_BYTES];
     bool met, allowed;
 
     if (!asked) {
-        asker_reply_text(listeners->agent, &asker,
-                         "the request cannot be read; is the client the same version?", "");
+        requester_reply_text(listeners->agent, &requester,
+                             "the request cannot be read; is the client the same version?", "");
         return;
     }
     met = meet(listener, asked, &role, why);
@@ -119,11 +120,11 @@ static void on_request(void *context, struct control_request *request, const uin
         explain(listener, asked, role, why);
     if (role_needed(asked) > ROLE_OBSERVER &&
         !author_sign(listeners->agent, request, role, !allowed && !note_refusal(listener), asked))
-        asker_reply_text(listeners->agent, &asker, "the agent is out of memory", "");
+        requester_reply_text(listeners->agent, &requester, "the agent is out of memory", "");
     else if (allowed)
         listeners->handler(listeners->context, request, role, asked);
     else
-        refuse(listeners, &asker, why, !met);
+        refuse(listeners, &requester, why, !met);
     mha__control_request__free_unpacked(asked, NULL);
 }
 

@@ -24,7 +24,7 @@ struct switchover_hooks {
     struct event *deadline;
     struct bufferevent *bev; /* NULL: nobody is asked */
     bool running;            /* the hooks are; else it was asked how long they may take */
-    struct asker asker;
+    struct requester requester;
     Mha__ControlRequest *asked;
     char to[GROUP_NAME_BYTES];
 };
@@ -32,7 +32,7 @@ struct switchover_hooks {
 static void finish(struct switchover_hooks *hooks, const char *refusal)
 {
     Mha__ControlRequest *asked = hooks->asked;
-    struct asker asker = hooks->asker;
+    struct requester requester = hooks->requester;
     char text[1024];
 
     if (refusal[0])
@@ -42,7 +42,7 @@ static void finish(struct switchover_hooks *hooks, const char *refusal)
         bufferevent_free(hooks->bev);
     hooks->bev = NULL;
     hooks->asked = NULL;
-    hooks->done(hooks->context, &asker, asked, refusal[0] ? text : "");
+    hooks->done(hooks->context, &requester, asked, refusal[0] ? text : "");
     mha__control_request__free_unpacked(asked, NULL);
 }
 
@@ -167,7 +167,7 @@ static Mha__ControlRequest *copy(const Mha__ControlRequest *asked, const char *t
     return result;
 }
 
-void switchover_hooks_ask(struct switchover_hooks *hooks, const struct asker *asked_by,
+void switchover_hooks_ask(struct switchover_hooks *hooks, const struct requester *asked_by,
                           const Mha__ControlRequest *asked, const char *to)
 {
     char text[256] = "";
@@ -193,7 +193,7 @@ void switchover_hooks_ask(struct switchover_hooks *hooks, const struct asker *as
         hooks->done(hooks->context, asked_by, asked, "the agent is out of memory");
         return;
     }
-    hooks->asker = *asked_by;
+    hooks->requester = *asked_by;
     snprintf(hooks->to, sizeof hooks->to, "%s", to);
     frames_open(hooks->bev);
     bufferevent_setcb(hooks->bev, on_readable, NULL, on_event, hooks);
@@ -221,7 +221,7 @@ void switchover_hooks_free(struct switchover_hooks *hooks)
     if (!hooks)
         return;
     if (hooks->bev) {
-        asker_reply_text(hooks->agent, &hooks->asker, "the agent is being stopped", "");
+        requester_reply_text(hooks->agent, &hooks->requester, "the agent is being stopped", "");
         bufferevent_free(hooks->bev);
         mha__control_request__free_unpacked(hooks->asked, NULL);
     }

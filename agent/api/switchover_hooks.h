@@ -7,7 +7,7 @@
 #ifndef MHA_API_SWITCHOVER_HOOKS_H
 #define MHA_API_SWITCHOVER_HOOKS_H
 
-#include "agent/api/asker.h"
+#include "agent/api/requester.h"
 
 /* For the first answer, by a program that has nothing to do but to look at its settings. */
 #define SWITCHOVER_HOOKS_BEGIN_US 2000000u
@@ -16,8 +16,8 @@
 
 struct switchover_hooks;
 
-/* `refusal` "": go on. `asked` is valid until this returns; the asker is still to be answered. */
-typedef void (*switchover_hooks_done)(void *context, const struct asker *asker,
+/* `refusal` "": go on. `asked` is valid until this returns; the requester is still to be answered. */
+typedef void (*switchover_hooks_done)(void *context, const struct requester *requester,
                                       const Mha__ControlRequest *asked, const char *refusal);
 
 struct switchover_hooks *switchover_hooks_new(struct agent *agent, switchover_hooks_done done,
@@ -25,7 +25,7 @@ struct switchover_hooks *switchover_hooks_new(struct agent *agent, switchover_ho
 void switchover_hooks_free(struct switchover_hooks *hooks); /* who still waits is told that the agent stops */
 
 /* `done` comes, now or later. `asked` is copied; `to`: the target's name. */
-void switchover_hooks_ask(struct switchover_hooks *hooks, const struct asker *asked_by,
+void switchover_hooks_ask(struct switchover_hooks *hooks, const struct requester *asked_by,
                           const Mha__ControlRequest *asked, const char *to);
 
 #endif

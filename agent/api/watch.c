@@ -5,7 +5,7 @@
 #include <sys/queue.h>
 
 #include "agent/api/api.h"
-#include "agent/api/asker.h"
+#include "agent/api/requester.h"
 #include "common/base/clock.h"
 
 /* A lease is given for about an election time, and renewed with each heartbeat: whoever hears of its end this
@@ -82,7 +82,8 @@ void watch_answer(struct watch *watch, struct control_request *request)
     if (make_snapshot(watch))
         control_reply(request, watch->snapshot, watch->size);
     else
-        asker_reply_text(watch->agent, &(struct asker){.request = request}, "the agent is out of memory", "");
+        requester_reply_text(watch->agent, &(struct requester){.request = request},
+                             "the agent is out of memory", "");
 }
 
 static void answer_watchers(struct watch *watch)
@@ -170,8 +171,8 @@ void watch_free(struct watch *watch)
         return;
     while ((watcher = TAILQ_FIRST(&watch->watchers))) {
         TAILQ_REMOVE(&watch->watchers, watcher, entry);
-        asker_reply_text(watch->agent, &(struct asker){.request = watcher->request},
-                         "the agent is being stopped", "");
+        requester_reply_text(watch->agent, &(struct requester){.request = watcher->request},
+                             "the agent is being stopped", "");
         free(watcher);
     }
     event_free(watch->tick);

@@ -331,7 +331,7 @@ static enum error_code open_code(struct invited *invited, bool arbiter, char tex
     return failed;
 }
 
-void join_invite(struct join *join, const struct asker *asker, const Mha__InviteRequest *asked)
+void join_invite(struct join *join, const struct requester *requester, const Mha__InviteRequest *asked)
 {
     struct agent *agent = join->agent;
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
@@ -341,24 +341,24 @@ void join_invite(struct join *join, const struct asker *asker, const Mha__Invite
     struct error err;
 
     if (!group_formed(agent->group)) {
-        asker_reply_text(agent, asker, group_forming(agent->group), "");
+        requester_reply_text(agent, requester, group_forming(agent->group), "");
         return;
     }
     if (key_is_being_replaced(agent)) {
-        asker_reply_text(
-            agent, asker,
+        requester_reply_text(
+            agent, requester,
             "the cluster's key is being replaced; run `mhactl key finish` or `mhactl key cancel` here first",
             "");
         return;
     }
     invited = find_slot(join);
     if (!invited) {
-        asker_reply_text(agent, asker, "too many codes are in use; they expire after 15 minutes", "");
+        requester_reply_text(agent, requester, "too many codes are in use; they expire after 15 minutes", "");
         return;
     }
     invited->join = join;
     if (open_code(invited, asked->arbiter, text, &err) != ERR_OK) {
-        asker_reply_text(agent, asker, err.text, "");
+        requester_reply_text(agent, requester, err.text, "");
         return;
     }
     forget_old(join); /* sets the timer */
@@ -367,7 +367,7 @@ void join_invite(struct join *join, const struct asker *asker, const Mha__Invite
     invitation.address = address;
     invitation.valid_s = ADMISSION_VALID_US / 1000000;
     reply.invitation = &invitation;
-    asker_reply(agent, asker, &reply);
+    requester_reply(agent, requester, &reply);
     OPENSSL_cleanse(text, sizeof text);
 }
 

@@ -9,8 +9,8 @@
 #ifndef MHA_JOIN_JOIN_H
 #define MHA_JOIN_JOIN_H
 
-#include "agent/api/asker.h"
 #include "agent/api/forward.h"
+#include "agent/api/requester.h"
 #include "join.pb-c.h"
 
 #define JOIN_CODES_MAX 16
@@ -22,7 +22,7 @@ struct join;
 struct join *join_new(struct agent *agent, struct forwards *forwards);
 void join_free(struct join *join);
 /* Answers with a new code. */
-void join_invite(struct join *join, const struct asker *asker, const Mha__InviteRequest *asked);
+void join_invite(struct join *join, const struct requester *requester, const Mha__InviteRequest *asked);
 
 /* ---- settings.c ---- */
 
