@@ -1,5 +1,5 @@
 #include "agent/api/accept.h"
-#include "agent/api/author.h"
+#include "agent/api/audit.h"
 #include "agent/api/config.h"
 
 #include <stdio.h>
@@ -264,7 +264,7 @@ void api_accept(struct agent *agent, const Mha__ControlRequest *asked, char *err
     policy_trace_request(&agent->tracer, &agent->step.input, &request, sound ? &command : NULL,
                          sound ? "" : error);
     if (sound)
-        author_copy(asked, command.by);
+        audit_copy(asked, command.by);
     if (sound && agent_propose(agent, &command, &err) != ERR_OK)
         snprintf(error, size, "%s", err.text);
     agent_wake(agent);

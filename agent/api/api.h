@@ -13,7 +13,7 @@
  *   forward.c      questions to other members, with deadlines
  *   status.c       what is
  *   watch.c        the news of it
- *   listeners.c    the sockets, and who may ask what on them; role.c is the table, author.c the notes
+ *   listeners.c    the sockets, and who may ask what on them; role.c is the table, audit.c the notes
  *
  * Any agent answers status, check and version itself. A command (switchover, failover, pause, resume) goes to
  * the leader, which checks it and proposes it (accept); the agent that was asked then waits until the

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/api/author.h"
+#include "agent/api/audit.h"
 #include "agent/api/requester.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
@@ -119,7 +119,7 @@ static void on_request(void *context, struct control_request *request, const uin
     if (met && !allowed)
         explain(listener, asked, role, why);
     if (role_needed(asked) > ROLE_OBSERVER &&
-        !author_sign(listeners->agent, request, role, !allowed && !note_refusal(listener), asked))
+        !audit_sign(listeners->agent, request, role, !allowed && !note_refusal(listener), asked))
         requester_reply_text(listeners->agent, &requester, "the agent is out of memory", "");
     else if (allowed)
         listeners->handler(listeners->context, request, role, asked);

@@ -7,7 +7,7 @@
  *                    its directory lets nobody else in, and no other socket believes such a word
  *
  * Only the first one must be there. Every command is noted with who gave it and what became of it, also one
- * that is refused (author.h); of many refusals only the first ones, for everybody may cause them. */
+ * that is refused (audit.h); of many refusals only the first ones, for everybody may cause them. */
 #ifndef MHA_API_LISTENERS_H
 #define MHA_API_LISTENERS_H
 

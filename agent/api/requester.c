@@ -5,7 +5,7 @@
 #include "agent/api/forward.h"
 #include "common/base/log.h"
 
-/* The second line about a command (author.h). */
+/* The second line about a command (audit.h). */
 static void log_outcome(const char *command, const Mha__ControlReply *reply)
 {
     if (!command[0])

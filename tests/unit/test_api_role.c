@@ -2,7 +2,7 @@
 #include <CUnit/Basic.h>
 #include <string.h>
 
-#include "agent/api/author.h"
+#include "agent/api/audit.h"
 #include "agent/api/role.h"
 
 static enum role needed(Mha__ControlRequest__BodyCase what)
@@ -86,9 +86,9 @@ static void test_refusals_say_what_to_do(void)
 
 static void check_name(long uid, const char *known, const char *claimed, const char *expected)
 {
-    char name[AUTHOR_NAME_BYTES];
+    char name[AUDIT_NAME_BYTES];
 
-    author_name(uid, known, claimed, name);
+    audit_name(uid, known, claimed, name);
     CU_ASSERT_STRING_EQUAL(name, expected);
 }
 
@@ -113,19 +113,19 @@ static void test_commands_in_words(void)
 
     request.body_case = MHA__CONTROL_REQUEST__BODY_SWITCHOVER;
     request.switchover = &switchover;
-    author_describe(&request, text, sizeof text);
+    audit_describe(&request, text, sizeof text);
     CU_ASSERT_STRING_EQUAL(text, "a switchover");
     switchover.to = (char *)"db2\n<6>forged";
-    author_describe(&request, text, sizeof text);
+    audit_describe(&request, text, sizeof text);
     CU_ASSERT_STRING_EQUAL(text, "a switchover to db2?<6>forged");
     request.body_case = MHA__CONTROL_REQUEST__BODY_MEMBER;
     request.member = &member;
     member.name = (char *)"db3";
     member.change = MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE;
-    author_describe(&request, text, sizeof text);
+    audit_describe(&request, text, sizeof text);
     CU_ASSERT_STRING_EQUAL(text, "the removal of member db3");
     member.change = 77;
-    author_describe(&request, text, sizeof text);
+    audit_describe(&request, text, sizeof text);
     CU_ASSERT_STRING_EQUAL(text, "a change of member db3");
 }
 

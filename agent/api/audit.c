@@ -1,4 +1,4 @@
-#include "agent/api/author.h"
+#include "agent/api/audit.h"
 
 #include <pwd.h>
 #include <stdio.h>
@@ -16,21 +16,21 @@ static void make_printable(char *text)
             *text = '?';
 }
 
-void author_name(long uid, const char *known, const char *claimed, char name[AUTHOR_NAME_BYTES])
+void audit_name(long uid, const char *known, const char *claimed, char name[AUDIT_NAME_BYTES])
 {
     if (uid == 0 && claimed[0])
-        snprintf(name, AUTHOR_NAME_BYTES, "%s", claimed);
+        snprintf(name, AUDIT_NAME_BYTES, "%s", claimed);
     else if (known[0])
-        snprintf(name, AUTHOR_NAME_BYTES, "%s", known);
+        snprintf(name, AUDIT_NAME_BYTES, "%s", known);
     else if (claimed[0])
-        snprintf(name, AUTHOR_NAME_BYTES, "uid %ld, \"%.24s\"", uid, claimed);
+        snprintf(name, AUDIT_NAME_BYTES, "uid %ld, \"%.24s\"", uid, claimed);
     else
-        snprintf(name, AUTHOR_NAME_BYTES, "uid %ld", uid);
+        snprintf(name, AUDIT_NAME_BYTES, "uid %ld", uid);
     make_printable(name);
 }
 
 /* Of this host's own list: a directory service may take its time, and the agent has none. */
-static void find_user(long uid, char name[AUTHOR_NAME_BYTES])
+static void find_user(long uid, char name[AUDIT_NAME_BYTES])
 {
     FILE *users = fopen("/etc/passwd", "re");
     const struct passwd *user;
@@ -38,7 +38,7 @@ static void find_user(long uid, char name[AUTHOR_NAME_BYTES])
     name[0] = '\0';
     while (users && (user = fgetpwent(users)))
         if ((long)user->pw_uid == uid) {
-            snprintf(name, AUTHOR_NAME_BYTES, "%s", user->pw_name);
+            snprintf(name, AUDIT_NAME_BYTES, "%s", user->pw_name);
             break;
         }
     if (users)
@@ -70,7 +70,7 @@ static void describe_config(const Mha__ConfigRequest *config, char *text, size_t
         snprintf(text + used, size - used, ")");
 }
 
-void author_describe(const Mha__ControlRequest *asked, char *text, size_t size)
+void audit_describe(const Mha__ControlRequest *asked, char *text, size_t size)
 {
     const char *to = "";
 
@@ -136,8 +136,8 @@ static bool set_by(Mha__ControlRequest *asked, const char *by)
     return true;
 }
 
-bool author_sign(const struct agent *agent, struct control_request *request, enum role role, bool quiet,
-                 Mha__ControlRequest *asked)
+bool audit_sign(const struct agent *agent, struct control_request *request, enum role role, bool quiet,
+                Mha__ControlRequest *asked)
 {
     const Mha__Visitor *visitor = asked->visitor;
     long uid = (long)(int)control_request_uid(request);
@@ -147,9 +147,9 @@ bool author_sign(const struct agent *agent, struct control_request *request, enu
         snprintf(who, sizeof who, "%.40s@%.45s", visitor->name, visitor->address);
         snprintf(how, sizeof how, "%s, by key", role_name(role));
     } else {
-        char known[AUTHOR_NAME_BYTES], name[AUTHOR_NAME_BYTES];
+        char known[AUDIT_NAME_BYTES], name[AUDIT_NAME_BYTES];
         find_user(uid, known);
-        author_name(uid, known, asked->by, name);
+        audit_name(uid, known, asked->by, name);
         snprintf(who, sizeof who, "%s@%.*s", name, (int)(sizeof who - sizeof name - 2),
                  agent->settings->group.node);
         snprintf(how, sizeof how, "%s, uid %ld", role_name(role), uid);
@@ -161,7 +161,7 @@ bool author_sign(const struct agent *agent, struct control_request *request, enu
         snprintf(by, sizeof by, "%s", who);
     make_printable(by);
     if (!quiet) {
-        author_describe(asked, what, sizeof what);
+        audit_describe(asked, what, sizeof what);
         log_notice("%s (%s) asks for %s%s%s", who, how, what, asked->reason[0] ? "; reason: " : "",
                    asked->reason);
         snprintf(note, sizeof note, "%s, asked for by %s", what, who);
@@ -171,7 +171,7 @@ bool author_sign(const struct agent *agent, struct control_request *request, enu
     return set_by(asked, by);
 }
 
-void author_copy(const Mha__ControlRequest *asked, char by[CLUSTER_BY_BYTES])
+void audit_copy(const Mha__ControlRequest *asked, char by[CLUSTER_BY_BYTES])
 {
     snprintf(by, CLUSTER_BY_BYTES, "%s", asked->by);
 }

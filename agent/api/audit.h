@@ -1,28 +1,28 @@
-/* author.h - who asked for what, as the journal and the history keep it.
+/* audit.h - who asked for what, as the journal and the history keep it.
  *
  * A command is noted twice: when it comes, and with its outcome, whatever that is (requester.c). */
-#ifndef MHA_API_AUTHOR_H
-#define MHA_API_AUTHOR_H
+#ifndef MHA_API_AUDIT_H
+#define MHA_API_AUDIT_H
 
 #include "agent/agent.h"
 #include "agent/api/role.h"
 #include "common/net/control.h"
 
-#define AUTHOR_NAME_BYTES 48
+#define AUDIT_NAME_BYTES 48
 
 /* Pure. Who a user of this host is, in a way that no other one can claim: `known` is the name of `uid` here,
  * "" where this host's own list has none (a directory service's user). `claimed` is what mhactl says, which
  * is believed of root, who may be anybody by way of sudo. */
-void author_name(long uid, const char *known, const char *claimed, char name[AUTHOR_NAME_BYTES]);
+void audit_name(long uid, const char *known, const char *claimed, char name[AUDIT_NAME_BYTES]);
 /* Pure. The command in a few words, "a switchover to db2". */
-void author_describe(const Mha__ControlRequest *asked, char *text, size_t size);
+void audit_describe(const Mha__ControlRequest *asked, char *text, size_t size);
 
 /* Of a command that came from a socket of this agent's: `by` becomes user@host, or key@address for one who
  * asks from another machine, with the reason behind it. Writes the first of the two lines, and gives the
  * request the beginning of the second one as its note; `quiet`: neither. false: no memory. */
-bool author_sign(const struct agent *agent, struct control_request *request, enum role role, bool quiet,
-                 Mha__ControlRequest *asked);
+bool audit_sign(const struct agent *agent, struct control_request *request, enum role role, bool quiet,
+                Mha__ControlRequest *asked);
 /* `by` of a request from wherever it came, cut to what a command can hold. */
-void author_copy(const Mha__ControlRequest *asked, char by[CLUSTER_BY_BYTES]);
+void audit_copy(const Mha__ControlRequest *asked, char by[CLUSTER_BY_BYTES]);
 
 #endif
