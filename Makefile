@@ -212,7 +212,7 @@ $(BUILD)/tests/unit/test_%: $(BUILD)/tests/unit/test_%.o $(REBUILD_LIB) $(DBWORK
 COMMON_TESTS := $(patsubst tests/unit/%.c,%,$(wildcard tests/unit/test_net*.c tests/unit/test_group*.c))
 $(COMMON_TESTS:%=$(BUILD)/tests/unit/%): %: %.o $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
-$(BUILD)/tests/unit/test_net $(BUILD)/tests/unit/test_net_keys $(BUILD)/tests/unit/test_net_names $(BUILD)/tests/unit/test_net_room $(BUILD)/tests/unit/test_net_unauthenticated: $(BUILD)/tests/unit/net_fixture.o
+$(BUILD)/tests/unit/test_net $(BUILD)/tests/unit/test_net_keys $(BUILD)/tests/unit/test_net_names $(BUILD)/tests/unit/test_net_memory_budget $(BUILD)/tests/unit/test_net_unauthenticated: $(BUILD)/tests/unit/net_fixture.o
 # The leases of vipd and the dbworker, who may write, and how long a server may take are pure: the simulator runs them as they are.
 PERMIT_O := $(patsubst %,$(BUILD)/dbworker/%.o,write_permit lease timeouts)
 # So are when PostgreSQL's commit rule needs proof, and which timeline a promotion takes.

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "common/net/hello.h"
-#include "common/net/room.h"
+#include "common/net/memory_budget.h"
 #include "gate/channel.h"
 #include "gate/head.h"
 #include "gate/request.h"
@@ -34,7 +34,7 @@ struct client {
     const struct certificate *certificate; /* NULL: plain */
     struct channel channel;
     size_t hello_seen;
-    struct room_seat seat;
+    struct budget_slot slot;
     struct event *ready;
     struct event *deadline;
     enum client_state state;
@@ -49,15 +49,15 @@ struct clients {
     const struct gate_settings *settings;
     struct status_watch *watch;
     struct streams *streams;
-    struct room *tls_room, *plain_room;
+    struct memory_budget *tls_budget, *plain_budget;
     struct client_list list; /* who was silent for longest first */
     unsigned count;
     unsigned silent_count; /* of them, those who have never asked */
 };
 
-static struct room *room_of(const struct client *client)
+static struct memory_budget *budget_of(const struct client *client)
 {
-    return client->certificate ? client->all->tls_room : client->all->plain_room;
+    return client->certificate ? client->all->tls_budget : client->all->plain_budget;
 }
 
 static void destroy(void *context)
@@ -70,7 +70,7 @@ static void destroy(void *context)
     all->silent_count -= !client->has_asked;
     if (client->state == CLIENT_WATCHES)
         streams_leave(all->streams, client);
-    room_leave(room_of(client), &client->seat);
+    memory_budget_leave(budget_of(client), &client->slot);
     if (client->ready)
         event_free(client->ready);
     if (client->deadline)
@@ -159,8 +159,8 @@ static enum channel_result answer(struct client *client, const struct request *r
         view.wants_page = request->wants_page;
         gate_answer(&view, request->target, &answer);
     }
-    /* Clients that keep asking never stall, and would keep the room to themselves. */
-    client->stays = request->stays && !answer.goes_on && !room_is_wanted(room_of(client));
+    /* Clients that keep asking never stall, and would keep the budget to themselves. */
+    client->stays = request->stays && !answer.goes_on && !memory_budget_is_wanted(budget_of(client));
     client->state = begin_stream(client, request, &answer) ? CLIENT_WATCHES : CLIENT_TAKES;
     size = head_write(&answer, client->stays, time(NULL), head);
     added = size && channel_add(&client->channel, head, size) &&
@@ -193,7 +193,7 @@ static enum channel_result read_request(struct client *client)
     client->has_asked = true;
     TAILQ_REMOVE(&all->list, client, entry);
     TAILQ_INSERT_TAIL(&all->list, client, entry);
-    room_progress(room_of(client), &client->seat);
+    memory_budget_progress(budget_of(client), &client->slot);
     return answer(client, &request);
 }
 
@@ -203,7 +203,7 @@ static enum channel_result shake(struct client *client)
     enum channel_result result = channel_shake(&client->channel, &answered);
 
     if (answered || result == CHANNEL_DONE)
-        room_progress(room_of(client), &client->seat);
+        memory_budget_progress(budget_of(client), &client->slot);
     if (result != CHANNEL_DONE)
         return result;
     client->state = CLIENT_ASKS;
@@ -240,27 +240,27 @@ static bool wait_for(struct client *client, short what)
     return event_add(client->ready, NULL) == 0;
 }
 
-static enum room_use use_of(const struct client *client)
+static enum budget_use use_of(const struct client *client)
 {
     if (client->state == CLIENT_WATCHES && !channel_has_output(&client->channel))
-        return ROOM_STAYS;
-    return client->idle ? ROOM_RESTS : ROOM_STALLS;
+        return BUDGET_STAYS;
+    return client->idle ? BUDGET_RESTS : BUDGET_STALLS;
 }
 
 /* After each step. It may end this client, or others. */
 static void settle(struct client *client, enum channel_result next)
 {
-    struct room *room = room_of(client);
+    struct memory_budget *budget = budget_of(client);
     size_t bytes = channel_bytes(&client->channel);
 
     if (next == CHANNEL_ENDED || !wait_for(client, next == CHANNEL_WRITES ? EV_WRITE : EV_READ)) {
         destroy(client);
         return;
     }
-    if (client->state == CLIENT_SHAKES && bytes < ROOM_HANDSHAKE_BYTES)
-        bytes = ROOM_HANDSHAKE_BYTES;
-    room_hold(room, &client->seat, use_of(client), bytes);
-    room_trim(room);
+    if (client->state == CLIENT_SHAKES && bytes < BUDGET_HANDSHAKE_BYTES)
+        bytes = BUDGET_HANDSHAKE_BYTES;
+    memory_budget_hold(budget, &client->slot, use_of(client), bytes);
+    memory_budget_trim(budget);
 }
 
 static void on_admitted(void *context)
@@ -278,7 +278,7 @@ static void on_hello(struct client *client)
         return;
     if (hello == HELLO_ENDED)
         destroy(client);
-    else if (room_enter(room_of(client), &client->seat))
+    else if (memory_budget_enter(budget_of(client), &client->slot))
         on_admitted(client);
     else
         event_del(client->ready);
@@ -349,7 +349,7 @@ void gate_clients_accept(struct clients *clients, const struct gate_listener_set
                               .listener = listener,
                               .certificate = certificate,
                               .channel = {.fd = fd},
-                              .seat = {.owner = client},
+                              .slot = {.owner = client},
                               .ready = event_new(clients->base, fd, EV_READ, on_ready, client),
                               .deadline = evtimer_new(clients->base, on_deadline, client),
                               .state = certificate ? CLIENT_KNOCKS : CLIENT_ASKS};
@@ -367,8 +367,8 @@ void gate_clients_accept(struct clients *clients, const struct gate_listener_set
 struct clients *clients_new(struct event_base *base, const struct gate_settings *settings,
                             struct status_watch *watch)
 {
-    static const struct room_rules tls = {TLS_BYTES, TLS_SPARE_BYTES, on_admitted, destroy};
-    static const struct room_rules plain = {PLAIN_BYTES, 0, NULL, destroy};
+    static const struct budget_rules tls = {TLS_BYTES, TLS_SPARE_BYTES, on_admitted, destroy};
+    static const struct budget_rules plain = {PLAIN_BYTES, 0, NULL, destroy};
     struct clients *clients = calloc(1, sizeof *clients);
 
     if (!clients)
@@ -378,9 +378,9 @@ struct clients *clients_new(struct event_base *base, const struct gate_settings 
     clients->watch = watch;
     TAILQ_INIT(&clients->list);
     clients->streams = streams_new(base, watch, on_event_due);
-    clients->tls_room = room_new(base, &tls);
-    clients->plain_room = room_new(base, &plain);
-    if (!clients->streams || !clients->tls_room || !clients->plain_room) {
+    clients->tls_budget = memory_budget_new(base, &tls);
+    clients->plain_budget = memory_budget_new(base, &plain);
+    if (!clients->streams || !clients->tls_budget || !clients->plain_budget) {
         clients_free(clients);
         return NULL;
     }
@@ -394,7 +394,7 @@ void clients_free(struct clients *clients)
     while (!TAILQ_EMPTY(&clients->list))
         destroy(TAILQ_FIRST(&clients->list));
     streams_free(clients->streams);
-    room_free(clients->tls_room);
-    room_free(clients->plain_room);
+    memory_budget_free(clients->tls_budget);
+    memory_budget_free(clients->plain_budget);
     free(clients);
 }

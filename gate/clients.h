@@ -6,8 +6,8 @@
  * connections and say nothing, a new one is answered; and while half of them have never asked, it is one of
  * those, so that they displace no lasting connection. A client that hangs up is worth no line in the log.
  *
- * What they hold in memory has a budget (common/net/room.h): one for TLS, and one for plain clients, which
- * therefore never wait for a handshake to stall. */
+ * What they hold in memory has a budget (common/net/memory_budget.h): one for TLS, and one for plain clients,
+ * which therefore never wait for a handshake to stall. */
 #ifndef MHA_GATE_CLIENTS_H
 #define MHA_GATE_CLIENTS_H
 

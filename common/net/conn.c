@@ -36,16 +36,16 @@ static void on_queue(struct evbuffer *buffer, const struct evbuffer_cb_info *cha
     struct net_conn *conn = context;
 
     (void)buffer;
-    room_hold(conn->net->queues, &conn->queue, ROOM_STALLS,
-              conn->queue.bytes + change->n_added - change->n_deleted);
+    memory_budget_hold(conn->net->queues, &conn->queue, BUDGET_STALLS,
+                       conn->queue.bytes + change->n_added - change->n_deleted);
     if (change->n_added)
         event_active(conn->net->trim, EV_TIMEOUT, 0);
 }
 
-static void leave_rooms(struct net_conn *conn)
+static void leave_budgets(struct net_conn *conn)
 {
-    room_leave(conn->net->handshakes, &conn->handshake);
-    room_leave(conn->net->queues, &conn->queue);
+    memory_budget_leave(conn->net->handshakes, &conn->handshake);
+    memory_budget_leave(conn->net->queues, &conn->queue);
     if (!conn->bev)
         return;
     evbuffer_remove_cb(bufferevent_get_input(conn->bev), on_queue, conn);
@@ -56,7 +56,7 @@ void net_conn_destroy(struct net_conn *conn)
 {
     list_remove(conn);
     if (conn->net->handshakes)
-        leave_rooms(conn);
+        leave_budgets(conn);
     if (conn->hello) {
         int fd = event_get_fd(conn->hello);
 
@@ -186,7 +186,7 @@ static void on_authenticated(struct net_conn *conn)
     list_remove(conn);
     conn->state = CONN_OPEN;
     if (conn->net->handshakes)
-        room_leave(conn->net->handshakes, &conn->handshake);
+        memory_budget_leave(conn->net->handshakes, &conn->handshake);
     sockets_prepare(bufferevent_getfd(conn->bev), group->silence_ms);
     TAILQ_INSERT_TAIL(&group->conns, conn, entry);
     group->conn_count++;
@@ -261,7 +261,7 @@ static void on_hello(evutil_socket_t fd, short what, void *context)
         break;
     case HELLO_WHOLE:
         event_del(conn->hello);
-        if (room_enter(conn->net->handshakes, &conn->handshake))
+        if (memory_budget_enter(conn->net->handshakes, &conn->handshake))
             on_admitted(conn);
         break;
     }
@@ -276,17 +276,17 @@ static void on_trim(evutil_socket_t fd, short what, void *context)
 {
     (void)fd;
     (void)what;
-    room_trim(context);
+    memory_budget_trim(context);
 }
 
 enum error_code net_limit_memory(struct net *net, struct error *err)
 {
-    static const struct room_rules handshakes = {LIMITED_HANDSHAKES * ROOM_HANDSHAKE_BYTES, 0, on_admitted,
-                                                 on_evicted};
-    static const struct room_rules queues = {NET_LIMITED_QUEUES_BYTES, 0, NULL, on_evicted};
+    static const struct budget_rules handshakes = {LIMITED_HANDSHAKES * BUDGET_HANDSHAKE_BYTES, 0,
+                                                   on_admitted, on_evicted};
+    static const struct budget_rules queues = {NET_LIMITED_QUEUES_BYTES, 0, NULL, on_evicted};
 
-    net->handshakes = room_new(net->base, &handshakes);
-    net->queues = room_new(net->base, &queues);
+    net->handshakes = memory_budget_new(net->base, &handshakes);
+    net->queues = memory_budget_new(net->base, &queues);
     net->trim = evtimer_new(net->base, on_trim, net->queues);
     if (!net->handshakes || !net->queues || !net->trim)
         return error_set(err, ERR_NO_MEMORY, "no memory for a listener");

@@ -7,10 +7,10 @@
 #include <event2/listener.h>
 #include <sys/queue.h>
 
+#include "common/net/memory_budget.h"
 #include "common/net/names.h"
 #include "common/net/net.h"
 #include "common/net/refusals.h"
-#include "common/net/room.h"
 #include "common/net/sockets.h"
 #include "common/net/tls.h"
 
@@ -35,7 +35,7 @@ struct net {
     unsigned unauthenticated_count;
     struct net_conn_list closing; /* only flush what was sent */
     /* All NULL without net_limit_memory. */
-    struct room *handshakes, *queues;
+    struct memory_budget *handshakes, *queues;
     struct event *trim; /* of `queues` */
 };
 
@@ -63,7 +63,7 @@ struct net_conn {
     struct bufferevent *bev; /* NULL: see `hello` */
     struct event *hello;     /* has the socket until its handshake may begin */
     size_t hello_seen;
-    struct room_seat handshake, queue;
+    struct budget_slot handshake, queue;
     struct event *deadline; /* for the handshake and the first frame; for the last flush */
     bool heard;             /* its first frame came */
     bool revoked;           /* its key is gone: nothing more is read, and it ends in the next turn */

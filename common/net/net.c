@@ -263,8 +263,8 @@ void net_free(struct net *net)
         evconnlistener_free(net->listener);
     if (net->accept_again)
         event_free(net->accept_again);
-    room_free(net->handshakes);
-    room_free(net->queues);
+    memory_budget_free(net->handshakes);
+    memory_budget_free(net->queues);
     if (net->trim)
         event_free(net->trim);
     SSL_CTX_free(net->tls);

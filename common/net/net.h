@@ -60,9 +60,9 @@ enum error_code net_listen(struct net *net, const char *address, struct error *e
 enum error_code net_listen_on(struct net *net, int fd, struct error *err);
 unsigned net_port(const struct net *net);
 /* For a listener with a bound on its memory; before it listens. A handshake begins only when its ClientHello
- * is whole (hello.h) and there is room (room.h). Frames that come in have NET_LIMITED_FRAME_BYTES_MAX at
- * most. When more than NET_LIMITED_QUEUES_BYTES wait in all connections together, the one with the most is
- * closed. ERR_NO_MEMORY. */
+ * is whole (hello.h) and there is room (memory_budget.h). Frames that come in have
+ * NET_LIMITED_FRAME_BYTES_MAX at most. When more than NET_LIMITED_QUEUES_BYTES wait in all connections
+ * together, the one with the most is closed. ERR_NO_MEMORY. */
 enum error_code net_limit_memory(struct net *net, struct error *err);
 #define NET_LIMITED_FRAME_BYTES_MAX (128 * 1024)
 #define NET_LIMITED_QUEUES_BYTES (192 * 1024)

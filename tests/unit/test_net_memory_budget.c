@@ -4,17 +4,17 @@
 #include <string.h>
 
 #include "common/base/clock.h"
-#include "common/net/room.h"
+#include "common/net/memory_budget.h"
 #include "net_fixture.h"
 
 #define SEATS 4
 #define GUESTS 104
 
 static struct guest {
-    struct room_seat seat;
+    struct budget_slot slot;
     unsigned admitted, evicted; /* as which one; 0: not */
 } guests[GUESTS];
-static struct room *room;
+static struct memory_budget *budget;
 static unsigned admitted, evicted;
 
 static void admit(void *owner)
@@ -27,37 +27,37 @@ static void evict(void *owner)
     struct guest *guest = owner;
 
     guest->evicted = ++evicted;
-    room_leave(room, &guest->seat);
+    memory_budget_leave(budget, &guest->slot);
 }
 
 static void begin(void)
 {
-    static const struct room_rules rules = {SEATS * ROOM_HANDSHAKE_BYTES, 1000, admit, evict};
+    static const struct budget_rules rules = {SEATS * BUDGET_HANDSHAKE_BYTES, 1000, admit, evict};
 
-    room = room_new(base, &rules);
+    budget = memory_budget_new(base, &rules);
     admitted = evicted = 0;
     for (unsigned i = 0; i < GUESTS; i++)
-        guests[i] = (struct guest){.seat = {.owner = &guests[i]}};
+        guests[i] = (struct guest){.slot = {.owner = &guests[i]}};
 }
 
 static void end(void)
 {
     for (unsigned i = 0; i < GUESTS; i++)
-        room_leave(room, &guests[i].seat);
-    room_free(room);
+        memory_budget_leave(budget, &guests[i].slot);
+    memory_budget_free(budget);
 }
 
 static void a_burst_is_let_in_by_turns(void)
 {
     begin();
     for (unsigned i = 0; i < 2 * SEATS; i++)
-        CU_ASSERT_EQUAL(room_enter(room, &guests[i].seat), i < SEATS);
+        CU_ASSERT_EQUAL(memory_budget_enter(budget, &guests[i].slot), i < SEATS);
     for (unsigned i = 0; i < SEATS; i++) {
-        CU_ASSERT(room_is_wanted(room));
-        room_leave(room, &guests[i].seat);
+        CU_ASSERT(memory_budget_is_wanted(budget));
+        memory_budget_leave(budget, &guests[i].slot);
         CU_ASSERT(wait_for(&admitted, i + 1, WAIT_MS) && guests[SEATS + i].admitted == i + 1);
     }
-    CU_ASSERT(evicted == 0 && !room_is_wanted(room));
+    CU_ASSERT(evicted == 0 && !memory_budget_is_wanted(budget));
     end();
 }
 
@@ -67,10 +67,10 @@ static void a_crowd_that_stalls_keeps_nobody_out(void)
 
     begin();
     for (unsigned i = 0; i < GUESTS; i++)
-        room_enter(room, &guests[i].seat);
-    room_hold(room, &guests[0].seat, ROOM_STAYS, ROOM_HANDSHAKE_BYTES);
+        memory_budget_enter(budget, &guests[i].slot);
+    memory_budget_hold(budget, &guests[0].slot, BUDGET_STAYS, BUDGET_HANDSHAKE_BYTES);
     CU_ASSERT(wait_for(&evicted, 1, WAIT_MS) && guests[1].evicted == 1);
-    CU_ASSERT(clock_now_us() >= begun_us + MS_TO_US(ROOM_TIMEOUT_MS));
+    CU_ASSERT(clock_now_us() >= begun_us + MS_TO_US(BUDGET_TIMEOUT_MS));
     /* With the whole timeout for each, this would take 13 s. */
     CU_ASSERT(wait_for(&admitted, GUESTS - SEATS, WAIT_MS));
     CU_ASSERT(!guests[0].evicted && evicted == GUESTS - SEATS);
@@ -82,23 +82,23 @@ static void one_that_stalls_hurries_nobody(void)
     uint64_t begun_us;
 
     begin();
-    room_enter(room, &guests[0].seat);
-    CU_ASSERT_FALSE(wait_for(&evicted, 1, ROOM_TIMEOUT_MS));
+    memory_budget_enter(budget, &guests[0].slot);
+    CU_ASSERT_FALSE(wait_for(&evicted, 1, BUDGET_TIMEOUT_MS));
     begun_us = clock_now_us();
     for (unsigned i = 1; i < GUESTS; i++)
-        room_enter(room, &guests[i].seat);
+        memory_budget_enter(budget, &guests[i].slot);
     CU_ASSERT(wait_for(&evicted, 2, WAIT_MS) && guests[0].evicted == 1);
-    CU_ASSERT(clock_now_us() >= begun_us + MS_TO_US(ROOM_TIMEOUT_MS));
+    CU_ASSERT(clock_now_us() >= begun_us + MS_TO_US(BUDGET_TIMEOUT_MS));
     end();
 }
 
 static void a_few_may_rest(void)
 {
     begin();
-    for (unsigned i = 0; i <= ROOM_RESTING_KEPT; i++)
-        room_hold(room, &guests[i].seat, ROOM_RESTS, 1);
-    room_hold(room, &guests[20].seat, ROOM_STALLS, (SEATS - 1) * ROOM_HANDSHAKE_BYTES);
-    CU_ASSERT_FALSE(room_enter(room, &guests[21].seat));
+    for (unsigned i = 0; i <= BUDGET_RESTING_KEPT; i++)
+        memory_budget_hold(budget, &guests[i].slot, BUDGET_RESTS, 1);
+    memory_budget_hold(budget, &guests[20].slot, BUDGET_STALLS, (SEATS - 1) * BUDGET_HANDSHAKE_BYTES);
+    CU_ASSERT_FALSE(memory_budget_enter(budget, &guests[21].slot));
     CU_ASSERT(wait_for(&admitted, 1, WAIT_MS));
     CU_ASSERT(guests[0].evicted == 1 && guests[20].evicted == 2 && evicted == 2);
     end();
@@ -107,15 +107,15 @@ static void a_few_may_rest(void)
 static void the_largest_goes_but_not_the_last(void)
 {
     begin();
-    room_hold(room, &guests[0].seat, ROOM_STALLS, 1000);
-    room_hold(room, &guests[1].seat, ROOM_STAYS, SEATS * ROOM_HANDSHAKE_BYTES);
-    room_trim(room);
+    memory_budget_hold(budget, &guests[0].slot, BUDGET_STALLS, 1000);
+    memory_budget_hold(budget, &guests[1].slot, BUDGET_STAYS, SEATS * BUDGET_HANDSHAKE_BYTES);
+    memory_budget_trim(budget);
     CU_ASSERT_EQUAL(evicted, 0);
-    room_hold(room, &guests[0].seat, ROOM_STALLS, 1001);
-    room_trim(room);
+    memory_budget_hold(budget, &guests[0].slot, BUDGET_STALLS, 1001);
+    memory_budget_trim(budget);
     CU_ASSERT(evicted == 1 && guests[1].evicted);
-    room_hold(room, &guests[0].seat, ROOM_STALLS, 2 * SEATS * ROOM_HANDSHAKE_BYTES);
-    room_trim(room);
+    memory_budget_hold(budget, &guests[0].slot, BUDGET_STALLS, 2 * SEATS * BUDGET_HANDSHAKE_BYTES);
+    memory_budget_trim(budget);
     CU_ASSERT_EQUAL(evicted, 1);
     end();
 }
@@ -170,7 +170,7 @@ int main(void)
 {
     CU_pSuite suite;
 
-    fixture_begin("test_net_room");
+    fixture_begin("test_net_memory_budget");
     suite = CU_add_suite("room", NULL, NULL);
     CU_ADD_TEST(suite, a_burst_is_let_in_by_turns);
     CU_ADD_TEST(suite, a_crowd_that_stalls_keeps_nobody_out);
