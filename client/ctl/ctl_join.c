@@ -24,7 +24,7 @@ struct joining {
     bool arbiter, dry_run;
     struct join_listener listener;
     struct setup_host here;
-    struct setup_wish wish;
+    struct setup_spec spec;
     char own_address[SETUP_ADDRESS_BYTES];
 };
 
@@ -53,7 +53,7 @@ static enum error_code ask(const struct joining *joining, Mha__JoinStep step, Mh
 
     request.version = 1;
     request.step = step;
-    request.name = (char *)joining->wish.node;
+    request.name = (char *)joining->spec.node;
     request.address = (char *)joining->own_address;
     request.arbiter = joining->arbiter;
     request.server_kind = (char *)kinds[joining->here.server];
@@ -71,39 +71,39 @@ static bool take_text(char *out, size_t size, const char *text)
     return strlen(text) < size;
 }
 
-static bool add_node(struct setup_wish *wish, const char *name, const char *address, bool arbiter)
+static bool add_node(struct setup_spec *spec, const char *name, const char *address, bool arbiter)
 {
-    struct setup_node *node = &wish->nodes[wish->node_count];
+    struct setup_node *node = &spec->nodes[spec->node_count];
 
-    if (wish->node_count == SETUP_NODES_MAX)
+    if (spec->node_count == SETUP_NODES_MAX)
         return false;
-    wish->node_count++;
+    spec->node_count++;
     node->arbiter = arbiter;
     return take_text(node->name, sizeof node->name, name) &&
            take_text(node->address, sizeof node->address, address);
 }
 
 /* false: something does not fit. */
-static bool fill_wish(struct joining *joining, const Mha__JoinReply *reply)
+static bool fill_spec(struct joining *joining, const Mha__JoinReply *reply)
 {
-    struct setup_wish *wish = &joining->wish;
+    struct setup_spec *spec = &joining->spec;
     bool fits =
-        take_text(wish->cluster, sizeof wish->cluster, reply->cluster) &&
-        take_text(wish->key, sizeof wish->key, reply->key) &&
-        take_text(wish->vip, sizeof wish->vip, reply->vip) &&
-        take_text(wish->agent_password, sizeof wish->agent_password, reply->agent_password) &&
-        take_text(wish->replication_password, sizeof wish->replication_password, reply->replication_password);
+        take_text(spec->cluster, sizeof spec->cluster, reply->cluster) &&
+        take_text(spec->key, sizeof spec->key, reply->key) &&
+        take_text(spec->vip, sizeof spec->vip, reply->vip) &&
+        take_text(spec->agent_password, sizeof spec->agent_password, reply->agent_password) &&
+        take_text(spec->replication_password, sizeof spec->replication_password, reply->replication_password);
 
     fits = fits && reply->n_settings <= SETUP_SETTINGS_MAX &&
-           add_node(wish, wish->node, joining->own_address, joining->arbiter);
+           add_node(spec, spec->node, joining->own_address, joining->arbiter);
     for (size_t i = 0; i < reply->n_nodes && fits; i++)
-        if (strcmp(reply->nodes[i]->name, wish->node) != 0)
-            fits = add_node(wish, reply->nodes[i]->name, reply->nodes[i]->address, reply->nodes[i]->arbiter);
+        if (strcmp(reply->nodes[i]->name, spec->node) != 0)
+            fits = add_node(spec, reply->nodes[i]->name, reply->nodes[i]->address, reply->nodes[i]->arbiter);
     /* Not so many can form a group: until the next one comes this host is a guest in its own list. */
-    wish->nodes[0].joins = wish->node_count % 2 == 0;
-    setup_sort_nodes(wish->nodes, wish->node_count);
+    spec->nodes[0].joins = spec->node_count % 2 == 0;
+    setup_sort_nodes(spec->nodes, spec->node_count);
     for (size_t i = 0; i < reply->n_settings && fits; i++) {
-        struct setup_setting *setting = &wish->settings[wish->setting_count++];
+        struct setup_setting *setting = &spec->settings[spec->setting_count++];
         fits = take_text(setting->name, sizeof setting->name, reply->settings[i]->name) &&
                take_text(setting->value, sizeof setting->value, reply->settings[i]->value);
     }
@@ -121,7 +121,7 @@ static enum ctl_exit get_settings(struct joining *joining)
     if (reply->error[0]) {
         fprintf(joining->ctl->err, "mhactl join: %s: %s\n", joining->listener.address, reply->error);
         result = CTL_REFUSED;
-    } else if (!fill_wish(joining, reply)) {
+    } else if (!fill_spec(joining, reply)) {
         fprintf(joining->ctl->err,
                 "mhactl join: the settings of %s are too large; set this host up by hand, see mha4rdb(7)\n",
                 joining->listener.address);
@@ -135,15 +135,15 @@ static enum ctl_exit get_settings(struct joining *joining)
 
 static enum ctl_exit look_here(struct joining *joining)
 {
-    struct setup_wish *wish = &joining->wish;
+    struct setup_spec *spec = &joining->spec;
     struct error err;
 
-    wish->role = joining->arbiter ? SETUP_ARBITER : SETUP_DATABASE;
+    spec->role = joining->arbiter ? SETUP_ARBITER : SETUP_DATABASE;
     if (join_find_listener(joining->host, joining->code, &joining->listener, &err) != ERR_OK ||
-        setup_find(wish->role, joining->listener.ip, &joining->here, &err) != ERR_OK)
+        setup_find(spec->role, joining->listener.ip, &joining->here, &err) != ERR_OK)
         return complain(joining, &err);
-    snprintf(wish->node, sizeof wish->node, "%s", joining->node[0] ? joining->node : joining->here.node);
-    snprintf(wish->interface, sizeof wish->interface, "%s", joining->interface);
+    snprintf(spec->node, sizeof spec->node, "%s", joining->node[0] ? joining->node : joining->here.node);
+    snprintf(spec->interface, sizeof spec->interface, "%s", joining->interface);
     snprintf(joining->own_address, sizeof joining->own_address,
              strchr(joining->address, ':') ? "%s" : "%s:%d",
              joining->address[0] ? joining->address : joining->here.address, SETUP_PORT);
@@ -155,10 +155,10 @@ static enum ctl_exit set_up(struct joining *joining)
     struct ctl *ctl = joining->ctl;
     struct setup_plan *plan = NULL;
     struct error err;
-    enum error_code failed = setup_complete(&joining->wish, &joining->here, &err);
+    enum error_code failed = setup_complete(&joining->spec, &joining->here, &err);
 
     if (!failed)
-        failed = setup_plan(&joining->wish, &joining->here, &plan, &err);
+        failed = setup_plan(&joining->spec, &joining->here, &plan, &err);
     if (!failed && joining->dry_run)
         setup_print(plan, ctl->out);
     else if (!failed)
@@ -433,8 +433,8 @@ enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv)
         result = set_up(&joining);
     if (result == CTL_OK && !joining.dry_run)
         result = enter(&joining);
-    memcpy(cluster, joining.wish.cluster, sizeof cluster);
-    explicit_bzero(&joining.wish, sizeof joining.wish);
+    memcpy(cluster, joining.spec.cluster, sizeof cluster);
+    explicit_bzero(&joining.spec, sizeof joining.spec);
     explicit_bzero(&joining.listener, sizeof joining.listener);
     explicit_bzero(joining.code, sizeof joining.code);
     if (joining.arbiter && strcmp(ctl->socket, CONTROL_SOCKET) == 0)

@@ -16,19 +16,19 @@ static enum ctl_exit fail(struct ctl *ctl, const struct error *err)
 }
 
 /* Its file names the members that the group has by now; only as many as a file may name. */
-static void take_members(const struct ctl *ctl, struct setup_wish *wish)
+static void take_members(const struct ctl *ctl, struct setup_spec *spec)
 {
     Mha__ControlReply *reply = ctl_look(ctl, "");
     const Mha__StatusReply *status = reply ? reply->status : NULL;
 
     if (status && status->formed && status->n_nodes % 2 == 1 && status->n_nodes <= SETUP_NODES_MAX)
         for (size_t i = 0; i < status->n_nodes; i++) {
-            struct setup_node *node = &wish->nodes[wish->node_count++];
+            struct setup_node *node = &spec->nodes[spec->node_count++];
             snprintf(node->name, sizeof node->name, "%s", status->nodes[i]->name);
             snprintf(node->address, sizeof node->address, "%s", status->nodes[i]->address);
             node->arbiter = status->nodes[i]->kind == MHA__MEMBER_KIND__MEMBER_ARBITER;
         }
-    setup_sort_nodes(wish->nodes, wish->node_count);
+    setup_sort_nodes(spec->nodes, spec->node_count);
     control_client_reply_free(reply);
 }
 
@@ -57,21 +57,21 @@ static enum ctl_exit wait_until_it_serves(struct ctl *ctl)
     }
 }
 
-static enum ctl_exit set_up(struct ctl *ctl, struct setup_wish *wish, bool dry_run)
+static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, bool dry_run)
 {
     struct setup_host host;
     struct setup_plan *plan;
     struct error err;
-    enum error_code code = setup_find(SETUP_FIRST, wish->vip, &host, &err);
+    enum error_code code = setup_find(SETUP_FIRST, spec->vip, &host, &err);
 
     if (code == ERR_OK && host.agent_configured)
-        take_members(ctl, wish);
+        take_members(ctl, spec);
     if (code == ERR_OK)
-        code = setup_complete(wish, &host, &err);
+        code = setup_complete(spec, &host, &err);
     if (code == ERR_OK && !host.agent_configured)
-        code = setup_check_free(wish, &err);
+        code = setup_check_free(spec, &err);
     if (code == ERR_OK)
-        code = setup_plan(wish, &host, &plan, &err);
+        code = setup_plan(spec, &host, &plan, &err);
     if (code != ERR_OK)
         return fail(ctl, &err);
     if (setup_plan_steps(plan) == 0)
@@ -92,7 +92,7 @@ enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv)
         {.name = "cluster", .value = &cluster}, {.name = "vip", .value = &vip},
         {.name = "node", .value = &node},       {.name = "interface", .value = &interface},
         {.name = "dry-run", .flag = &dry_run},  {0}};
-    struct setup_wish wish = {.role = SETUP_FIRST};
+    struct setup_spec spec = {.role = SETUP_FIRST};
     enum ctl_exit result;
 
     if (!ctl_read_options(ctl, argc, argv, options))
@@ -102,11 +102,11 @@ enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv)
                           "mhactl setup --cluster shop --vip 192.0.2.10\n");
         return CTL_USAGE;
     }
-    snprintf(wish.cluster, sizeof wish.cluster, "%s", cluster);
-    snprintf(wish.vip, sizeof wish.vip, "%s", vip);
-    snprintf(wish.node, sizeof wish.node, "%s", node);
-    snprintf(wish.interface, sizeof wish.interface, "%s", interface);
-    result = set_up(ctl, &wish, dry_run);
-    explicit_bzero(&wish, sizeof wish);
+    snprintf(spec.cluster, sizeof spec.cluster, "%s", cluster);
+    snprintf(spec.vip, sizeof spec.vip, "%s", vip);
+    snprintf(spec.node, sizeof spec.node, "%s", node);
+    snprintf(spec.interface, sizeof spec.interface, "%s", interface);
+    result = set_up(ctl, &spec, dry_run);
+    explicit_bzero(&spec, sizeof spec);
     return result == CTL_OK && !dry_run ? wait_until_it_serves(ctl) : result;
 }

@@ -1,4 +1,4 @@
-/* What a wish left open, and whether it makes sense. */
+/* What a spec left open, and whether it makes sense. */
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <net/if.h>
@@ -45,20 +45,20 @@ static enum error_code find_password(const char *path, char out[SETUP_SECRET_BYT
     return code == ERR_OK && !out[0] ? make_password(out, err) : code;
 }
 
-static enum error_code make_secrets(struct setup_wish *wish, struct error *err)
+static enum error_code make_secrets(struct setup_spec *spec, struct error *err)
 {
     char key[KEY_TEXT_BYTES];
     enum error_code code = ERR_OK;
 
-    if (!wish->key[0]) {
+    if (!spec->key[0]) {
         code = key_generate(key, err);
         if (code == ERR_OK)
-            snprintf(wish->key, sizeof wish->key, "%.*s", (int)strcspn(key, "\n"), key);
+            snprintf(spec->key, sizeof spec->key, "%.*s", (int)strcspn(key, "\n"), key);
     }
-    if (code == ERR_OK && !wish->agent_password[0])
-        code = find_password(FILES_PASSWORD, wish->agent_password, err);
-    if (code == ERR_OK && !wish->replication_password[0])
-        code = find_password(FILES_REPLICATION_PASSWORD, wish->replication_password, err);
+    if (code == ERR_OK && !spec->agent_password[0])
+        code = find_password(FILES_PASSWORD, spec->agent_password, err);
+    if (code == ERR_OK && !spec->replication_password[0])
+        code = find_password(FILES_REPLICATION_PASSWORD, spec->replication_password, err);
     return code;
 }
 
@@ -92,12 +92,12 @@ static enum error_code same_or_fill(const char *conf, const char *key, char *out
     return ERR_OK;
 }
 
-static void read_nodes(const char *conf, struct setup_wish *wish)
+static void read_nodes(const char *conf, struct setup_spec *spec)
 {
     char key[32], value[16];
 
     for (unsigned i = 0; i < SETUP_NODES_MAX; i++) {
-        struct setup_node *node = &wish->nodes[i];
+        struct setup_node *node = &spec->nodes[i];
         snprintf(key, sizeof key, "nodes.%u.name", i);
         if (!conf_get(conf, key, node->name, sizeof node->name))
             return;
@@ -107,36 +107,36 @@ static void read_nodes(const char *conf, struct setup_wish *wish)
         node->arbiter = conf_get(conf, key, value, sizeof value) && strcasecmp(value, "true") == 0;
         snprintf(key, sizeof key, "nodes.%u.joins", i);
         node->joins = conf_get(conf, key, value, sizeof value) && strcasecmp(value, "true") == 0;
-        wish->node_count = i + 1;
+        spec->node_count = i + 1;
     }
 }
 
-static enum error_code read_own(struct setup_wish *wish, struct error *err)
+static enum error_code read_own(struct setup_spec *spec, struct error *err)
 {
     char theirs[SETUP_SECRET_BYTES]; /* the key of the cluster that this host is to join; "": none */
     struct text conf = {0};
     enum error_code code = file_read(FILES_AGENT, &conf, err);
 
-    memcpy(theirs, wish->key, sizeof theirs);
+    memcpy(theirs, spec->key, sizeof theirs);
     if (code == ERR_OK)
-        code = same_or_fill(conf.data, "cluster", wish->cluster, sizeof wish->cluster, err);
+        code = same_or_fill(conf.data, "cluster", spec->cluster, sizeof spec->cluster, err);
     if (code == ERR_OK)
-        code = same_or_fill(conf.data, "node", wish->node, sizeof wish->node, err);
+        code = same_or_fill(conf.data, "node", spec->node, sizeof spec->node, err);
     if (code == ERR_OK)
-        code = same_or_fill(conf.data, "vip.address", wish->vip, sizeof wish->vip, err);
+        code = same_or_fill(conf.data, "vip.address", spec->vip, sizeof spec->vip, err);
     if (code == ERR_OK)
-        code = read_secret(conf.data, "key_file", wish->key, err);
-    if (code == ERR_OK && strncasecmp(theirs, wish->key, strlen(theirs)) != 0)
+        code = read_secret(conf.data, "key_file", spec->key, err);
+    if (code == ERR_OK && strncasecmp(theirs, spec->key, strlen(theirs)) != 0)
         code = error_set(err, ERR_REFUSED,
                          "this host is already set up, for another cluster \"%s\" with another key: run "
                          "`mhactl leave` first",
-                         wish->cluster);
+                         spec->cluster);
     if (code == ERR_OK)
-        code = read_secret(conf.data, "database.password_file", wish->agent_password, err);
+        code = read_secret(conf.data, "database.password_file", spec->agent_password, err);
     if (code == ERR_OK)
-        code = read_secret(conf.data, "database.replication_password_file", wish->replication_password, err);
-    if (code == ERR_OK && wish->node_count == 0)
-        read_nodes(conf.data, wish);
+        code = read_secret(conf.data, "database.replication_password_file", spec->replication_password, err);
+    if (code == ERR_OK && spec->node_count == 0)
+        read_nodes(conf.data, spec);
     explicit_bzero(theirs, sizeof theirs);
     text_free(&conf);
     return code;
@@ -156,48 +156,48 @@ static enum error_code check_name(const char *what, const char *name, struct err
                            "%s \"%s\": names consist of letters, digits, \"_\", \".\" and \"-\"", what, name);
 }
 
-static enum error_code check_node(const struct setup_wish *wish, const struct setup_host *host,
+static enum error_code check_node(const struct setup_spec *spec, const struct setup_host *host,
                                   struct error *err)
 {
-    enum error_code code = check_name("the node's name", wish->node, err);
+    enum error_code code = check_name("the node's name", spec->node, err);
 
-    if (code != ERR_OK || wish->role == SETUP_ARBITER)
+    if (code != ERR_OK || spec->role == SETUP_ARBITER)
         return code;
-    if (strcmp(wish->node, "standby") == 0)
+    if (strcmp(spec->node, "standby") == 0)
         return error_set(err, ERR_INVALID,
                          "a database host cannot be called \"standby\": choose another name with --node");
-    if (host->server == SETUP_MYSQL && strlen("mha4rdb_") + strlen(wish->node) > MYSQL_ACCOUNT_MOST)
+    if (host->server == SETUP_MYSQL && strlen("mha4rdb_") + strlen(spec->node) > MYSQL_ACCOUNT_MOST)
         return error_set(err, ERR_INVALID,
                          "the name \"%s\" is too long for MySQL, as part of the account name mha4rdb_%s: "
                          "choose a shorter one with --node",
-                         wish->node, wish->node);
+                         spec->node, spec->node);
     return ERR_OK;
 }
 
 /* A cluster that was set up by hand may call its replicas' accounts otherwise than the samples do: without
  * them here nobody could follow this host once it is the primary. */
-static enum error_code check_accounts(const struct setup_wish *wish, struct error *err)
+static enum error_code check_accounts(const struct setup_spec *spec, struct error *err)
 {
-    for (unsigned i = 0; i < wish->setting_count; i++)
-        if (strcmp(wish->settings[i].name, "database.replication_user") == 0 &&
-            strcmp(wish->settings[i].value, "\"mha4rdb_%n\"") != 0)
+    for (unsigned i = 0; i < spec->setting_count; i++)
+        if (strcmp(spec->settings[i].name, "database.replication_user") == 0 &&
+            strcmp(spec->settings[i].value, "\"mha4rdb_%n\"") != 0)
             return error_set(err, ERR_REFUSED,
                              "the cluster has replication_user = %s, but setup only creates accounts named "
                              "\"mha4rdb_%%n\": set this host up by hand, see mha4rdb(7)",
-                             wish->settings[i].value);
+                             spec->settings[i].value);
     return ERR_OK;
 }
 
 /* It would be set up, and wait for the interface forever. */
-static enum error_code check_interface(const struct setup_wish *wish, const struct setup_host *host,
+static enum error_code check_interface(const struct setup_spec *spec, const struct setup_host *host,
                                        struct error *err)
 {
-    if (strcmp(wish->interface, host->interface) == 0 || if_nametoindex(wish->interface) != 0)
+    if (strcmp(spec->interface, host->interface) == 0 || if_nametoindex(spec->interface) != 0)
         return ERR_OK;
     return error_set(err, ERR_REFUSED,
                      "there is no interface \"%s\" here; the default without --interface is %s, through "
                      "which this host reaches that subnet",
-                     wish->interface, host->interface);
+                     spec->interface, host->interface);
 }
 
 /* Of this host's own subnet: the network's, or the broadcast address. */
@@ -212,57 +212,57 @@ static bool is_for_all(struct in_addr vip, const struct setup_host *host)
     return (ntohl(vip.s_addr) & ~mask) == 0 || (ntohl(vip.s_addr) | mask) == UINT32_MAX;
 }
 
-static enum error_code check_vip(const struct setup_wish *wish, const struct setup_host *host,
+static enum error_code check_vip(const struct setup_spec *spec, const struct setup_host *host,
                                  struct error *err)
 {
     char address[SETUP_NAME_BYTES];
     struct in_addr binary;
-    const char *slash = strchr(wish->vip, '/');
+    const char *slash = strchr(spec->vip, '/');
 
-    snprintf(address, sizeof address, "%.*s", (int)strcspn(wish->vip, "/"), wish->vip);
+    snprintf(address, sizeof address, "%.*s", (int)strcspn(spec->vip, "/"), spec->vip);
     if (inet_pton(AF_INET, address, &binary) != 1 ||
         (slash && (strspn(slash + 1, "0123456789") != strlen(slash + 1) || !slash[1] || strlen(slash) > 3)))
-        return error_set(err, ERR_INVALID, "\"%s\" is not an IPv4 address, such as 192.0.2.10", wish->vip);
+        return error_set(err, ERR_INVALID, "\"%s\" is not an IPv4 address, such as 192.0.2.10", spec->vip);
     if (strcmp(address, host->address) == 0)
         return error_set(err, ERR_INVALID,
                          "%s is this host's own address: the virtual IP must be a different one", address);
     if (is_for_all(binary, host))
         return error_set(err, ERR_INVALID, "%s is not a host address: it stands for the whole subnet %s/%u",
                          address, host->address, host->prefix);
-    return check_interface(wish, host, err);
+    return check_interface(spec, host, err);
 }
 
-enum error_code setup_complete(struct setup_wish *wish, const struct setup_host *host, struct error *err)
+enum error_code setup_complete(struct setup_spec *spec, const struct setup_host *host, struct error *err)
 {
     enum error_code code = ERR_OK;
 
-    if (wish->role != SETUP_ARBITER && host->agent_configured)
-        code = read_own(wish, err);
-    else if (wish->role == SETUP_FIRST)
-        code = make_secrets(wish, err);
+    if (spec->role != SETUP_ARBITER && host->agent_configured)
+        code = read_own(spec, err);
+    else if (spec->role == SETUP_FIRST)
+        code = make_secrets(spec, err);
     if (code != ERR_OK)
         return code;
-    secret_keep(wish->key);
-    secret_keep(wish->agent_password);
-    secret_keep(wish->replication_password);
-    if (!wish->node[0])
-        snprintf(wish->node, sizeof wish->node, "%s", host->node);
-    if (!wish->interface[0])
-        snprintf(wish->interface, sizeof wish->interface, "%s", host->interface);
-    if (wish->server != SETUP_NO_SERVER && wish->role != SETUP_ARBITER && wish->server != host->server)
+    secret_keep(spec->key);
+    secret_keep(spec->agent_password);
+    secret_keep(spec->replication_password);
+    if (!spec->node[0])
+        snprintf(spec->node, sizeof spec->node, "%s", host->node);
+    if (!spec->interface[0])
+        snprintf(spec->interface, sizeof spec->interface, "%s", host->interface);
+    if (spec->server != SETUP_NO_SERVER && spec->role != SETUP_ARBITER && spec->server != host->server)
         return error_set(err, ERR_REFUSED, "the cluster runs %s, but this host has %s: they must be the same",
-                         wish->server == SETUP_MARIADB ? "MariaDB" : "MySQL",
+                         spec->server == SETUP_MARIADB ? "MariaDB" : "MySQL",
                          host->server == SETUP_MARIADB ? "MariaDB" : "MySQL");
-    wish->server = host->server;
-    if (wish->node_count == 0) {
-        wish->node_count = 1;
-        snprintf(wish->nodes[0].name, sizeof wish->nodes[0].name, "%s", wish->node);
-        snprintf(wish->nodes[0].address, sizeof wish->nodes[0].address, "%s:%u", host->address, SETUP_PORT);
+    spec->server = host->server;
+    if (spec->node_count == 0) {
+        spec->node_count = 1;
+        snprintf(spec->nodes[0].name, sizeof spec->nodes[0].name, "%s", spec->node);
+        snprintf(spec->nodes[0].address, sizeof spec->nodes[0].address, "%s:%u", host->address, SETUP_PORT);
     }
-    code = check_name("the cluster's name", wish->cluster, err);
+    code = check_name("the cluster's name", spec->cluster, err);
     if (code == ERR_OK)
-        code = check_node(wish, host, err);
+        code = check_node(spec, host, err);
     if (code == ERR_OK && !host->agent_configured)
-        code = check_accounts(wish, err);
-    return code == ERR_OK && wish->role != SETUP_ARBITER ? check_vip(wish, host, err) : code;
+        code = check_accounts(spec, err);
+    return code == ERR_OK && spec->role != SETUP_ARBITER ? check_vip(spec, host, err) : code;
 }

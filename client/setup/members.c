@@ -23,16 +23,16 @@ enum error_code setup_save_members(bool arbiter, const char *cluster, const stru
                                    unsigned count, struct error *err)
 {
     const char *path = arbiter ? FILES_ARBITER : FILES_AGENT;
-    struct setup_wish wish = {.node_count = count};
-    const struct rendering rendering = {.wish = &wish};
+    struct setup_spec spec = {.node_count = count};
+    const struct rendering rendering = {.spec = &spec};
     struct text text = {0}, old = {0};
     enum error_code code = file_read(path, &text, err);
 
     if (code == ERR_OK) {
         text_add(&old, "%s", text.data);
-        snprintf(wish.cluster, sizeof wish.cluster, "%s", cluster);
-        memcpy(wish.nodes, nodes, count * sizeof nodes[0]);
-        setup_sort_nodes(wish.nodes, count);
+        snprintf(spec.cluster, sizeof spec.cluster, "%s", cluster);
+        memcpy(spec.nodes, nodes, count * sizeof nodes[0]);
+        setup_sort_nodes(spec.nodes, count);
         (arbiter ? render_arbiter : render_agent)(&rendering, false, &text);
         if (text.failed || old.failed)
             code = error_set(err, ERR_NO_MEMORY, "out of memory for %s", path);

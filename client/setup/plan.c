@@ -25,7 +25,7 @@ static void render_options_file(const struct rendering *rendering, bool sample, 
         render_options(rendering, text);
 }
 
-/* The file that is there with the wish's values, or the sample with them. *content: what it will be. */
+/* The file that is there with the spec's values, or the sample with them. *content: what it will be. */
 static enum error_code plan_file(struct setup_plan *plan, const struct rendering *rendering, const char *path,
                                  const char *sample, renderer render, const char *why, struct text *content,
                                  struct error *err)
@@ -72,32 +72,32 @@ static enum error_code plan_secret(struct setup_plan *plan, const char *path, co
     return ERR_OK;
 }
 
-static enum error_code plan_secrets(struct setup_plan *plan, const struct setup_wish *wish, struct error *err)
+static enum error_code plan_secrets(struct setup_plan *plan, const struct setup_spec *spec, struct error *err)
 {
     char path[SETUP_PATH_BYTES];
     enum error_code code;
 
-    if (wish->role != SETUP_ARBITER && plan->host.agent_configured)
+    if (spec->role != SETUP_ARBITER && plan->host.agent_configured)
         return ERR_OK; /* they are where agent.conf says, and were read there */
-    snprintf(path, sizeof path, FILES_CONFIGURATION "/%s.key", wish->cluster);
-    code = plan_secret(plan, path, wish->key, "the cluster's key, the same on all members", err);
-    if (code == ERR_OK && wish->role != SETUP_ARBITER)
-        code = plan_secret(plan, FILES_PASSWORD, wish->agent_password, "the password of the agent's account",
+    snprintf(path, sizeof path, FILES_CONFIGURATION "/%s.key", spec->cluster);
+    code = plan_secret(plan, path, spec->key, "the cluster's key, the same on all members", err);
+    if (code == ERR_OK && spec->role != SETUP_ARBITER)
+        code = plan_secret(plan, FILES_PASSWORD, spec->agent_password, "the password of the agent's account",
                            err);
-    if (code == ERR_OK && wish->role != SETUP_ARBITER)
-        code = plan_secret(plan, FILES_REPLICATION_PASSWORD, wish->replication_password,
+    if (code == ERR_OK && spec->role != SETUP_ARBITER)
+        code = plan_secret(plan, FILES_REPLICATION_PASSWORD, spec->replication_password,
                            "the password of the replication accounts", err);
     return code;
 }
 
 /* ---- the server ---- */
 
-static enum error_code check_server(const struct setup_wish *wish, const struct setup_host *host,
+static enum error_code check_server(const struct setup_spec *spec, const struct setup_host *host,
                                     const struct server_facts *facts, struct error *err)
 {
     char value[256];
 
-    if (wish->role == SETUP_FIRST && facts->replicates && !host->agent_configured)
+    if (spec->role == SETUP_FIRST && facts->replicates && !host->agent_configured)
         return error_set(err, ERR_REFUSED,
                          "this server is a replica, and would become writable alongside its primary: run "
                          "`mhactl setup` on the primary's host, and then `mhactl join` here. If this one is "
@@ -127,15 +127,15 @@ static enum error_code check_server(const struct setup_wish *wish, const struct 
 static void plan_accounts(struct setup_plan *plan, const struct rendering *rendering, struct error *err,
                           enum error_code *code)
 {
-    const struct setup_wish *wish = rendering->wish;
+    const struct setup_spec *spec = rendering->spec;
     bool all = rendering->facts->asked && server_has_account(rendering->facts, "mha4rdb") &&
                server_has_account(rendering->facts, "mha4rdb_standby");
     struct text text = {0};
     char account[SETUP_NAME_BYTES + 16];
 
-    for (unsigned i = 0; i < wish->node_count; i++) {
-        snprintf(account, sizeof account, "mha4rdb_%s", wish->nodes[i].name);
-        all = all && (wish->nodes[i].arbiter || server_has_account(rendering->facts, account));
+    for (unsigned i = 0; i < spec->node_count; i++) {
+        snprintf(account, sizeof account, "mha4rdb_%s", spec->nodes[i].name);
+        all = all && (spec->nodes[i].arbiter || server_has_account(rendering->facts, account));
     }
     if (*code != ERR_OK || (all && rendering->host->agent_configured))
         return;
@@ -292,32 +292,32 @@ static enum error_code plan_arbiter(struct setup_plan *plan, const struct render
     return code;
 }
 
-enum error_code setup_plan(const struct setup_wish *wish, const struct setup_host *host,
+enum error_code setup_plan(const struct setup_spec *spec, const struct setup_host *host,
                            struct setup_plan **out, struct error *err)
 {
     struct setup_plan *plan = calloc(1, sizeof *plan);
     struct server_facts facts = {0};
-    const struct rendering rendering = {wish, host, &facts};
+    const struct rendering rendering = {spec, host, &facts};
     enum error_code code = ERR_OK;
 
     *out = NULL;
     if (!plan)
         return error_set(err, ERR_NO_MEMORY, "no memory for a plan");
     plan->host = *host;
-    if (wish->role != SETUP_ARBITER && !host->agent_configured && access(SETUP_STORE "/identity", F_OK) == 0)
+    if (spec->role != SETUP_ARBITER && !host->agent_configured && access(SETUP_STORE "/identity", F_OK) == 0)
         code = error_set(err, ERR_REFUSED,
                          "this host was a member of a cluster (%s): run `mhactl leave` to clear that",
                          SETUP_STORE);
     else if (geteuid() != 0)
         code = error_set(err, ERR_REFUSED, "this changes the host's files and services: run this as root");
-    if (code == ERR_OK && wish->role != SETUP_ARBITER && host->runs)
+    if (code == ERR_OK && spec->role != SETUP_ARBITER && host->runs)
         code = setup_server_look(host, &facts, err);
     if (code == ERR_OK && facts.asked)
-        code = check_server(wish, host, &facts, err);
+        code = check_server(spec, host, &facts, err);
     if (code == ERR_OK)
-        code = plan_secrets(plan, wish, err);
+        code = plan_secrets(plan, spec, err);
     if (code == ERR_OK)
-        code = wish->role == SETUP_ARBITER ? plan_arbiter(plan, &rendering, err)
+        code = spec->role == SETUP_ARBITER ? plan_arbiter(plan, &rendering, err)
                                            : plan_database(plan, &rendering, err);
     if (code == ERR_OK && plan->failed)
         code = error_set(err, ERR_NO_MEMORY, "no memory for a plan");

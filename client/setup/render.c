@@ -24,18 +24,18 @@ set_format(struct text *text, const char *name, const char *format, ...)
 /* ---- agent.conf and arbiter.conf ---- */
 
 /* The list `nodes`, laid out as in the samples. */
-static void set_nodes(const struct setup_wish *wish, const char *name, const char *indent, struct text *text)
+static void set_nodes(const struct setup_spec *spec, const char *name, const char *indent, struct text *text)
 {
     struct text list = {0};
 
-    if (wish->node_count == 0)
+    if (spec->node_count == 0)
         return;
     text_add(&list, "(\n");
-    for (unsigned i = 0; i < wish->node_count; i++) {
-        const struct setup_node *node = &wish->nodes[i];
+    for (unsigned i = 0; i < spec->node_count; i++) {
+        const struct setup_node *node = &spec->nodes[i];
         text_add(&list, "%s    { name = \"%s\"; address = \"%s\";%s%s }%s\n", indent, node->name,
                  node->address, node->arbiter ? " arbiter = true;" : "", node->joins ? " joins = true;" : "",
-                 i + 1 < wish->node_count ? "," : "");
+                 i + 1 < spec->node_count ? "," : "");
     }
     text_add(&list, "%s)", indent);
     text->failed = text->failed || list.failed;
@@ -44,13 +44,13 @@ static void set_nodes(const struct setup_wish *wish, const char *name, const cha
     text_free(&list);
 }
 
-static void set_settings(const struct setup_wish *wish, const char *prefix, struct text *text)
+static void set_settings(const struct setup_spec *spec, const char *prefix, struct text *text)
 {
     char name[2 * SETUP_NAME_BYTES];
 
-    for (unsigned i = 0; i < wish->setting_count; i++) {
-        snprintf(name, sizeof name, "%s%s", prefix, wish->settings[i].name);
-        conf_set(text, name, wish->settings[i].value);
+    for (unsigned i = 0; i < spec->setting_count; i++) {
+        snprintf(name, sizeof name, "%s%s", prefix, spec->settings[i].name);
+        conf_set(text, name, spec->settings[i].value);
     }
 }
 
@@ -90,19 +90,19 @@ static void set_database(const struct setup_host *host, struct text *text)
 
 void render_agent(const struct rendering *rendering, bool sample, struct text *text)
 {
-    const struct setup_wish *wish = rendering->wish;
+    const struct setup_spec *spec = rendering->spec;
     char vip[SETUP_NAME_BYTES];
 
     if (sample) {
-        conf_set_string(text, "cluster", wish->cluster);
-        conf_set_string(text, "node", wish->node);
-        set_format(text, "key_file", "/etc/mha4rdb/%s.key", wish->cluster);
-        snprintf(vip, sizeof vip, "%.*s", (int)strcspn(wish->vip, "/"), wish->vip);
+        conf_set_string(text, "cluster", spec->cluster);
+        conf_set_string(text, "node", spec->node);
+        set_format(text, "key_file", "/etc/mha4rdb/%s.key", spec->cluster);
+        snprintf(vip, sizeof vip, "%.*s", (int)strcspn(spec->vip, "/"), spec->vip);
         conf_set_string(text, "vip.address", vip);
         set_database(rendering->host, text);
     }
-    set_nodes(wish, "nodes", "", text);
-    set_settings(wish, "", text);
+    set_nodes(spec, "nodes", "", text);
+    set_settings(spec, "", text);
 }
 
 /* A new element behind the last one of `clusters`, with what one has to have. */
@@ -124,13 +124,13 @@ static void add_cluster(struct text *text)
 /* One arbiter serves any number of clusters: each has its own element, and the others' stay as they are. */
 void render_arbiter(const struct rendering *rendering, bool sample, struct text *text)
 {
-    const struct setup_wish *wish = rendering->wish;
+    const struct setup_spec *spec = rendering->spec;
     char name[64], cluster[SETUP_NAME_BYTES];
     unsigned i = 0;
 
     for (; !sample; i++) {
         snprintf(name, sizeof name, "clusters.%u.cluster", i);
-        if (!conf_get(text->data, name, cluster, sizeof cluster) || strcmp(cluster, wish->cluster) == 0)
+        if (!conf_get(text->data, name, cluster, sizeof cluster) || strcmp(cluster, spec->cluster) == 0)
             break;
     }
     snprintf(name, sizeof name, "clusters.%u.cluster", i);
@@ -139,24 +139,24 @@ void render_arbiter(const struct rendering *rendering, bool sample, struct text 
         sample = true;
     }
     if (sample) {
-        conf_set_string(text, name, wish->cluster);
+        conf_set_string(text, name, spec->cluster);
         snprintf(name, sizeof name, "clusters.%u.node", i);
-        conf_set_string(text, name, wish->node);
+        conf_set_string(text, name, spec->node);
         snprintf(name, sizeof name, "clusters.%u.key_file", i);
-        set_format(text, name, "/etc/mha4rdb/%s.key", wish->cluster);
+        set_format(text, name, "/etc/mha4rdb/%s.key", spec->cluster);
     }
     snprintf(name, sizeof name, "clusters.%u.nodes", i);
-    set_nodes(wish, name, "        ", text);
+    set_nodes(spec, name, "        ", text);
     snprintf(name, sizeof name, "clusters.%u.", i);
-    set_settings(wish, name, text);
+    set_settings(spec, name, text);
 }
 
 void render_vipd(const struct rendering *rendering, struct text *text)
 {
-    const struct setup_wish *wish = rendering->wish;
+    const struct setup_spec *spec = rendering->spec;
 
-    set_format(text, "addresses.0.address", "%s%s", wish->vip, strchr(wish->vip, '/') ? "" : "/32");
-    conf_set_string(text, "addresses.0.interface", wish->interface);
+    set_format(text, "addresses.0.address", "%s%s", spec->vip, strchr(spec->vip, '/') ? "" : "/32");
+    conf_set_string(text, "addresses.0.interface", spec->interface);
 }
 
 /* ---- the server's options ---- */
@@ -170,7 +170,7 @@ static unsigned long choose_server_id(const struct rendering *rendering)
     char value[32];
     bool differs = rendering->facts->replicas || rendering->facts->replicates;
     bool copied =
-        rendering->wish->role == SETUP_DATABASE && !host->agent_configured && !rendering->facts->replicates;
+        rendering->spec->role == SETUP_DATABASE && !host->agent_configured && !rendering->facts->replicates;
     unsigned long number;
     struct in_addr address = {0};
 
@@ -253,14 +253,14 @@ static uint32_t number_of(const char *address)
 
 void render_host_part(const struct rendering *rendering, char *out, size_t size)
 {
-    const struct setup_wish *wish = rendering->wish;
+    const struct setup_spec *spec = rendering->spec;
     unsigned prefix = rendering->host->prefix;
     uint32_t own = number_of(rendering->host->address), mask = prefix ? ~0u << (32 - prefix) : 0;
     struct in_addr net, binary_mask;
     char texts[2][INET_ADDRSTRLEN];
 
-    for (unsigned i = 0; i < wish->node_count; i++)
-        if (!wish->nodes[i].arbiter && ((number_of(wish->nodes[i].address) ^ own) & mask) != 0)
+    for (unsigned i = 0; i < spec->node_count; i++)
+        if (!spec->nodes[i].arbiter && ((number_of(spec->nodes[i].address) ^ own) & mask) != 0)
             prefix = 0; /* several subnets, or names */
     net.s_addr = htonl(own & mask);
     binary_mask.s_addr = htonl(mask);
@@ -294,7 +294,7 @@ static bool find_lines(const char *text, const char *word, size_t *begin, size_t
 }
 
 /* The sample's lines for db1, once for each database host; those for db2 go. */
-static void render_nodes(const struct setup_wish *wish, struct text *text)
+static void render_nodes(const struct setup_spec *spec, struct text *text)
 {
     struct text all = {0};
     size_t begin, end, second, behind;
@@ -303,14 +303,14 @@ static void render_nodes(const struct setup_wish *wish, struct text *text)
         !find_lines(text->data, "'mha4rdb_db2'", &second, &behind))
         return;
     text_add_bytes(&all, text->data, begin);
-    for (unsigned i = 0; i < wish->node_count; i++) {
+    for (unsigned i = 0; i < spec->node_count; i++) {
         struct text lines = {0};
         char account[SETUP_NAME_BYTES + 16];
 
-        if (wish->nodes[i].arbiter)
+        if (spec->nodes[i].arbiter)
             continue;
         text_add_bytes(&lines, text->data + begin, end - begin);
-        snprintf(account, sizeof account, "'mha4rdb_%s'", wish->nodes[i].name);
+        snprintf(account, sizeof account, "'mha4rdb_%s'", spec->nodes[i].name);
         text_replace(&lines, "'mha4rdb_db1'", account);
         text_add(&all, "%s", lines.data ? lines.data : "");
         all.failed = all.failed || lines.failed;
@@ -348,8 +348,8 @@ static void set_passwords(const struct rendering *rendering, struct text *text)
 
     for (const char *line = rendering->facts->accounts.data; line && *line; line += strcspn(line, "\n") + 1) {
         size_t user = strcspn(line, "\t"), host = strcspn(line, "\n") - user - 1;
-        const char *password = user == strlen("mha4rdb") ? rendering->wish->agent_password
-                                                         : rendering->wish->replication_password;
+        const char *password = user == strlen("mha4rdb") ? rendering->spec->agent_password
+                                                         : rendering->spec->replication_password;
         text_add(&lines, "ALTER USER '%.*s'@'%.*s' IDENTIFIED BY %s;\n", (int)user, line, (int)host,
                  line + user + 1, quote(password, quoted));
     }
@@ -376,9 +376,9 @@ void render_accounts(const struct rendering *rendering, struct text *text)
     char host_part[SETUP_NAME_BYTES];
 
     render_host_part(rendering, host_part, sizeof host_part);
-    render_nodes(rendering->wish, text);
+    render_nodes(rendering->spec, text);
     replace_quoted(text, "'192.0.2.%'", host_part);
-    replace_quoted(text, "'password one'", rendering->wish->agent_password);
-    replace_quoted(text, "'password two'", rendering->wish->replication_password);
+    replace_quoted(text, "'password one'", rendering->spec->agent_password);
+    replace_quoted(text, "'password two'", rendering->spec->replication_password);
     set_passwords(rendering, text);
 }

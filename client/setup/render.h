@@ -10,7 +10,7 @@
 #include "common/base/text.h"
 
 struct rendering {
-    const struct setup_wish *wish; /* completed */
+    const struct setup_spec *spec; /* completed */
     const struct setup_host *host;
     const struct server_facts *facts; /* of a server that was not asked: zeros */
 };
@@ -20,7 +20,7 @@ void render_agent(const struct rendering *rendering, bool sample, struct text *t
 void render_arbiter(const struct rendering *rendering, bool sample, struct text *text);
 void render_vipd(const struct rendering *rendering, struct text *text);
 void render_options(const struct rendering *rendering, struct text *text);
-/* From accounts.sql or accounts-mysql.sql. Accounts that are there get the wish's passwords. */
+/* From accounts.sql or accounts-mysql.sql. Accounts that are there get the spec's passwords. */
 void render_accounts(const struct rendering *rendering, struct text *text);
 
 /* "192.0.2.%": where the replicas' accounts may come from. */

@@ -3,18 +3,18 @@
  * In four steps, so that nothing is changed before everything was looked at:
  *
  *     setup_find   looks at the host: its server, files and interfaces. Changes nothing.
- *     setup_plan   a list of steps, from what is wished and what was found. Every reason to refuse is found
+ *     setup_plan   a list of steps, from the spec and what was found. Every reason to refuse is found
  * here. setup_print  --dry-run: each file, statement and command. Passwords and keys are not shown. setup_do
  * carries the steps out.
  *
- * A step that is done already is left out of the plan: after setup_do, the same wish makes an empty plan.
+ * A step that is done already is left out of the plan: after setup_do, the same spec makes an empty plan.
  * Files are the samples of /usr/share/mha4rdb/samples with their values replaced, comments and all, so they
  * are the same that somebody writes who follows the manual. A file that exists is not written again from its
- * sample: only the values that the wish names are changed in it, and what an operator has edited stays.
+ * sample: only the values that the spec names are changed in it, and what an operator has edited stays.
  *
  * What setup_do replaces is kept in SETUP_KEPT, for setup_undo.
  *
- * Who does what in a join: client/ctl/ctl_join.c fills a struct setup_wish from the exchange, and does the
+ * Who does what in a join: client/ctl/ctl_join.c fills a struct setup_spec from the exchange, and does the
  * four steps with it. The plan ends with this host's programs enabled and started; what the cluster does with
  * the new member is the agents' matter. The other hosts' part is to have an account for the new node's
  * replication, mha4rdb_NODE: the agent's own account may make it, on the primary, for it has what the
@@ -62,7 +62,7 @@ struct setup_setting {
 };
 
 /* What is to be. "" and 0 are filled in by setup_complete where the comment says so. */
-struct setup_wish {
+struct setup_spec {
     enum setup_role role;
     char cluster[SETUP_NAME_BYTES];
     char node[SETUP_NAME_BYTES]; /* this host's name among the nodes; "": its host name up to the first dot */
@@ -104,22 +104,22 @@ struct setup_host {
 enum error_code setup_find(enum setup_role role, const char *toward, struct setup_host *host,
                            struct error *err);
 
-/* Fills in what a wish left open, from what was found and with new secrets, and checks all of it. Where the
+/* Fills in what a spec left open, from what was found and with new secrets, and checks all of it. Where the
  * cluster is set up here already, its key and passwords are read from its files instead. */
-enum error_code setup_complete(struct setup_wish *wish, const struct setup_host *host, struct error *err);
+enum error_code setup_complete(struct setup_spec *spec, const struct setup_host *host, struct error *err);
 
 /* For a cluster that begins: ERR_REFUSED if another host answers for the virtual IP. Takes a moment. Where
  * nobody can be asked, without privilege say, nothing is said against it. */
-enum error_code setup_check_free(const struct setup_wish *wish, struct error *err);
+enum error_code setup_check_free(const struct setup_spec *spec, struct error *err);
 
 struct setup_plan; /* the steps; plan.h */
 
 /* ERR_REFUSED, ERR_INVALID: it cannot be done on this host; why and what to do. Reads files and asks the
  * server, as root; changes nothing. *plan is the caller's, NULL on an error. */
-enum error_code setup_plan(const struct setup_wish *wish, const struct setup_host *host,
+enum error_code setup_plan(const struct setup_spec *spec, const struct setup_host *host,
                            struct setup_plan **plan, struct error *err);
 void setup_plan_free(struct setup_plan *plan);
-unsigned setup_plan_steps(const struct setup_plan *plan); /* 0: all is as wished */
+unsigned setup_plan_steps(const struct setup_plan *plan); /* 0: all is as specified */
 
 void setup_print(const struct setup_plan *plan, FILE *out);
 /* One line for each step on `progress` (NULL: none). Stops at the first that fails, named in the error; the

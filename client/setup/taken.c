@@ -44,7 +44,7 @@ static bool is_answered(struct announce *announce, uint8_t mac[MAC_BYTES])
     return false;
 }
 
-enum error_code setup_check_free(const struct setup_wish *wish, struct error *err)
+enum error_code setup_check_free(const struct setup_spec *spec, struct error *err)
 {
     uint8_t mac[MAC_BYTES];
     struct announce announce;
@@ -52,10 +52,10 @@ enum error_code setup_check_free(const struct setup_wish *wish, struct error *er
     char text[SETUP_NAME_BYTES];
     bool taken;
 
-    snprintf(text, sizeof text, "%.*s", (int)strcspn(wish->vip, "/"), wish->vip);
+    snprintf(text, sizeof text, "%.*s", (int)strcspn(spec->vip, "/"), spec->vip);
     if (inet_pton(AF_INET, text, &vip) != 1 || announce_open(&announce, vip, NULL) != ERR_OK)
         return ERR_OK;
-    taken = bind_to(&announce, wish->interface) && is_answered(&announce, mac);
+    taken = bind_to(&announce, spec->interface) && is_answered(&announce, mac);
     announce_close(&announce);
     if (!taken)
         return ERR_OK;

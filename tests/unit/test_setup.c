@@ -134,9 +134,9 @@ static void test_options(void)
 
 /* ---- the samples ---- */
 
-static struct setup_wish wish(void)
+static struct setup_spec spec(void)
 {
-    return (struct setup_wish){
+    return (struct setup_spec){
         .cluster = "web",
         .node = "one",
         .vip = "10.1.2.3",
@@ -185,7 +185,7 @@ static void check_value(const struct text *text, const char *name, const char *e
 
 static void test_agent_file(void)
 {
-    const struct setup_wish wanted = wish();
+    const struct setup_spec wanted = spec();
     const struct server_facts facts = {0};
     struct rendering rendering = {&wanted, &mariadb, &facts};
     struct text text = sample("agent.conf"), again = {0};
@@ -224,7 +224,7 @@ static void test_agent_file(void)
 
 static void test_other_files(void)
 {
-    struct setup_wish wanted = wish();
+    struct setup_spec wanted = spec();
     const struct server_facts facts = {0};
     const struct rendering rendering = {&wanted, &mariadb, &facts};
     struct text text = sample("vipd.conf");
@@ -256,7 +256,7 @@ static void test_other_files(void)
 
 static void test_accounts(void)
 {
-    struct setup_wish wanted = wish();
+    struct setup_spec wanted = spec();
     struct server_facts facts = {.asked = true, .accounts = text_of("mha4rdb\tlocalhost\n")};
     struct rendering rendering = {&wanted, &mariadb, &facts};
     struct text text = sample("accounts.sql");
@@ -305,7 +305,7 @@ static void check_option(const struct text *text, const char *name, const char *
 
 static void test_options_of_a_new_server(void)
 {
-    const struct setup_wish wanted = wish();
+    const struct setup_spec wanted = spec();
     struct server_facts facts = {
         .asked = true,
         .variables = text_of("server_id\t1\nlog_bin\tOFF\nlog_slave_updates\tOFF\nbind_address\t127.0.0.1\n"
@@ -326,7 +326,7 @@ static void test_options_of_a_new_server(void)
 
 static void test_options_of_one_that_replicates(void)
 {
-    const struct setup_wish wanted = wish();
+    const struct setup_spec wanted = spec();
     struct server_facts facts = {
         .asked = true,
         .named = text_of("app\tweb1.example\n"),
@@ -359,7 +359,7 @@ static void test_what_a_server_has_more_of(void)
         {"log_bin\tON\nbinlog_expire_logs_seconds\t3600\n", "864000", "4"},
         {"log_bin\tOFF\nbinlog_expire_logs_seconds\t0\n", "864000", "4"},
     };
-    const struct setup_wish wanted = wish();
+    const struct setup_spec wanted = spec();
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct server_facts facts = {.asked = true, .variables = text_of(cases[i].variables)};
@@ -380,7 +380,7 @@ static void test_a_pair(void)
     static const char variables[] =
         "server_id\t1\nlog_bin\tON\nlog_slave_updates\tON\nbind_address\t127.0.0.1\n"
         "read_only\tOFF\n";
-    const struct setup_wish wanted = wish();
+    const struct setup_spec wanted = spec();
     struct server_facts primary = {
         .asked = true, .replicas = 1, .listens_everywhere = true, .variables = text_of(variables)};
     struct server_facts replica = {
