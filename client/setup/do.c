@@ -74,7 +74,7 @@ static enum error_code enable_unit(void *context, const char *unit, struct error
 
 /* Plugins that INSTALL PLUGIN has left stand in no option file: only a running server shows them. One that is
  * refused is left as it was found: stopped, with its old options. */
-static enum error_code check_started(const struct setup_host *host, const struct kept_visitor *put_back,
+static enum error_code check_started(const struct setup_host *host, const struct undo_log_visitor *put_back,
                                      struct error *err)
 {
     struct server_facts facts = {0};
@@ -85,7 +85,7 @@ static enum error_code check_started(const struct setup_host *host, const struct
         return ERR_OK;
     code = server_ask(host, "SHOW GLOBAL VARIABLES;", &facts.variables, err);
     if (code == ERR_OK && (code = settings_check_plugins(host->server, &facts, err)) != ERR_OK) {
-        if (kept_visit(put_back, &second) == ERR_OK &&
+        if (undo_log_visit(put_back, &second) == ERR_OK &&
             run(RUN("systemctl", "stop", host->unit), NULL, COMMAND_MS, NULL, &second) == ERR_OK)
             error_prefix(err, "the server is stopped again, and has its old options");
         else
@@ -99,14 +99,14 @@ static enum error_code check_started(const struct setup_host *host, const struct
 static enum error_code restart(const struct setup_plan *plan, const struct step *step, struct error *err)
 {
     struct putting_back options = {.path = plan->host.options_file};
-    const struct kept_visitor visitor = {put_back_file, enable_unit, &options};
+    const struct undo_log_visitor visitor = {put_back_file, enable_unit, &options};
     struct error second;
     enum error_code code = run_words(step->text, err);
 
     if (code == ERR_OK)
         return plan->server_unseen ? check_started(&plan->host, &visitor, err) : ERR_OK;
     name_reason(plan->host.unit, err);
-    if (kept_visit(&visitor, &second) != ERR_OK || !options.done ||
+    if (undo_log_visit(&visitor, &second) != ERR_OK || !options.done ||
         run(RUN("systemctl", "restart", plan->host.unit), NULL, COMMAND_MS, NULL, &second) != ERR_OK)
         return error_prefix(err, "the server does not start, even with its old options");
     return error_prefix(
@@ -119,7 +119,7 @@ static enum error_code do_step(const struct setup_plan *plan, const struct step 
 
     switch (step->kind) {
     case STEP_FILE:
-        code = kept_file(step->path, err);
+        code = undo_log_file(step->path, err);
         return code == ERR_OK ? file_write(step->path, step->text, step->manner, err) : code;
     case STEP_REMOVE:
         return unlink(step->path) == 0 || errno == ENOENT
@@ -132,7 +132,7 @@ static enum error_code do_step(const struct setup_plan *plan, const struct step 
     case STEP_RESTART:
         return restart(plan, step, err);
     case STEP_DISABLE:
-        code = kept_unit(step->path, err);
+        code = undo_log_unit(step->path, err);
         return code == ERR_OK ? run_words(step->text, err) : code;
     }
     return code;

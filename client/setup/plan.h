@@ -41,22 +41,22 @@ void plan_add_command(struct setup_plan *plan, enum step_kind kind, const char *
 
 #define SETUP_STORE "/var/lib/mha4rdb/agent" /* the agent's data_dir in the sample */
 
-/* ---- what was there before (kept.c) ---- */
+/* ---- what was there before (undo_log.c) ---- */
 
 /* Before `path` is written: a copy of what stands there, or a note that there was nothing. Once: a later call
  * keeps the first. */
-enum error_code kept_file(const char *path, struct error *err);
+enum error_code undo_log_file(const char *path, struct error *err);
 /* Whether there was nothing at `path` before. */
-bool kept_made(const char *path);
+bool undo_log_made(const char *path);
 /* That systemd started `unit` at boot. */
-enum error_code kept_unit(const char *unit, struct error *err);
+enum error_code undo_log_unit(const char *unit, struct error *err);
 /* Calls back for each, the newest first. `copy`: where the old content is; NULL: there was no such file. */
-struct kept_visitor {
+struct undo_log_visitor {
     enum error_code (*file)(void *context, const char *path, const char *copy, struct error *err);
     enum error_code (*unit)(void *context, const char *unit, struct error *err);
     void *context;
 };
-enum error_code kept_visit(const struct kept_visitor *visitor, struct error *err);
-void kept_forget(void);
+enum error_code undo_log_visit(const struct undo_log_visitor *visitor, struct error *err);
+void undo_log_forget(void);
 
 #endif

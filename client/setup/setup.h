@@ -12,7 +12,7 @@
  * are the same that somebody writes who follows the manual. A file that exists is not written again from its
  * sample: only the values that the spec names are changed in it, and what an operator has edited stays.
  *
- * What setup_do replaces is kept in SETUP_KEPT, for setup_undo.
+ * What setup_do replaces is kept in SETUP_UNDO_LOG, for setup_undo.
  *
  * Who does what in a join: client/ctl/ctl_join.c fills a struct setup_spec from the exchange, and does the
  * four steps with it. The plan ends with this host's programs enabled and started; what the cluster does with
@@ -36,7 +36,7 @@
 #define SETUP_SETTINGS_MAX 24
 #define SETUP_PORT 7420
 #define SETUP_AGENT_FILE "/etc/mha4rdb/agent.conf"
-#define SETUP_KEPT "/var/lib/mha4rdb-setup" /* root's own */
+#define SETUP_UNDO_LOG "/var/lib/mha4rdb-setup" /* root's own */
 
 enum setup_role {
     SETUP_FIRST,    /* a database host that begins a cluster */

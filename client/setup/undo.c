@@ -168,7 +168,7 @@ static void move_to_end(struct setup_plan *plan, const char *path)
 
 static enum error_code plan_undo(struct setup_plan *plan, const char *conf, struct error *err)
 {
-    const struct kept_visitor visitor = {put_back, enable, plan};
+    const struct undo_log_visitor visitor = {put_back, enable, plan};
     struct server_facts facts = {0};
     enum error_code code = ERR_OK;
     bool database = conf != NULL;
@@ -177,10 +177,10 @@ static enum error_code plan_undo(struct setup_plan *plan, const char *conf, stru
         code = setup_server_look(&plan->host, &facts, err);
     stop_programs(plan);
     forget_group(plan);
-    if (code == ERR_OK && access(SETUP_KEPT, F_OK) == 0)
-        code = kept_visit(&visitor, err);
+    if (code == ERR_OK && access(SETUP_UNDO_LOG, F_OK) == 0)
+        code = undo_log_visit(&visitor, err);
     /* Also where setup came later, and kept only what it has changed then. */
-    if (code == ERR_OK && !kept_made(database ? FILES_AGENT : FILES_ARBITER))
+    if (code == ERR_OK && !undo_log_made(database ? FILES_AGENT : FILES_ARBITER))
         remove_manual(plan, conf);
     if (code == ERR_OK && database && !plan->host.runs)
         plan_add_command(plan, STEP_COMMAND, "the server", "systemctl start %s", plan->host.unit);
@@ -214,7 +214,7 @@ enum error_code setup_undo(bool dry_run, FILE *out, struct error *err)
     else if (code == ERR_OK && !dry_run)
         code = setup_do(plan, out, err);
     if (code == ERR_OK && !dry_run)
-        kept_forget();
+        undo_log_forget();
     text_free(&conf);
     setup_plan_free(plan);
     return code;

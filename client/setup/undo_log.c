@@ -1,4 +1,4 @@
-/* What setup has replaced, below SETUP_KEPT: a list with one line for each thing, and the old files. */
+/* What setup has replaced, below SETUP_UNDO_LOG: a list with one line for each thing, and the old files. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -8,12 +8,12 @@
 
 #include "client/setup/plan.h"
 
-#define LIST SETUP_KEPT "/list"
+#define LIST SETUP_UNDO_LOG "/list"
 
 /* "/etc/my.cnf" is kept as "etc%my.cnf". */
 static void copy_path(const char *path, char *out, size_t size)
 {
-    int used = snprintf(out, size, SETUP_KEPT "/");
+    int used = snprintf(out, size, SETUP_UNDO_LOG "/");
 
     snprintf(out + used, size - (size_t)used, "%s", path[0] == '/' ? path + 1 : path);
     for (char *at = out + used; *at; at++)
@@ -46,8 +46,8 @@ static enum error_code add_line(const char *line, struct error *err)
 
 static enum error_code make_folder(struct error *err)
 {
-    if (mkdir(SETUP_KEPT, 0700) != 0 && errno != EEXIST)
-        return error_set(err, ERR_IO, "%s cannot be created: %s", SETUP_KEPT, strerror(errno));
+    if (mkdir(SETUP_UNDO_LOG, 0700) != 0 && errno != EEXIST)
+        return error_set(err, ERR_IO, "%s cannot be created: %s", SETUP_UNDO_LOG, strerror(errno));
     return ERR_OK;
 }
 
@@ -73,7 +73,7 @@ static enum error_code copy(const char *from, const char *to, struct error *err)
     return code;
 }
 
-enum error_code kept_file(const char *path, struct error *err)
+enum error_code undo_log_file(const char *path, struct error *err)
 {
     char made[SETUP_PATH_BYTES + 16], kept[SETUP_PATH_BYTES + 16], target[2 * SETUP_PATH_BYTES];
     bool there = access(path, F_OK) == 0;
@@ -90,7 +90,7 @@ enum error_code kept_file(const char *path, struct error *err)
     return code == ERR_OK ? add_line(there ? kept : made, err) : code;
 }
 
-bool kept_made(const char *path)
+bool undo_log_made(const char *path)
 {
     char made[SETUP_PATH_BYTES + 16];
 
@@ -98,7 +98,7 @@ bool kept_made(const char *path)
     return is_listed(made);
 }
 
-enum error_code kept_unit(const char *unit, struct error *err)
+enum error_code undo_log_unit(const char *unit, struct error *err)
 {
     char line[SETUP_PATH_BYTES + 16];
     enum error_code code = make_folder(err);
@@ -110,7 +110,7 @@ enum error_code kept_unit(const char *unit, struct error *err)
     return add_line(line, err);
 }
 
-static enum error_code visit(const struct kept_visitor *visitor, char *line, struct error *err)
+static enum error_code visit(const struct undo_log_visitor *visitor, char *line, struct error *err)
 {
     char from[2 * SETUP_PATH_BYTES];
 
@@ -124,7 +124,7 @@ static enum error_code visit(const struct kept_visitor *visitor, char *line, str
     return visitor->file(visitor->context, line + 5, from, err);
 }
 
-enum error_code kept_visit(const struct kept_visitor *visitor, struct error *err)
+enum error_code undo_log_visit(const struct undo_log_visitor *visitor, struct error *err)
 {
     struct text list = {0};
     enum error_code code = ERR_OK;
@@ -159,11 +159,11 @@ static enum error_code forget_unit(void *context, const char *unit, struct error
     return ERR_OK;
 }
 
-void kept_forget(void)
+void undo_log_forget(void)
 {
-    const struct kept_visitor visitor = {forget_file, forget_unit, NULL};
+    const struct undo_log_visitor visitor = {forget_file, forget_unit, NULL};
 
-    kept_visit(&visitor, NULL);
+    undo_log_visit(&visitor, NULL);
     unlink(LIST);
-    rmdir(SETUP_KEPT);
+    rmdir(SETUP_UNDO_LOG);
 }
