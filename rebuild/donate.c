@@ -20,9 +20,9 @@
 #define UNAUTHENTICATED_US 5000000u
 #define READ_BYTES 65536u
 
-/* A stream's timeout: `until_us` for who has not shown the token yet, the job's own limits afterwards. */
+/* A stream's timeout: `until_us` for who has not shown the token yet, the run's own limits afterwards. */
 struct timeout {
-    struct job *job;
+    struct rebuild_run *run;
     uint64_t until_us;
 };
 
@@ -30,7 +30,7 @@ static enum error_code wait_with_timeout(void *context, int fd, short events, st
 {
     const struct timeout *timeout = context;
     bool ready;
-    enum error_code code = job_wait_until(timeout->job, fd, events, timeout->until_us, &ready, err);
+    enum error_code code = run_wait_until(timeout->run, fd, events, timeout->until_us, &ready, err);
 
     if (code == ERR_OK && !ready)
         code = error_set(err, ERR_TIMEOUT, "timed out waiting for data");
@@ -49,9 +49,9 @@ static enum error_code make_token(char token[REBUILD_TOKEN_BYTES], struct error 
 }
 
 /* Where the members reach this node. */
-static enum error_code own_host(const struct job *job, char *out, size_t size, struct error *err)
+static enum error_code own_host(const struct rebuild_run *run, char *out, size_t size, struct error *err)
 {
-    const struct group_settings *group = &job->settings->group;
+    const struct group_settings *group = &run->settings->group;
     char host[GROUP_ADDRESS_BYTES];
     unsigned port;
 
@@ -65,20 +65,20 @@ static enum error_code own_host(const struct job *job, char *out, size_t size, s
 }
 
 /* The first one who knows the token. */
-static enum error_code meet(struct job *job, int listener, const char *token, struct timeout *timeout,
+static enum error_code meet(struct rebuild_run *run, int listener, const char *token, struct timeout *timeout,
                             const struct net_stream_waiter *waiter, struct net_stream **out,
                             struct error *err)
 {
-    const struct group_settings *group = &job->settings->group;
+    const struct group_settings *group = &run->settings->group;
     uint64_t end_us = clock_now_us() + OFFER_US;
 
     for (;;) {
         struct net_stream *stream = NULL;
         bool ready;
-        enum error_code code = job_wait_until(job, listener, POLLIN, end_us, &ready, err);
+        enum error_code code = run_wait_until(run, listener, POLLIN, end_us, &ready, err);
 
         if (code == ERR_OK && !ready)
-            code = error_set(err, ERR_TIMEOUT, "%s did not connect for its copy in time", job->order.donor);
+            code = error_set(err, ERR_TIMEOUT, "%s did not connect for its copy in time", run->order.donor);
         if (code != ERR_OK)
             return code;
         timeout->until_us = clock_now_us() + UNAUTHENTICATED_US;
@@ -91,24 +91,24 @@ static enum error_code meet(struct job *job, int listener, const char *token, st
             return ERR_OK;
         }
         net_stream_free(stream);
-        if (code == ERR_BUSY || job->cancelled)
+        if (code == ERR_BUSY || run->cancelled)
             return code;
         log_warning("refused: %s", err->text);
     }
 }
 
 /* No more than the rate, from the beginning on. */
-static enum error_code keep_rate(struct job *job, uint64_t began_us, uint64_t sent, struct error *err)
+static enum error_code keep_rate(struct rebuild_run *run, uint64_t began_us, uint64_t sent, struct error *err)
 {
     uint64_t due_us, now_us = clock_now_us();
 
-    if (job->rate_mb == 0)
-        return job_check(job, err);
-    due_us = began_us + sent / job->rate_mb; /* a megabyte is a million, a second too */
-    return due_us > now_us ? job_pause(job, due_us - now_us, err) : ERR_OK;
+    if (run->rate_mb == 0)
+        return run_check(run, err);
+    due_us = began_us + sent / run->rate_mb; /* a megabyte is a million, a second too */
+    return due_us > now_us ? run_pause(run, due_us - now_us, err) : ERR_OK;
 }
 
-static enum error_code pump(struct job *job, struct process *process, struct net_stream *stream,
+static enum error_code pump(struct rebuild_run *run, struct process *process, struct net_stream *stream,
                             uint64_t total_bytes, struct error *err)
 {
     char *bytes = malloc(READ_BYTES);
@@ -120,60 +120,60 @@ static enum error_code pump(struct job *job, struct process *process, struct net
         if (got == 0)
             break;
         if (got < 0) {
-            code = errno == EAGAIN  ? job_wait(job, process->out, POLLIN, err)
+            code = errno == EAGAIN  ? run_wait(run, process->out, POLLIN, err)
                    : errno == EINTR ? ERR_OK
                                     : error_set(err, ERR_IO, "rebuild.donate: %s", strerror(errno));
             continue;
         }
         code = chunks_write(stream, bytes, (size_t)got, err);
         sent += (uint64_t)got;
-        job_progress(job, sent, total_bytes);
+        run_progress(run, sent, total_bytes);
         if (code == ERR_OK)
-            code = keep_rate(job, began_us, sent, err);
+            code = keep_rate(run, began_us, sent, err);
     }
     free(bytes);
     return code;
 }
 
-static enum error_code serve(struct job *job, struct net_stream *stream, struct error *err)
+static enum error_code serve(struct rebuild_run *run, struct net_stream *stream, struct error *err)
 {
-    uint64_t total_bytes = job->kind->stream_bytes ? job->kind->stream_bytes(&job->settings->database) : 0;
+    uint64_t total_bytes = run->kind->stream_bytes ? run->kind->stream_bytes(&run->settings->database) : 0;
     struct process process = PROCESS_NONE;
-    struct process_order order = {.line = job->settings->rebuild.donate, .third = -1, .out_to = -1};
+    struct process_order order = {.line = run->settings->rebuild.donate, .third = -1, .out_to = -1};
     char log_path[1024], how[128] = "", words[160];
     enum error_code code;
 
-    snprintf(log_path, sizeof log_path, "%s/donate.log", job->settings->data_dir);
+    snprintf(log_path, sizeof log_path, "%s/donate.log", run->settings->data_dir);
     order.err_to = open(log_path, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
     code = chunks_begin(stream, total_bytes, err);
     if (code == ERR_OK) {
-        job_phase(job, "copying");
+        run_phase(run, "copying");
         code = process_start(&process, &order, err);
     }
     if (order.err_to >= 0)
         close(order.err_to);
     if (code == ERR_OK)
-        code = pump(job, &process, stream, total_bytes, err);
+        code = pump(run, &process, stream, total_bytes, err);
     if (code == ERR_OK)
-        code = process_wait(job, &process, UINT64_MAX, how, sizeof how, err);
+        code = process_wait(run, &process, UINT64_MAX, how, sizeof how, err);
     process_stop(&process);
     if (code == ERR_OK && how[0]) {
         process_last_words(log_path, words, sizeof words);
         code = error_set(err, ERR_IO, "rebuild.donate %s: %s", how, words);
     }
-    job_lives(job);
+    run_lives(run);
     if (code == ERR_OK)
         return chunks_end(stream, NULL, err);
-    if (!job->cancelled) { /* it says why to the recipient, as far as that still listens */
+    if (!run->cancelled) { /* it says why to the recipient, as far as that still listens */
         struct error ignored;
         chunks_end(stream, err->text, &ignored);
     }
     return code;
 }
 
-enum error_code donate_run(struct job *job, struct error *err)
+enum error_code donate_run(struct rebuild_run *run, struct error *err)
 {
-    struct timeout timeout = {.job = job, .until_us = UINT64_MAX};
+    struct timeout timeout = {.run = run, .until_us = UINT64_MAX};
     struct net_stream_waiter waiter = {.wait = wait_with_timeout, .context = &timeout};
     struct net_stream *stream = NULL;
     char host[GROUP_ADDRESS_BYTES], address[REBUILD_ADDRESS_BYTES], token[REBUILD_TOKEN_BYTES];
@@ -182,24 +182,24 @@ enum error_code donate_run(struct job *job, struct error *err)
     int listener = -1;
     enum error_code code;
 
-    if (!job->settings->rebuild.donate[0])
+    if (!run->settings->rebuild.donate[0])
         return error_set(err, ERR_INVALID,
                          "rebuild.donate is not set in this node's agent.conf, so it cannot be a donor; see "
                          "mha4rdb.conf(5)");
     code = make_token(token, err);
     if (code == ERR_OK)
-        code = own_host(job, host, sizeof host, err);
+        code = own_host(run, host, sizeof host, err);
     if (code != ERR_OK)
         return code;
-    snprintf(address, sizeof address, "%s:%u", host, job->settings->rebuild.port);
+    snprintf(address, sizeof address, "%s:%u", host, run->settings->rebuild.port);
     code = net_stream_listen(address, &listener, &port, err);
     if (code != ERR_OK)
         return code;
-    job_say(&offer);
-    code = meet(job, listener, token, &timeout, &waiter, &stream, err);
+    run_say(&offer);
+    code = meet(run, listener, token, &timeout, &waiter, &stream, err);
     close(listener);
     if (code == ERR_OK)
-        code = serve(job, stream, err);
+        code = serve(run, stream, err);
     net_stream_free(stream);
     return code;
 }

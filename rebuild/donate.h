@@ -3,10 +3,10 @@
 #ifndef MHA_REBUILD_DONATE_H
 #define MHA_REBUILD_DONATE_H
 
-#include "rebuild/job.h"
+#include "rebuild/run.h"
 
 /* Listens on rebuild.port of this node's own address, says the offer, and serves whoever knows the token;
  * others are refused, and waited on. ERR_TIMEOUT: nobody came. */
-enum error_code donate_run(struct job *job, struct error *err);
+enum error_code donate_run(struct rebuild_run *run, struct error *err);
 
 #endif

@@ -16,7 +16,7 @@
 #include "db/position/position.h"
 #include "db/settings.h"
 
-struct job;
+struct rebuild_run;
 struct receive;
 struct save_parts;
 struct save_place;
@@ -57,7 +57,7 @@ struct rebuild_kind {
                                 struct error *err);
     /* Read-only, no other session of the agent's account, and no replication; what was received is applied if
      * that can be had soon. */
-    enum error_code (*quiet)(struct job *job, struct query *own, struct error *err);
+    enum error_code (*quiet)(struct rebuild_run *run, struct query *own, struct error *err);
     /* Takes out of `theirs` what only has the same numbers as this server's. NULL: numbers are unique. */
     enum error_code (*narrow)(struct receive *receive, struct position *theirs, struct error *err);
     /* ERR_REFUSED: from this donor no copy can be made for this server. */
@@ -73,12 +73,13 @@ struct rebuild_kind {
 
     /* Where in the own log that lies. ERR_REFUSED: not all of it is there any more. parts->list is freed by
      * the caller in every case. */
-    enum error_code (*find_errant)(struct job *job, struct query *own, const struct errant *errant,
+    enum error_code (*find_errant)(struct rebuild_run *run, struct query *own, const struct errant *errant,
                                    struct save_parts *parts, struct error *err);
     /* Writes it to place->events, and to other files in place->dir; `written`: so many transactions are
      * there. */
-    enum error_code (*write_errant)(struct job *job, const struct save_parts *parts, struct save_place *place,
-                                    const struct errant *errant, uint64_t *written, struct error *err);
+    enum error_code (*write_errant)(struct rebuild_run *run, const struct save_parts *parts,
+                                    struct save_place *place, const struct errant *errant, uint64_t *written,
+                                    struct error *err);
     /* For the README: what read it, from where, how to look at it and how to run some of it again. */
     void (*explain_errant)(struct text *text, const struct save_parts *parts, const struct errant *errant);
 

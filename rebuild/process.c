@@ -52,11 +52,11 @@ static void release(struct process *process)
     *process = PROCESS_NONE;
 }
 
-enum error_code process_wait(struct job *job, struct process *process, uint64_t until_us, char *text,
+enum error_code process_wait(struct rebuild_run *run, struct process *process, uint64_t until_us, char *text,
                              size_t size, struct error *err)
 {
     bool ended, well;
-    enum error_code code = job_wait_until(job, process->child.pidfd, POLLIN, until_us, &ended, err);
+    enum error_code code = run_wait_until(run, process->child.pidfd, POLLIN, until_us, &ended, err);
 
     if (code != ERR_OK)
         return code;

@@ -1,12 +1,12 @@
 /* process.h - a child of mha4rdb-rebuild: a program of the server's, or a command of agent.conf.
  *
  * A child as any other (common/base/child.h), with pipes for what it is given and says; its end is waited for
- * within the job's limits, and a job that gives up kills it with all that it has started. */
+ * within the run's limits, and a run that gives up kills it with all that it has started. */
 #ifndef MHA_REBUILD_PROCESS_H
 #define MHA_REBUILD_PROCESS_H
 
 #include "common/base/child.h"
-#include "rebuild/job.h"
+#include "rebuild/run.h"
 
 struct process {
     struct child child;
@@ -27,7 +27,7 @@ struct process_order {
 
 enum error_code process_start(struct process *process, const struct process_order *order, struct error *err);
 /* Until it has ended. `text` gets how, "" for exit status 0. */
-enum error_code process_wait(struct job *job, struct process *process, uint64_t until_us, char *text,
+enum error_code process_wait(struct rebuild_run *run, struct process *process, uint64_t until_us, char *text,
                              size_t size, struct error *err);
 /* Kills it with all that it has started if it still runs, reaps it, and closes. Nothing without a process. */
 void process_stop(struct process *process);

@@ -8,9 +8,9 @@
 
 #include "rebuild/connect.h"
 #include "rebuild/donate.h"
-#include "rebuild/job.h"
 #include "rebuild/kind.h"
 #include "rebuild/receive.h"
+#include "rebuild/run.h"
 
 #define PROGRAM "mha4rdb-rebuild"
 
@@ -23,7 +23,7 @@ static int usage(void)
     return 2;
 }
 
-static int finish(const struct job *job, enum error_code code, const struct error *err)
+static int finish(const struct rebuild_run *run, enum error_code code, const struct error *err)
 {
     struct rebuild_line last = {.verb = code == ERR_OK ? REBUILD_DONE : REBUILD_FAILED, .why = err->text};
     const char *text = err->text;
@@ -32,44 +32,44 @@ static int finish(const struct job *job, enum error_code code, const struct erro
         last.why = NULL;
         log_info("done");
     } else {
-        if (job->cancelled)
+        if (run->cancelled)
             last.why = text = "cancelled";
         log_error("%s", text);
     }
-    job_say(&last);
+    run_say(&last);
     return code == ERR_OK ? 0 : 1;
 }
 
-static int run(char **argv, const char *config_path, const char *lock_path,
-               const struct rebuild_kind *const *kinds)
+static int run_program(char **argv, const char *config_path, const char *lock_path,
+                       const struct rebuild_kind *const *kinds)
 {
     const char *verb = argv[1];
-    static struct job_settings settings;
-    struct job job = {.settings = &settings};
+    static struct run_settings settings;
+    struct rebuild_run run = {.settings = &settings};
     struct error err = {0};
-    enum error_code code = job_settings_read(config_path, &settings, &err);
+    enum error_code code = run_settings_read(config_path, &settings, &err);
     int status;
 
     if (code != ERR_OK)
-        return finish(&job, code, &err);
+        return finish(&run, code, &err);
     log_set_level(settings.log_level);
     while (*kinds && strcmp((*kinds)->name, settings.database.kind->name) != 0)
         kinds++;
-    job.kind = *kinds;
-    if (!job.kind)
-        return finish(&job, db_kind_exec(settings.database.kind, argv, &err), &err);
-    code = job_begin(&job, &settings, &err);
+    run.kind = *kinds;
+    if (!run.kind)
+        return finish(&run, db_kind_exec(settings.database.kind, argv, &err), &err);
+    code = run_begin(&run, &settings, &err);
     if (code == ERR_OK && strcmp(verb, "donate") == 0)
-        code = job.order.verb == REBUILD_DONATE
-                   ? donate_run(&job, &err)
+        code = run.order.verb == REBUILD_DONATE
+                   ? donate_run(&run, &err)
                    : error_set(&err, ERR_INVALID, "the request is not a donate request");
     else if (code == ERR_OK)
-        code = job.order.verb == REBUILD_RECEIVE && lock_path
-                   ? receive_run(&job, lock_path, &err)
+        code = run.order.verb == REBUILD_RECEIVE && lock_path
+                   ? receive_run(&run, lock_path, &err)
                    : error_set(&err, ERR_INVALID,
                                "the request is not a receive request, or no lock file is named");
-    status = finish(&job, code, &err);
-    job_end(&job);
+    status = finish(&run, code, &err);
+    run_end(&run);
     return status;
 }
 
@@ -101,5 +101,5 @@ int rebuild_main(int argc, char **argv, const struct rebuild_kind *const *kinds)
     log_open(PROGRAM, LOG_LEVEL_INFO);
     signal(SIGINT, SIG_IGN); /* a Ctrl-C for the agent: it decides */
     signal(SIGHUP, SIG_IGN);
-    return run(argv, config_path, lock_path, kinds);
+    return run_program(argv, config_path, lock_path, kinds);
 }

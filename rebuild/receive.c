@@ -16,7 +16,7 @@
 #define POSITION_TEXT_BYTES 16384
 
 /* No worker looks at the database meanwhile. flock(2) has no descriptor to wait on. */
-static enum error_code take_lock(struct job *job, const char *path, struct error *err)
+static enum error_code take_lock(struct rebuild_run *run, const char *path, struct error *err)
 {
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 
@@ -25,7 +25,7 @@ static enum error_code take_lock(struct job *job, const char *path, struct error
     while (flock(fd, LOCK_EX | LOCK_NB) != 0) {
         if (errno != EWOULDBLOCK && errno != EINTR)
             return error_set(err, ERR_IO, "%s cannot be locked: %s", path, strerror(errno));
-        if (job_pause(job, LOCK_POLL_US, err) != ERR_OK)
+        if (run_pause(run, LOCK_POLL_US, err) != ERR_OK)
             return err->code == ERR_TIMEOUT
                        ? error_set(err, ERR_TIMEOUT, "the database worker does not exit (%s)", path)
                        : err->code;
@@ -41,7 +41,7 @@ static bool is_connected(const struct receive *receive)
 /* To copy by itself it must; else the copy takes the place of its files, and what is there need not start. */
 static bool must_run(const struct receive *receive)
 {
-    return receive->job->settings->database.kind->copies_itself;
+    return receive->run->settings->database.kind->copies_itself;
 }
 
 /* What was received and neither applied here nor known elsewhere cannot be set aside. */
@@ -65,7 +65,7 @@ static enum error_code check_received(struct receive *receive, const struct posi
 /* What the cluster has, by the order; empty: not known. */
 static void read_known(struct receive *receive, struct position *known)
 {
-    if (position_parse(receive->job->order.known, known) &&
+    if (position_parse(receive->run->order.known, known) &&
         (known->count == 0 || known->kind == receive->kind->positions))
         return;
     log_warning("the cluster's position cannot be read; comparing with the donor only");
@@ -86,7 +86,7 @@ static enum error_code wait_for_donor(struct receive *receive, const struct posi
         if (!told)
             log_notice("waiting for the donor: it lacks what this server wrote as the primary");
         told = true;
-        code = job_pause(receive->job, DONOR_POLL_US, err);
+        code = run_pause(receive->run, DONOR_POLL_US, err);
         if (code == ERR_OK)
             code = receive->kind->position(receive->donor, &receive->theirs, err);
     }
@@ -100,7 +100,7 @@ static enum error_code wait_for_donor(struct receive *receive, const struct posi
 /* Compares, and sets aside the errant transactions. */
 static enum error_code save(struct receive *receive, struct error *err)
 {
-    struct job *job = receive->job;
+    struct rebuild_run *run = receive->run;
     struct position theirs, known;
     struct errant errant;
     char text[POSITION_TEXT_BYTES];
@@ -136,9 +136,9 @@ static enum error_code save(struct receive *receive, struct error *err)
     if (code != ERR_OK)
         return code;
     if (errant.count > 0)
-        code = save_errant(job, receive->own, &errant, text, receive->saved, err);
+        code = save_errant(run, receive->own, &errant, text, receive->saved, err);
     if (code == ERR_OK && !receive->saved[0])
-        job_say(&(struct rebuild_line){.verb = REBUILD_SAVED});
+        run_say(&(struct rebuild_line){.verb = REBUILD_SAVED});
     return code;
 }
 
@@ -147,8 +147,8 @@ static enum error_code save(struct receive *receive, struct error *err)
 static enum error_code begin_again(struct receive *receive, struct error *err)
 {
     struct position known;
-    enum error_code code = must_run(receive) ? server_reach(receive->job, receive->own, err)
-                                             : server_look(receive->job, receive->own, err);
+    enum error_code code = must_run(receive) ? server_reach(receive->run, receive->own, err)
+                                             : server_look(receive->run, receive->own, err);
 
     log_notice("an earlier rebuild did not finish; this one starts from the beginning");
     if (code != ERR_OK && code != ERR_BUSY && !must_run(receive)) {
@@ -156,7 +156,7 @@ static enum error_code begin_again(struct receive *receive, struct error *err)
         code = ERR_OK;
     }
     if (code == ERR_OK && is_connected(receive))
-        code = receive->kind->quiet(receive->job, receive->own, err);
+        code = receive->kind->quiet(receive->run, receive->own, err);
     if (code == ERR_OK && is_connected(receive))
         code = receive->kind->position(receive->own, &receive->mine, err);
     if (code == ERR_OK)
@@ -171,8 +171,8 @@ static bool has_lost_it(const struct receive *receive)
 {
     char which[256];
 
-    if (must_run(receive) || !receive->job->order.unsaved ||
-        !server_process_lost_log(receive->job->settings->database.socket, which, sizeof which))
+    if (must_run(receive) || !receive->run->order.unsaved ||
+        !server_process_lost_log(receive->run->settings->database.socket, which, sizeof which))
         return false;
     log_warning("the server cannot start because a binary log file was removed (%s): its errant "
                 "transactions, which were never acknowledged to a client, are discarded",
@@ -183,7 +183,7 @@ static bool has_lost_it(const struct receive *receive)
 static enum error_code compare_and_save(struct receive *receive, struct error *err)
 {
     struct position known;
-    enum error_code code = server_reach(receive->job, receive->own, err);
+    enum error_code code = server_reach(receive->run, receive->own, err);
 
     if (code == ERR_IO && has_lost_it(receive)) {
         receive->kind->close(receive->own);
@@ -192,20 +192,20 @@ static enum error_code compare_and_save(struct receive *receive, struct error *e
         return code == ERR_OK ? wait_for_donor(receive, &known, err) : code;
     }
     if (code == ERR_OK)
-        code = receive->kind->quiet(receive->job, receive->own, err);
+        code = receive->kind->quiet(receive->run, receive->own, err);
     return code == ERR_OK ? save(receive, err) : code;
 }
 
-static enum error_code run(struct receive *receive, const char *lock_path, struct error *err)
+static enum error_code receive_copy(struct receive *receive, const char *lock_path, struct error *err)
 {
-    struct job *job = receive->job;
-    const struct db_settings *settings = &job->settings->database;
-    enum error_code code = take_lock(job, lock_path, err);
+    struct rebuild_run *run = receive->run;
+    const struct db_settings *settings = &run->settings->database;
+    enum error_code code = take_lock(run, lock_path, err);
 
     if (code != ERR_OK)
         return code;
-    job_phase(job, "saving");
-    code = receive->kind->connect_other(receive->donor, settings, job->order.host, job->order.port,
+    run_phase(run, "saving");
+    code = receive->kind->connect_other(receive->donor, settings, run->order.host, run->order.port,
                                         "the donor", err);
     if (code != ERR_OK)
         return code;
@@ -220,15 +220,15 @@ static enum error_code run(struct receive *receive, const char *lock_path, struc
     return code;
 }
 
-enum error_code receive_run(struct job *job, const char *lock_path, struct error *err)
+enum error_code receive_run(struct rebuild_run *run, const char *lock_path, struct error *err)
 {
     struct receive receive = {
-        .job = job, .kind = job->kind, .own = job->kind->open(), .donor = job->kind->open()};
-    enum error_code code = receive.own && receive.donor ? run(&receive, lock_path, err)
+        .run = run, .kind = run->kind, .own = run->kind->open(), .donor = run->kind->open()};
+    enum error_code code = receive.own && receive.donor ? receive_copy(&receive, lock_path, err)
                                                         : error_set(err, ERR_NO_MEMORY, "no memory");
 
-    job->kind->free(receive.own);
-    job->kind->free(receive.donor);
+    run->kind->free(receive.own);
+    run->kind->free(receive.donor);
     /* Tried again and again, each time with all its errant transactions, it would fill the disk. */
     if (code != ERR_OK && receive.saved[0] && !receive_is_marked(&receive)) {
         log_notice("nothing was discarded, so %s is removed again", receive.saved);

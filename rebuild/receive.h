@@ -3,12 +3,12 @@
 #ifndef MHA_REBUILD_RECEIVE_H
 #define MHA_REBUILD_RECEIVE_H
 
-#include "rebuild/job.h"
 #include "rebuild/kind.h"
+#include "rebuild/run.h"
 #include "rebuild/save.h"
 
 struct receive {
-    struct job *job;
+    struct rebuild_run *run;
     const struct rebuild_kind *kind;
     struct query *own;           /* not connected where the server does not even start */
     struct query *donor;         /* stays connected, so that its end is noticed */
@@ -19,7 +19,7 @@ struct receive {
 };
 
 /* Takes the dbworker's lock, then all steps to the end. */
-enum error_code receive_run(struct job *job, const char *lock_path, struct error *err);
+enum error_code receive_run(struct rebuild_run *run, const char *lock_path, struct error *err);
 
 /* From now on this server may hold less than it says, until receive_unmark. */
 enum error_code receive_mark(const struct receive *receive, struct error *err);

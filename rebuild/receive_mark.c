@@ -9,7 +9,7 @@
 
 static void marker_path(const struct receive *receive, char *out, size_t size)
 {
-    snprintf(out, size, "%s/" REBUILD_CHILD_MARKER, receive->job->settings->data_dir);
+    snprintf(out, size, "%s/" REBUILD_CHILD_MARKER, receive->run->settings->data_dir);
 }
 
 enum error_code receive_mark(const struct receive *receive, struct error *err)
@@ -21,7 +21,7 @@ enum error_code receive_mark(const struct receive *receive, struct error *err)
              "A rebuild from %s began to replace this node's database and did not finish.\n"
              "The data may be incomplete. The agent does not use it; the next rebuild starts from the "
              "beginning.\n",
-             receive->job->order.donor);
+             receive->run->order.donor);
     return save_file(path, text, err);
 }
 

@@ -51,7 +51,7 @@ enum error_code save_file(const char *path, const char *bytes, struct error *err
 }
 
 /* A second rebuild within the same second has a number behind its name. */
-static void name_place(struct job *job, struct save_place *place)
+static void name_place(struct rebuild_run *run, struct save_place *place)
 {
     char name[160], stamp[32];
     time_t now = time(NULL);
@@ -59,13 +59,13 @@ static void name_place(struct job *job, struct save_place *place)
 
     gmtime_r(&now, &utc);
     strftime(stamp, sizeof stamp, "%Y%m%dT%H%M%SZ", &utc);
-    snprintf(name, sizeof name, "%s-%s", stamp, job->settings->group.node);
+    snprintf(name, sizeof name, "%s-%s", stamp, run->settings->group.node);
     for (unsigned number = 2; number < 1000; number++) {
         snprintf(place->dir, sizeof place->dir, "%s/.%s", place->top, name);
         snprintf(place->shown, sizeof place->shown, "%s/%s", place->top, name);
         if (access(place->shown, F_OK) != 0 && access(place->dir, F_OK) != 0)
             return;
-        snprintf(name, sizeof name, "%s-%s-%u", stamp, job->settings->group.node, number);
+        snprintf(name, sizeof name, "%s-%s-%u", stamp, run->settings->group.node, number);
     }
 }
 
@@ -75,12 +75,12 @@ static void name_files(struct save_place *place)
     snprintf(place->readme, sizeof place->readme, "%s/README", place->dir);
 }
 
-static enum error_code make_place(struct job *job, struct save_place *place, struct error *err)
+static enum error_code make_place(struct rebuild_run *run, struct save_place *place, struct error *err)
 {
-    const char *data_dir = job->settings->data_dir;
+    const char *data_dir = run->settings->data_dir;
 
     snprintf(place->top, sizeof place->top, "%.400s/set-aside", data_dir);
-    name_place(job, place);
+    name_place(run, place);
     name_files(place);
     snprintf(place->log, sizeof place->log, "%.400s/rebuild.log", data_dir);
     if ((mkdir(place->top, 0700) != 0 && errno != EEXIST) || mkdir(place->dir, 0700) != 0)
@@ -105,7 +105,7 @@ static void remove_folder(const char *path)
     rmdir(path);
 }
 
-static enum error_code write_readme(struct job *job, const struct save_place *place,
+static enum error_code write_readme(struct rebuild_run *run, const struct save_place *place,
                                     const struct errant *errant, const struct save_parts *parts,
                                     const char *theirs, struct error *err)
 {
@@ -119,10 +119,10 @@ static enum error_code write_readme(struct job *job, const struct save_place *pl
              "%s%s%sIt had these %" PRIu64 " errant transactions, which the cluster does not have:\n\n"
              "    %s\n\n"
              "The donor's position at the time: %s\n",
-             job->settings->group.node, job->settings->group.cluster, job->order.donor,
-             job->order.reason[0] ? "Why: " : "", job->order.reason, job->order.reason[0] ? "\n" : "",
+             run->settings->group.node, run->settings->group.cluster, run->order.donor,
+             run->order.reason[0] ? "Why: " : "", run->order.reason, run->order.reason[0] ? "\n" : "",
              parts->transactions, what, theirs[0] ? theirs : "nothing");
-    job->kind->explain_errant(&text, parts, errant);
+    run->kind->explain_errant(&text, parts, errant);
     text_add(&text, "You can remove this folder once it is no longer needed.\n");
     code =
         text.failed ? error_set(err, ERR_NO_MEMORY, "no memory") : save_file(place->readme, text.data, err);
@@ -137,13 +137,13 @@ void save_remove(const char *folder)
 }
 
 /* What a rebuild that was cut off had begun to save is still in the server, and is saved now. */
-static void remove_unfinished(const struct job *job)
+static void remove_unfinished(const struct rebuild_run *run)
 {
     char top[PATH_BYTES / 2], path[PATH_BYTES];
     struct dirent *entry;
     DIR *folder;
 
-    snprintf(top, sizeof top, "%.400s/set-aside", job->settings->data_dir);
+    snprintf(top, sizeof top, "%.400s/set-aside", run->settings->data_dir);
     folder = opendir(top);
     while (folder && (entry = readdir(folder))) {
         if (fnmatch(".[0-9]*T[0-9]*Z-*", entry->d_name, 0) != 0)
@@ -156,14 +156,14 @@ static void remove_unfinished(const struct job *job)
         closedir(folder);
 }
 
-enum error_code save_errant(struct job *job, struct query *own, const struct errant *errant,
+enum error_code save_errant(struct rebuild_run *run, struct query *own, const struct errant *errant,
                             const char *theirs, char folder[SAVE_PATH_BYTES], struct error *err)
 {
     struct save_place place = {.events_fd = -1, .log_fd = -1};
     struct save_parts parts;
     uint64_t found = 0;
     struct rebuild_line saved = {.verb = REBUILD_SAVED, .path = place.shown};
-    enum error_code code = job->kind->find_errant(job, own, errant, &parts, err);
+    enum error_code code = run->kind->find_errant(run, own, errant, &parts, err);
     bool made = false;
 
     if (code == ERR_OK && parts.nothing) {
@@ -171,12 +171,12 @@ enum error_code save_errant(struct job *job, struct query *own, const struct err
         return ERR_OK;
     }
     if (code == ERR_OK) {
-        remove_unfinished(job);
-        code = make_place(job, &place, err);
+        remove_unfinished(run);
+        code = make_place(run, &place, err);
         made = place.events_fd >= 0;
     }
     if (code == ERR_OK)
-        code = job->kind->write_errant(job, &parts, &place, errant, &found, err);
+        code = run->kind->write_errant(run, &parts, &place, errant, &found, err);
     if (code == ERR_OK && found < parts.transactions)
         code = error_set(err, ERR_IO,
                          "cannot save this node's errant transactions: %" PRIu64 " transactions of %" PRIu64
@@ -185,7 +185,7 @@ enum error_code save_errant(struct job *job, struct query *own, const struct err
     if (code == ERR_OK && fsync(place.events_fd) != 0)
         code = error_set(err, ERR_IO, "%s cannot be synced: %s", place.events, strerror(errno));
     if (code == ERR_OK)
-        code = write_readme(job, &place, errant, &parts, theirs, err);
+        code = write_readme(run, &place, errant, &parts, theirs, err);
     if (code == ERR_OK && rename(place.dir, place.shown) != 0)
         code = error_set(err, ERR_IO, "%s cannot be created: %s", place.shown, strerror(errno));
     if (code == ERR_OK) {
@@ -193,7 +193,7 @@ enum error_code save_errant(struct job *job, struct query *own, const struct err
         save_sync_parent(place.top);
         snprintf(folder, SAVE_PATH_BYTES, "%s", place.shown);
         saved.transactions = parts.transactions;
-        job_say(&saved);
+        run_say(&saved);
     } else if (made) {
         remove_folder(place.dir);
     }

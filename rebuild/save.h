@@ -11,8 +11,8 @@
 #include <stdint.h>
 
 #include "db/position/errant.h"
-#include "rebuild/job.h"
 #include "rebuild/kind.h"
+#include "rebuild/run.h"
 
 #define SAVE_PATH_BYTES 1024
 
@@ -45,7 +45,7 @@ struct save_parts {
 /* Reads this server's log. `theirs`, what the donor held, is for the README. ERR_REFUSED: the log does not
  * hold all of it any more; ERR_IO: it cannot be read or written. In every such case nothing may be given up;
  * what was written is removed. `folder` gets its name, if there is one. */
-enum error_code save_errant(struct job *job, struct query *own, const struct errant *errant,
+enum error_code save_errant(struct rebuild_run *run, struct query *own, const struct errant *errant,
                             const char *theirs, char folder[SAVE_PATH_BYTES], struct error *err);
 /* The server has kept all of it. */
 void save_remove(const char *folder);

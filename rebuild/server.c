@@ -12,13 +12,13 @@
 #define LOST_LOG_US 3000000u
 #define STOP_US 5000000u
 
-static uint64_t command_limit_us(const struct job *job)
+static uint64_t command_limit_us(const struct rebuild_run *run)
 {
-    return clock_now_us() + MS_TO_US(job->settings->database.command_timeout_ms);
+    return clock_now_us() + MS_TO_US(run->settings->database.command_timeout_ms);
 }
 
 /* A command of agent.conf to its end; `text`: how, "" for success. ERR_BUSY: cancelled. */
-static enum error_code run_command(struct job *job, const char *line, char *text, size_t size,
+static enum error_code run_command(struct rebuild_run *run, const char *line, char *text, size_t size,
                                    struct error *err)
 {
     struct process_order order = {.line = line, .third = -1, .out_to = 2, .err_to = -1};
@@ -28,7 +28,7 @@ static enum error_code run_command(struct job *job, const char *line, char *text
 
     text[0] = '\0';
     if (code == ERR_OK)
-        code = process_wait(job, &process, command_limit_us(job), text, size, &why);
+        code = process_wait(run, &process, command_limit_us(run), text, size, &why);
     if (code == ERR_OK)
         return ERR_OK;
     /* not killed: a start that is under way is not undone by our end */
@@ -42,31 +42,31 @@ static enum error_code run_command(struct job *job, const char *line, char *text
 /* One that still listens may have been told to stop a moment ago: it is started once it is gone. With a large
  * copy it has much to recover, and is given rebuild.timeout_s for that, unless its command has failed, or its
  * log was removed. */
-enum error_code server_start(struct job *job, struct query *own, struct error *err)
+enum error_code server_start(struct rebuild_run *run, struct query *own, struct error *err)
 {
-    const struct db_settings *settings = &job->settings->database;
+    const struct db_settings *settings = &run->settings->database;
     char text[ERROR_TEXT_BYTES] = "";
-    uint64_t until_us = command_limit_us(job), started_us = 0;
+    uint64_t until_us = command_limit_us(run), started_us = 0;
     enum error_code code;
     pid_t pid;
 
     for (;;) {
-        job_lives(job);
+        run_lives(run);
         if (!started_us && server_process_locate(settings->socket, &pid) == SERVER_SILENT) {
             started_us = clock_now_us();
-            code = run_command(job, settings->start, text, sizeof text, err);
+            code = run_command(run, settings->start, text, sizeof text, err);
             if (code != ERR_OK)
                 return code;
             if (!text[0] || clock_now_us() >= until_us)
-                until_us = clock_now_us() + (uint64_t)job->settings->rebuild.timeout_s * 1000000u;
+                until_us = clock_now_us() + (uint64_t)run->settings->rebuild.timeout_s * 1000000u;
         }
-        code = job->kind->connect_own(own, settings, READ_S, err);
+        code = run->kind->connect_own(own, settings, READ_S, err);
         if (code != ERR_IO || clock_now_us() >= until_us)
             break;
         if (started_us && clock_now_us() >= started_us + LOST_LOG_US &&
             server_process_lost_log(settings->socket, text, sizeof text))
             return error_set(err, ERR_IO, "the server cannot start without its binary log: %s", text);
-        if (job_pause(job, POLL_US, err) != ERR_OK)
+        if (run_pause(run, POLL_US, err) != ERR_OK)
             return err->code;
     }
     if (code == ERR_IO && text[0])
@@ -76,28 +76,28 @@ enum error_code server_start(struct job *job, struct query *own, struct error *e
     return code;
 }
 
-enum error_code server_look(struct job *job, struct query *own, struct error *err)
+enum error_code server_look(struct rebuild_run *run, struct query *own, struct error *err)
 {
-    return job->kind->connect_own(own, &job->settings->database, READ_S, err);
+    return run->kind->connect_own(own, &run->settings->database, READ_S, err);
 }
 
-enum error_code server_reach(struct job *job, struct query *own, struct error *err)
+enum error_code server_reach(struct rebuild_run *run, struct query *own, struct error *err)
 {
-    enum error_code code = server_look(job, own, err);
+    enum error_code code = server_look(run, own, err);
 
     if (code != ERR_IO)
         return code;
     log_notice("the server is down; starting it to find its errant transactions");
-    code = server_start(job, own, err);
+    code = server_start(run, own, err);
     if (code == ERR_IO)
         error_prefix(err, "cannot check this node for errant transactions; if they may be lost, replace the "
                           "database with an empty, newly initialised one, start it, and try again");
     return code;
 }
 
-enum error_code server_watch(struct job *job, struct server_process *process, struct error *err)
+enum error_code server_watch(struct rebuild_run *run, struct server_process *process, struct error *err)
 {
-    const char *socket_path = job->settings->database.socket;
+    const char *socket_path = run->settings->database.socket;
     enum server_listening listening;
     char text[ERROR_TEXT_BYTES];
     pid_t pid;
@@ -115,51 +115,51 @@ enum error_code server_watch(struct job *job, struct server_process *process, st
                      socket_path);
 }
 
-enum error_code server_wait_end(struct job *job, struct server_process *process, struct error *err)
+enum error_code server_wait_end(struct rebuild_run *run, struct server_process *process, struct error *err)
 {
     enum error_code code;
 
-    job_lives(job);
-    code = job_wait(job, process->pidfd, POLLIN, err);
+    run_lives(run);
+    code = run_wait(run, process->pidfd, POLLIN, err);
     server_process_detach(process);
     return code == ERR_TIMEOUT ? error_prefix(err, "the server does not exit") : code;
 }
 
 /* The rebuild was given up while the server ends. It is started again soon, which some commands do only for
  * one that is gone. */
-static void wait_gone(struct job *job, const struct server_process *process)
+static void wait_gone(struct rebuild_run *run, const struct server_process *process)
 {
     struct error ignored;
     bool gone;
 
-    job_clean_up(job);
-    job_wait_until(job, process->pidfd, POLLIN, clock_now_us() + STOP_US, &gone, &ignored);
+    run_clean_up(run);
+    run_wait_until(run, process->pidfd, POLLIN, clock_now_us() + STOP_US, &gone, &ignored);
 }
 
-enum error_code server_stop(struct job *job, struct query *own, struct error *err)
+enum error_code server_stop(struct rebuild_run *run, struct query *own, struct error *err)
 {
-    const struct db_settings *settings = &job->settings->database;
+    const struct db_settings *settings = &run->settings->database;
     const char *const lines[] = {settings->stop, settings->kill};
     char text[ERROR_TEXT_BYTES];
     enum error_code code = ERR_OK;
 
-    job->kind->close(own);
+    run->kind->close(own);
     for (int i = 0; i < 2; i++) {
         struct server_process process;
         bool ready = true;
         pid_t pid;
 
-        job_lives(job);
+        run_lives(run);
         if (server_process_locate(settings->socket, &pid) == SERVER_SILENT)
             return ERR_OK;
-        code = server_watch(job, &process, err);
+        code = server_watch(run, &process, err);
         if (code != ERR_OK)
             return code;
-        code = run_command(job, lines[i], text, sizeof text, err);
+        code = run_command(run, lines[i], text, sizeof text, err);
         if (code == ERR_OK)
-            code = job_wait_until(job, process.pidfd, POLLIN, clock_now_us() + STOP_US, &ready, err);
-        if (code != ERR_OK && job->cancelled)
-            wait_gone(job, &process);
+            code = run_wait_until(run, process.pidfd, POLLIN, clock_now_us() + STOP_US, &ready, err);
+        if (code != ERR_OK && run->cancelled)
+            wait_gone(run, &process);
         server_process_detach(&process);
         if (code != ERR_OK || ready)
             return code;

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum error_code job_settings_read(const char *path, struct job_settings *out, struct error *err)
+enum error_code run_settings_read(const char *path, struct run_settings *out, struct error *err)
 {
     struct config_file file;
     enum error_code code = config_file_open(&file, path, err);

@@ -18,7 +18,7 @@
 
 static enum error_code wait_for_stream(void *context, int fd, short events, struct error *err)
 {
-    return job_wait(context, fd, events, err);
+    return run_wait(context, fd, events, err);
 }
 
 /* While the cluster's key is being replaced, the donor may have dropped the old one already. */
@@ -36,13 +36,13 @@ static enum error_code dial_with_any_key(const char *address, const struct group
 static enum error_code dial(struct receive *receive, const struct net_stream_waiter *waiter,
                             struct net_stream **stream, uint64_t *total_bytes, struct error *err)
 {
-    const struct group_settings *group = &receive->job->settings->group;
+    const struct group_settings *group = &receive->run->settings->group;
     struct rebuild_line want = {.verb = REBUILD_WANT}, offer;
     struct words words = {0};
     enum error_code code;
 
-    job_say(&want);
-    code = job_ask(receive->job, &offer, &words, err);
+    run_say(&want);
+    code = run_ask(receive->run, &offer, &words, err);
     if (code == ERR_OK && (offer.verb != REBUILD_OFFER || !offer.address[0]))
         code = error_set(err, ERR_REFUSED, "the donor's agent: %s",
                          offer.why && offer.why[0] ? offer.why : "no offer");
@@ -82,7 +82,7 @@ static enum error_code check_space(struct receive *receive, const struct stream_
 
 /* ---- the command ---- */
 
-static void hear(struct job *job, struct stream_taker *taker)
+static void hear(struct rebuild_run *run, struct stream_taker *taker)
 {
     char bytes[4096], *end;
     ssize_t got;
@@ -92,7 +92,7 @@ static void hear(struct job *job, struct stream_taker *taker)
     while (taker->said.size && (end = memchr(taker->said.data, '\n', taker->said.size))) {
         const char *line = taker->said.data;
         *end = '\0';
-        job_lives(job);
+        run_lives(run);
         if (strcmp(line, "swapping") == 0)
             taker->swapping = true;
         else if (strncmp(line, "log ", 4) == 0)
@@ -107,8 +107,8 @@ static void hear(struct job *job, struct stream_taker *taker)
 }
 
 /* ERR_IO: it takes no more. */
-static enum error_code feed(struct job *job, struct stream_taker *taker, const char *data, size_t size,
-                            struct error *err)
+static enum error_code feed(struct rebuild_run *run, struct stream_taker *taker, const char *data,
+                            size_t size, struct error *err)
 {
     while (size > 0) {
         ssize_t n = write(taker->process.in, data, size);
@@ -116,7 +116,7 @@ static enum error_code feed(struct job *job, struct stream_taker *taker, const c
             data += n;
             size -= (size_t)n;
         } else if (errno == EAGAIN) {
-            enum error_code code = job_wait(job, taker->process.in, POLLOUT, err);
+            enum error_code code = run_wait(run, taker->process.in, POLLOUT, err);
             if (code != ERR_OK)
                 return code;
         } else if (errno != EINTR) {
@@ -126,7 +126,7 @@ static enum error_code feed(struct job *job, struct stream_taker *taker, const c
     return ERR_OK;
 }
 
-static enum error_code pump(struct job *job, struct net_stream *stream, uint64_t total_bytes,
+static enum error_code pump(struct rebuild_run *run, struct net_stream *stream, uint64_t total_bytes,
                             struct stream_taker *taker, struct error *err)
 {
     char *chunk = malloc(CHUNK_BYTES_MAX);
@@ -138,25 +138,25 @@ static enum error_code pump(struct job *job, struct net_stream *stream, uint64_t
         code = chunks_read(stream, chunk, CHUNK_BYTES_MAX, &got, err);
         if (code != ERR_OK || got == 0)
             break;
-        code = feed(job, taker, chunk, got, err);
+        code = feed(run, taker, chunk, got, err);
         done += got;
-        job_progress(job, done, total_bytes > done ? total_bytes : done);
-        hear(job, taker);
+        run_progress(run, done, total_bytes > done ? total_bytes : done);
+        hear(run, taker);
     }
     free(chunk);
     return code;
 }
 
 /* Its standard output until it ends it. */
-static enum error_code hear_all(struct job *job, struct stream_taker *taker, struct error *err)
+static enum error_code hear_all(struct rebuild_run *run, struct stream_taker *taker, struct error *err)
 {
     for (;;) {
         struct pollfd fd = {.fd = taker->process.out, .events = POLLIN};
-        enum error_code code = job_wait(job, taker->process.out, POLLIN, err);
+        enum error_code code = run_wait(run, taker->process.out, POLLIN, err);
 
         if (code != ERR_OK)
             return code;
-        hear(job, taker);
+        hear(run, taker);
         if (poll(&fd, 1, 0) == 1 && (fd.revents & POLLHUP) && !(fd.revents & POLLIN))
             return ERR_OK;
     }
@@ -177,13 +177,13 @@ static enum error_code explain(const struct stream_taker *taker, const char *how
 static enum error_code take(struct receive *receive, struct net_stream *stream, uint64_t total_bytes,
                             struct stream_taker *taker, struct error *err)
 {
-    struct job *job = receive->job;
+    struct rebuild_run *run = receive->run;
     char log_path[1024], how[128] = "";
     struct process_order order = {
-        .line = job->settings->rebuild.receive, .third = -1, .out_to = -1, .in_pipe = true};
+        .line = run->settings->rebuild.receive, .third = -1, .out_to = -1, .in_pipe = true};
     enum error_code code, sent;
 
-    snprintf(log_path, sizeof log_path, "%s/rebuild.log", job->settings->data_dir);
+    snprintf(log_path, sizeof log_path, "%s/rebuild.log", run->settings->data_dir);
     order.err_to = open(log_path, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (order.err_to < 0)
         return error_set(err, ERR_IO, "%s cannot be written: %s", log_path, strerror(errno));
@@ -193,19 +193,19 @@ static enum error_code take(struct receive *receive, struct net_stream *stream, 
         return code;
     code = chunks_go(stream, err);
     if (code == ERR_OK)
-        code = pump(job, stream, total_bytes, taker, err);
+        code = pump(run, stream, total_bytes, taker, err);
     sent = code;
     if (sent == ERR_OK) {
         close(taker->process.in);
         taker->process.in = -1;
-        job_phase(job, "preparing");
+        run_phase(run, "preparing");
     }
     /* the command's own words about why it took no more come first */
     if (sent == ERR_OK || taker->process.in >= 0) {
         struct error later;
         bool told = sent == ERR_OK || strstr(err->text, "takes no more") != NULL;
-        if (told && hear_all(job, taker, &later) == ERR_OK &&
-            process_wait(job, &taker->process, UINT64_MAX, how, sizeof how, &later) == ERR_OK)
+        if (told && hear_all(run, taker, &later) == ERR_OK &&
+            process_wait(run, &taker->process, UINT64_MAX, how, sizeof how, &later) == ERR_OK)
             code =
                 !how[0] && taker->position[0] && sent == ERR_OK ? ERR_OK : explain(taker, how, log_path, err);
         else if (told)
@@ -223,8 +223,8 @@ static enum error_code finish(struct receive *receive, const struct stream_copy_
 {
     enum error_code code;
 
-    job_phase(receive->job, "starting");
-    code = server_start(receive->job, receive->own, err);
+    run_phase(receive->run, "starting");
+    code = server_start(receive->run, receive->own, err);
     if (code == ERR_REFUSED)
         return error_prefix(err, "after the copy, the donor's accounts apply here too: give the agent's "
                                  "account the same password on all nodes");
@@ -237,21 +237,21 @@ static void restore(struct receive *receive, const struct stream_taker *taker)
 {
     struct error err;
 
-    job_clean_up(receive->job);
+    run_clean_up(receive->run);
     if (taker->swapping || taker->unsettled || receive->unfinished) {
         log_error("the copy %s being put in place when that failed; this node has no database until it is "
                   "rebuilt",
                   taker->swapping ? "was" : "may have been");
         return;
     }
-    if (receive_unmark(receive, &err) != ERR_OK || server_start(receive->job, receive->own, &err) != ERR_OK)
+    if (receive_unmark(receive, &err) != ERR_OK || server_start(receive->run, receive->own, &err) != ERR_OK)
         log_error("%s", err.text);
 }
 
 enum error_code stream_copy(struct receive *receive, const struct stream_copy_kind *kind, struct error *err)
 {
-    struct job *job = receive->job;
-    struct net_stream_waiter waiter = {.wait = wait_for_stream, .context = job};
+    struct rebuild_run *run = receive->run;
+    struct net_stream_waiter waiter = {.wait = wait_for_stream, .context = run};
     struct net_stream *stream = NULL;
     struct stream_taker taker = {.process = PROCESS_NONE, .began_us = clock_now_us()};
     uint64_t total_bytes = 0;
@@ -264,9 +264,9 @@ enum error_code stream_copy(struct receive *receive, const struct stream_copy_ki
     if (code == ERR_OK)
         code = receive_look_again(receive, err);
     if (code == ERR_OK) {
-        job_phase(job, "copying");
+        run_phase(run, "copying");
         stopped = true;
-        code = server_stop(job, receive->own, err);
+        code = server_stop(run, receive->own, err);
     }
     if (code == ERR_OK)
         code = receive_mark(receive, err);

@@ -16,9 +16,9 @@
 #define LOOK_US 500000u
 
 /* An option file for mysqlbinlog in memory: a password on a command line is for all to see. -1: none. */
-static int make_options(const struct job *job, bool mariadb)
+static int make_options(const struct rebuild_run *run, bool mariadb)
 {
-    const struct db_settings *settings = &job->settings->database;
+    const struct db_settings *settings = &run->settings->database;
     char user[DB_TEXT_BYTES], password[2 * DB_TEXT_BYTES];
     size_t used = 0;
     int fd = memfd_create("options", MFD_CLOEXEC);
@@ -74,8 +74,9 @@ static bool read_up_to(const struct save_place *place, off_t from, uint64_t end)
 }
 
 /* Runs it to its end; growth of its file is progress. */
-static enum error_code run_binlog(struct job *job, struct save_place *place, const struct save_part *part,
-                                  const char *const *argv, int options, struct error *err)
+static enum error_code run_binlog(struct rebuild_run *run, struct save_place *place,
+                                  const struct save_part *part, const char *const *argv, int options,
+                                  struct error *err)
 {
     struct process_order order = {
         .argv = argv, .third = options, .out_to = place->events_fd, .err_to = place->log_fd};
@@ -87,12 +88,12 @@ static enum error_code run_binlog(struct job *job, struct save_place *place, con
 
     while (code == ERR_OK && !ended) {
         struct stat st;
-        code = job_wait_until(job, process.child.pidfd, POLLIN, clock_now_us() + LOOK_US, &ended, err);
+        code = run_wait_until(run, process.child.pidfd, POLLIN, clock_now_us() + LOOK_US, &ended, err);
         if (fstat(place->events_fd, &st) == 0)
-            job_progress(job, (uint64_t)st.st_size, 0);
+            run_progress(run, (uint64_t)st.st_size, 0);
     }
     if (code == ERR_OK)
-        code = process_wait(job, &process, UINT64_MAX, how, sizeof how, err);
+        code = process_wait(run, &process, UINT64_MAX, how, sizeof how, err);
     process_stop(&process);
     if (code != ERR_OK || !how[0])
         return code;
@@ -109,15 +110,15 @@ static enum error_code run_binlog(struct job *job, struct save_place *place, con
                      words);
 }
 
-static enum error_code copy_parts(struct job *job, const struct save_parts *parts, struct save_place *place,
-                                  const struct errant *errant, struct error *err)
+static enum error_code copy_parts(struct rebuild_run *run, const struct save_parts *parts,
+                                  struct save_place *place, const struct errant *errant, struct error *err)
 {
     bool mariadb = errant->kind == POSITION_GTID_LIST;
-    const char *named = job->settings->rebuild.mysqlbinlog;
+    const char *named = run->settings->rebuild.mysqlbinlog;
     const char *program = named[0] ? named : mariadb ? "mariadb-binlog" : "mysqlbinlog";
     const char *option = "--defaults-file=/dev/fd/3";
     char start[64], stop[64], include[ERRANT_TEXT_BYTES + 32] = "--include-gtids=";
-    int options = make_options(job, mariadb);
+    int options = make_options(run, mariadb);
     enum error_code code = ERR_OK;
 
     if (options < 0)
@@ -133,7 +134,7 @@ static enum error_code copy_parts(struct job *job, const struct save_parts *part
             program, option, "--read-from-remote-server", "--verbose", start, stop, part->file, NULL};
         snprintf(start, sizeof start, "--start-position=%" PRIu64, part->first);
         snprintf(stop, sizeof stop, "--stop-position=%" PRIu64, part->end);
-        code = run_binlog(job, place, part, mariadb ? of_mariadb : of_mysql, options, err);
+        code = run_binlog(run, place, part, mariadb ? of_mariadb : of_mysql, options, err);
     }
     close(options);
     return code;
@@ -163,10 +164,11 @@ static uint64_t count_transactions(const struct save_place *place, const struct 
     return count;
 }
 
-enum error_code binlog_write(struct job *job, const struct save_parts *parts, struct save_place *place,
-                             const struct errant *errant, uint64_t *written, struct error *err)
+enum error_code binlog_write(struct rebuild_run *run, const struct save_parts *parts,
+                             struct save_place *place, const struct errant *errant, uint64_t *written,
+                             struct error *err)
 {
-    enum error_code code = copy_parts(job, parts, place, errant, err);
+    enum error_code code = copy_parts(run, parts, place, errant, err);
 
     if (code == ERR_OK)
         *written = count_transactions(place, errant);

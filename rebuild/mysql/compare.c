@@ -100,7 +100,7 @@ enum error_code compare_branch(struct receive *receive, const struct errant *err
     char text[64] = "", path[1024];
     enum error_code code = replica_branched(receive->own, &lacking, err);
 
-    snprintf(path, sizeof path, "%s/" BRANCHED, receive->job->settings->data_dir);
+    snprintf(path, sizeof path, "%s/" BRANCHED, receive->run->settings->data_dir);
     if (code == ERR_OK && lacking.count == 0)
         read_branched(path, &receive->mine, &lacking);
     if (code != ERR_OK || lacking.count == 0 || !position_contains(&receive->mine, &lacking) ||
@@ -136,7 +136,7 @@ enum error_code compare_foreign(struct receive *receive, struct error *err)
 
     if (code != ERR_OK || databases[0] == '\0')
         return code;
-    if (receive->job->order.discard) {
+    if (receive->run->order.discard) {
         log_notice("as the operator chose, this node's databases are discarded: %s; what its binary log has "
                    "of them is saved",
                    databases);

@@ -58,8 +58,8 @@ static enum error_code ask_donor(struct receive *receive, const struct stream_ta
 {
     struct query donor;
     enum error_code code =
-        query_connect_other(&donor, &receive->job->settings->database, receive->job->order.host,
-                            receive->job->order.port, "the donor", err);
+        query_connect_other(&donor, &receive->run->settings->database, receive->run->order.host,
+                            receive->run->order.port, "the donor", err);
 
     if (code != ERR_OK)
         return code;
@@ -77,8 +77,8 @@ static enum error_code ask_donor(struct receive *receive, const struct stream_ta
 static enum error_code ask_donor_with_retries(struct receive *receive, const struct stream_taker *taker,
                                               struct position *at, struct position *after, struct error *err)
 {
-    struct job *job = receive->job;
-    uint64_t now_us = clock_now_us(), least_us = (uint64_t)job->settings->rebuild.timeout_s * 1000000u;
+    struct rebuild_run *run = receive->run;
+    uint64_t now_us = clock_now_us(), least_us = (uint64_t)run->settings->rebuild.timeout_s * 1000000u;
     uint64_t taken_us = now_us - taker->began_us;
     uint64_t until_us = now_us + (taken_us > least_us ? taken_us : least_us);
     bool told = false;
@@ -92,8 +92,8 @@ static enum error_code ask_donor_with_retries(struct receive *receive, const str
         if (!told)
             log_warning("asking the donor again for the copy's position: %s", err->text);
         told = true;
-        job_lives(job);
-        code = job_pause(job, ASK_AGAIN_US, err);
+        run_lives(run);
+        code = run_pause(run, ASK_AGAIN_US, err);
         if (code != ERR_OK)
             return code;
     }
@@ -136,7 +136,7 @@ enum error_code copy_mariadb(struct receive *receive, struct error *err)
 {
     static const struct stream_copy_kind kind = {.data_folder = data_folder, .settle = settle};
 
-    if (!receive->job->settings->rebuild.receive[0])
+    if (!receive->run->settings->rebuild.receive[0])
         return error_set(err, ERR_INVALID,
                          "rebuild.receive is not set in agent.conf, and MariaDB cannot be rebuilt without "
                          "it; see mha4rdb.conf(5)");

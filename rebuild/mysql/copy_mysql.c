@@ -148,7 +148,7 @@ static enum error_code check_tables(struct query *donor, const char *user, struc
 /* All that would make CLONE fail, or lose rows, is asked before anything is given up. */
 static enum error_code check(struct receive *receive, struct error *err)
 {
-    const struct db_settings *settings = &receive->job->settings->database;
+    const struct db_settings *settings = &receive->run->settings->database;
     char user[DB_TEXT_BYTES];
     enum error_code code = check_plugin(receive->own, err);
 
@@ -173,18 +173,18 @@ static enum error_code check(struct receive *receive, struct error *err)
 /* To the very server that the donor's session is with. */
 static enum error_code choose_way(struct receive *receive, struct clone *clone, struct error *err)
 {
-    const struct job *job = receive->job;
+    const struct rebuild_run *run = receive->run;
     struct sockaddr_storage donor;
     socklen_t size = sizeof donor;
     enum error_code code;
 
-    clone->host = job->order.host;
-    clone->port = job->order.port;
-    if (job->rate_mb == 0)
+    clone->host = run->order.host;
+    clone->port = run->order.port;
+    if (run->rate_mb == 0)
         return ERR_OK;
     if (getpeername(query_socket(receive->donor), (struct sockaddr *)&donor, &size) != 0)
         return error_set(err, ERR_IO, "the donor's address is not known: %s", strerror(errno));
-    code = relay_start(&clone->relay, (struct sockaddr *)&donor, size, job->rate_mb, err);
+    code = relay_start(&clone->relay, (struct sockaddr *)&donor, size, run->rate_mb, err);
     if (code == ERR_OK) {
         clone->host = "127.0.0.1";
         clone->port = relay_port(clone->relay);
@@ -211,7 +211,7 @@ static enum error_code prepare(struct receive *receive, const struct clone *clon
     if (code == ERR_OK)
         code = query_run(own, err, "SET GLOBAL super_read_only = 0"); /* read_only stays */
     if (code == ERR_OK) /* after this there is no way back to what it has */
-        code = job_check(receive->job, err);
+        code = run_check(receive->run, err);
     if (code == ERR_OK)
         code = receive_mark(receive, err);
     if (code == ERR_OK)
@@ -239,7 +239,7 @@ static enum error_code ask_progress(struct receive *receive, struct clone *clone
     enum error_code code = ERR_OK;
 
     if (!clone->look.mysql)
-        code = query_connect_own(&clone->look, &receive->job->settings->database, LOOK_READ_S, err);
+        code = query_connect_own(&clone->look, &receive->run->settings->database, LOOK_READ_S, err);
     if (code == ERR_OK)
         code = query_ask(
             &clone->look, false, result, err,
@@ -260,10 +260,10 @@ static const char *phase_of(const char *stage)
     return strcmp(stage, "FILE SYNC") == 0 ? "syncing" : "copying";
 }
 
-static void tell_phase(struct job *job, struct clone *clone, const char *phase)
+static void tell_phase(struct rebuild_run *run, struct clone *clone, const char *phase)
 {
     if (strcmp(phase, clone->phase) != 0)
-        job_phase(job, phase);
+        run_phase(run, phase);
     clone->phase = phase;
 }
 
@@ -284,14 +284,14 @@ static void look_at_progress(struct receive *receive, struct clone *clone)
     row = mysql_fetch_row(result);
     done = row ? strtoull(row[0], NULL, 10) : 0;
     total = row ? strtoull(row[1], NULL, 10) : 0;
-    tell_phase(receive->job, clone, phase_of(row ? row[2] : ""));
+    tell_phase(receive->run, clone, phase_of(row ? row[2] : ""));
     if (clone->relay) {
         done = relay_bytes(clone->relay);
         total = total && total < done ? done : total; /* they come with some words around them */
     }
-    job_progress(receive->job, done, total);
+    run_progress(receive->run, done, total);
     if (!row || strcmp(clone->phase, "copying") != 0)
-        job_lives(receive->job); /* nothing more is to be seen */
+        run_lives(receive->run); /* nothing more is to be seen */
     mysql_free_result(result);
 }
 
@@ -309,8 +309,8 @@ static bool donor_is_gone(struct receive *receive, uint64_t *since_us)
         query_close(donor);
         *since_us = clock_now_us();
     }
-    if (query_connect_other(donor, &receive->job->settings->database, receive->job->order.host,
-                            receive->job->order.port, "the donor", &ignored) == ERR_OK)
+    if (query_connect_other(donor, &receive->run->settings->database, receive->run->order.host,
+                            receive->run->order.port, "the donor", &ignored) == ERR_OK)
         return false;
     return clock_now_us() > *since_us + DONOR_GONE_US;
 }
@@ -325,7 +325,7 @@ static enum error_code watch_clone(struct receive *receive, struct clone *clone,
     enum error_code code = ERR_OK;
 
     while (code == ERR_OK && !ended) {
-        code = job_wait_until(receive->job, clone->ended_fd, POLLIN, clock_now_us() + LOOK_US, &ended, err);
+        code = run_wait_until(receive->run, clone->ended_fd, POLLIN, clock_now_us() + LOOK_US, &ended, err);
         if (code != ERR_OK || ended)
             continue;
         look_at_progress(receive, clone);
@@ -334,11 +334,11 @@ static enum error_code watch_clone(struct receive *receive, struct clone *clone,
     }
     if (code == ERR_OK)
         return ERR_OK;
-    job_clean_up(receive->job);
+    run_clean_up(receive->run);
     for (int i = 0; i < 60 && !ended; i++) {
         if (query_run(receive->own, &ignored, "KILL QUERY %lu", id) == ERR_IO)
             break;
-        if (job_wait_until(receive->job, clone->ended_fd, POLLIN, clock_now_us() + 1000000u, &ended,
+        if (run_wait_until(receive->run, clone->ended_fd, POLLIN, clock_now_us() + 1000000u, &ended,
                            &ignored) != ERR_OK)
             break;
     }
@@ -349,7 +349,7 @@ static enum error_code watch_clone(struct receive *receive, struct clone *clone,
 
 static enum error_code make_statement(struct receive *receive, struct clone *clone, struct error *err)
 {
-    const struct db_settings *settings = &receive->job->settings->database;
+    const struct db_settings *settings = &receive->run->settings->database;
     char user[DB_TEXT_BYTES], parts[3][2 * DB_TEXT_BYTES + 3];
 
     query_other_user(settings, user, sizeof user);
@@ -369,7 +369,7 @@ static enum error_code copy(struct receive *receive, struct clone *clone, struct
 
     clone->ended_fd = eventfd(0, EFD_CLOEXEC);
     code = clone->ended_fd < 0 ? error_set(err, ERR_IO, "eventfd: %s", strerror(errno))
-                               : query_connect_own(&clone->sql, &receive->job->settings->database, 0, err);
+                               : query_connect_own(&clone->sql, &receive->run->settings->database, 0, err);
     if (code == ERR_OK)
         code = make_statement(receive, clone, err);
     if (code == ERR_OK && pthread_create(&thread, NULL, run_clone, clone) != 0)
@@ -399,7 +399,7 @@ static void leave(struct receive *receive)
 {
     struct error ignored;
 
-    job_clean_up(receive->job);
+    run_clean_up(receive->run);
     if (receive->own->mysql && query_run(receive->own, &ignored,
                                          "SET GLOBAL super_read_only = 1, GLOBAL offline_mode = 0") != ERR_OK)
         log_warning("%s", ignored.text);
@@ -408,7 +408,7 @@ static void leave(struct receive *receive)
 static enum error_code finish(struct receive *receive, struct error *err)
 {
     struct position now;
-    enum error_code code = server_start(receive->job, receive->own, err);
+    enum error_code code = server_start(receive->run, receive->own, err);
 
     if (code == ERR_REFUSED)
         return error_prefix(err, "after the copy, the donor's accounts apply here too: give the agent's "
@@ -435,8 +435,8 @@ enum error_code copy_mysql(struct receive *receive, struct error *err)
         code = choose_way(receive, &clone, err);
     if (code != ERR_OK)
         return code;
-    job_phase(receive->job, clone.phase);
-    code = server_watch(receive->job, &process, err);
+    run_phase(receive->run, clone.phase);
+    code = server_watch(receive->run, &process, err);
     if (code == ERR_OK)
         code = prepare(receive, &clone, err);
     if (code == ERR_OK)
@@ -447,8 +447,8 @@ enum error_code copy_mysql(struct receive *receive, struct error *err)
         server_process_detach(&process);
         return code;
     }
-    job_phase(receive->job, "starting");
+    run_phase(receive->run, "starting");
     query_close(receive->own);
-    code = server_wait_end(receive->job, &process, err);
+    code = server_wait_end(receive->run, &process, err);
     return code == ERR_OK ? finish(receive, err) : code;
 }

@@ -11,7 +11,7 @@
 /* replica.c */
 
 /* MySQL: super_read_only. */
-enum error_code replica_quiet(struct job *job, struct query *own, struct error *err);
+enum error_code replica_quiet(struct rebuild_run *run, struct query *own, struct error *err);
 enum error_code replica_received(struct query *own, struct position *out, struct error *err);
 /* MariaDB: the transaction of this server's that its source lacks though it has later ones of the same
  * writer, as its receiver was told last; an empty position otherwise. */
@@ -33,14 +33,15 @@ enum error_code compare_foreign(struct receive *receive, struct error *err);
 
 /* MariaDB: bytes first .. end-1 of one file each. MySQL: one part, `file` and all after it, to be filtered.
  */
-enum error_code save_log_find(struct job *job, struct query *own, const struct errant *errant,
+enum error_code save_log_find(struct rebuild_run *run, struct query *own, const struct errant *errant,
                               struct save_parts *out, struct error *err);
 
 /* binlog.c */
 
 /* By the replication account, over TCP. */
-enum error_code binlog_write(struct job *job, const struct save_parts *parts, struct save_place *place,
-                             const struct errant *errant, uint64_t *written, struct error *err);
+enum error_code binlog_write(struct rebuild_run *run, const struct save_parts *parts,
+                             struct save_place *place, const struct errant *errant, uint64_t *written,
+                             struct error *err);
 void binlog_explain(struct text *text, const struct save_parts *parts, const struct errant *errant);
 
 /* copy_mariadb.c */

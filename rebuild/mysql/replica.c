@@ -34,7 +34,7 @@ static enum error_code kill_own_sessions(struct query *own, const char *user, un
 
 /* Statements of an earlier worker, or of one that was killed, end here, and are seen gone: the CLONE of a
  * rebuild that was killed goes on, and no other one begins beside it (tried on 9.7: 3634). */
-static enum error_code end_own_sessions(struct job *job, struct query *own, const char *user,
+static enum error_code end_own_sessions(struct rebuild_run *run, struct query *own, const char *user,
                                         struct error *err)
 {
     uint64_t until_us = clock_now_us() + ENDING_US;
@@ -47,7 +47,7 @@ static enum error_code end_own_sessions(struct job *job, struct query *own, cons
         if (clock_now_us() >= until_us)
             return error_set(err, ERR_TIMEOUT,
                              "%u earlier sessions of the agent's own account have not ended", left);
-        code = job_pause(job, POLL_US, err);
+        code = run_pause(run, POLL_US, err);
         if (code != ERR_OK)
             return code;
     }
@@ -147,9 +147,9 @@ static enum error_code drain(struct query *own, struct error *err)
     return ERR_OK;
 }
 
-enum error_code replica_quiet(struct job *job, struct query *own, struct error *err)
+enum error_code replica_quiet(struct rebuild_run *run, struct query *own, struct error *err)
 {
-    enum error_code code = end_own_sessions(job, own, job->settings->database.user, err);
+    enum error_code code = end_own_sessions(run, own, run->settings->database.user, err);
 
     if (code == ERR_OK)
         code = query_run(own, err, "%s",

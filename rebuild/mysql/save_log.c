@@ -229,7 +229,8 @@ static enum error_code scan_event(struct scan *scan, char **row, struct error *e
 }
 
 /* The events of one file; runs of transactions that are wanted become parts. */
-static enum error_code scan_file(struct job *job, struct query *own, struct scan *scan, struct error *err)
+static enum error_code scan_file(struct rebuild_run *run, struct query *own, struct scan *scan,
+                                 struct error *err)
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
@@ -242,8 +243,8 @@ static enum error_code scan_file(struct job *job, struct query *own, struct scan
     scan->transaction.count = 0;
     while (code == ERR_OK && (row = mysql_fetch_row(result))) {
         if (++rows % ROWS_PER_CHECK == 0) {
-            job_lives(job);
-            code = job_check(job, err);
+            run_lives(run);
+            code = run_check(run, err);
         }
         if (code == ERR_OK && row[1] && row[2] && row[4] && row[5])
             code = scan_event(scan, row, err);
@@ -287,7 +288,7 @@ static enum error_code check_next(struct query *own, const struct scan *scan, co
     return code;
 }
 
-static enum error_code find_mariadb(struct job *job, struct query *own, const struct errant *errant,
+static enum error_code find_mariadb(struct rebuild_run *run, struct query *own, const struct errant *errant,
                                     char (*files)[128], unsigned count, struct save_parts *out,
                                     struct error *err)
 {
@@ -310,7 +311,7 @@ static enum error_code find_mariadb(struct job *job, struct query *own, const st
     } while (!told || !parse_history(history, &logged) || !begins_before(errant, &logged));
     for (unsigned i = from; code == ERR_OK && i < count; i++) {
         scan.file = files[i];
-        code = scan_file(job, own, &scan, err);
+        code = scan_file(run, own, &scan, err);
         if (code == ERR_OK && i + 1 < count)
             code = check_next(own, &scan, files[i + 1], err);
     }
@@ -321,10 +322,10 @@ static enum error_code find_mariadb(struct job *job, struct query *own, const st
     return code;
 }
 
-enum error_code save_log_find(struct job *job, struct query *own, const struct errant *errant,
+enum error_code save_log_find(struct rebuild_run *run, struct query *own, const struct errant *errant,
                               struct save_parts *out, struct error *err)
 {
-    const struct db_settings *settings = &job->settings->database;
+    const struct db_settings *settings = &run->settings->database;
     struct query log = {0};
     char(*files)[128] = NULL;
     unsigned count = 0;
@@ -333,7 +334,7 @@ enum error_code save_log_find(struct job *job, struct query *own, const struct e
     memset(out, 0, sizeof *out);
     code = list_files(own, &files, &count, err);
     if (code == ERR_OK && own->mariadb) {
-        code = find_mariadb(job, own, errant, files, count, out, err);
+        code = find_mariadb(run, own, errant, files, count, out, err);
     } else if (code == ERR_OK) {
         code = query_connect_other(&log, settings, settings->host, settings->port, "this server", err);
         if (code == ERR_OK)

@@ -14,7 +14,7 @@
 #define TICK_US 100000u
 
 struct command {
-    struct job *job;
+    struct rebuild_run *run;
     const struct command_listener *listener;
     struct process process;
     struct text said; /* the beginning of a line */
@@ -32,7 +32,7 @@ static enum error_code send_request(struct command *command, const struct text *
             done += (size_t)n;
         else if (errno != EAGAIN && errno != EINTR)
             break;
-        else if (job_wait(command->job, command->process.in, POLLOUT, err) != ERR_OK)
+        else if (run_wait(command->run, command->process.in, POLLOUT, err) != ERR_OK)
             return err->code;
     }
     return ERR_OK;
@@ -69,7 +69,7 @@ static enum error_code hear_some(struct command *command, struct error *err)
 
         *end = '\0';
         if (strncmp(line, "progress ", 9) != 0) /* which is a sign of life only if it differs */
-            job_lives(command->job);
+            run_lives(command->run);
         if (code == ERR_OK)
             code = hear_line(command, line, err);
         searched = taken = (size_t)(end + 1 - said->data);
@@ -88,7 +88,7 @@ static enum error_code hear_all(struct command *command, struct error *err)
         bool ready;
 
         code =
-            job_wait_until(command->job, command->process.out, POLLIN, clock_now_us() + TICK_US, &ready, err);
+            run_wait_until(command->run, command->process.out, POLLIN, clock_now_us() + TICK_US, &ready, err);
         if (code == ERR_OK && ready)
             code = hear_some(command, err);
         if (listener && listener->tick)
@@ -103,14 +103,14 @@ static void cancel(struct command *command)
 
     close(command->process.in);
     command->process.in = -1;
-    job_clean_up(command->job);
+    run_clean_up(command->run);
     hear_all(command, &ignored);
 }
 
 static enum error_code await_end(struct command *command, const char *log_path, struct error *err)
 {
     char how[128], words[256];
-    enum error_code code = process_wait(command->job, &command->process, UINT64_MAX, how, sizeof how, err);
+    enum error_code code = process_wait(command->run, &command->process, UINT64_MAX, how, sizeof how, err);
 
     if (code != ERR_OK || (!how[0] && !command->why[0]))
         return code;
@@ -120,12 +120,12 @@ static enum error_code await_end(struct command *command, const char *log_path, 
     return error_set(err, ERR_IO, "rebuild.receive %s: %s", how, words);
 }
 
-enum error_code pg_command_run(struct job *job, struct text *request, const char *verb,
+enum error_code pg_command_run(struct rebuild_run *run, struct text *request, const char *verb,
                                const struct command_listener *listener, struct error *err)
 {
-    struct command command = {.job = job, .listener = listener};
+    struct command command = {.run = run, .listener = listener};
     struct process_order order = {
-        .line = job->settings->rebuild.receive, .third = -1, .out_to = -1, .in_pipe = true};
+        .line = run->settings->rebuild.receive, .third = -1, .out_to = -1, .in_pipe = true};
     char log_path[1024];
     enum error_code code;
 
@@ -136,7 +136,7 @@ enum error_code pg_command_run(struct job *job, struct text *request, const char
     text_add(request, "go %s\n", verb);
     if (request->failed)
         return error_set(err, ERR_NO_MEMORY, "no memory");
-    snprintf(log_path, sizeof log_path, "%s/rebuild.log", job->settings->data_dir);
+    snprintf(log_path, sizeof log_path, "%s/rebuild.log", run->settings->data_dir);
     order.err_to = open(log_path, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (order.err_to < 0)
         return error_set(err, ERR_IO, "%s cannot be written: %s", log_path, strerror(errno));
@@ -144,7 +144,7 @@ enum error_code pg_command_run(struct job *job, struct text *request, const char
     close(order.err_to);
     if (code != ERR_OK)
         return code;
-    job_lives(job);
+    run_lives(run);
     code = send_request(&command, request, err);
     if (code == ERR_OK)
         code = hear_all(&command, err);

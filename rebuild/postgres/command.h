@@ -25,7 +25,7 @@
 #ifndef MHA_REBUILD_POSTGRES_COMMAND_H
 #define MHA_REBUILD_POSTGRES_COMMAND_H
 
-#include "rebuild/job.h"
+#include "rebuild/run.h"
 
 struct command_listener {
     void *context;
@@ -35,8 +35,8 @@ struct command_listener {
 };
 
 /* Runs it for `request`, which gets its last line here. ERR_IO: it has failed, in its own words. A copy
- * that is cancelled is heard to its end, since it cleans up; the job is then cleaning up, too. */
-enum error_code pg_command_run(struct job *job, struct text *request, const char *verb,
+ * that is cancelled is heard to its end, since it cleans up; the run is then cleaning up, too. */
+enum error_code pg_command_run(struct rebuild_run *run, struct text *request, const char *verb,
                                const struct command_listener *listener, struct error *err);
 
 #endif

@@ -11,20 +11,20 @@
 #define POLL_US 20000u
 #define SAMPLE_BYTES 256
 
-static enum error_code restart(struct job *job, struct query *own, struct error *err)
+static enum error_code restart(struct rebuild_run *run, struct query *own, struct error *err)
 {
-    enum error_code code = server_stop(job, own, err);
+    enum error_code code = server_stop(run, own, err);
 
-    return code == ERR_OK ? server_start(job, own, err) : code;
+    return code == ERR_OK ? server_start(run, own, err) : code;
 }
 
 /* A primary cannot be made read-only, but each start makes a standby. */
-static enum error_code make_standby(struct job *job, struct query *own, struct error *err)
+static enum error_code make_standby(struct rebuild_run *run, struct query *own, struct error *err)
 {
     enum error_code code;
 
     log_notice("the server is not a standby; restarting it as one");
-    code = restart(job, own, err);
+    code = restart(run, own, err);
     if (code == ERR_OK && !own->look.standby)
         code = error_set(err, ERR_REFUSED,
                          "the server does not start as a standby; database.start must run "
@@ -48,7 +48,7 @@ static enum error_code find_obstacle(struct query *own, char *out, size_t size, 
 
 /* Replay that is resumed at a recovery target ends there, short of what is to be saved. A start clears the
  * target, and raises the limits that replay has paused for. */
-static enum error_code clear_obstacle(struct job *job, struct query *own, struct error *err)
+static enum error_code clear_obstacle(struct rebuild_run *run, struct query *own, struct error *err)
 {
     char obstacle[160];
     enum error_code code = find_obstacle(own, obstacle, sizeof obstacle, err);
@@ -56,7 +56,7 @@ static enum error_code clear_obstacle(struct job *job, struct query *own, struct
     if (code != ERR_OK || !obstacle[0])
         return code;
     log_notice("the server %s; restarting it", obstacle);
-    if ((code = restart(job, own, err)) == ERR_OK)
+    if ((code = restart(run, own, err)) == ERR_OK)
         code = find_obstacle(own, obstacle, sizeof obstacle, err);
     if (code == ERR_OK && obstacle[0])
         return error_set(err, ERR_REFUSED,
@@ -66,7 +66,7 @@ static enum error_code clear_obstacle(struct job *job, struct query *own, struct
 }
 
 struct quieting {
-    struct job *job;
+    struct rebuild_run *run;
     struct query *own;
 };
 
@@ -74,12 +74,12 @@ static enum error_code next_look(void *context, struct pg_probe *look, struct er
 {
     const struct quieting *quieting = context;
     struct query *own = quieting->own;
-    enum error_code code = job_pause(quieting->job, POLL_US, err);
+    enum error_code code = run_pause(quieting->run, POLL_US, err);
 
     return code == ERR_OK ? pg_probe(pg_query_session(own), &own->known, look, err) : code;
 }
 
-enum error_code pg_compare_quiet(struct job *job, struct query *own, struct error *err)
+enum error_code pg_compare_quiet(struct rebuild_run *run, struct query *own, struct error *err)
 {
     enum error_code code =
         pg_run(pg_query_session(own),
@@ -90,12 +90,12 @@ enum error_code pg_compare_quiet(struct job *job, struct query *own, struct erro
     if (code == ERR_OK)
         code = pg_query_look(own, err);
     if (code == ERR_OK && !own->look.standby && !own->look.empty)
-        code = make_standby(job, own, err);
+        code = make_standby(run, own, err);
     if (code == ERR_OK && own->look.standby)
-        code = clear_obstacle(job, own, err);
+        code = clear_obstacle(run, own, err);
     if (code == ERR_OK && (own->look.has_receiver || own->look.conninfo[0]))
         code =
-            pg_end_receiver(pg_query_session(own), &own->look, next_look, &(struct quieting){job, own}, err);
+            pg_end_receiver(pg_query_session(own), &own->look, next_look, &(struct quieting){run, own}, err);
     return code;
 }
 
@@ -175,7 +175,7 @@ enum error_code pg_compare_foreign(struct receive *receive, struct error *err)
             "NOT IN ('template0', 'template1')",
             NULL, databases, sizeof databases, err) != ERR_OK)
         return err->code;
-    if (receive->job->order.discard) {
+    if (receive->run->order.discard) {
         log_notice("as the operator chose, this node's databases are discarded: %s", databases);
         return ERR_OK;
     }
@@ -197,6 +197,6 @@ enum error_code pg_compare_donor(struct receive *receive, struct error *err)
         return err->code;
     if (is_same_system(receive) && strcmp(mine, theirs) == 0)
         return error_set(err, ERR_REFUSED, "the donor's address, %s:%u, is that of this node's own server",
-                         receive->job->order.host, receive->job->order.port);
+                         receive->run->order.host, receive->run->order.port);
     return ERR_OK;
 }

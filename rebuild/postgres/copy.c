@@ -41,19 +41,19 @@ static enum error_code has_checkpoint(struct query *donor, bool *has, struct err
 /* A standby's checkpoint is one of the primary's that it has replayed. */
 static enum error_code checkpoint_primary(struct receive *receive, struct error *err)
 {
-    struct job *job = receive->job;
+    struct rebuild_run *run = receive->run;
     struct query *primary;
     enum error_code code;
 
-    if (!job->order.primary_host[0])
+    if (!run->order.primary_host[0])
         return ERR_OK; /* it makes one by itself after its promotion, only slowly */
     primary = pg_query_open();
     if (!primary)
         return error_set(err, ERR_NO_MEMORY, "no memory");
-    code = pg_query_connect_other(primary, &job->settings->database, job->order.primary_host,
-                                  job->order.primary_port, "the primary", err);
+    code = pg_query_connect_other(primary, &run->settings->database, run->order.primary_host,
+                                  run->order.primary_port, "the primary", err);
     if (code == ERR_OK)
-        code = pg_query_with_timeout(job, primary, "CHECKPOINT", NULL, err);
+        code = pg_query_with_timeout(run, primary, "CHECKPOINT", NULL, err);
     pg_query_free(primary);
     return code;
 }
@@ -71,15 +71,15 @@ static enum error_code checkpoint_donor(struct receive *receive, struct error *e
     if (code == ERR_OK && !has && donor->look.standby)
         code = checkpoint_primary(receive, err);
     for (unsigned tries = 0; code == ERR_OK && !has; tries++) {
-        uint64_t progress_us = receive->job->progress_us;
+        uint64_t progress_us = receive->run->progress_us;
 
-        code = pg_query_with_timeout(receive->job, donor, "CHECKPOINT", NULL, err);
+        code = pg_query_with_timeout(receive->run, donor, "CHECKPOINT", NULL, err);
         if (tries > 0) /* asking again is no progress */
-            receive->job->progress_us = progress_us;
+            receive->run->progress_us = progress_us;
         if (code == ERR_OK)
             code = has_checkpoint(donor, &has, err);
         if (code == ERR_OK && !has)
-            code = job_pause(receive->job, POLL_US, err);
+            code = run_pause(receive->run, POLL_US, err);
     }
     return code == ERR_OK || code == ERR_BUSY ? code : error_prefix(err, "a checkpoint at the donor");
 }
@@ -97,7 +97,7 @@ static enum error_code describe_donor(struct copy *copy, struct error *err)
         "pg_ls_dir(CASE WHEN d ~ '^[0-9]+$' THEN path || '/' || d END, true, false) f), location FROM spaces";
     struct query *donor = copy->receive->donor;
     PGresult *result;
-    enum error_code code = pg_query_with_timeout(copy->receive->job, donor, question, &result, err);
+    enum error_code code = pg_query_with_timeout(copy->receive->run, donor, question, &result, err);
 
     if (code != ERR_OK)
         return code == ERR_BUSY ? code : error_prefix(err, "the size of the donor's data");
@@ -142,7 +142,7 @@ static enum error_code consider_rewind(struct copy *copy, struct error *err)
 
 static enum error_code limit_rate(struct copy *copy, struct error *err)
 {
-    unsigned rate_mb = copy->receive->job->rate_mb;
+    unsigned rate_mb = copy->receive->run->rate_mb;
     uint64_t rate_kb = (uint64_t)rate_mb * 1000000u / 1024;
     struct sockaddr_storage donor;
     socklen_t size = sizeof donor;
@@ -164,18 +164,18 @@ static enum error_code limit_rate(struct copy *copy, struct error *err)
 static enum error_code hear(void *context, const char *line, struct error *err)
 {
     struct copy *copy = context;
-    struct job *job = copy->receive->job;
+    struct rebuild_run *run = copy->receive->run;
     uint64_t done, total;
 
     (void)err;
     if (sscanf(line, "progress %" SCNu64 " %" SCNu64, &done, &total) == 2)
-        job_progress(job, done, total);
+        run_progress(run, done, total);
     else if (strcmp(line, "method rewind") == 0)
-        job_phase(job, "rewinding");
+        run_phase(run, "rewinding");
     else if (strcmp(line, "method copy") == 0)
-        job_phase(job, "copying");
+        run_phase(run, "copying");
     else if (strncmp(line, "phase ", 6) == 0)
-        job_phase(job, line + 6);
+        run_phase(run, line + 6);
     else if (strcmp(line, "old untouched") == 0)
         copy->old = OLD_UNTOUCHED;
     else if (strcmp(line, "old replaced") == 0)
@@ -189,7 +189,7 @@ static void watch_relay(void *context)
 
     if (copy->relay && relay_bytes(copy->relay) != copy->relayed_bytes) {
         copy->relayed_bytes = relay_bytes(copy->relay);
-        job_lives(copy->receive->job);
+        run_lives(copy->receive->run);
     }
 }
 
@@ -201,31 +201,31 @@ static enum error_code check(const struct copy *copy, struct error *err)
     if (copy->request.failed)
         return error_set(err, ERR_NO_MEMORY, "no memory");
     text_add(&request, "%s", copy->request.data);
-    code = pg_command_run(copy->receive->job, &request, "check", NULL, err);
+    code = pg_command_run(copy->receive->run, &request, "check", NULL, err);
     text_free(&request);
     return code;
 }
 
-static void name_donor(const struct job *job, struct text *request)
+static void name_donor(const struct rebuild_run *run, struct text *request)
 {
-    const struct db_settings *settings = &job->settings->database;
+    const struct db_settings *settings = &run->settings->database;
     char user[DB_TEXT_BYTES + DB_NODE_BYTES];
 
     db_replication_user(settings, settings->node, user, sizeof user);
-    text_add(request, "host %s\nport %u\nuser %s\npassword %s\nsslmode %s\n", job->order.host,
-             job->order.port, user, settings->replication_password,
+    text_add(request, "host %s\nport %u\nuser %s\npassword %s\nsslmode %s\n", run->order.host,
+             run->order.port, user, settings->replication_password,
              settings->replication_tls ? "require" : "prefer");
 }
 
 static enum error_code replace(struct copy *copy, struct error *err)
 {
-    struct job *job = copy->receive->job;
+    struct rebuild_run *run = copy->receive->run;
     const struct command_listener listener = {.context = copy, .hear = hear, .tick = watch_relay};
     enum error_code code;
 
-    name_donor(job, &copy->request);
+    name_donor(run, &copy->request);
     copy->old = OLD_SPOILT;
-    code = pg_command_run(job, &copy->request, "copy", &listener, err);
+    code = pg_command_run(run, &copy->request, "copy", &listener, err);
     if (code == ERR_OK && copy->old != OLD_REPLACED)
         code = error_set(err, ERR_IO, "rebuild.receive exited without a copy; is it postgresql-receive?");
     return code == ERR_IO ? error_prefix(err, "the copy cannot be put in place") : code;
@@ -237,37 +237,37 @@ static enum error_code replace(struct copy *copy, struct error *err)
  * savepoints is open the WAL does not show that, and the WAL that came with the copy may not be enough. */
 static enum error_code stream_until_ready(struct receive *receive, struct error *err)
 {
-    struct job *job = receive->job;
+    struct rebuild_run *run = receive->run;
     struct text request = {0};
     enum error_code code;
 
     log_notice(
         "the server does not accept connections yet; until it does, it receives more WAL from the donor");
-    name_donor(job, &request);
-    code = pg_command_run(job, &request, "stream", NULL, err);
+    name_donor(run, &request);
+    code = pg_command_run(run, &request, "stream", NULL, err);
     text_free(&request);
-    while (code == ERR_OK && (code = server_look(job, receive->own, err)) == ERR_IO &&
+    while (code == ERR_OK && (code = server_look(run, receive->own, err)) == ERR_IO &&
            (receive->own->session.not_ready || pg_query_is_connected(receive->own)))
-        code = job_pause(job, POLL_US, err);
+        code = run_pause(run, POLL_US, err);
     if (code == ERR_TIMEOUT)
         return error_prefix(err, "the server does not accept connections: it has a lot of WAL to replay, or "
                                  "is waiting for a transaction with many savepoints to end on the primary");
-    return code == ERR_OK ? pg_compare_quiet(job, receive->own, err) : code;
+    return code == ERR_OK ? pg_compare_quiet(run, receive->own, err) : code;
 }
 
 static enum error_code start(struct receive *receive, struct error *err)
 {
     enum error_code code;
 
-    job_phase(receive->job, "starting");
+    run_phase(receive->run, "starting");
     receive->own->not_ready_us = 0;
     receive->own->timeout_us = TIMEOUT_US;
-    code = server_start(receive->job, receive->own, err);
+    code = server_start(receive->run, receive->own, err);
     receive->own->timeout_us = 0;
     if (code == ERR_TIMEOUT && receive->own->not_ready_us)
         code = stream_until_ready(receive, err);
     else if (code == ERR_OK && receive->own->look.starting)
-        return pg_compare_quiet(receive->job, receive->own, err);
+        return pg_compare_quiet(receive->run, receive->own, err);
     if (code == ERR_REFUSED)
         return error_prefix(err, "after the copy, the donor's accounts apply here too: give the agent's "
                                  "account the same password on all nodes");
@@ -281,11 +281,11 @@ static void restore(const struct copy *copy)
     struct receive *receive = copy->receive;
     struct error err;
 
-    job_clean_up(receive->job);
+    run_clean_up(receive->run);
     if (copy->old != OLD_UNTOUCHED || receive->unfinished)
         log_error("this node has no database until it is rebuilt");
     else if (receive_unmark(receive, &err) != ERR_OK ||
-             server_start(receive->job, receive->own, &err) != ERR_OK)
+             server_start(receive->run, receive->own, &err) != ERR_OK)
         log_error("%s", err.text);
 }
 
@@ -313,7 +313,7 @@ enum error_code copy_postgresql(struct receive *receive, struct error *err)
     enum error_code code = prepare(&copy, err);
 
     if (code == ERR_OK) {
-        code = server_stop(receive->job, receive->own, err);
+        code = server_stop(receive->run, receive->own, err);
         if (code == ERR_OK)
             code = receive_mark(receive, err);
         if (code == ERR_OK)

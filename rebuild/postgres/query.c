@@ -77,14 +77,14 @@ enum error_code pg_query_connect_other(struct query *other, const struct db_sett
     return ERR_OK;
 }
 
-enum error_code pg_query_with_timeout(struct job *job, struct query *query, const char *statement,
+enum error_code pg_query_with_timeout(struct rebuild_run *run, struct query *query, const char *statement,
                                       PGresult **result, struct error *err)
 {
     enum error_code code = pg_send(pg_query_session(query), statement, NULL, err);
 
-    job_lives(job);
+    run_lives(run);
     while (code == ERR_OK && !pg_has_answered(&query->session))
-        code = job_wait(job, PQsocket(query->session.connection), POLLIN, err);
+        code = run_wait(run, PQsocket(query->session.connection), POLLIN, err);
     if (code == ERR_OK)
         return pg_receive(pg_query_session(query), result, err);
     pg_query_close(query);

@@ -38,8 +38,8 @@ bool pg_query_is_connected(const struct query *query);
 void pg_query_close(struct query *query);
 /* Its session, with a deadline for the next statement. */
 struct pg_session *pg_query_session(struct query *query);
-/* A statement that may take long, within the job's limits. `result` may be NULL. */
-enum error_code pg_query_with_timeout(struct job *job, struct query *query, const char *statement,
+/* A statement that may take long, within the run's limits. `result` may be NULL. */
+enum error_code pg_query_with_timeout(struct rebuild_run *run, struct query *query, const char *statement,
                                       PGresult **result, struct error *err);
 /* Renews `known` and `look`. */
 enum error_code pg_query_look(struct query *query, struct error *err);
@@ -50,7 +50,7 @@ void pg_query_wal_file(const struct query *query, uint64_t lsn, char name[TIMELI
 
 /* ---- compare.c ---- */
 
-enum error_code pg_compare_quiet(struct job *job, struct query *own, struct error *err);
+enum error_code pg_compare_quiet(struct rebuild_run *run, struct query *own, struct error *err);
 enum error_code pg_compare_own_part(struct receive *receive, const struct position *known,
                                     struct position *out, struct error *err);
 enum error_code pg_compare_narrow(struct receive *receive, struct position *theirs, struct error *err);
@@ -59,10 +59,11 @@ enum error_code pg_compare_donor(struct receive *receive, struct error *err);
 
 /* ---- save_rows.c ---- */
 
-enum error_code save_rows_find(struct job *job, struct query *own, const struct errant *errant,
+enum error_code save_rows_find(struct rebuild_run *run, struct query *own, const struct errant *errant,
                                struct save_parts *parts, struct error *err);
-enum error_code save_rows_write(struct job *job, const struct save_parts *parts, struct save_place *place,
-                                const struct errant *errant, uint64_t *written, struct error *err);
+enum error_code save_rows_write(struct rebuild_run *run, const struct save_parts *parts,
+                                struct save_place *place, const struct errant *errant, uint64_t *written,
+                                struct error *err);
 void save_rows_explain(struct text *text, const struct save_parts *parts, const struct errant *errant);
 
 /* ---- copy.c ---- */

@@ -20,7 +20,7 @@
 /* ---- finding ---- */
 
 /* No query shows what has not been replayed. Readers can hold replay up. */
-static enum error_code replay_all(struct job *job, struct query *own, struct error *err)
+static enum error_code replay_all(struct rebuild_run *run, struct query *own, struct error *err)
 {
     enum error_code code = pg_query_look(own, err);
 
@@ -41,11 +41,11 @@ static enum error_code replay_all(struct job *job, struct query *own, struct err
     while (code == ERR_OK && !own->look.drained) {
         uint64_t replayed = own->look.replayed;
 
-        code = job_pause(job, POLL_US, err);
+        code = run_pause(run, POLL_US, err);
         if (code == ERR_OK)
             code = pg_query_look(own, err);
         if (own->look.replayed != replayed)
-            job_lives(job);
+            run_lives(run);
     }
     return code == ERR_TIMEOUT ? error_prefix(err, "the server does not replay its errant transactions")
                                : code;
@@ -89,19 +89,19 @@ static enum error_code hear_reading(void *context, const char *line, struct erro
 }
 
 /* Frees `request`. */
-static enum error_code ask(struct job *job, const struct query *own, struct text *request, const char *verb,
-                           const struct command_listener *listener, struct error *err)
+static enum error_code ask(struct rebuild_run *run, const struct query *own, struct text *request,
+                           const char *verb, const struct command_listener *listener, struct error *err)
 {
     enum error_code code;
 
     text_add(request, "directory %s\n", own->known.data_directory);
     code = own->tail.failed ? error_set(err, ERR_NO_MEMORY, "no memory")
-                            : pg_command_run(job, request, verb, listener, err);
+                            : pg_command_run(run, request, verb, listener, err);
     text_free(request);
     return code == ERR_IO ? error_prefix(err, "cannot save this node's errant transactions") : code;
 }
 
-static enum error_code read_records(struct job *job, struct query *own, uint64_t from,
+static enum error_code read_records(struct rebuild_run *run, struct query *own, uint64_t from,
                                     void (*see)(struct tail *, const char *), struct error *err)
 {
     struct reading reading = {&own->tail, see};
@@ -116,12 +116,12 @@ static enum error_code read_records(struct job *job, struct query *own, uint64_t
     lsn_format(from, first, sizeof first);
     lsn_format(own->look.replayed, last, sizeof last);
     text_add(&request, "from %s\nto %s\n", first, last);
-    return ask(job, own, &request, "records", &(struct command_listener){&reading, hear_reading, NULL}, err);
+    return ask(run, own, &request, "records", &(struct command_listener){&reading, hear_reading, NULL}, err);
 }
 
 /* From further and further back, until no transaction of the tail can have begun earlier. */
-static enum error_code read_changes(struct job *job, struct query *own, uint64_t fork, uint64_t oldest,
-                                    struct error *err)
+static enum error_code read_changes(struct rebuild_run *run, struct query *own, uint64_t fork,
+                                    uint64_t oldest, struct error *err)
 {
     uint64_t size = own->known.segment_bytes, start = fork - fork % size;
     enum error_code code;
@@ -130,7 +130,7 @@ static enum error_code read_changes(struct job *job, struct query *own, uint64_t
         uint64_t from = start - oldest > back ? start - back : oldest;
 
         tail_forget_changes(&own->tail);
-        code = read_records(job, own, own->tail.has_oldest ? from : fork, tail_see_change, err);
+        code = read_records(run, own, own->tail.has_oldest ? from : fork, tail_see_change, err);
         if (code != ERR_OK || own->tail.far_enough || from == oldest)
             return code;
     }
@@ -144,19 +144,19 @@ static void add_relation(struct text *request, struct tail_relation *relation)
     text_add(request, "\n");
 }
 
-static enum error_code read_names(struct job *job, struct query *own, struct error *err)
+static enum error_code read_names(struct rebuild_run *run, struct query *own, struct error *err)
 {
     struct reading reading = {&own->tail, tail_see_name};
     struct text request = {0};
 
     for (size_t i = 0; i < own->tail.relation_count; i++)
         add_relation(&request, &own->tail.relations[i]);
-    return ask(job, own, &request, "names", &(struct command_listener){&reading, hear_reading, NULL}, err);
+    return ask(run, own, &request, "names", &(struct command_listener){&reading, hear_reading, NULL}, err);
 }
 
-static enum error_code cannot_save(const struct job *job, const char *why, struct error *err)
+static enum error_code cannot_save(const struct rebuild_run *run, const char *why, struct error *err)
 {
-    if (job->order.discard) {
+    if (run->order.discard) {
         log_notice("as the operator chose, some of this node's errant transactions are discarded: %s", why);
         return ERR_OK;
     }
@@ -166,7 +166,7 @@ static enum error_code cannot_save(const struct job *job, const char *why, struc
                      why);
 }
 
-enum error_code save_rows_find(struct job *job, struct query *own, const struct errant *errant,
+enum error_code save_rows_find(struct rebuild_run *run, struct query *own, const struct errant *errant,
                                struct save_parts *parts, struct error *err)
 {
     struct tail *tail = &own->tail;
@@ -176,22 +176,22 @@ enum error_code save_rows_find(struct job *job, struct query *own, const struct 
     *parts = (struct save_parts){.own = own, .nothing = true};
     if (fork == 0) /* a stranger's data, which the operator has given up */
         return ERR_OK;
-    code = replay_all(job, own, err);
+    code = replay_all(run, own, err);
     if (code != ERR_OK || own->look.replayed <= fork)
         return code;
     code = find_oldest(own, &oldest, err);
     if (code == ERR_OK && oldest > fork)
-        return cannot_save(job, "its WAL from the fork on has been removed", err);
+        return cannot_save(run, "its WAL from the fork on has been removed", err);
     if (code == ERR_OK)
-        code = read_records(job, own, fork, tail_see_end, err);
+        code = read_records(run, own, fork, tail_see_end, err);
     tail_ends_seen(tail);
     if (code == ERR_OK && tail->xid_count > 0) {
-        code = read_changes(job, own, fork, oldest, err);
+        code = read_changes(run, own, fork, oldest, err);
         if (code == ERR_OK && !tail->far_enough)
-            code = cannot_save(job, "one of those transactions may have begun before its oldest WAL", err);
+            code = cannot_save(run, "one of those transactions may have begun before its oldest WAL", err);
     }
     if (code == ERR_OK && tail->relation_count > 0)
-        code = read_names(job, own, err);
+        code = read_names(run, own, err);
     if (code != ERR_OK)
         return code;
     parts->transactions = tail_count(tail);
@@ -235,8 +235,8 @@ static enum error_code copy_chunk(struct query *own, const char *name, uint64_t 
 }
 
 /* What follows the end of the WAL is left a hole. */
-static enum error_code copy_file(struct job *job, struct query *own, const char *folder, uint64_t begin,
-                                 struct error *err)
+static enum error_code copy_file(struct rebuild_run *run, struct query *own, const char *folder,
+                                 uint64_t begin, struct error *err)
 {
     uint64_t size = own->known.segment_bytes;
     char name[TIMELINE_FILE_BYTES], path[SAVE_PATH_BYTES + TIMELINE_FILE_BYTES];
@@ -255,8 +255,8 @@ static enum error_code copy_file(struct job *job, struct query *own, const char 
         return code;
     }
     for (uint64_t at = 0; code == ERR_OK && at < size && begin + at < own->look.replayed; at += CHUNK_BYTES) {
-        job_lives(job);
-        code = job_check(job, err);
+        run_lives(run);
+        code = run_check(run, err);
         if (code == ERR_OK)
             code = copy_chunk(own, name, at, file, err);
     }
@@ -320,7 +320,7 @@ static bool has_lost_file(const struct tail *tail, uint32_t database)
     return false;
 }
 
-static enum error_code write_rows(struct job *job, struct query *own, const struct save_place *place,
+static enum error_code write_rows(struct rebuild_run *run, struct query *own, const struct save_place *place,
                                   struct error *err)
 {
     struct tail *tail = &own->tail;
@@ -329,7 +329,7 @@ static enum error_code write_rows(struct job *job, struct query *own, const stru
     enum error_code code;
 
     text_add(&writing.rows, "-- The rows of the errant transactions of node %s; see README.\n",
-             job->settings->group.node);
+             run->settings->group.node);
     tail_describe(tail, "-- ", &writing.rows);
     text_add(&request, "xids ");
     tail_write_xids(tail, &request);
@@ -343,24 +343,25 @@ static enum error_code write_rows(struct job *job, struct query *own, const stru
             text_add(&request, "database %" PRIu32 " %d\n", relation->database,
                      has_lost_file(tail, relation->database));
     }
-    code = ask(job, own, &request, "rows", &(struct command_listener){&writing, hear_rows, NULL}, err);
+    code = ask(run, own, &request, "rows", &(struct command_listener){&writing, hear_rows, NULL}, err);
     if (code == ERR_OK)
         code = flush_rows(&writing, err);
     text_free(&writing.rows);
     return code;
 }
 
-enum error_code save_rows_write(struct job *job, const struct save_parts *parts, struct save_place *place,
-                                const struct errant *errant, uint64_t *written, struct error *err)
+enum error_code save_rows_write(struct rebuild_run *run, const struct save_parts *parts,
+                                struct save_place *place, const struct errant *errant, uint64_t *written,
+                                struct error *err)
 {
     uint64_t size = parts->own->known.segment_bytes, begin = parts->list->first / size * size;
     enum error_code code = check_room(place->top, parts->list->end - begin, err);
 
     (void)errant;
     for (; code == ERR_OK && begin < parts->list->end; begin += size)
-        code = copy_file(job, parts->own, place->dir, begin, err);
+        code = copy_file(run, parts->own, place->dir, begin, err);
     *written = parts->transactions;
-    return code == ERR_OK ? write_rows(job, parts->own, place, err) : code;
+    return code == ERR_OK ? write_rows(run, parts->own, place, err) : code;
 }
 
 void save_rows_explain(struct text *text, const struct save_parts *parts, const struct errant *errant)

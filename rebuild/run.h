@@ -1,16 +1,16 @@
-/* job.h - what every step of mha4rdb-rebuild shares: the agent's lines, the order to cancel, the deadline.
+/* run.h - what every step of mha4rdb-rebuild shares: the agent's lines, the order to cancel, the deadline.
  *
- * One thread, but for relay.c and copies that a server makes by itself. Whatever waits, waits in job_wait or
- * job_pause, which also look at standard input: its end is the agent's order to cancel, seen at once. A job
+ * One thread, but for relay.c and copies that a server makes by itself. Whatever waits, waits in run_wait or
+ * run_pause, which also look at standard input: its end is the agent's order to cancel, seen at once. A run
  * that makes no progress for rebuild.timeout_s has failed.
  *
- * The files: program.c (options), job.c, process.c (children), server.c (start and stop of the own server),
+ * The files: program.c (options), run.c, process.c (children), server.c (start and stop of the own server),
  * save.c (the errant transactions, set aside), receive.c (the recipient's course), stream_copy.c and donate.c
  * (a copy that comes as a stream), chunks.c (what donor and recipient say to each other then), relay.c (no
  * faster than the order says), connect.c (a command of agent.conf behind a socket of the service manager's).
  * All that is one kind of server's lies behind kind.h. */
-#ifndef MHA_REBUILD_JOB_H
-#define MHA_REBUILD_JOB_H
+#ifndef MHA_REBUILD_RUN_H
+#define MHA_REBUILD_RUN_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -21,9 +21,9 @@
 
 struct rebuild_kind;
 
-struct job {
-    const struct job_settings *settings;
-    const struct rebuild_kind *kind; /* kind.h; program.c sets it before job_begin */
+struct rebuild_run {
+    const struct run_settings *settings;
+    const struct rebuild_kind *kind; /* kind.h; program.c sets it before run_begin */
     struct rebuild_line order;       /* points into order_words */
     struct words order_words;
     struct text input; /* of the agent, not taken yet */
@@ -36,30 +36,31 @@ struct job {
 };
 
 /* Waits for the order. ERR_BUSY: there was none. */
-enum error_code job_begin(struct job *job, const struct job_settings *settings, struct error *err);
-void job_end(struct job *job);
+enum error_code run_begin(struct rebuild_run *run, const struct run_settings *settings, struct error *err);
+void run_end(struct rebuild_run *run);
 
 /* Waits until `fd` (-1: none) is ready for `events`. ERR_BUSY: cancelled; ERR_TIMEOUT: no progress for too
  * long. The first has its text too. */
-enum error_code job_wait(struct job *job, int fd, short events, struct error *err);
+enum error_code run_wait(struct rebuild_run *run, int fd, short events, struct error *err);
 /* The same until `until_us` at most; *ready says whether the descriptor is. */
-enum error_code job_wait_until(struct job *job, int fd, short events, uint64_t until_us, bool *ready,
+enum error_code run_wait_until(struct rebuild_run *run, int fd, short events, uint64_t until_us, bool *ready,
                                struct error *err);
 /* For so long, unless cancelled. */
-enum error_code job_pause(struct job *job, uint64_t us, struct error *err);
+enum error_code run_pause(struct rebuild_run *run, uint64_t us, struct error *err);
 /* ERR_BUSY if it is cancelled by now. */
-enum error_code job_check(struct job *job, struct error *err);
+enum error_code run_check(struct rebuild_run *run, struct error *err);
 /* The agent's next line, for `words` to keep. */
-enum error_code job_ask(struct job *job, struct rebuild_line *line, struct words *words, struct error *err);
+enum error_code run_ask(struct rebuild_run *run, struct rebuild_line *line, struct words *words,
+                        struct error *err);
 
-/* From now on the job only cleans up: it is not cancelled again, and has its time anew. */
-void job_clean_up(struct job *job);
+/* From now on the run only cleans up: it is not cancelled again, and has its time anew. */
+void run_clean_up(struct rebuild_run *run);
 
-void job_say(const struct rebuild_line *line);
-void job_phase(struct job *job, const char *name);
+void run_say(const struct rebuild_line *line);
+void run_phase(struct rebuild_run *run, const char *name);
 /* Counts as progress if `done_bytes` differs from before; told a few times a second at most. */
-void job_progress(struct job *job, uint64_t done_bytes, uint64_t total_bytes);
+void run_progress(struct rebuild_run *run, uint64_t done_bytes, uint64_t total_bytes);
 /* Something else went on. */
-void job_lives(struct job *job);
+void run_lives(struct rebuild_run *run);
 
 #endif
