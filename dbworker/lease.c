@@ -1,6 +1,6 @@
 #include "dbworker/lease.h"
 
-bool lease_see_epoch(struct lease *lease, uint64_t epoch)
+bool lease_see_epoch(struct write_lease *lease, uint64_t epoch)
 {
     if (epoch < lease->epoch_seen)
         return false;
@@ -8,7 +8,8 @@ bool lease_see_epoch(struct lease *lease, uint64_t epoch)
     return true;
 }
 
-bool lease_renew(struct lease *lease, uint64_t now_us, uint64_t epoch, uint64_t deadline_us, bool paused)
+bool lease_renew(struct write_lease *lease, uint64_t now_us, uint64_t epoch, uint64_t deadline_us,
+                 bool paused)
 {
     if (epoch == 0 || !lease_see_epoch(lease, epoch))
         return false;
@@ -23,17 +24,17 @@ bool lease_renew(struct lease *lease, uint64_t now_us, uint64_t epoch, uint64_t 
     return true;
 }
 
-bool lease_lives(const struct lease *lease, uint64_t now_us, uint64_t epoch)
+bool lease_lives(const struct write_lease *lease, uint64_t now_us, uint64_t epoch)
 {
     return epoch != 0 && lease->epoch == epoch && now_us < lease->deadline_us;
 }
 
-bool lease_is_paused(const struct lease *lease, uint64_t now_us)
+bool lease_is_paused(const struct write_lease *lease, uint64_t now_us)
 {
     return lease->paused && now_us < lease->deadline_us;
 }
 
-bool lease_open(struct lease *lease, uint64_t now_us, uint64_t epoch)
+bool lease_open(struct write_lease *lease, uint64_t now_us, uint64_t epoch)
 {
     if (!lease_lives(lease, now_us, epoch))
         return false;
@@ -43,14 +44,14 @@ bool lease_open(struct lease *lease, uint64_t now_us, uint64_t epoch)
     return true;
 }
 
-void lease_close(struct lease *lease)
+void lease_close(struct write_lease *lease)
 {
     lease->open_epoch = 0;
     lease->open_until_us = 0;
     lease->open_window_us = 0;
 }
 
-uint64_t lease_open_until_us(const struct lease *lease)
+uint64_t lease_open_until_us(const struct write_lease *lease)
 {
     return lease->open_until_us;
 }
@@ -71,29 +72,29 @@ static void measured(struct lease_costs *costs, uint64_t cost_us)
     costs->us[costs->count++ % LEASE_COSTS] = cost_us;
 }
 
-uint64_t lease_kill_cost_us(const struct lease *lease)
+uint64_t lease_kill_cost_us(const struct write_lease *lease)
 {
     return lease->kills.count ? largest(&lease->kills) : LEASE_KILL_FIRST_US;
 }
 
-uint64_t lease_fence_cost_us(const struct lease *lease)
+uint64_t lease_fence_cost_us(const struct write_lease *lease)
 {
     uint64_t gentle_us = lease->fences.count ? largest(&lease->fences) * 3 / 2 : LEASE_FENCE_FIRST_US;
 
     return (gentle_us > LEASE_FENCE_LEAST_US ? gentle_us : LEASE_FENCE_LEAST_US) + lease_kill_cost_us(lease);
 }
 
-void lease_measured_us(struct lease *lease, uint64_t cost_us)
+void lease_measured_us(struct write_lease *lease, uint64_t cost_us)
 {
     measured(&lease->fences, cost_us);
 }
 
-void lease_measured_kill_us(struct lease *lease, uint64_t cost_us)
+void lease_measured_kill_us(struct write_lease *lease, uint64_t cost_us)
 {
     measured(&lease->kills, cost_us);
 }
 
-uint64_t lease_fence_at_us(const struct lease *lease)
+uint64_t lease_fence_at_us(const struct write_lease *lease)
 {
     uint64_t ahead_us = lease_fence_cost_us(lease);
 

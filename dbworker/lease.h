@@ -16,7 +16,7 @@
 #define LEASE_KILL_FIRST_US 40000  /* the part for SIGKILL before one was measured */
 #define LEASE_COSTS 8
 
-struct lease {
+struct write_lease {
     uint64_t epoch_seen; /* the highest ever seen, in a lease or a request */
     uint64_t epoch;
     uint64_t deadline_us;
@@ -35,25 +35,26 @@ struct lease {
 
 /* false: refused, it names a lower epoch than seen. Otherwise the newest holds, with an earlier deadline too:
  * a pause can end before its time. */
-bool lease_renew(struct lease *lease, uint64_t now_us, uint64_t epoch, uint64_t deadline_us, bool paused);
+bool lease_renew(struct write_lease *lease, uint64_t now_us, uint64_t epoch, uint64_t deadline_us,
+                 bool paused);
 /* false: lower than seen. */
-bool lease_see_epoch(struct lease *lease, uint64_t epoch);
-bool lease_lives(const struct lease *lease, uint64_t now_us, uint64_t epoch);
-bool lease_is_paused(const struct lease *lease, uint64_t now_us);
+bool lease_see_epoch(struct write_lease *lease, uint64_t epoch);
+bool lease_lives(const struct write_lease *lease, uint64_t now_us, uint64_t epoch);
+bool lease_is_paused(const struct write_lease *lease, uint64_t now_us);
 
 /* The server is (being) opened under `epoch`; false: no live lease of that epoch. */
-bool lease_open(struct lease *lease, uint64_t now_us, uint64_t epoch);
-void lease_close(struct lease *lease);
+bool lease_open(struct write_lease *lease, uint64_t now_us, uint64_t epoch);
+void lease_close(struct write_lease *lease);
 /* When the opening's permit ends; 0: there is none. */
-uint64_t lease_open_until_us(const struct lease *lease);
+uint64_t lease_open_until_us(const struct write_lease *lease);
 
 /* F: what a fence costs. Its gentle part (the largest of the recent ones and half as much again, at least
  * LEASE_FENCE_LEAST_US) and what SIGKILL takes, since that must be done by the deadline too. */
-uint64_t lease_fence_cost_us(const struct lease *lease);
-uint64_t lease_kill_cost_us(const struct lease *lease);
-void lease_measured_us(struct lease *lease, uint64_t cost_us);
-void lease_measured_kill_us(struct lease *lease, uint64_t cost_us);
+uint64_t lease_fence_cost_us(const struct write_lease *lease);
+uint64_t lease_kill_cost_us(const struct write_lease *lease);
+void lease_measured_us(struct write_lease *lease, uint64_t cost_us);
+void lease_measured_kill_us(struct write_lease *lease, uint64_t cost_us);
 /* When the fence of the opening begins: F before its end, but at most a third of the window. */
-uint64_t lease_fence_at_us(const struct lease *lease);
+uint64_t lease_fence_at_us(const struct write_lease *lease);
 
 #endif

@@ -36,7 +36,7 @@ static void on_written(void *context)
 /* Of what the lease had left when it was renewed more than three quarters are left. */
 static bool lease_is_fresh(const struct worker *worker, uint64_t now_us)
 {
-    const struct lease *lease = &worker->permit.lease;
+    const struct write_lease *lease = &worker->permit.lease;
 
     return lease->open_until_us > now_us + lease->open_window_us / 4 * 3;
 }

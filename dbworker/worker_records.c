@@ -65,7 +65,7 @@ void worker_see_records(struct worker *worker, bool first)
 {
     struct worker_records *records = &worker->records;
     struct probe_result *probed = &worker->probed;
-    const struct lease *lease = &worker->permit.lease;
+    const struct write_lease *lease = &worker->permit.lease;
     bool ahead = probed->written_epoch > lease->epoch_seen;
 
     if (has_foreign_records(worker)) {

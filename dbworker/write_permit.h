@@ -32,7 +32,7 @@ enum writability { WRITABLE_UNKNOWN, WRITABLE_NO, WRITABLE_YES };
 
 /* Owned by this module; others read it. All zeros: nothing is known, and no permit was given. */
 struct write_permit {
-    struct lease lease;
+    struct write_lease lease;
     enum writability writable;
     uint64_t settled_us;         /* probes that began before this say nothing about writability */
     uint64_t fenced_incarnation; /* read-only since it was confirmed there with no client left */

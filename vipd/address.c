@@ -412,7 +412,7 @@ void address_tell_clients(const struct address *address, const uint64_t *clients
 
 void address_describe(const struct address *address, struct address_state *out)
 {
-    const struct lease *lease = &address->lease;
+    const struct vip_lease *lease = &address->lease;
     const char *interface = address->settings->interface;
 
     memset(out, 0, sizeof *out);

@@ -30,7 +30,7 @@ struct address_state {
 
 struct address {
     const struct vipd_address_settings *settings;
-    struct lease lease;
+    struct vip_lease lease;
     struct announce announce;
     struct netlink_address *kernel;
     struct connections *connections;

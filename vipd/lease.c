@@ -22,12 +22,12 @@ static uint64_t sooner(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-void lease_init(struct lease *lease)
+void lease_init(struct vip_lease *lease)
 {
     memset(lease, 0, sizeof *lease);
 }
 
-static void forget_lease(struct lease *lease)
+static void forget_lease(struct vip_lease *lease)
 {
     lease->deadline_us = 0;
     lease->length_us = 0;
@@ -37,12 +37,12 @@ static void forget_lease(struct lease *lease)
 }
 
 /* For the removal alone. */
-static uint64_t removal_cost_us(const struct lease *lease)
+static uint64_t removal_cost_us(const struct vip_lease *lease)
 {
     return REMOVAL_LEAD_LEAST_US + 2 * lease->removal_us;
 }
 
-enum lease_verdict lease_grant(struct lease *lease, uint64_t now_us, uint64_t epoch, uint64_t deadline_us)
+enum lease_verdict lease_grant(struct vip_lease *lease, uint64_t now_us, uint64_t epoch, uint64_t deadline_us)
 {
     if (epoch == 0 || epoch < lease->epoch)
         return LEASE_EPOCH_TOO_LOW;
@@ -70,7 +70,7 @@ enum lease_verdict lease_grant(struct lease *lease, uint64_t now_us, uint64_t ep
     return LEASE_ACCEPTED;
 }
 
-enum lease_verdict lease_release(struct lease *lease, uint64_t epoch)
+enum lease_verdict lease_release(struct vip_lease *lease, uint64_t epoch)
 {
     if (epoch < lease->epoch)
         return LEASE_EPOCH_TOO_LOW;
@@ -79,18 +79,18 @@ enum lease_verdict lease_release(struct lease *lease, uint64_t epoch)
     return LEASE_ACCEPTED;
 }
 
-void lease_end(struct lease *lease)
+void lease_end(struct vip_lease *lease)
 {
     forget_lease(lease);
 }
 
-static void announce_afresh(struct lease *lease, uint64_t now_us)
+static void announce_afresh(struct vip_lease *lease, uint64_t now_us)
 {
     lease->announced = 0;
     lease->announce_us = now_us;
 }
 
-void lease_set_held(struct lease *lease, uint64_t now_us, bool held)
+void lease_set_held(struct vip_lease *lease, uint64_t now_us, bool held)
 {
     if (held) {
         /* Whoever added it may have given it another lifetime: refresh it if it is leased, remove it if it is
@@ -102,7 +102,7 @@ void lease_set_held(struct lease *lease, uint64_t now_us, bool held)
     lease->held = held;
 }
 
-void lease_set_link(struct lease *lease, uint64_t now_us, bool there, bool up)
+void lease_set_link(struct vip_lease *lease, uint64_t now_us, bool there, bool up)
 {
     if (!there)
         lease->held = false;
@@ -113,7 +113,7 @@ void lease_set_link(struct lease *lease, uint64_t now_us, bool there, bool up)
     lease->link_up = there && up;
 }
 
-void lease_see_other(struct lease *lease, uint64_t now_us)
+void lease_see_other(struct vip_lease *lease, uint64_t now_us)
 {
     bool probing = !lease->taken && lease->probed;
 
@@ -126,7 +126,7 @@ void lease_see_other(struct lease *lease, uint64_t now_us)
         forget_lease(lease);
 }
 
-uint64_t lease_removal_lead_us(const struct lease *lease)
+uint64_t lease_removal_lead_us(const struct vip_lease *lease)
 {
     /* A short lease, of a fast profile, gives up no more than a twentieth for its connections. */
     uint64_t connections_us = sooner(LEASE_CONNECTIONS_US, lease->length_us / 20);
@@ -136,7 +136,7 @@ uint64_t lease_removal_lead_us(const struct lease *lease)
 
 /* A step that gives the address a lifetime in the kernel: the remaining lease in whole seconds, rounded up.
  */
-static struct lease_step act_with_lifetime(struct lease *lease, enum lease_action action, uint64_t now_us)
+static struct lease_step act_with_lifetime(struct vip_lease *lease, enum lease_action action, uint64_t now_us)
 {
     struct lease_step step = {.action = action};
 
@@ -146,7 +146,7 @@ static struct lease_step act_with_lifetime(struct lease *lease, enum lease_actio
     return step;
 }
 
-static struct lease_step wait_until(const struct lease *lease, uint64_t wake_us)
+static struct lease_step wait_until(const struct vip_lease *lease, uint64_t wake_us)
 {
     if (lease->conflict)
         wake_us = sooner(wake_us, lease->conflict_us + LEASE_CONFLICT_MEMORY_US);
@@ -158,7 +158,7 @@ static struct lease_step act(enum lease_action action)
     return (struct lease_step){.action = action};
 }
 
-static struct lease_step next_unleased(const struct lease *lease, uint64_t now_us)
+static struct lease_step next_unleased(const struct vip_lease *lease, uint64_t now_us)
 {
     if (!lease->held)
         return wait_until(lease, LEASE_NEVER);
@@ -167,7 +167,7 @@ static struct lease_step next_unleased(const struct lease *lease, uint64_t now_u
     return act(LEASE_REMOVE);
 }
 
-static struct lease_step next_to_take(struct lease *lease, uint64_t now_us, uint64_t end_us)
+static struct lease_step next_to_take(struct vip_lease *lease, uint64_t now_us, uint64_t end_us)
 {
     if (!lease->there)
         return wait_until(lease, end_us);
@@ -182,7 +182,7 @@ static struct lease_step next_to_take(struct lease *lease, uint64_t now_us, uint
     return act_with_lifetime(lease, LEASE_ADD, now_us);
 }
 
-static struct lease_step next_to_keep(struct lease *lease, uint64_t now_us, uint64_t end_us)
+static struct lease_step next_to_keep(struct vip_lease *lease, uint64_t now_us, uint64_t end_us)
 {
     uint64_t wake_us = end_us;
 
@@ -199,7 +199,7 @@ static struct lease_step next_to_keep(struct lease *lease, uint64_t now_us, uint
     return wait_until(lease, wake_us);
 }
 
-struct lease_step lease_next(struct lease *lease, uint64_t now_us)
+struct lease_step lease_next(struct vip_lease *lease, uint64_t now_us)
 {
     uint64_t end_us = 0;
 
@@ -221,7 +221,7 @@ struct lease_step lease_next(struct lease *lease, uint64_t now_us)
     return lease->held ? next_to_keep(lease, now_us, end_us) : next_to_take(lease, now_us, end_us);
 }
 
-void lease_done(struct lease *lease, enum lease_action action, uint64_t started_us, uint64_t ended_us,
+void lease_done(struct vip_lease *lease, enum lease_action action, uint64_t started_us, uint64_t ended_us,
                 bool ok)
 {
     uint64_t cost_us = ended_us - started_us;

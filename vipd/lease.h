@@ -67,7 +67,7 @@ struct lease_step {
 };
 
 /* Readable by everyone, written by lease.c alone. */
-struct lease {
+struct vip_lease {
     uint64_t epoch;           /* the highest seen */
     uint64_t deadline_us;     /* 0: no lease */
     uint64_t length_us;       /* what was left of it when it was granted */
@@ -89,30 +89,31 @@ struct lease {
     uint64_t removal_us;      /* the measured cost of a removal: the worst, slowly forgotten */
 };
 
-void lease_init(struct lease *lease);
+void lease_init(struct vip_lease *lease);
 
 /* The agent's requests. */
-enum lease_verdict lease_grant(struct lease *lease, uint64_t now_us, uint64_t epoch, uint64_t deadline_us);
+enum lease_verdict lease_grant(struct vip_lease *lease, uint64_t now_us, uint64_t epoch,
+                               uint64_t deadline_us);
 /* LEASE_ACCEPTED or LEASE_EPOCH_TOO_LOW. */
-enum lease_verdict lease_release(struct lease *lease, uint64_t epoch);
+enum lease_verdict lease_release(struct vip_lease *lease, uint64_t epoch);
 /* The program ends: no lease any more. */
-void lease_end(struct lease *lease);
+void lease_end(struct vip_lease *lease);
 
 /* What the kernel told: somebody else (its own timer, too) removed or added the address. */
-void lease_set_held(struct lease *lease, uint64_t now_us, bool held);
+void lease_set_held(struct vip_lease *lease, uint64_t now_us, bool held);
 /* What the kernel told about the interface. !there means that the address is gone, too. */
-void lease_set_link(struct lease *lease, uint64_t now_us, bool there, bool up);
+void lease_set_link(struct vip_lease *lease, uint64_t now_us, bool there, bool up);
 /* Another host used the address as its own. Normal while there is no lease, or none any more: it is the
  * holder then. */
-void lease_see_other(struct lease *lease, uint64_t now_us);
+void lease_see_other(struct vip_lease *lease, uint64_t now_us);
 
-struct lease_step lease_next(struct lease *lease, uint64_t now_us);
+struct lease_step lease_next(struct vip_lease *lease, uint64_t now_us);
 /* The outcome of a step other than LEASE_WAIT. `started_us` is the instant that lease_next was given,
  * `ended_us` that of the kernel's answer. A probe that could not be sent (ok = false) is not waited for. */
-void lease_done(struct lease *lease, enum lease_action action, uint64_t started_us, uint64_t ended_us,
+void lease_done(struct vip_lease *lease, enum lease_action action, uint64_t started_us, uint64_t ended_us,
                 bool ok);
 
 /* F: how long before the deadline the removal begins. */
-uint64_t lease_removal_lead_us(const struct lease *lease);
+uint64_t lease_removal_lead_us(const struct vip_lease *lease);
 
 #endif

@@ -81,7 +81,7 @@ static const struct netlink_callbacks netlink_callbacks = {on_link, on_address, 
 /* If the kernel does not answer, what was known stays so: nobody may be told that an address is gone. */
 static int look_at_everything(void)
 {
-    struct lease before[VIPD_ADDRESSES_MAX];
+    struct vip_lease before[VIPD_ADDRESSES_MAX];
     int problem;
 
     for (unsigned i = 0; i < vipd.settings.address_count; i++) {

@@ -58,7 +58,7 @@ static void check_packet(const struct packet_request *request)
     FUZZ_CHECK(memcmp(request, &again, sizeof again) == 0, "to the same");
 }
 
-static void check_answer(const struct lease *lease, const struct packet_request *request)
+static void check_answer(const struct vip_lease *lease, const struct packet_request *request)
 {
     struct address_state state = {.held = lease->held,
                                   .link_up = lease->link_up,
@@ -78,7 +78,7 @@ static void check_answer(const struct lease *lease, const struct packet_request 
 }
 
 /* Does what the lease asks for until it waits. */
-static void run(struct lease *lease, uint64_t *now_us, bool works)
+static void run(struct vip_lease *lease, uint64_t *now_us, bool works)
 {
     for (unsigned i = 0;; i++) {
         struct lease_step step = lease_next(lease, *now_us);
@@ -105,7 +105,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct fuzz_input input = {data, size};
     struct fuzz_step step;
-    struct lease lease;
+    struct vip_lease lease;
     uint64_t now_us = 1000000, epoch = 0;
 
     lease_init(&lease);

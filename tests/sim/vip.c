@@ -32,7 +32,7 @@ struct vip_model {
     uint64_t backstop_us;       /* clock: by then it must be over */
     uint64_t lifetime_generation;
     /* vipd */
-    struct lease lease;
+    struct vip_lease lease;
     bool busy; /* a netlink request is under way: nothing else is done meanwhile */
     uint64_t busy_until_us;
     struct cluster_timer wake;
@@ -221,7 +221,7 @@ static void wake(struct cluster *cluster, unsigned host, const void *data)
 }
 
 /* The ends of the clients' connections put off a removal, as far as the deadline leaves time. */
-static uint64_t put_off_us(const struct cluster *cluster, const struct lease *lease, uint64_t now_us)
+static uint64_t put_off_us(const struct cluster *cluster, const struct vip_lease *lease, uint64_t now_us)
 {
     uint64_t most_us = cluster->config.connections_us;
 

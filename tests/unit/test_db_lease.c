@@ -7,7 +7,7 @@
 
 #define S 1000000ull
 
-static struct lease lease;
+static struct write_lease lease;
 
 static int reset(void)
 {

@@ -9,7 +9,7 @@
 #define MS 1000u
 #define SECOND 1000000u
 
-static struct lease lease;
+static struct vip_lease lease;
 static uint64_t now; /* us */
 
 static void setup(void)
