@@ -82,7 +82,7 @@ static int run(const struct agent_settings *settings, const char *config_path, c
 
 static bool password_fits(const struct db_settings *database, const char *path)
 {
-    unsigned most = database->kind->replication_password_bytes_most;
+    unsigned most = database->kind->replication_password_bytes_max;
     size_t length = strlen(database->replication_password);
 
     if (length > most)

@@ -49,10 +49,10 @@ static void check_nodes(struct config_file *file, const config_setting_t *root,
                         "replicas that do not acknowledge",
                         DB_STANDBY_NAME);
     }
-    if (out->database.kind->data_nodes_most && data > out->database.kind->data_nodes_most)
+    if (out->database.kind->data_nodes_max && data > out->database.kind->data_nodes_max)
         config_fail(file, config_setting_get_member(root, "nodes"),
                     "a cluster of %s has %u data nodes at most, not %u", out->database.kind->words.product,
-                    out->database.kind->data_nodes_most, data);
+                    out->database.kind->data_nodes_max, data);
     if (data > 2 && !db_tells_nodes_apart(&out->database))
         config_fail(file, database_member(root, "replication_user"),
                     "with %u data nodes each needs a replication account of its own; write %%n for the "
@@ -73,11 +73,11 @@ static void check_account(struct config_file *file, const config_setting_t *root
             "the replication account of \"%s\" would be \"%s\", which is the agent's own (user); give "
             "one of them another name",
             node, account);
-    else if (strlen(account) > database->kind->user_bytes_most)
+    else if (strlen(account) > database->kind->user_bytes_max)
         config_fail(file, database_member(root, "replication_user"),
                     "the replication account of \"%s\" would be \"%s\", %zu characters long; the server "
                     "allows %u: shorten the node's name or the text around %%n",
-                    node, account, strlen(account), database->kind->user_bytes_most);
+                    node, account, strlen(account), database->kind->user_bytes_max);
 }
 
 static void check_accounts(struct config_file *file, const config_setting_t *root,
@@ -313,7 +313,7 @@ void agent_settings_tell(const struct agent_settings *settings, const struct pol
              in_force->durability_available ? "available" : "quorum",
              in_force->rejoin_auto ? "auto" : "manual");
     if (in_force->durability_available)
-        text_add(out, "lag_most_ms=%u\n", dynamic_value(in_force, DYNAMIC_LAG_MOST_MS));
+        text_add(out, "lag_most_ms=%u\n", dynamic_value(in_force, DYNAMIC_LAG_MAX_MS));
 }
 
 enum error_code agent_settings_read(const char *path, struct agent_settings *out, struct error *err)

@@ -7,20 +7,19 @@
 #include <unistd.h>
 
 /* openGauss and what is made of it differ in the names of their programs; see db/opengauss/gauss.h. */
-#define GAUSS_KIND(kind, product_name, ctl)                                                          \
-    {                                                                                                \
-        .name = kind, .programs = "postgresql", .waits = DB_WAITS_NAMED, .data_nodes_most = 3,       \
-        .promotes_by_command = true, .replicates_without_account = true, .closes_by_stopping = true, \
-        .begins_as_copy = true, .socket_prefix = ".s.PGSQL.", .port = 5432, .user_bytes_most = 63,   \
-        .words = {                                                                                   \
-            .product = product_name,                                                                 \
-            .list_databases = "\\l",                                                                 \
-            .throw_received_away = ctl " build",                                                     \
-            .close_by_hand = "stop it, so that the agent starts it as a standby,",                   \
-            .acknowledging = "synchronous replication",                                              \
-            .rebuild_by_hand = "stop its agent, dump what you need, run " ctl                        \
-                               " build -b full -M standby, stop the server, and start the agent"     \
-        }                                                                                            \
+#define GAUSS_KIND(kind, product_name, ctl)                                                                  \
+    {                                                                                                        \
+        .name = kind, .programs = "postgresql", .waits = DB_WAITS_NAMED, .data_nodes_max = 3,                \
+        .promotes_by_command = true, .replicates_without_account = true, .closes_by_stopping = true,         \
+        .begins_as_copy = true, .socket_prefix = ".s.PGSQL.", .port = 5432, .user_bytes_max = 63, .words = { \
+            .product = product_name,                                                                         \
+            .list_databases = "\\l",                                                                         \
+            .throw_received_away = ctl " build",                                                             \
+            .close_by_hand = "stop it, so that the agent starts it as a standby,",                           \
+            .acknowledging = "synchronous replication",                                                      \
+            .rebuild_by_hand = "stop its agent, dump what you need, run " ctl                                \
+                               " build -b full -M standby, stop the server, and start the agent"             \
+        }                                                                                                    \
     }
 
 /* Names: MySQL takes 32 characters, MariaDB 128 (tried on 10.11; more is error 1470), PostgreSQL 63 bytes.
@@ -30,8 +29,8 @@ static const struct db_kind kinds[] = {
      .waits = DB_WAITS_ONE,
      .cuts_unacknowledged = true,
      .port = 3306,
-     .user_bytes_most = 128,
-     .replication_password_bytes_most = 96,
+     .user_bytes_max = 128,
+     .replication_password_bytes_max = 96,
      .streams_copy = true,
      .words = {.product = "MariaDB",
                .list_databases = "SHOW DATABASES",
@@ -41,8 +40,8 @@ static const struct db_kind kinds[] = {
     {.name = "mysql",
      .waits = DB_WAITS_COUNT,
      .port = 3306,
-     .user_bytes_most = 32,
-     .replication_password_bytes_most = 32,
+     .user_bytes_max = 32,
+     .replication_password_bytes_max = 32,
      .copies_itself = true,
      .words = {.product = "MySQL",
                .list_databases = "SHOW DATABASES",
@@ -59,8 +58,8 @@ static const struct db_kind kinds[] = {
      .begins_as_copy = true,
      .socket_prefix = ".s.PGSQL.",
      .port = 5432,
-     .user_bytes_most = 63,
-     .replication_password_bytes_most = 255,
+     .user_bytes_max = 63,
+     .replication_password_bytes_max = 255,
      .words = {.product = "PostgreSQL",
                .list_databases = "\\l",
                .throw_received_away = "pg_basebackup from another node",

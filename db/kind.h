@@ -31,7 +31,7 @@ struct db_kind {
     const char *name;     /* database.kind */
     const char *programs; /* the kind whose programs and package it shares; NULL: its own */
     enum db_waits waits;
-    unsigned data_nodes_most;        /* 0: as many as a group can have */
+    unsigned data_nodes_max;         /* 0: as many as a group can have */
     bool promotes_by_command;        /* database.promote */
     bool replicates_without_account; /* replicas are admitted by their address */
     /* Planned, too, it is closed by its end: that its process is gone is then no failure. */
@@ -47,10 +47,10 @@ struct db_kind {
     /* It can be started so that what nobody acknowledged is cut off (database.start_to_follow). */
     bool cuts_unacknowledged;
     unsigned port;
-    unsigned user_bytes_most; /* of a name of an account */
+    unsigned user_bytes_max; /* of a name of an account */
     /* A longer one is refused, and nothing replicates. The agent starts all the same: a lone primary serves
      * without it. */
-    unsigned replication_password_bytes_most;
+    unsigned replication_password_bytes_max;
     bool copies_itself; /* a replica fetches a copy from its donor; else commands of agent.conf do */
     bool streams_copy;  /* ... and one of them runs at the donor (rebuild.donate) */
     struct db_words words;

@@ -93,9 +93,9 @@ static void check_replication_user(struct config_file *file, const config_settin
                     "\"replication_user\" and \"user\" are the same account; replication needs one of its "
                     "own, with nothing but "
                     "REPLICATION SLAVE");
-    else if (strlen(out->replication_user) > out->kind->user_bytes_most)
+    else if (strlen(out->replication_user) > out->kind->user_bytes_max)
         config_fail(file, at, "\"replication_user\" has %zu characters; the server accepts at most %u",
-                    strlen(out->replication_user), out->kind->user_bytes_most);
+                    strlen(out->replication_user), out->kind->user_bytes_max);
 }
 
 static void check_host(struct config_file *file, const config_setting_t *group, const struct db_settings *out)
@@ -137,10 +137,10 @@ static void read_timeouts(struct config_file *file, const config_setting_t *grou
     bool named = group && config_setting_get_member(group, "probe_timeout_ms");
 
     out->probe_timeout_ms =
-        read_ms(file, group, "probe_timeout_ms", 2000, DB_TIMEOUT_LEAST_MS, DB_TIMEOUT_MOST_MS);
+        read_ms(file, group, "probe_timeout_ms", 2000, DB_TIMEOUT_MIN_MS, DB_TIMEOUT_MAX_MS);
     out->standstill_timeout_ms =
-        read_ms(file, group, "standstill_timeout_ms", named ? out->probe_timeout_ms : 1000,
-                DB_TIMEOUT_LEAST_MS, DB_TIMEOUT_MOST_MS);
+        read_ms(file, group, "standstill_timeout_ms", named ? out->probe_timeout_ms : 1000, DB_TIMEOUT_MIN_MS,
+                DB_TIMEOUT_MAX_MS);
     if (out->standstill_timeout_ms > out->probe_timeout_ms)
         out->standstill_timeout_ms = out->probe_timeout_ms;
 }

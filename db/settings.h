@@ -17,8 +17,8 @@
 #define DB_STANDBY_NAME "standby"
 
 /* Of the timeouts for hangs. */
-#define DB_TIMEOUT_LEAST_MS 100
-#define DB_TIMEOUT_MOST_MS 600000
+#define DB_TIMEOUT_MIN_MS 100
+#define DB_TIMEOUT_MAX_MS 600000
 
 struct db_settings {
     const struct db_kind *kind;  /* never NULL once read */

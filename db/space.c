@@ -3,7 +3,7 @@
 #include <stdint.h>
 #include <sys/statvfs.h>
 
-#define LEAST_BYTES 1048576u
+#define MIN_BYTES 1048576u
 
 enum space space_in(const char *folder)
 {
@@ -11,5 +11,5 @@ enum space space_in(const char *folder)
 
     if (statvfs(folder, &status) != 0)
         return SPACE_UNKNOWN;
-    return (uint64_t)status.f_bavail * status.f_frsize < LEAST_BYTES ? SPACE_FULL : SPACE_ROOM;
+    return (uint64_t)status.f_bavail * status.f_frsize < MIN_BYTES ? SPACE_FULL : SPACE_ROOM;
 }

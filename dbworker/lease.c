@@ -81,7 +81,7 @@ uint64_t lease_fence_cost_us(const struct write_lease *lease)
 {
     uint64_t gentle_us = lease->fences.count ? largest(&lease->fences) * 3 / 2 : LEASE_FENCE_FIRST_US;
 
-    return (gentle_us > LEASE_FENCE_LEAST_US ? gentle_us : LEASE_FENCE_LEAST_US) + lease_kill_cost_us(lease);
+    return (gentle_us > LEASE_FENCE_MIN_US ? gentle_us : LEASE_FENCE_MIN_US) + lease_kill_cost_us(lease);
 }
 
 void lease_measured_us(struct write_lease *lease, uint64_t cost_us)

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define LEASE_FENCE_LEAST_US 20000 /* the gentle part of F is never taken for less */
+#define LEASE_FENCE_MIN_US 20000   /* the gentle part of F is never taken for less */
 #define LEASE_FENCE_FIRST_US 30000 /* the same before one was measured */
 #define LEASE_KILL_FIRST_US 40000  /* the part for SIGKILL before one was measured */
 #define LEASE_COSTS 8
@@ -49,7 +49,7 @@ void lease_close(struct write_lease *lease);
 uint64_t lease_open_until_us(const struct write_lease *lease);
 
 /* F: what a fence costs. Its gentle part (the largest of the recent ones and half as much again, at least
- * LEASE_FENCE_LEAST_US) and what SIGKILL takes, since that must be done by the deadline too. */
+ * LEASE_FENCE_MIN_US) and what SIGKILL takes, since that must be done by the deadline too. */
 uint64_t lease_fence_cost_us(const struct write_lease *lease);
 uint64_t lease_kill_cost_us(const struct write_lease *lease);
 void lease_measured_us(struct write_lease *lease, uint64_t cost_us);

@@ -1,13 +1,13 @@
 #include "dbworker/pace.h"
 
-#define WATCH_LEAST_US 1000
+#define WATCH_MIN_US 1000
 #define WATCH_LONGEST_US 60000000
 /* Two, for the agent often waits for a probe that began after it learned of the first. */
 #define PROBES_TO_REST 2
 
 void pace_watch(struct pace *pace, uint64_t now_us, uint64_t interval_us, uint64_t duration_us)
 {
-    pace->interval_us = interval_us < WATCH_LEAST_US ? WATCH_LEAST_US : interval_us;
+    pace->interval_us = interval_us < WATCH_MIN_US ? WATCH_MIN_US : interval_us;
     pace->until_us = now_us + (duration_us > WATCH_LONGEST_US ? WATCH_LONGEST_US : duration_us);
     pace->probes_at_rest = 0;
     pace->done = false;

@@ -14,9 +14,9 @@
 #define SEEN_US 50000
 /* So few requests in all that time are no work: the kernel has some of its own for a disk where all else
  * waits. A busy one was seen to complete a hundred and more. */
-#define MOVES_LEAST 8
+#define MOVES_MIN 8
 /* Of a server with thousands of clients; its own, and those of the agent, are the oldest and come first. */
-#define THREADS_MOST 1000
+#define THREADS_MAX 1000
 
 void standstill_forget(struct standstill *still)
 {
@@ -35,7 +35,7 @@ static bool waits_for_disk(pid_t pid)
 
     snprintf(path, sizeof path, "/proc/%d/task", (int)pid);
     folder = opendir(path);
-    while (folder && count < THREADS_MOST && (entry = readdir(folder))) {
+    while (folder && count < THREADS_MAX && (entry = readdir(folder))) {
         uint64_t faults;
         char state;
         if (entry->d_name[0] == '.')
@@ -68,7 +68,7 @@ static bool child_waits_for_disk(pid_t pid)
         return false;
     snprintf(name, sizeof name, "%d", (int)pid);
     if (fstatat(dirfd(all), name, &parent, 0) == 0)
-        while (!waits && count < THREADS_MOST && (entry = readdir(all))) {
+        while (!waits && count < THREADS_MAX && (entry = readdir(all))) {
             pid_t other = atoi(entry->d_name);
             uint64_t faults;
             if (other <= 0 || fstatat(dirfd(all), entry->d_name, &its, 0) != 0 || its.st_uid != parent.st_uid)
@@ -135,7 +135,7 @@ enum standstill_cause standstill_sample(struct standstill *still, pid_t pid, boo
     bool known = disks_completed(disks, &completed), moved;
 
     completed += faults + (has_children ? pages_swapped_in() : 0);
-    moved = !first && known && completed >= still->completed + MOVES_LEAST;
+    moved = !first && known && completed >= still->completed + MOVES_MIN;
     still->sampled_us = now_us;
     if (first || (!stopped && (!known || moved)))
         still->still_us = 0;

@@ -57,9 +57,9 @@ static void on_terminate(evutil_socket_t fd, short what, void *arg)
 
 static void take_timeouts(struct worker *worker, const Mha__DbTimeouts *timeouts)
 {
-    if (timeouts->standstill_timeout_ms < DB_TIMEOUT_LEAST_MS ||
+    if (timeouts->standstill_timeout_ms < DB_TIMEOUT_MIN_MS ||
         timeouts->standstill_timeout_ms > timeouts->probe_timeout_ms ||
-        timeouts->probe_timeout_ms > DB_TIMEOUT_MOST_MS) {
+        timeouts->probe_timeout_ms > DB_TIMEOUT_MAX_MS) {
         log_error("refused timeouts of %u and %u ms", timeouts->probe_timeout_ms,
                   timeouts->standstill_timeout_ms);
         return;

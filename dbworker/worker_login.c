@@ -23,7 +23,7 @@
 /* The replicas' accounts, on the source, or here where there is none. */
 #define AS_REPLICA_INTERVAL_US 60000000
 /* Somebody may be changing both the password and its file. */
-#define REFUSALS_LEAST 2
+#define REFUSALS_MIN 2
 
 #define KEPT_DOWN                                                                                         \
     "it refuses the agent's account and is configured to start writable, so it was killed and the agent " \
@@ -122,7 +122,7 @@ static void was_refused(struct worker *worker, const char *text)
     bool shut_out = worker->state == MHA__DB_STATE__DB_REFUSED;
 
     login->refused_in_a_row++;
-    if (shut_out || login->refused_in_a_row >= REFUSALS_LEAST)
+    if (shut_out || login->refused_in_a_row >= REFUSALS_MIN)
         snprintf(login->text, sizeof login->text, "%s", text);
     if (shut_out && strcmp(worker->state_text, login->text) != 0) {
         log_warning("%s", login->text);
@@ -130,7 +130,7 @@ static void was_refused(struct worker *worker, const char *text)
     }
     timer_set(login->timer,
               clock_now_us() +
-                  (shut_out || login->refused_in_a_row < REFUSALS_LEAST ? LOGIN_AGAIN_US : LOGIN_REFUSED_US));
+                  (shut_out || login->refused_in_a_row < REFUSALS_MIN ? LOGIN_AGAIN_US : LOGIN_REFUSED_US));
 }
 
 static void was_let_in(struct worker *worker)

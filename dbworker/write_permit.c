@@ -149,7 +149,7 @@ static uint64_t gentle_us(const struct write_permit *permit, const struct permit
         if (time_us > left_us - reserve_us)
             time_us = left_us - reserve_us;
     }
-    return time_us > LEASE_FENCE_LEAST_US / 2 ? time_us : LEASE_FENCE_LEAST_US / 2;
+    return time_us > LEASE_FENCE_MIN_US / 2 ? time_us : LEASE_FENCE_MIN_US / 2;
 }
 
 /* Somebody has started it again, to mend the account. */

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #define SECOND_US 1000000u
-#define REMOVAL_LEAD_LEAST_US \
-    1000u /* a removal takes some tens of microseconds; being scheduled takes more */
+/* A removal takes some tens of microseconds; being scheduled takes more. */
+#define REMOVAL_LEAD_MIN_US 1000u
 
 /* When the announcements of the burst are due, counted from its first: a lost frame costs the client 50 ms,
  * not its ARP timeout. */
@@ -39,7 +39,7 @@ static void forget_lease(struct vip_lease *lease)
 /* For the removal alone. */
 static uint64_t removal_cost_us(const struct vip_lease *lease)
 {
-    return REMOVAL_LEAD_LEAST_US + 2 * lease->removal_us;
+    return REMOVAL_LEAD_MIN_US + 2 * lease->removal_us;
 }
 
 enum lease_verdict lease_grant(struct vip_lease *lease, uint64_t now_us, uint64_t epoch, uint64_t deadline_us)

@@ -19,9 +19,8 @@
 
 #define EVENT_BUFFER_BYTES 32768 /* the kernel's largest dump packet */
 #define LOOPBACK 1               /* the index of "lo" in each network namespace */
-#define NETLINK_LEASED_S                                                                                   \
-    60u                     /* the longest election time; a lease by DHCP has more, and is renewed by half \
-                             */
+/* The longest election time; a lease by DHCP has more, and is renewed by half. */
+#define NETLINK_LEASED_S 60u
 #define SAME_ADDRESS_MAX 16 /* prefix lengths under which one address may have to be removed */
 /* A whole packet of events is read before the clock is looked at again. */
 #define EVENT_PACKETS_AT_ONCE 8

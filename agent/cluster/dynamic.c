@@ -13,7 +13,7 @@ static const struct row {
     uint32_t least, most;
 } rows[DYNAMIC_COUNT] = {
     [DYNAMIC_DURABILITY] = {"durability", {"quorum", "available"}, 0, 1},
-    [DYNAMIC_LAG_MOST_MS] = {"lag_most_ms", {NULL}, 0, 3600000},
+    [DYNAMIC_LAG_MAX_MS] = {"lag_most_ms", {NULL}, 0, 3600000},
     [DYNAMIC_REJOIN] = {"rejoin", {"manual", "auto"}, 0, 1},
     [DYNAMIC_SWITCHOVER_TIMEOUT_MS] = {"switchover_timeout_ms", {NULL}, 100, 600000},
     [DYNAMIC_PAUSE_LENGTH_MS] = {"pause_length_ms", {NULL}, 1000, 600000},
@@ -179,7 +179,7 @@ void dynamic_override(const struct dynamic_settings *dynamic, struct policy_sett
         settings->durability_available = dynamic->values[DYNAMIC_DURABILITY];
     if (dynamic_has(dynamic->set, DYNAMIC_REJOIN))
         settings->rejoin_auto = dynamic->values[DYNAMIC_REJOIN];
-    override_us(dynamic, DYNAMIC_LAG_MOST_MS, &settings->lag_most_us);
+    override_us(dynamic, DYNAMIC_LAG_MAX_MS, &settings->lag_most_us);
     override_us(dynamic, DYNAMIC_SWITCHOVER_TIMEOUT_MS, &settings->switchover_timeout_us);
     override_us(dynamic, DYNAMIC_PAUSE_LENGTH_MS, &settings->pause_length_us);
     override_us(dynamic, DYNAMIC_PROBE_TIMEOUT_MS, &settings->probe_timeout_us);
@@ -194,7 +194,7 @@ uint32_t dynamic_value(const struct policy_settings *settings, enum dynamic_sett
 {
     const uint64_t values[DYNAMIC_COUNT] = {
         [DYNAMIC_DURABILITY] = settings->durability_available,
-        [DYNAMIC_LAG_MOST_MS] = settings->lag_most_us / 1000,
+        [DYNAMIC_LAG_MAX_MS] = settings->lag_most_us / 1000,
         [DYNAMIC_REJOIN] = settings->rejoin_auto,
         [DYNAMIC_SWITCHOVER_TIMEOUT_MS] = settings->switchover_timeout_us / 1000,
         [DYNAMIC_PAUSE_LENGTH_MS] = settings->pause_length_us / 1000,

@@ -14,7 +14,7 @@
 /* The numbers are stored (cluster.proto, Setting.number): add at the end, with a feature level. */
 enum dynamic_setting {
     DYNAMIC_DURABILITY, /* 0: quorum, 1: available */
-    DYNAMIC_LAG_MOST_MS,
+    DYNAMIC_LAG_MAX_MS,
     DYNAMIC_REJOIN, /* 0: manual, 1: auto */
     DYNAMIC_SWITCHOVER_TIMEOUT_MS,
     DYNAMIC_PAUSE_LENGTH_MS,

@@ -5,7 +5,7 @@
 
 /* A receiver that has given up is told to follow again after so long, then after twice as long each time. */
 #define FOLLOW_PAUSE_US 2000000u
-#define FOLLOW_PAUSE_MOST_US 16000000u
+#define FOLLOW_PAUSE_MAX_US 16000000u
 /* The last of so many is a start in place. */
 #define STARTS_TO_FOLLOW 3u
 /* MariaDB counts a transaction as executed when it writes it to its log, a moment before it shows. */
@@ -151,7 +151,7 @@ static bool is_due_again(struct policy_tracker *tracker, const struct policy_inp
 
 static void wait_longer(struct policy_tracker *tracker, const struct policy_input *input)
 {
-    if (tracker->follow_pause_us < FOLLOW_PAUSE_MOST_US)
+    if (tracker->follow_pause_us < FOLLOW_PAUSE_MAX_US)
         tracker->follow_pause_us *= 2;
     tracker->follow_again_us = input->now_us + tracker->follow_pause_us;
 }

@@ -72,7 +72,7 @@ bool policy_tells_nodes_apart(const struct policy_input *input, const Mha__DbObs
 bool policy_counts_there(const Mha__DbObservation *db, const char *name); /* its acknowledgements */
 /* So many replicas of the cluster may be acknowledging to the own server; more: one is none of the cluster's.
  */
-unsigned policy_acknowledgers_most(const struct policy_input *input);
+unsigned policy_acknowledgers_max(const struct policy_input *input);
 /* After its next start the own server still has all that it acknowledged, as the primary or as a replica. */
 bool policy_start_loses_nothing(const struct policy_input *input);
 /* It hangs, but was started a while ago and has not answered yet: recovery may take its time, and a kill

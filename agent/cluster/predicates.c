@@ -161,7 +161,7 @@ bool policy_counts_there(const Mha__DbObservation *db, const char *name)
     return false;
 }
 
-unsigned policy_acknowledgers_most(const struct policy_input *input)
+unsigned policy_acknowledgers_max(const struct policy_input *input)
 {
     unsigned may =
         input->db->acknowledgers_known ? (unsigned)input->db->n_acknowledgers : policy_databases(input) - 1;

@@ -21,10 +21,10 @@
 
 #include "agent/cluster/policy_internal.h"
 
-#define AGAIN_LEAST_US 10000000u
+#define AGAIN_MIN_US 10000000u
 #define AGAIN_DOUBLINGS 6
 /* After a rebuild that ended well and did not help. */
-#define IN_VAIN_LEAST_US 60000000u
+#define IN_VAIN_MIN_US 60000000u
 /* A node that replicates for so long is helped, though it is in no sync set. */
 #define HELPED_US 60000000u
 /* The receiver may come back by itself. */
@@ -167,14 +167,14 @@ static uint64_t again_at_us(const struct policy_input *input, const struct clust
 {
     if (input->rebuild_failed_us == 0 || input->rebuild_id != exclusion->id)
         return 0;
-    return input->rebuild_failed_us + growing_us(AGAIN_LEAST_US, input->rebuild_failures);
+    return input->rebuild_failed_us + growing_us(AGAIN_MIN_US, input->rebuild_failures);
 }
 
 /* 0: at any time */
 static uint64_t after_vain_us(const struct policy_tracker *tracker, const struct policy_input *input,
                               const struct cluster_exclusion *exclusion)
 {
-    uint64_t least_us = input->rebuild_took_us > IN_VAIN_LEAST_US ? input->rebuild_took_us : IN_VAIN_LEAST_US;
+    uint64_t least_us = input->rebuild_took_us > IN_VAIN_MIN_US ? input->rebuild_took_us : IN_VAIN_MIN_US;
 
     if (exclusion->by_operator || input->rebuild_unfinished || tracker->rebuilds_in_vain == 0)
         return 0;

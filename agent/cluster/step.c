@@ -15,8 +15,8 @@
 #define WATCH_US 500000u
 #define SERVER_QUIET_US 1000000u
 #define REBUILD_AGAIN_US 1000000u /* after a program that could not be started */
-#define WORKER_RETRY_LEAST_US 20000u
-#define WORKER_RETRY_MOST_US 1000000u
+#define WORKER_RETRY_MIN_US 20000u
+#define WORKER_RETRY_MAX_US 1000000u
 #define STOP_US 5000000u
 #define BUSY_US 1000u /* what was due by the end of a turn */
 
@@ -24,7 +24,7 @@ void step_init(struct step *step)
 {
     memset(step, 0, sizeof *step);
     mha__db_observation__init(&step->no_observation);
-    step->worker_retry_us = WORKER_RETRY_LEAST_US;
+    step->worker_retry_us = WORKER_RETRY_MIN_US;
 }
 
 /* ---- the database ---- */
@@ -201,7 +201,7 @@ bool step_observed(struct step *step, uint64_t now_us, const struct sync_member 
                    Mha__DbObservation *observation)
 {
     step->worker_heard_us = now_us;
-    step->worker_retry_us = WORKER_RETRY_LEAST_US;
+    step->worker_retry_us = WORKER_RETRY_MIN_US;
     return received_look(&step->received, step->running_op, self, observation);
 }
 
@@ -246,7 +246,7 @@ uint64_t step_worker_gone(struct step *step)
 
     step->db_settled = false;
     step->running_op = DB_OP_NONE; /* what was leased stays so: the next worker is told as it starts */
-    if (step->worker_retry_us < WORKER_RETRY_MOST_US)
+    if (step->worker_retry_us < WORKER_RETRY_MAX_US)
         step->worker_retry_us *= 2;
     return retry_us;
 }

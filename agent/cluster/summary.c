@@ -52,7 +52,7 @@ static unsigned voters_reachable(const struct policy_input *input, unsigned *all
 }
 
 /* Less than that is a slow moment of a disk or a network. */
-#define WAIT_LEAST_MS 1000u
+#define WAIT_MIN_MS 1000u
 
 /* Why the replicas that commits wait for do not acknowledge, as far as it is known here. */
 static void why_writes_wait(const struct policy_input *input, const struct policy_node *primary, char *text,
@@ -90,7 +90,7 @@ static bool writes_wait(const struct policy_input *input, const struct policy_no
     const Mha__DbObservation *db = policy_fresh_db(input, primary);
     char why[300];
 
-    if (!db || db->acknowledgement_wait_ms < WAIT_LEAST_MS)
+    if (!db || db->acknowledgement_wait_ms < WAIT_MIN_MS)
         return false;
     why_writes_wait(input, primary, why, sizeof why);
     if (db->acknowledgement_wait_ms < WRITES_HANG_MS)

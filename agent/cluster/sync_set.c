@@ -300,7 +300,7 @@ static bool laggards_stand_by(const struct policy_tracker *tracker, const struct
 static bool foreign_acks_persist(const struct policy_tracker *tracker, const struct policy_input *input,
                                  struct policy_output *output)
 {
-    struct acknowledgers who = {.count = policy_acknowledgers_most(input)};
+    struct acknowledgers who = {.count = policy_acknowledgers_max(input)};
 
     if (!tracker->foreign_acks_since_us)
         return false;

@@ -6,8 +6,8 @@
 
 /* Whose trouble comes and goes is taken in again only after it was calm for so long, from the second time on.
  */
-#define CALM_LEAST_US 2000000u
-#define CALM_MOST_US 60000000u
+#define CALM_MIN_US 2000000u
+#define CALM_MAX_US 60000000u
 #define CALM_FORGOTTEN_US 300000000u
 /* Beyond an election timeout: a server that syncs to a slow disk is none that hangs. */
 #define STALL_US 500000u
@@ -75,7 +75,7 @@ uint64_t policy_calm_until_us(const struct policy_tracker *tracker, uint64_t id)
     for (unsigned i = 0; i < POLICY_NODES_MAX; i++)
         if (tracker->calm[i].id == id && tracker->calm[i].drops > 1) {
             unsigned doublings = tracker->calm[i].drops - 2;
-            uint64_t calm_us = doublings < 5 ? (uint64_t)CALM_LEAST_US << doublings : CALM_MOST_US;
+            uint64_t calm_us = doublings < 5 ? (uint64_t)CALM_MIN_US << doublings : CALM_MAX_US;
             return tracker->calm[i].dropped_us + calm_us;
         }
     return 0;
@@ -284,7 +284,7 @@ void policy_track(struct policy_tracker *tracker, const struct policy_input *inp
     policy_track_breach(tracker, input);
     track_opening(tracker, input);
     track_near(tracker, input);
-    if (policy_rule_names(input) || db->acknowledging_clients <= policy_acknowledgers_most(input))
+    if (policy_rule_names(input) || db->acknowledging_clients <= policy_acknowledgers_max(input))
         tracker->foreign_acks_since_us = 0;
     else
         first_seen(&tracker->foreign_acks_since_us, true, input->now_us);

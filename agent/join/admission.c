@@ -94,9 +94,9 @@ static bool judge_place(const struct admission_cluster *cluster, const Mha__Join
         data += !member->arbiter;
         arbiters += member->arbiter;
     }
-    if (asked->arbiter ? arbiters >= 1 : data >= cluster->data_most)
+    if (asked->arbiter ? arbiters >= 1 : data >= cluster->data_max)
         snprintf(error, ADMISSION_TEXT_BYTES, "it would be one %s too many: a cluster has at most %u",
-                 asked->arbiter ? "arbiter" : "database host", asked->arbiter ? 1 : cluster->data_most);
+                 asked->arbiter ? "arbiter" : "database host", asked->arbiter ? 1 : cluster->data_max);
     else if (!asked->arbiter && data >= 2 && !cluster->accounts_per_node)
         snprintf(error, ADMISSION_TEXT_BYTES,
                  "with a third database host each needs a replication account of its own, but all share one; "

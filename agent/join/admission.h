@@ -31,7 +31,7 @@ struct admission_cluster {
     const char *self;        /* the node that invites */
     const char *server_kind; /* mariadb, mysql */
     bool accounts_per_node;
-    unsigned data_most;
+    unsigned data_max;
     unsigned count;
     const struct group_member *members;
 };

@@ -237,7 +237,7 @@ static bool judge(struct invited *invited, struct net_conn *conn, const Mha__Joi
     struct admission_cluster cluster = {.self = agent->settings->group.node,
                                         .server_kind = agent->settings->database.kind->name,
                                         .accounts_per_node = db_accounts_per_node(&agent->settings->database),
-                                        .data_most = AGENT_DATA_NODES_MAX,
+                                        .data_max = AGENT_DATA_NODES_MAX,
                                         .count = group_member_count(agent->group),
                                         .members = members};
     char error[ADMISSION_TEXT_BYTES];

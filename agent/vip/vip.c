@@ -17,7 +17,7 @@
 
 #define PACKET_BYTES_MAX 4096 /* vipd.proto */
 #define BACKOFF_FIRST_MS 20
-#define BACKOFF_MOST_MS 1000
+#define BACKOFF_MAX_MS 1000
 #define PACKETS_AT_ONCE 16
 
 enum wish { WISH_NOTHING, WISH_LEASE, WISH_RELEASE };
@@ -96,7 +96,7 @@ static void set_unconnected(struct vip *vip, const char *reason)
 static void dial_later(struct vip *vip)
 {
     arm_timer(vip, vip->backoff_ms);
-    vip->backoff_ms = vip->backoff_ms * 2 < BACKOFF_MOST_MS ? vip->backoff_ms * 2 : BACKOFF_MOST_MS;
+    vip->backoff_ms = vip->backoff_ms * 2 < BACKOFF_MAX_MS ? vip->backoff_ms * 2 : BACKOFF_MAX_MS;
 }
 
 static void disconnect(struct vip *vip, const char *reason)

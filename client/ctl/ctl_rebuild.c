@@ -5,7 +5,7 @@
 
 #include "client/ctl/ctl.h"
 
-#define RATE_MOST_MB 100000
+#define RATE_MAX_MB 100000
 /* The control socket answers questions and tells nothing by itself: so often is asked how far it is. */
 #define WATCH_INTERVAL_NS 500000000
 
@@ -16,9 +16,9 @@ static bool read_rate(struct ctl *ctl, const char *text, uint32_t *rate)
 
     errno = 0;
     value = strtoul(text, &end, 10);
-    if (errno != 0 || *text < '0' || *text > '9' || *end != '\0' || value < 1 || value > RATE_MOST_MB) {
+    if (errno != 0 || *text < '0' || *text > '9' || *end != '\0' || value < 1 || value > RATE_MAX_MB) {
         fprintf(ctl->err, "mhactl rebuild: --rate %s: give megabytes per second, from 1 to %d\n", text,
-                RATE_MOST_MB);
+                RATE_MAX_MB);
         return false;
     }
     *rate = (uint32_t)value;

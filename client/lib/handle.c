@@ -7,7 +7,7 @@
 /* After each vain round through all endpoints a longer rest, up to a second: many programs may come back at
  * once. */
 #define AGAIN_US 200000u
-#define AGAIN_MOST 5u
+#define AGAIN_MAX 5u
 /* An agent answers at once when there is news: after so long a silence, everything is known. */
 #define NEWS_US 100000u
 /* So often another machine is asked for an answer at once, by which the clocks are compared. */
@@ -33,7 +33,7 @@ static void go_on(struct mha4rdb *h, uint64_t now_us)
     h->at = (h->at + 1) % count;
     h->again_us = now_us;
     if (h->failed % count == 0)
-        h->again_us += AGAIN_US * (rounds < AGAIN_MOST ? rounds : AGAIN_MOST);
+        h->again_us += AGAIN_US * (rounds < AGAIN_MAX ? rounds : AGAIN_MAX);
     h->failed++;
     h->denied = h->why.code == MHA4RDB_EAUTH ? h->denied + 1 : 0;
 }

@@ -13,7 +13,7 @@
 #include "common/base/secret.h"
 
 #define PASSWORD_CHARACTERS 32 /* the most that a replica of MySQL takes */
-#define MYSQL_ACCOUNT_MOST 32
+#define MYSQL_ACCOUNT_MAX 32
 
 /* ---- secrets ---- */
 
@@ -166,7 +166,7 @@ static enum error_code check_node(const struct setup_spec *spec, const struct se
     if (strcmp(spec->node, "standby") == 0)
         return error_set(err, ERR_INVALID,
                          "a database host cannot be called \"standby\": choose another name with --node");
-    if (host->server == SETUP_MYSQL && strlen("mha4rdb_") + strlen(spec->node) > MYSQL_ACCOUNT_MOST)
+    if (host->server == SETUP_MYSQL && strlen("mha4rdb_") + strlen(spec->node) > MYSQL_ACCOUNT_MAX)
         return error_set(err, ERR_INVALID,
                          "the name \"%s\" is too long for MySQL, as part of the account name mha4rdb_%s: "
                          "choose a shorter one with --node",

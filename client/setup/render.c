@@ -7,7 +7,7 @@
 
 #include "client/setup/edit.h"
 
-#define SERVER_ID_MOST 131071u /* MariaDB's limit for a node that may stand by */
+#define SERVER_ID_MAX 131071u /* MariaDB's limit for a node that may stand by */
 
 static void __attribute__((format(printf, 3, 4)))
 set_format(struct text *text, const char *name, const char *format, ...)
@@ -176,7 +176,7 @@ static unsigned long choose_server_id(const struct rendering *rendering)
 
     server_variable(rendering->facts, "server_id", value, sizeof value);
     number = strtoul(value, NULL, 10);
-    if (number > (differs ? 0u : 1u) && !copied && (host->server == SETUP_MYSQL || number <= SERVER_ID_MOST))
+    if (number > (differs ? 0u : 1u) && !copied && (host->server == SETUP_MYSQL || number <= SERVER_ID_MAX))
         return number;
     inet_pton(AF_INET, host->address, &address);
     number = ntohl(address.s_addr) & (host->prefix > 16 ? ~0u >> host->prefix : 0xffffu);

@@ -11,7 +11,7 @@
 #define BLANKS " \t\r\n\f"
 #define WORD_END BLANKS "{}()[]=:;,\"'#"
 #define DEPTH_MAX 16
-#define SHOWN_MOST 60 /* of what stands in the file */
+#define SHOWN_MAX 60 /* of what stands in the file */
 
 enum token_kind {
     TOKEN_END,
@@ -316,7 +316,7 @@ static struct token take(struct reading *reading)
 
 static int shown(const struct token *token)
 {
-    return token->length > SHOWN_MOST ? SHOWN_MOST : (int)token->length;
+    return token->length > SHOWN_MAX ? SHOWN_MAX : (int)token->length;
 }
 
 static bool in_list(const struct reading *reading)
@@ -344,7 +344,7 @@ static bool explain_odd(struct reading *reading, const struct token *token)
             }
         set_mistake(reading->out, token->line,
                     "%.*s is in the wrong kind of quotes; use plain double quotes: \"%.*s\"", shown(token),
-                    token->start, inner > SHOWN_MOST ? SHOWN_MOST : (int)inner, token->start + quote);
+                    token->start, inner > SHOWN_MAX ? SHOWN_MAX : (int)inner, token->start + quote);
     } else {
         return false;
     }
@@ -376,8 +376,8 @@ static void explain_word(struct reading *reading, const struct token *word)
                     shown(name), name->start, shown(word), word->start);
     else
         set_mistake(reading->out, word->line, "%.*s needs double quotes; write \"%.*s\"",
-                    whole > SHOWN_MOST ? SHOWN_MOST : (int)whole, word->start,
-                    whole > SHOWN_MOST ? SHOWN_MOST : (int)whole, word->start);
+                    whole > SHOWN_MAX ? SHOWN_MAX : (int)whole, word->start,
+                    whole > SHOWN_MAX ? SHOWN_MAX : (int)whole, word->start);
 }
 
 static bool is_value(const struct token *word)

@@ -19,7 +19,7 @@ bool repeat_is_due(struct repeat *repeat, uint64_t now_us, const char *text)
     if (now_us < repeat->said_us + repeat->interval_us)
         return false;
     repeat->said_us = now_us;
-    repeat->interval_us = 2 * repeat->interval_us < REPEAT_MOST_US ? 2 * repeat->interval_us : REPEAT_MOST_US;
+    repeat->interval_us = 2 * repeat->interval_us < REPEAT_MAX_US ? 2 * repeat->interval_us : REPEAT_MAX_US;
     return true;
 }
 

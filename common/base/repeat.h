@@ -10,7 +10,7 @@
 
 #define REPEAT_TEXT_BYTES 256
 #define REPEAT_FIRST_US 1000000
-#define REPEAT_MOST_US 60000000
+#define REPEAT_MAX_US 60000000
 
 struct repeat {                   /* zeroed: nothing was said yet */
     char text[REPEAT_TEXT_BYTES]; /* its beginning is compared */

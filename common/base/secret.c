@@ -9,9 +9,9 @@
 #define SECRET_BYTES 512
 #define MASK "***"
 /* What is shorter is a word of any text. */
-#define SECRET_LEAST 4
+#define SECRET_MIN 4
 /* So much of its beginning is enough to hide the rest that is there: MariaDB's errors quote 70 characters. */
-#define BEGINNING_LEAST 16
+#define BEGINNING_MIN 16
 
 static char secrets[SECRETS_MAX][SECRET_BYTES];
 static unsigned secret_count; /* so many were ever kept */
@@ -19,7 +19,7 @@ static pthread_rwlock_t lock = PTHREAD_RWLOCK_INITIALIZER;
 
 static void keep(const char *text)
 {
-    bool known = strlen(text) < SECRET_LEAST || strlen(text) >= SECRET_BYTES;
+    bool known = strlen(text) < SECRET_MIN || strlen(text) >= SECRET_BYTES;
 
     pthread_rwlock_wrlock(&lock);
     for (unsigned i = 0; i < SECRETS_MAX; i++)
@@ -59,7 +59,7 @@ static size_t matches(const char *at, const char *secret, bool cut)
         same++;
     if (secret[same] == '\0')
         return is_of_word(secret[same - 1]) && is_of_word(at[same]) ? 0 : same;
-    return same >= BEGINNING_LEAST || (cut && at[same] == '\0' && same >= SECRET_LEAST) ? same : 0;
+    return same >= BEGINNING_MIN || (cut && at[same] == '\0' && same >= SECRET_MIN) ? same : 0;
 }
 
 void secret_hide(char *text, bool cut)

@@ -18,9 +18,9 @@ static const struct {
     {"wan", 500, 5000},
 };
 
-#define HEARTBEAT_LEAST_MS 1
-#define ELECTION_LEAST_MS 30
-#define ELECTION_MOST_MS 60000
+#define HEARTBEAT_MIN_MS 1
+#define ELECTION_MIN_MS 30
+#define ELECTION_MAX_MS 60000
 
 static config_setting_t *at(const config_setting_t *group, const char *key)
 {
@@ -56,10 +56,10 @@ static void read_times(struct config_file *file, const config_setting_t *group, 
                     profile);
         return;
     }
-    config_get_int(file, group, "heartbeat_ms", false, profiles[i].heartbeat_ms, HEARTBEAT_LEAST_MS,
-                   ELECTION_MOST_MS / 3, &heartbeat_ms);
-    config_get_int(file, group, "election_ms", false, profiles[i].election_ms, ELECTION_LEAST_MS,
-                   ELECTION_MOST_MS, &election_ms);
+    config_get_int(file, group, "heartbeat_ms", false, profiles[i].heartbeat_ms, HEARTBEAT_MIN_MS,
+                   ELECTION_MAX_MS / 3, &heartbeat_ms);
+    config_get_int(file, group, "election_ms", false, profiles[i].election_ms, ELECTION_MIN_MS,
+                   ELECTION_MAX_MS, &election_ms);
     if (!file->failed && heartbeat_ms * 3 > election_ms)
         config_fail(
             file,

@@ -15,7 +15,7 @@
 #include "common/net/frames.h"
 #include "common/net/internal.h"
 
-#define BACKOFF_LEAST_US MS_TO_US(20)
+#define BACKOFF_MIN_US MS_TO_US(20)
 #define STEADY_US MS_TO_US(1000) /* a link that was up for so long starts again with the least backoff */
 #define LOG_INTERVAL_US MS_TO_US(60000)
 
@@ -57,7 +57,7 @@ static void back_off(struct net_link *link)
     uint64_t wait_us;
 
     if (link->state == LINK_UP && clock_now_us() - link->up_us >= STEADY_US)
-        link->backoff_us = BACKOFF_LEAST_US;
+        link->backoff_us = BACKOFF_MIN_US;
     wait_us = jitter(link->backoff_us);
     link->backoff_us = link->backoff_us * 2 < most_us ? link->backoff_us * 2 : most_us;
     drop_connection(link);
@@ -107,7 +107,7 @@ static void fail(struct net_link *link, const char *why)
     if (silence) {
         /* The wait was long enough; whoever answers again shall be found at once. */
         drop_connection(link);
-        wait_and_dial(link, jitter(BACKOFF_LEAST_US));
+        wait_and_dial(link, jitter(BACKOFF_MIN_US));
     } else {
         back_off(link);
     }
@@ -350,7 +350,7 @@ enum error_code net_link_new(struct net_group *group, const char *address, void 
     link->group = group;
     link->peer = (struct tls_peer){.net = group->net, .group = group, .dialled = true};
     link->fd = -1;
-    link->backoff_us = BACKOFF_LEAST_US;
+    link->backoff_us = BACKOFF_MIN_US;
     link->user = user;
     snprintf(link->trouble, sizeof link->trouble, "no connection attempted yet");
     link->timer = evtimer_new(group->net->base, on_timer, link);
@@ -434,7 +434,7 @@ void net_link_redial(struct net_link *link)
 void net_link_hurry(struct net_link *link)
 {
     if (link->state == LINK_WAITING)
-        net_timer_set(link->timer, BACKOFF_LEAST_US);
+        net_timer_set(link->timer, BACKOFF_MIN_US);
 }
 
 const char *net_link_trouble(const struct net_link *link)

@@ -355,8 +355,8 @@ void net_group_set_silence(struct net_group *group, uint64_t silence_ms)
 {
     if (silence_ms > NET_SILENCE_MS)
         silence_ms = NET_SILENCE_MS;
-    if (silence_ms < NET_SILENCE_LEAST_MS)
-        silence_ms = NET_SILENCE_LEAST_MS;
+    if (silence_ms < NET_SILENCE_MIN_MS)
+        silence_ms = NET_SILENCE_MIN_MS;
     group->silence_ms = (unsigned)silence_ms;
 }
 

@@ -39,7 +39,7 @@
 #define NET_FRAME_BYTES_MAX (1024 * 1024)
 #define NET_HANDSHAKE_MS 2000
 #define NET_SILENCE_MS 2000 /* the default and the most */
-#define NET_SILENCE_LEAST_MS 400
+#define NET_SILENCE_MIN_MS 400
 #define NET_UNAUTHENTICATED_MAX 64
 #define NET_CONNS_MAX 64                      /* accepted connections per group; the newest is refused */
 #define NET_QUEUE_BYTES_MAX (4 * 1024 * 1024) /* what may wait on one connection */

@@ -60,7 +60,7 @@ struct login_plugin {
 struct st_mysql_client_plugin;
 extern struct st_mysql_client_plugin *mysql_client_register_plugin(MYSQL *, struct st_mysql_client_plugin *);
 
-#define REPLIES_MOST 3 /* "another plugin" and "access denied" are two */
+#define REPLIES_MAX 3 /* "another plugin" and "access denied" are two */
 
 static int only_by_tls(MYSQL_PLUGIN_VIO *vio, MYSQL *mysql)
 {
@@ -70,7 +70,7 @@ static int only_by_tls(MYSQL_PLUGIN_VIO *vio, MYSQL *mysql)
         return vio->write_packet(vio, NULL, 0) == 0 ? CR_OK : CR_ERROR;
     /* It is refused for want of a password: a server shuts out a host whose logins break off
      * (max_connect_errors). Each call sends an empty packet and reads the reply. */
-    for (int i = 0; i < REPLIES_MOST && vio->read_packet(vio, &packet) < 0 && !mysql_errno(mysql); i++)
+    for (int i = 0; i < REPLIES_MAX && vio->read_packet(vio, &packet) < 0 && !mysql_errno(mysql); i++)
         ;
     if (mysql->net.buff)
         mysql->net.read_pos[0] = 0; /* or the library would go on with the plugin that is asked for */

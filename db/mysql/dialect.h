@@ -23,8 +23,8 @@ struct dialect {
 bool dialect_cuts_when_acknowledging(struct dialect dialect);
 
 /* The oldest servers that are understood. */
-#define DIALECT_MARIADB_LEAST 100600
-#define DIALECT_MYSQL_LEAST 80026
+#define DIALECT_MARIADB_MIN 100600
+#define DIALECT_MYSQL_MIN 80026
 /* The oldest whose applier starts with the sample's configuration: until then replica_preserve_commit_order
  * needs a replica_parallel_type that is not the default (MySQL 8.0 Reference Manual, 19.1.6.3). */
 #define DIALECT_MYSQL_SAMPLE 80027

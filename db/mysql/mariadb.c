@@ -61,7 +61,7 @@ out:
 
 static void judge_rule(const struct probe *probe, struct probe_result *probed)
 {
-    probed->acks = probe->master_enabled && probe->master_timeout >= RULE_TIMEOUT_MS_LEAST ? 1 : 0;
+    probed->acks = probe->master_enabled && probe->master_timeout >= RULE_TIMEOUT_MS_MIN ? 1 : 0;
     probed->acks_enforced =
         probed->acks == 0 || (probe->status.source_on && probe->wait_alone && probe->after_sync);
 }

@@ -87,7 +87,7 @@ static void note_row(void *context, MYSQL_ROW row)
     struct mariadb_unchanged *list = context;
     struct mariadb_unchanged_row *item = &list->rows[list->count];
 
-    if (list->count == MARIADB_UNCHANGED_MOST || !row[0] || !row[1] || !row[2] || !row[3])
+    if (list->count == MARIADB_UNCHANGED_MAX || !row[0] || !row[1] || !row[2] || !row[3])
         return;
     item->domain = (uint32_t)strtoul(row[0], NULL, 10);
     item->server = (uint32_t)strtoul(row[1], NULL, 10);
@@ -177,7 +177,7 @@ static enum error_code note(struct session *session, struct mariadb_unchanged *l
                                                 row && row->last == before ? row->kept : before};
     enum error_code code;
 
-    if (!row && list->count == MARIADB_UNCHANGED_MOST)
+    if (!row && list->count == MARIADB_UNCHANGED_MAX)
         return error_set(err, ERR_REFUSED, "too many domains and servers");
     code = write_row(session, STATEMENT_UNCHANGED_NOTE, &noted, err);
     if (code != ERR_OK)

@@ -11,7 +11,7 @@
 
 #define FOLLOW_DRAIN_US 30000000
 #define RECEIVER_STOP_TRIES 3
-#define OTHERS_MOST 16
+#define OTHERS_MAX 16
 /* Between KILL of the receiver and STOP SLAVE, which the service waits for in a switchover: 1 to 20 ms were
  * tried, all good; none at all helps only sometimes. */
 #define RECEIVER_KILL_US 3000
@@ -97,7 +97,7 @@ static enum error_code stop_others(struct session *session, struct adapter_call 
     enum error_code code = ERR_OK;
 
     for (int i = 0; code == ERR_OK && status->other_runs; i++) {
-        if (i == OTHERS_MOST)
+        if (i == OTHERS_MAX)
             return error_set(err, ERR_TIMEOUT,
                              "the receiver of '%s' does not stop (STOP SLAVE '%s' IO_THREAD)", status->other,
                              status->other);

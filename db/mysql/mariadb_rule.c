@@ -58,7 +58,7 @@ static enum error_code ask_rule(struct session *session, struct rule *rule, stru
 
 static bool in_force(const struct rule *rule, unsigned acks)
 {
-    bool waits = rule->enabled && rule->timeout_ms >= RULE_TIMEOUT_MS_LEAST;
+    bool waits = rule->enabled && rule->timeout_ms >= RULE_TIMEOUT_MS_MIN;
 
     if (acks == 0)
         return rule->enabled && !waits && !rule->wait_alone && rule->after_sync;
@@ -70,7 +70,7 @@ static bool in_force(const struct rule *rule, unsigned acks)
 static bool commits_wait(const struct rule *rule)
 {
     return rule->enabled &&
-           (rule->timeout_ms >= RULE_TIMEOUT_MS_LEAST || (rule->wait_alone && rule->status_on));
+           (rule->timeout_ms >= RULE_TIMEOUT_MS_MIN || (rule->wait_alone && rule->status_on));
 }
 
 bool mariadb_commits_wait(struct session *session)
@@ -108,7 +108,7 @@ static enum error_code mend(struct session *session, struct rule *rule, struct e
 
     if (!rule->after_sync)
         code = session_run(session, STATEMENT_RULE_WAIT_POINT, NO_ARGUMENTS, err);
-    if (code == ERR_OK && rule->timeout_ms < RULE_TIMEOUT_MS_LEAST)
+    if (code == ERR_OK && rule->timeout_ms < RULE_TIMEOUT_MS_MIN)
         code = session_run(session, STATEMENT_RULE_TIMEOUT, ARGUMENTS(RULE_TIMEOUT_MS), err);
     if (code == ERR_OK && !rule->wait_alone)
         code = session_run(session, STATEMENT_RULE_WAIT_ALONE, ARGUMENTS("1"), err);

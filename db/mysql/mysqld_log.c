@@ -26,7 +26,7 @@
 #define TIMEOUT_S 2u
 #define FILE_BYTES 400
 /* So many files are begun at once, some 10 ms each. */
-#define FILES_MOST 1000
+#define FILES_MAX 1000
 /* For a dump thread to read files that are almost empty. */
 #define READ_THEM_US 300000u
 
@@ -88,7 +88,7 @@ static enum error_code begin_files(struct session *session, struct files *files,
     unsigned long highest = files->number > files->highest ? files->number : files->highest;
     enum error_code code = ERR_OK;
 
-    for (int i = 0; code == ERR_OK && i < FILES_MOST && (i == 0 || files->number <= highest); i++) {
+    for (int i = 0; code == ERR_OK && i < FILES_MAX && (i == 0 || files->number <= highest); i++) {
         code = sql_begin_log_file(session, err);
         if (code == ERR_OK)
             code = ask_files(session, files, err);

@@ -28,7 +28,7 @@
 #include "db/mysql/mysqld.h"
 
 #define SUSPENDED_TIMEOUT_MS 1
-#define KEPT_MOST_S 3
+#define KEPT_MAX_S 3
 #define NAME_OF(number) NAME_OF_EXPANDED(number)
 #define NAME_OF_EXPANDED(number) #number
 
@@ -58,7 +58,7 @@ static enum error_code ask_rule(struct session *session, struct mysqld_rule *rul
 
 unsigned mysqld_rule_acks(const struct mysqld_rule *rule)
 {
-    return rule->enabled && rule->timeout_ms >= RULE_TIMEOUT_MS_LEAST ? rule->count : 0;
+    return rule->enabled && rule->timeout_ms >= RULE_TIMEOUT_MS_MIN ? rule->count : 0;
 }
 
 enum error_code mysqld_suspend_rule(struct session *session, struct error *err)
@@ -120,7 +120,7 @@ static enum error_code mend(struct session *session, const struct mysqld_rule *r
 
     if (!rule->after_sync)
         code = session_run(session, STATEMENT_RULE_WAIT_POINT, NO_ARGUMENTS, err);
-    if (code == ERR_OK && rule->timeout_ms < RULE_TIMEOUT_MS_LEAST)
+    if (code == ERR_OK && rule->timeout_ms < RULE_TIMEOUT_MS_MIN)
         code = session_run(session, STATEMENT_RULE_TIMEOUT, ARGUMENTS(RULE_TIMEOUT_MS), err);
     if (code == ERR_OK && rule->count != acks)
         code = session_run(session, STATEMENT_RULE_COUNT, ARGUMENTS(count), err);
@@ -139,7 +139,7 @@ enum error_code mysqld_keep_rule(bool kept, struct error *err)
         return ERR_OK;
     }
     clock_gettime(CLOCK_REALTIME, &until);
-    until.tv_sec += KEPT_MOST_S;
+    until.tv_sec += KEPT_MAX_S;
     return pthread_mutex_timedlock(&keeper, &until) == 0
                ? ERR_OK
                : error_set(err, ERR_TIMEOUT, "the binary log files are being repaired");

@@ -184,8 +184,7 @@ static enum error_code check_server(const struct session *session, struct error 
     bool wanted = strcmp(session->settings->kind->name, "mariadb") == 0;
     const char *info = mysql_get_server_info(session->mysql);
 
-    if (mariadb == wanted &&
-        session->dialect.version >= (mariadb ? DIALECT_MARIADB_LEAST : DIALECT_MYSQL_LEAST))
+    if (mariadb == wanted && session->dialect.version >= (mariadb ? DIALECT_MARIADB_MIN : DIALECT_MYSQL_MIN))
         return ERR_OK;
     return error_set(err, ERR_REFUSED, "the server is %s; %s or later is needed", info ? info : "unknown",
                      wanted ? "MariaDB 10.6" : "MySQL 8.0.27");

@@ -133,7 +133,7 @@ struct mysqld_heartbeat_writes {
 };
 
 /* See mariadb_own.c. */
-#define MARIADB_UNCHANGED_MOST 32
+#define MARIADB_UNCHANGED_MAX 32
 
 /* The transactions of this server in a domain after `kept` up to `last` changed no data. */
 struct mariadb_unchanged_row {
@@ -142,7 +142,7 @@ struct mariadb_unchanged_row {
 };
 struct mariadb_unchanged {
     unsigned count;
-    struct mariadb_unchanged_row rows[MARIADB_UNCHANGED_MOST];
+    struct mariadb_unchanged_row rows[MARIADB_UNCHANGED_MAX];
 };
 struct mariadb_log_place {
     char file[512]; /* "": not known */
@@ -209,7 +209,7 @@ struct adapter {
  * really waits with that too; this value stays below every overflow of a conversion to nanoseconds (2^63 ns
  * = 9.2e12 ms), in the server, its C library and the kernel. */
 #define RULE_TIMEOUT_MS "1000000000000"
-#define RULE_TIMEOUT_MS_LEAST 4000000000ULL
+#define RULE_TIMEOUT_MS_MIN 4000000000ULL
 
 struct replica_status {
     bool configured;

@@ -9,14 +9,14 @@
 #include "db/mysql/sql_check_settings.h"
 #include "db/password.h"
 
-#define LOG_SECONDS_LEAST 86400u    /* terabytes are copied for many hours */
-#define LOG_BYTES_MOST (256u << 20) /* read in 0.15 s from memory; from a slow disk in seconds */
+#define LOG_SECONDS_MIN 86400u     /* terabytes are copied for many hours */
+#define LOG_BYTES_MAX (256u << 20) /* read in 0.15 s from memory; from a slow disk in seconds */
 /* A transaction that is open for so long is named before a switchover, which ends it. */
 #define LONG_TRANSACTION_S "5"
 /* A target that is so far behind would hold the writes up for about as long. */
-#define LAG_MOST_S 5
+#define LAG_MAX_S 5
 /* A replica that misses its source only after that is named. */
-#define NET_TIMEOUT_MOST_S 60
+#define NET_TIMEOUT_MAX_S 60
 
 /* ---- variables ---- */
 
@@ -35,7 +35,7 @@ static void check_expiry(const char *value, const char *remedy, struct db_findin
         sql_finding(
             out, false, FINDING_LOG_EXPIRY, remedy,
             "its binary logs are not purged by age: unless something else purges them, they fill its disk");
-    else if (seconds < LOG_SECONDS_LEAST)
+    else if (seconds < LOG_SECONDS_MIN)
         sql_finding(out, false, FINDING_LOG_EXPIRY, remedy,
                     "its binary logs are purged after %llu s: a rebuild that takes longer cannot catch up, "
                     "and must be repeated",
@@ -73,12 +73,12 @@ static void check_variable(void *context, MYSQL_ROW row)
         if (strcasecmp(name, wanted->name) == 0 && !same(value, wanted->value))
             sql_finding_about(out, wanted->fatal, FINDING_SETTING, wanted->name, wanted->remedy,
                               "it is %.60s: %s", value, wanted->problem);
-    if (strcasecmp(name, kind->net_timeout) == 0 && strtoul(value, NULL, 10) > NET_TIMEOUT_MOST_S)
+    if (strcasecmp(name, kind->net_timeout) == 0 && strtoul(value, NULL, 10) > NET_TIMEOUT_MAX_S)
         sql_finding_about(
             out, false, FINDING_NET_TIMEOUT, name, kind->net_timeout_remedy,
             "it is %.20s s: a silently lost source is noticed late; the agent sets 4 where it replicates",
             value);
-    if (strcasecmp(name, "max_binlog_size") == 0 && strtoull(value, NULL, 10) > LOG_BYTES_MOST)
+    if (strcasecmp(name, "max_binlog_size") == 0 && strtoull(value, NULL, 10) > LOG_BYTES_MAX)
         sql_finding(out, false, FINDING_MAX_BINLOG_SIZE, kind->log_size_remedy,
                     "it is %.20s: the file is read from the start for each replica that connects, and "
                     "commits may have to wait for that",
@@ -252,7 +252,7 @@ static enum error_code check_target(struct session *session, struct db_findings 
         sql_finding(
             out, true, FINDING_RECEIVER_STOPPED, "see its error log", "it is not receiving: %.150s (%u)",
             status.receiver_errno ? status.receiver_error : "the receiver is stopped", status.receiver_errno);
-    if (status.has_lag && status.lag_s > LAG_MOST_S)
+    if (status.has_lag && status.lag_s > LAG_MAX_S)
         sql_finding(out, false, FINDING_LAG, "wait until it has caught up",
                     "it is %llu s behind: writes would be held up for about as long",
                     (unsigned long long)status.lag_s);
@@ -326,7 +326,7 @@ static enum error_code check_switchover(struct adapter *adapter, struct session 
 
 static void check_password(const struct db_settings *settings, struct db_findings *out)
 {
-    unsigned most = settings->kind->replication_password_bytes_most;
+    unsigned most = settings->kind->replication_password_bytes_max;
     char password[DB_TEXT_BYTES];
     size_t length;
 

@@ -6,7 +6,7 @@
 #include "common/base/secret.h"
 #include "db/postgres/check_parts.h"
 
-#define ROWS_MOST 6 /* of one question: the others' findings need room as well */
+#define ROWS_MAX 6 /* of one question: the others' findings need room as well */
 #define STATE_NO_RIGHT "42501"
 
 void pg_finding(struct pg_check *check, bool fatal, enum finding what, const char *subject,
@@ -40,7 +40,7 @@ enum error_code pg_find(struct pg_check *check, bool fatal, enum finding what, c
         return ERR_OK;
     if (code != ERR_OK)
         return code;
-    for (int i = 0; i < PQntuples(rows) && i < ROWS_MOST; i++)
+    for (int i = 0; i < PQntuples(rows) && i < ROWS_MAX; i++)
         pg_finding(check, fatal, what, NULL, PQgetvalue(rows, i, 1), "%s", PQgetvalue(rows, i, 0));
     PQclear(rows);
     return ERR_OK;

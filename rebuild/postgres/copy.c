@@ -13,7 +13,7 @@
 
 #define POLL_US 50000u
 #define TIMEOUT_US 3000000u
-#define RATE_KB_MOST 1048576u /* pg_basebackup takes no more */
+#define RATE_KB_MAX 1048576u /* pg_basebackup takes no more */
 
 enum old_data { OLD_SPOILT, OLD_UNTOUCHED, OLD_REPLACED };
 
@@ -147,7 +147,7 @@ static enum error_code limit_rate(struct copy *copy, struct error *err)
     struct sockaddr_storage donor;
     socklen_t size = sizeof donor;
 
-    text_add(&copy->request, "rate_kb %" PRIu64 "\n", rate_kb < RATE_KB_MOST ? rate_kb : RATE_KB_MOST);
+    text_add(&copy->request, "rate_kb %" PRIu64 "\n", rate_kb < RATE_KB_MAX ? rate_kb : RATE_KB_MAX);
     if (rate_mb == 0 || !copy->may_rewind)
         return ERR_OK;
     if (getpeername(PQsocket(copy->receive->donor->session.connection), (struct sockaddr *)&donor, &size) !=

@@ -49,7 +49,7 @@ static void check_request(uint8_t control, const Mha__JoinRequest *asked)
     const struct admission_cluster cluster = {.self = "db1",
                                               .server_kind = "mariadb",
                                               .accounts_per_node = true,
-                                              .data_most = 7,
+                                              .data_max = 7,
                                               .count = 1 + (control >> 2) % 2,
                                               .members = members};
     struct admission admission = {.arbiter = control & 16, .begun_us = 1000};

@@ -9,8 +9,8 @@
 #include "tests/sim/agent.h"
 
 #define DOWN_INTERVAL_US 20000u
-#define SOCKET_LEAST_US 20u
-#define SOCKET_MOST_US 300u
+#define SOCKET_MIN_US 20u
+#define SOCKET_MAX_US 300u
 
 static struct worker_model *worker_of(struct cluster *cluster, unsigned host)
 {
@@ -27,7 +27,7 @@ struct worker_model *worker_model_new(void)
 
 static uint64_t socket_delay_us(struct cluster *cluster)
 {
-    return world_between(cluster->world, SOCKET_LEAST_US, SOCKET_MOST_US);
+    return world_between(cluster->world, SOCKET_MIN_US, SOCKET_MAX_US);
 }
 
 /* ---- timers ---- */
@@ -382,7 +382,7 @@ static void on_lease(struct cluster *cluster, unsigned host, const void *data)
 /* A socket keeps its order: what is sent later arrives later. */
 static void post(struct cluster *cluster, unsigned host, cluster_call call, const void *data, size_t size)
 {
-    cluster_after(cluster, host, PROCESS_WORKER, SOCKET_LEAST_US, call, data, size);
+    cluster_after(cluster, host, PROCESS_WORKER, SOCKET_MIN_US, call, data, size);
 }
 
 void worker_send_lease(struct cluster *cluster, unsigned host, uint64_t epoch, uint64_t deadline_us,

@@ -5,8 +5,8 @@
 #include "tests/sim/agent.h"
 #include "tests/sim/dbworker.h"
 
-#define SOCKET_LEAST_US 20u
-#define SOCKET_MOST_US 300u
+#define SOCKET_MIN_US 20u
+#define SOCKET_MAX_US 300u
 
 static struct worker_model *worker_of(struct cluster *cluster, unsigned host)
 {
@@ -15,7 +15,7 @@ static struct worker_model *worker_of(struct cluster *cluster, unsigned host)
 
 static uint64_t socket_delay_us(struct cluster *cluster)
 {
-    return world_between(cluster->world, SOCKET_LEAST_US, SOCKET_MOST_US);
+    return world_between(cluster->world, SOCKET_MIN_US, SOCKET_MAX_US);
 }
 
 /* What an observation points to. */

@@ -28,8 +28,8 @@ static void random_command(const struct cluster_state *state, struct cluster_com
     command->by_operator = rand() % 2;
     command->discard_others = rand() % 2;
     command->level = 1 + (unsigned)rand() % LEVEL_NEWEST;
-    command->settings.to.set = 1u << DYNAMIC_LAG_MOST_MS;
-    command->settings.to.values[DYNAMIC_LAG_MOST_MS] = (uint32_t)rand() % 1000;
+    command->settings.to.set = 1u << DYNAMIC_LAG_MAX_MS;
+    command->settings.to.values[DYNAMIC_LAG_MAX_MS] = (uint32_t)rand() % 1000;
     if (rand() % 2)
         command->settings = (struct dynamic_change){.unset = command->settings.to.set};
     command->timeout_us = (uint64_t)rand();

@@ -111,7 +111,7 @@ static void test_the_fence_begins_early_enough(void)
     lease_open(&lease, 10 * S, 5);
     CU_ASSERT_EQUAL(lease_fence_at_us(&lease), 10 * S + 900000 - LEASE_FENCE_FIRST_US - LEASE_KILL_FIRST_US);
     lease_measured_us(&lease, 1000);
-    CU_ASSERT_EQUAL(lease_fence_cost_us(&lease), LEASE_FENCE_LEAST_US + LEASE_KILL_FIRST_US);
+    CU_ASSERT_EQUAL(lease_fence_cost_us(&lease), LEASE_FENCE_MIN_US + LEASE_KILL_FIRST_US);
     lease_measured_us(&lease, 100000);
     lease_measured_us(&lease, 2000);
     CU_ASSERT_EQUAL(lease_fence_cost_us(&lease), 150000 + LEASE_KILL_FIRST_US);
@@ -124,17 +124,17 @@ static void test_the_fence_begins_early_enough(void)
     /* old costs are forgotten */
     for (int i = 0; i < LEASE_COSTS; i++)
         lease_measured_us(&lease, 1000);
-    CU_ASSERT_EQUAL(lease_fence_cost_us(&lease), LEASE_FENCE_LEAST_US + 60000);
+    CU_ASSERT_EQUAL(lease_fence_cost_us(&lease), LEASE_FENCE_MIN_US + 60000);
     for (int i = 0; i < LEASE_COSTS; i++)
         lease_measured_kill_us(&lease, 5000);
-    CU_ASSERT_EQUAL(lease_fence_cost_us(&lease), LEASE_FENCE_LEAST_US + 5000);
+    CU_ASSERT_EQUAL(lease_fence_cost_us(&lease), LEASE_FENCE_MIN_US + 5000);
 }
 
 static void test_every_statement_has_a_text(void)
 {
-    static const struct dialect dialects[] = {{DIALECT_MARIADB, DIALECT_MARIADB_LEAST},
+    static const struct dialect dialects[] = {{DIALECT_MARIADB, DIALECT_MARIADB_MIN},
                                               {DIALECT_MARIADB, 110800},
-                                              {DIALECT_MYSQL, DIALECT_MYSQL_LEAST},
+                                              {DIALECT_MYSQL, DIALECT_MYSQL_MIN},
                                               {DIALECT_MYSQL, 90704}};
 
     for (int i = 0; i < STATEMENT_COUNT; i++) {

@@ -160,8 +160,8 @@ static void test_how_long_the_gentle_rung_may_take(void)
         {"the lease lasts longer", UP, 900 * MS, PERMIT_ASKED_US},
         {"the time for SIGKILL stays", UP, 100 * MS, 100 * MS - LEASE_KILL_FIRST_US},
         {"half of it, where it is short", UP, 60 * MS, 30 * MS},
-        {"at least a moment", UP, 10 * MS, LEASE_FENCE_LEAST_US / 2},
-        {"at least a moment, if it hangs", HUNG, 1, LEASE_FENCE_LEAST_US / 2},
+        {"at least a moment", UP, 10 * MS, LEASE_FENCE_MIN_US / 2},
+        {"at least a moment, if it hangs", HUNG, 1, LEASE_FENCE_MIN_US / 2},
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -190,7 +190,7 @@ static void test_the_gentle_rung_does_it(void)
     CU_ASSERT_TRUE(permit_is_fenced(&permit, SERVER));
     CU_ASSERT_FALSE(permit_is_fenced(&permit, SERVER + 1));
     CU_ASSERT_EQUAL(lease_open_until_us(&permit.lease), 0);
-    CU_ASSERT_EQUAL(lease_fence_cost_us(&permit.lease), LEASE_FENCE_LEAST_US + LEASE_KILL_FIRST_US);
+    CU_ASSERT_EQUAL(lease_fence_cost_us(&permit.lease), LEASE_FENCE_MIN_US + LEASE_KILL_FIRST_US);
     /* a probe that began before shows what was */
     permit_probe(&permit, &what, NOW + MS, false, false);
     CU_ASSERT_TRUE(permit_is_fenced(&permit, SERVER));

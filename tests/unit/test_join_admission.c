@@ -25,7 +25,7 @@ static struct admission begin(bool arbiter)
     cluster = (struct admission_cluster){.self = "db1",
                                          .server_kind = "mariadb",
                                          .accounts_per_node = true,
-                                         .data_most = 7,
+                                         .data_max = 7,
                                          .members = members};
     add("db1", "192.0.2.11:7420", false);
     mha__join_request__init(&request);
@@ -122,7 +122,7 @@ static void a_place_that_is_free(void)
     add("arb", "192.0.2.13:7420", true);
     is_refused(&admission, "one arbiter too many");
     admission = begin(false);
-    cluster.data_most = 1;
+    cluster.data_max = 1;
     is_refused(&admission, "one database host too many");
     admission = begin(false);
     add("db3", "192.0.2.13:7420", false);

@@ -30,7 +30,7 @@ static void test_then_less_and_less_but_each_minute(void)
             continue;
         said++;
         first_minute += i < 60;
-        CU_ASSERT(i * S - last <= REPEAT_MOST_US);
+        CU_ASSERT(i * S - last <= REPEAT_MAX_US);
         last = i * S;
     }
     CU_ASSERT_EQUAL(repeat.count, 3600);

@@ -15,7 +15,7 @@
 #include <string.h>
 #include <time.h>
 
-#define LAG_MOST_MS 1000
+#define LAG_MAX_MS 1000
 #define READ_EVERY_MS 50
 
 #define SERVERS_MAX 16
@@ -81,7 +81,7 @@ static struct server *find_server(const struct mha4rdb_node *node)
 static void read_once(struct mha4rdb *cluster)
 {
     const struct mha4rdb_view *view = mha4rdb_now(cluster);
-    const struct mha4rdb_node *node = view ? mha4rdb_pick(view, "prefer-standby", LAG_MOST_MS) : NULL;
+    const struct mha4rdb_node *node = view ? mha4rdb_pick(view, "prefer-standby", LAG_MAX_MS) : NULL;
     struct server *server = node ? find_server(node) : NULL;
     MYSQL_RES *result;
 
