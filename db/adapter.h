@@ -1,15 +1,20 @@
 /* adapter.h - what the worker asks of a database, whichever it is. One table of functions per kind; mariadb.c
  * is the first, and db/postgres/postgres.h says where PostgreSQL's differs from what follows.
  *
- * All of it blocks, and each call names its connection, which belongs to one thread of the worker. The
- * probe connection observes, the ops connection does what the agent asks, the fence connection is kept open
- * so that a fence depends neither on a free slot nor on the others. The log connection asks what waits for
- * whoever writes the server's log, as every commit does; the diagnosis connection asks why another one is not
- * answered. The sweep connection is a second one of the fence's thread, where an adapter ends sessions while
- * its fence connection waits; the check connection looks for what stands in the way, beside all operations;
- * the login connection logs in anew, again and again; the disk connection writes on closed servers; the probe
- * write and heartbeat write connections are the probe's, for statements that it does not wait for. The
- * housekeeping connection is opened now and then, for what may take its time.
+ * All of it blocks, and each call names its connection, which belongs to one thread of the worker:
+ *
+ *   probe            observes the server
+ *   ops              does what the agent asks
+ *   fence            is kept open, so that a fence depends neither on a free slot nor on the others
+ *   sweep            a second one of the fence's thread, which ends sessions while the first one waits
+ *   log              asks what waits for whoever writes the server's log, as every commit does
+ *   diagnosis        asks why another one is not answered
+ *   check            looks for what stands in the way, beside all operations
+ *   login            logs in again and again
+ *   disk             writes on closed servers
+ *   probe write      the probe's, for a statement that it does not wait for
+ *   heartbeat write  the same, for writes that take waiting commits along
+ *   housekeeping     is opened now and then, for what may take its time
  *
  * No late statements (design, section 5): a statement that its caller has given up may still run in the
  * server. So before the first statement of the ops connection, before every opening, and in every fence, all
@@ -166,19 +171,23 @@ struct adapter_call {
 
 /* Carries an order out. ERR_BUSY: stopped early, as asked. What is done by then, by enum db_op:
  *
- *   close              read-only with all clients gone by call->deadline_us, or writable as before (unless a
- *                      fence or the lease's end forbids it)
+ *   close              read-only with all clients gone by call->deadline_us, or writable as before (unless
+ *                      a fence or the lease's end forbids it)
  *   freeze             receiver stopped and seen stopped, applier running; at once without replication
  *   drain              all that was received is applied
- *   follow             read-only, replicating from host:port: by this node's own account and acknowledging,
- * or `standing_by`: by the account of those whose acknowledgements never count, and giving none. Which of the
- * two changes only while the receiver is stopped. Nothing if it does so already. Who is `counted_on` for what
- * it has received drops nothing of that: an error if it cannot be applied promote            replication
- * ended and forgotten, epoch record written, rule in force; still read-only open               writable, if
- * the newest epoch record is `epoch` and the lease lives set_commit_rule    commits wait for `acks`
- * acknowledgements, of `names` where the server knows names; ERR_INVALID: this database cannot wait for that
- * many set_acknowledging  whether acknowledgements of `node` count here: its account unlocked; or locked
- * without logging, its dump thread killed, and both seen done. ERR_INVALID: the accounts are not one per node
+ *   follow             read-only, replicating from host:port: by this node's own account and
+ *                      acknowledging, or `standing_by`: by the account of those whose acknowledgements
+ *                      never count, and giving none. Which of the two changes only while the receiver is
+ *                      stopped. Nothing if it does so already. Who is `counted_on` for what it has
+ *                      received drops nothing of that: an error if it cannot be applied
+ *   promote            replication ended and forgotten, epoch record written, rule in force; still
+ *                      read-only
+ *   open               writable, if the newest epoch record is `epoch` and the lease lives
+ *   set_commit_rule    commits wait for `acks` acknowledgements, of `names` where the server knows names;
+ *                      ERR_INVALID: this database cannot wait for that many
+ *   set_acknowledging  whether acknowledgements of `node` count here: its account unlocked; or locked
+ *                      without logging, its dump thread killed, and both seen done. ERR_INVALID: the
+ *                      accounts are not one per node
  */
 typedef enum error_code adapter_operation(struct adapter *adapter, struct adapter_call *call,
                                           struct error *err);

@@ -12,10 +12,12 @@
  *
  * From the child:
  *   phase name=saving                       saving, dropping, rewinding, copying, syncing, preparing,
- * starting progress done_bytes=N total_bytes=N     total 0: not known saved path=... transactions=N without
- * words: there was nothing to save want                                    the donor's offer offer
- * address=... token=...             a donor's: it listens now failed why="..."  |  done               the
- * last line
+ *                                           starting
+ *   progress done_bytes=N total_bytes=N     total 0: not known
+ *   saved path=... transactions=N           without words: there was nothing to save
+ *   want                                    the donor's offer
+ *   offer address=... token=...             a donor's: it listens now
+ *   failed why="..."  |  done               the last line
  *
  * Pure. */
 #ifndef MHA_DB_REBUILD_LINES_H

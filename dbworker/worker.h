@@ -6,23 +6,24 @@
  * Who may write is decided in one place, write_permit.c, which is pure; worker_fence.c carries it out.
  *
  * The files, each of which calls only those above it:
- *   worker_state.c    what they know of each other
- *   worker_login.c    whether the agent would be let in now, and how open a server is that lets nobody in
- *   worker_disk.c     whether a closed server's disk writes
- *   worker_commits.c  how long writes wait for an acknowledgement
- *   worker_report.c   what the agent is told
- *   worker_check.c    the agent's checks
- *   worker_late.c     until when an answer is waited for
- *   worker_health.c   dead, hung or full
+ *   worker_state.c         what they know of each other
+ *   worker_login.c         whether the agent would be let in now, and how open a server is that lets nobody
+ *                          in
+ *   worker_disk.c          whether a closed server's disk writes
+ *   worker_commits.c       how long writes wait for an acknowledgement
+ *   worker_report.c        what the agent is told
+ *   worker_check.c         the agent's checks
+ *   worker_late.c          until when an answer is waited for
+ *   worker_health.c        dead, hung or full
  *   worker_housekeeping.c  what is looked after now and then
- *   worker_gtid_reset.c  GTIDs that were reset
- *   worker_records.c  epoch records that a dump has replaced
- *   worker_upkeep.c   what is put right without an order
- *   worker_server.c   the server's process
- *   worker_fence.c    the lease's end and the ladder
- *   worker_request.c  the agent's operations
- *   worker_observe.c  probes the server
- *   worker.c          start, the agent's socket, what follows an event, the end
+ *   worker_gtid_reset.c    GTIDs that were reset
+ *   worker_records.c       epoch records that a dump has replaced
+ *   worker_upkeep.c        what is put right without an order
+ *   worker_server.c        the server's process
+ *   worker_fence.c         the lease's end and the ladder
+ *   worker_request.c       the agent's operations
+ *   worker_observe.c       probes the server
+ *   worker.c               start, the agent's socket, what follows an event, the end
  */
 #ifndef MHA_DBWORKER_WORKER_H
 #define MHA_DBWORKER_WORKER_H

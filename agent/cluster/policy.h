@@ -8,30 +8,30 @@
  * The rules are those of docs/design.md: section 4 (leases), 5 (commit rule, promotion rule), 6 (what happens
  * when). Where each lives:
  *
- *   policy.c       the decision: leader or not; when to campaign
- *   output.c       how its parts say what is to be done
- *   predicates.c   what is: questions to the input that all parts ask
- *   track.c        since when: what is remembered of earlier inputs
- *   service.c      since when nobody serves
- *   promotion.c    who may be promoted: the promotion rule, on every node alike
- *   first_start.c  the leader of a cluster that has had no primary yet
- *   lead.c         the leader: whom to promote, take over
- *   demote.c       the leader: how it is demoted, and who takes over
- *   serve.c        the leader whose database is the primary: open, serve
- *   sync_set.c     the leader: members of the sync set and k, one step at a time
- *   sync_change.c  what such a step proposes
- *   available.c    durability = "available": how far a replica lags
- *   commit_rule.c  the leader: the rule in the server, and the end of the log under it
- *   breach.c       the leader: the server was seen under a weaker rule
+ *   policy.c         the decision: leader or not; when to campaign
+ *   output.c         how its parts say what is to be done
+ *   predicates.c     what is: questions to the input that all parts ask
+ *   track.c          since when: what is remembered of earlier inputs
+ *   service.c        since when nobody serves
+ *   promotion.c      who may be promoted: the promotion rule, on every node alike
+ *   first_start.c    the leader of a cluster that has had no primary yet
+ *   lead.c           the leader: whom to promote, take over
+ *   demote.c         the leader: how it is demoted, and who takes over
+ *   serve.c          the leader whose database is the primary: open, serve
+ *   sync_set.c       the leader: members of the sync set and k, one step at a time
+ *   sync_change.c    what such a step proposes
+ *   available.c      durability = "available": how far a replica lags
+ *   commit_rule.c    the leader: the rule in the server, and the end of the log under it
+ *   breach.c         the leader: the server was seen under a weaker rule
  *   stuck_commits.c  the leader: commits wait, and no remedy has helped
- *   verify.c       servers that lack what a promotion counted on, or have left the cluster's history
- *   requests.c     the leader: switchover, pause, forced failover, settings, who may leave the group
- *   rebuild.c      databases that are made anew, nodes that are drained
- *   maintenance.c  nodes that are kept out while somebody works on their hosts
- *   follow.c       everybody else: close, freeze, follow, start the server
- *   explain.c      what a forced failover would lose
- *   level.c        the feature level: raised once all programs understand it
- *   summary.c      sentences for the operator; verdict.h has those on health and on the next failure */
+ *   verify.c         servers that lack what a promotion counted on, or have left the cluster's history
+ *   requests.c       the leader: switchover, pause, forced failover, settings, who may leave the group
+ *   rebuild.c        databases that are made anew, nodes that are drained
+ *   maintenance.c    nodes that are kept out while somebody works on their hosts
+ *   follow.c         everybody else: close, freeze, follow, start the server
+ *   explain.c        what a forced failover would lose
+ *   level.c          the feature level: raised once all programs understand it
+ *   summary.c        sentences for the operator; verdict.h has those on health and on the next failure */
 #ifndef MHA_CLUSTER_POLICY_H
 #define MHA_CLUSTER_POLICY_H
 

@@ -4,7 +4,7 @@
  *   the edge fills in struct step_facts: what is, as it was said, however old
  *     -> step_gather: what of that counts: struct policy_input, and the own NodeReport
  *     -> step_decide: policy_track, policy_decide; then what is to be done, in this order: struct
- * step_actions
+ *        step_actions
  *     -> the edge does one after the other, and says of each whether it was done: step_took
  *   what comes back between two turns is told by step_observed, step_answered, step_server_command_ended, ...
  *

@@ -5,19 +5,19 @@
  * WHICH SET IS RIGHT, by the kind of server (N = voting data nodes):
  *
  *   DB_WAITS_COUNT, DB_WAITS_NAMED: M = all healthy data nodes, k = N/2. A promotion needs |M \ {old}| - k +
- * 1 frozen positions: with the primary gone, N/2 - 1 further nodes may be silent at the same moment, as many
- * as the quorum allows.
+ *   1 frozen positions: with the primary gone, N/2 - 1 further nodes may be silent at the same moment, as
+ *   many as the quorum allows.
  *
  *   DB_WAITS_ONE: the server waits for one acknowledgement, so k <= 1, and a promotion needs frozen positions
- * of all of M \ {old}: any of them may be the one that acknowledged. Each further member would be one more
+ *   of all of M \ {old}: any of them may be the one that acknowledged. Each further member would be one more
  *   whose silence stops a promotion, and give nothing in return. So M = {primary, one replica}; the others
  *   receive, their acknowledgements do not count, and they stand by. When the primary dies, the one position
  *   that is needed is its successor's own; a standby that happens to have received more takes its place
  *   (promotion.c, policy_ahead_outside). When the replica dies, a standby that is near joins first,
- * {p,r,s},1, and writes go on as soon as it may acknowledge, after one detection time; then the dead one is
- * dropped. Without a standby it is {p},0, as with two data nodes. The price: primary and replica gone within
- * one detection time need an operator, or one of them back, even if the others live. M = all would need it
- *   whenever the primary and any other one are.
+ *   {p,r,s},1, and writes go on as soon as it may acknowledge, after one detection time; then the dead one is
+ *   dropped. Without a standby it is {p},0, as with two data nodes. The price: primary and replica gone
+ *   within one detection time need an operator, or one of them back, even if the others live. M = all would
+ *   need it whenever the primary and any other one are.
  *
  * Who is counted by the server syncs each event that it receives (MySQL): so one that lags behind while
  * nothing waits for it stands by until it has caught up. So does one that its source has not let connect.

@@ -4,8 +4,9 @@
  *
  *     setup_find   looks at the host: its server, files and interfaces. Changes nothing.
  *     setup_plan   a list of steps, from the spec and what was found. Every reason to refuse is found
- * here. setup_print  --dry-run: each file, statement and command. Passwords and keys are not shown. setup_do
- * carries the steps out.
+ *                  here.
+ *     setup_print  --dry-run: each file, statement and command. Passwords and keys are not shown.
+ *     setup_do     carries the steps out.
  *
  * A step that is done already is left out of the plan: after setup_do, the same spec makes an empty plan.
  * Files are the samples of /usr/share/mha4rdb/samples with their values replaced, comments and all, so they

@@ -4,14 +4,14 @@
  * (postgresql-before-start). A promotion leaves it closed; the rule that it is to open with is only
  * remembered until then. Nothing makes an open server read-only again: a fence and a switchover stop it.
  *
- *   postgres.c          the table, probes and logins
- *   postgres_standby.c  freeze, drain, follow, and why a standby does not receive
- *   postgres_primary.c  promote, open, close, fence
- *   postgres_rule.c     a commit rule, set and seen to be in force
- *   postgres_disk.c     which disks it writes to, and whether one is full
- *   postgres_locks.c    a lock on a system catalogue
+ *   postgres.c               the table, probes and logins
+ *   postgres_standby.c       freeze, drain, follow, and why a standby does not receive
+ *   postgres_primary.c       promote, open, close, fence
+ *   postgres_rule.c          a commit rule, set and seen to be in force
+ *   postgres_disk.c          which disks it writes to, and whether one is full
+ *   postgres_locks.c         a lock on a system catalogue
  *   postgres_housekeeping.c  spare sessions, slots, WAL that is not archived
- *   postgres_server.c   what they share: settings, stopping */
+ *   postgres_server.c        what they share: settings, stopping */
 #ifndef MHA_DB_POSTGRES_POSTGRES_H
 #define MHA_DB_POSTGRES_POSTGRES_H
 

@@ -8,12 +8,14 @@
  *   go names      for each `relation DATABASE TABLESPACE FILE BLOCKS` that is still there:
  *                 "DATABASE TABLESPACE FILE CLASS NAME", the class one of tail.h's
  *   go rows       as COPY statements, the rows that `xids SET` wrote to the blocks of those relations, in
- * each `database OID MOVED`; MOVED is 1 where rows may have moved to another file go check      whether a
- * copy can be made: `version MAJOR` and each `space OID BYTES LOCATION` of the donor (0 and "-": its data
- * directory). Nothing is changed go copy       the same, and `host`, `port`, `user`, `password`, `sslmode`,
- * `rate_kb`. With `rewind LSN FILE` pg_rewind is tried first: the donor is at LSN now, and FILE is its WAL at
- * the fork. `relay PORT`: pg_rewind reaches the donor there, on 127.0.0.1 Each may have `directory PATH`,
- * where the server says that its data are.
+ *                 each `database OID MOVED`; MOVED is 1 where rows may have moved to another file
+ *   go check      whether a copy can be made: `version MAJOR` and each `space OID BYTES LOCATION` of the
+ *                 donor (0 and "-": its data directory). Nothing is changed
+ *   go copy       the same, and `host`, `port`, `user`, `password`, `sslmode`, `rate_kb`. With `rewind LSN
+ *                 FILE` pg_rewind is tried first: the donor is at LSN now, and FILE is its WAL at the
+ *                 fork. `relay PORT`: pg_rewind reaches the donor there, on 127.0.0.1
+ *
+ * Each may have `directory PATH`, where the server says that its data are.
  *
  * What it says on standard output, one line each:
  *   >TEXT                  a line of the answer

@@ -1,8 +1,8 @@
 /* story_file.h - the text of a story: commands, and under each the trace that it brings about.
  *
  *   3s      expect leader A            a command (story.h, policy_story.h); `#` begins a comment
- *           | 1.403 A leads term 1     what happened until that command was done: seconds since the
- * beginning, | 1.405 X votes for A      who, what. The test compares these lines exactly.
+ *           | 1.403 A leads term 1     what happened until that command was done: seconds since the start,
+ *           | 1.405 X votes for A      who, what. The test compares these lines exactly.
  *
  * The trace lines are not written by hand. With REWRITE in the environment (`make stories-rewrite`) each
  * story whose expectations hold gets the trace of now, in place; nothing else in it changes. After an

@@ -2,9 +2,11 @@
  * The checkers look at every step; once the faults stop, a primary must serve, or the rules must forbid it.
  *
  *   SEEDS=2000 FIRST=1 test_policy_random   so many seeds, from that one on; BAD=5: stop after so many
- * failures SEED=123 test_policy_random             one again; TRACE=1 shows what everybody does,
- * WORLD_TRACE=1 every message too KEEP=1,4,7-9                            only these of its decisions take
- * effect SHRINK=1                                of each failure, finds few decisions that still lead to it
+ *                                           failures
+ *   SEED=123 test_policy_random             one again; TRACE=1 shows what everybody does, WORLD_TRACE=1
+ *                                           every message too
+ *   KEEP=1,4,7-9                            only these of its decisions take effect
+ *   SHRINK=1                                of each failure, finds few decisions that still lead to it
  *   SERVERS=named-wait                      only those of the seeds that have such servers
  *   COUNTS=1                                what took effect, as `count NAME N` lines
  *   BEYOND_MARGIN=1, VOLATILE=1             clocks, or servers, that no promise holds for: must fail
