@@ -84,9 +84,9 @@ static struct permit_step kill_server(struct worker *worker)
     struct permit_step step = permit_kill(&worker->permit, clock_now_us());
 
     if (step.action == PERMIT_KILLS) {
-        log_error("the database is killed: %s", worker->fence_code == ERR_OK
-                                                    ? "read-only was not confirmed in time"
-                                                    : worker->fence_error.text);
+        log_error("the database is being killed now, and the agent will restart it: %s",
+                  worker->fence_code == ERR_OK ? "read-only was not confirmed in time"
+                                               : worker->fence_error.text);
         if (worker->kill_pid > 0) {
             kill(-worker->kill_pid, SIGKILL); /* the command of the last try hangs */
         } else {
@@ -363,7 +363,7 @@ void worker_hasten_end(struct worker *worker, uint64_t now_us)
 {
     if (worker->kill_remains_us == 0 || now_us < worker->kill_remains_us || worker->kill_pid > 0)
         return;
-    log_warning("the database is killed: it was asked to stop and has not exited");
+    log_warning("the database is being killed now: it was asked to stop and has not exited");
     worker->kill_remains_us = now_us + ENDING_US;
     run_kill_command(worker);
 }

@@ -179,7 +179,8 @@ void worker_see_gtid_reset(struct worker *worker)
     }
     if (was_reset(worker)) {
         log_error("the server's binary log and GTIDs have gone backwards, as after a reset: its GTIDs now "
-                  "count as different transactions, and no other server has what was written since");
+                  "count as different transactions, and no other server has what was written here since. "
+                  "Back this server up first; then rebuild the replicas that mhactl status names");
         gtid_reset->since_us = time_of_day_us();
         gtid_reset->seen = false;
         gtid_reset->diagnosed_us = probed->noted_logged = 0;

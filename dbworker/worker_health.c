@@ -145,8 +145,8 @@ static bool hangs(const struct worker *worker, uint64_t now_us, struct hang *out
     }
     if (worker->log_answer == LOG_IS_OFF) {
         snprintf(out->text, sizeof out->text,
-                 "its binary log is off until the next restart, although log_bin is on: later commits cannot "
-                 "reach any replica; see the server's error log");
+                 "its binary log is off until the next restart, although log_bin is on: commits made since "
+                 "exist only on this server, and a failover loses them; see its error log");
         return true;
     }
     if (worker->log_answer == LOG_REFUSES) {

@@ -52,7 +52,8 @@ static void explain_closing(struct worker *worker)
         snprintf(worker->why_closed, sizeof worker->why_closed,
                  "fenced as a possible former primary: mha4rdb.epoch holds epoch %llu of %.60s. Only if this "
                  "server has never been a member of this cluster, and the record came with a dump (otherwise "
-                 "this opens a second writer), stop the agent and run: %s",
+                 "this opens a second writer), stop the agent, connect to this server directly (not through "
+                 "the VIP) and run: %s",
                  (unsigned long long)probed->written_epoch, probed->record_author,
                  worker->kind->disown_records ? worker->kind->disown_records : "TRUNCATE mha4rdb.epoch;");
     if (worker->why_closed[0] && probed->read_only && !probed->trouble[0]) {

@@ -181,7 +181,10 @@ static void on_step(void *context)
         if (pending->kind == PENDING_ACCEPT && api->agent->raft.leader &&
             api->agent->raft.leader != pending->leader) {
             forward_forget(&api->forwards, pending);
-            finish(pending, "the leader changed before it responded; see mhactl status and try again", "");
+            finish(pending,
+                   "the leader changed before it responded, so the command may have been carried out: check "
+                   "mhactl status before you try again",
+                   "");
         }
         if (pending->kind == PENDING_OUTCOME &&
             outcome_seen(api->agent, &pending->outcome, error, sizeof error, message, sizeof message))

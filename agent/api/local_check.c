@@ -114,11 +114,10 @@ static void tell_down(struct local_check *check)
                  "mhactl status   (remove nothing here until a primary is serving and no longer needs this "
                  "server; then check again)");
     else if (lost && kind->copies_itself)
-        snprintf(
-            remedy, sizeof remedy,
-            "remove that index file   (in the data directory, or where log_bin puts it; the server then "
-            "starts with a new log, and gets what it lacks from the primary; once it is in sync its older "
-            "logs can go)");
+        snprintf(remedy, sizeof remedy,
+                 "only while another node is the serving primary, remove that index file   (in the data "
+                 "directory, or where log_bin puts it; the server then starts with a new log, and gets what "
+                 "it lacks from the primary; once it is in sync its older logs can go)");
     else if (lost)
         snprintf(remedy, sizeof remedy,
                  "mhactl rebuild --node %s   (it reports what else is needed on a node that was never the "

@@ -155,7 +155,8 @@ static bool pause_seen(const struct agent *agent, const struct outcome *outcome,
     if (!pause->id || pause->id == outcome->pause_before)
         return false;
     snprintf(message, size,
-             "paused for %llu s: until then %s stays the primary even if its agent or database restarts",
+             "paused for %llu s: until then %s stays the primary even if its agent or database restarts; the "
+             "agents stay active, and start a stopped database again",
              (unsigned long long)(pause->length_us / 1000000), name_of(agent, pause->holder));
     return true;
 }

@@ -52,6 +52,6 @@ void policy_end_standing(const struct policy_tracker *tracker, const struct poli
     output->transfer_to = 0;
     output->renew_term = false;
     policy_propose_lower(input, output,
-                         "commits did not wait as the commit rule demands: replicas count again once they "
-                         "have the end of the primary's log");
+                         "commits may have completed without waiting for a replica; replicas rejoin the sync "
+                         "set automatically once they have caught up");
 }

@@ -109,7 +109,7 @@ bool policy_foreign_replicas_acknowledge(const struct policy_input *input, struc
     policy_set_reason(
         output,
         "%u replicas acknowledge to this server, but only %u may: one is connected with an account "
-        "that belongs to no node; switch its %s off",
+        "that belongs to no node; find that replica, and switch %s off there, not on this server",
         input->db->acknowledging_clients, who->count, input->settings.kind->words.acknowledging);
     return true;
 }

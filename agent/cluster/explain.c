@@ -111,7 +111,9 @@ void policy_explain_force(const struct policy_input *input, uint64_t to, char *t
             compare(input, member, db, &position, "  of the sync member", &room);
     }
     if (cluster_sync_find(&input->state->sync, to) && input->state->sync.acks > 0)
-        add(&room, "%s is in the sync set.\n", target->name);
+        add(&room,
+            "%s is in the sync set, but that alone does not prove that it has every acknowledged write.\n",
+            target->name);
     else
         add(&room,
             "%s is not in the sync set: the missing transactions may have been acknowledged to clients.\n",

@@ -84,11 +84,11 @@ static void tell_both_sides(const struct policy_input *input, struct policy_outp
             continue;
         theirs = ready_db(input, other);
         if (cannot_be_compared(db) || cannot_be_compared(theirs)) {
-            policy_set_reason(
-                output,
-                "first start refused: the data on %s cannot be compared (no GTIDs); choose with "
-                "mhactl init --primary NODE --discard-others",
-                cannot_be_compared(db) ? node->name : other->name);
+            policy_set_reason(output,
+                              "first start refused: the data on %s cannot be compared (no GTIDs). Data "
+                              "without GTIDs is not saved from the servers that you do not choose: dump them "
+                              "first, then run: mhactl init --primary NODE --discard-others",
+                              cannot_be_compared(db) ? node->name : other->name);
             return;
         }
         contains(theirs, db, &back);
@@ -129,11 +129,11 @@ static const struct policy_node *choose(const struct policy_input *input, struct
             continue;
         if (open) {
             policy_set_reason(output,
-                              "first start refused: both %s and %s accept writes; %s, or choose "
-                              "with mhactl init --primary NODE",
+                              "first start refused: both %s and %s accept writes; keep the one that your "
+                              "applications use and %s, or choose with mhactl init --primary NODE",
                               open->name, node->name,
-                              input->settings.kind->closes_by_stopping ? "stop one of them"
-                                                                       : "make one of them read-only");
+                              input->settings.kind->closes_by_stopping ? "stop the other"
+                                                                       : "make the other read-only");
             return NULL;
         }
         open = node;
@@ -244,7 +244,8 @@ bool policy_request_init(const struct policy_input *input, uint64_t node, bool d
                  missing.ranges[0] ? missing.ranges
                  : copies          ? "data of its own"
                                    : "data without GTIDs",
-                 copies ? "dump what you need of it" : "the part in its binary log is saved");
+                 copies ? "dump what you need of it"
+                        : "only the part in its binary log is saved: dump the rest");
         return false;
     }
     *command = (struct cluster_command){.kind = COMMAND_INIT, .node = node, .discard_others = discard_others};

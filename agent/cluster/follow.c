@@ -295,11 +295,13 @@ static bool has_other_gtid_reset(const struct policy_input *input, struct policy
             "newly initialised server that has the accounts: it then receives a copy",
             primary->name);
     else if (theirs->tells_numbers)
-        policy_set_reason(output,
-                          "the binary log and GTIDs of %s were reset by hand: the same GTIDs name different "
-                          "transactions here and on %s; run: mhactl rebuild --node %s",
-                          db->numbers_since_us > theirs->numbers_since_us ? input->self->name : primary->name,
-                          primary->name, input->self->name);
+        policy_set_reason(
+            output,
+            "the binary log and GTIDs of %s were reset by hand: the same GTIDs name different transactions "
+            "here and on %s. A rebuild replaces this node's data with the primary's: dump anything that "
+            "exists only here, then run: mhactl rebuild --node %s",
+            db->numbers_since_us > theirs->numbers_since_us ? input->self->name : primary->name,
+            primary->name, input->self->name);
     else
         policy_set_reason(
             output,
@@ -423,11 +425,11 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
         return;
     }
     if (policy_is_foreign(db)) {
-        policy_set_reason(
-            output,
-            "it has databases of its own (%s) and no GTIDs to show their origin: dump what you need, "
-            "then drop them; it then starts replicating",
-            input->settings.kind->words.list_databases);
+        policy_set_reason(output,
+                          "it has databases of its own (%s) and no GTIDs to show their origin: dump what you "
+                          "need, then drop them here after SET sql_log_bin = 0 (a logged DROP is an errant "
+                          "transaction); it then starts replicating",
+                          input->settings.kind->words.list_databases);
         return;
     }
     if (!policy_holds(theirs->executed, db->received)) {
@@ -478,8 +480,10 @@ void policy_follow(struct policy_tracker *tracker, const struct policy_input *in
     if (db->state == MHA__DB_STATE__DB_HUNG && cluster_sync_find(&state->sync, input->self->id) &&
         !(primary_of_this_term(input) && state->primary.opened) &&
         (policy_paused_here(input) || !policy_start_loses_nothing(input))) {
-        policy_set_reason(output, "the database hangs, and there is no primary: not killed, as it may hold "
-                                  "acknowledged writes that are not applied yet");
+        policy_set_reason(output,
+                          "the database hangs, and there is no primary. Do not kill or restart it: it may "
+                          "hold the only copy of acknowledged writes. Find what blocks it (see its disk and "
+                          "error log), and bring back any database host that is down");
         return;
     }
     if (policy_is_starting(tracker, input)) {

@@ -238,11 +238,11 @@ static void take_over(struct policy_tracker *tracker, const struct policy_input 
         const struct policy_node *old = policy_find_node(input, state->primary.node);
         const Mha__DbObservation *old_db = old ? policy_fresh_db(input, old) : NULL;
         if (!policy_closed(old_db)) {
-            policy_set_reason(
-                output,
-                "forced failover: the fence of %s is not confirmed; if its host is off, confirm with "
-                "--old-primary-is-off",
-                policy_node_name(input, state->primary.node));
+            policy_set_reason(output,
+                              "forced failover: the fence of %s is not confirmed, and an unreachable host "
+                              "may still accept writes. Power it off, or see for yourself that it is off; "
+                              "only then add --old-primary-is-off",
+                              policy_node_name(input, state->primary.node));
             return;
         }
     }

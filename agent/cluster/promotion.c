@@ -172,10 +172,11 @@ bool policy_kept_out(const struct policy_input *input, const struct policy_node 
     if (cluster_exclusion_maintained(exclusion))
         snprintf(why, why_size, "it is in maintenance; to end that, run: mhactl maintenance %s off",
                  node->name);
-    else
-        snprintf(why, why_size,
-                 "it is being rebuilt or is drained; to end that, run: mhactl rebuild --node %s --cancel",
+    else if (exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN)
+        snprintf(why, why_size, "it is drained; to end that, run: mhactl rebuild --node %s --cancel",
                  node->name);
+    else
+        snprintf(why, why_size, "it is being rebuilt; cancelling that can leave it without usable data");
     return true;
 }
 
@@ -185,7 +186,9 @@ static bool refuse_suspect(const struct policy_input *input, const struct policy
     if (node->id != input->state->primary.node)
         return policy_refuse_to_lose(input, node, why, why_size, seen);
     snprintf(why, why_size,
-             "%s; it stays fenced. To choose a primary: mhactl failover --to NODE --accept-data-loss", seen);
+             "%s; fenced: it may lack acknowledged writes. Run mhactl failover --to NODE to see the loss "
+             "before adding --accept-data-loss",
+             seen);
     return false;
 }
 
@@ -263,8 +266,8 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
     if (old && policy_has_all_of(db, old, old->executed))
         return true;
     snprintf(why, why_size,
-             "its database, or its replication, has restarted since it was in sync and may have lost what it "
-             "had only received: %s is needed",
+             "its database or replication has restarted, and may have lost acknowledged writes that it had "
+             "not applied: the data on %s is needed",
              policy_node_name(input, state->primary.node));
     return false;
 }

@@ -496,8 +496,11 @@ static bool may_exclude(const struct policy_input *input, uint64_t node, char *e
         return fail(error, size, "%s is in maintenance; to end that, run: mhactl maintenance %s off",
                     found->name, found->name);
     if (exclusion)
-        return fail(error, size, "%s is already %s; to end that, run: mhactl rebuild --node NODE --cancel",
-                    found->name, exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? "drained" : "rebuilt");
+        return fail(
+            error, size, "%s is already %s, run: mhactl rebuild --node NODE --cancel", found->name,
+            exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN
+                ? "drained; to end that"
+                : "being rebuilt: wait for that to finish. Only if it may be left without usable data");
     if (input->state->switchover.id && input->state->switchover.to == node)
         return fail(error, size, "a switchover to %s is under way; wait for its outcome%s", found->name, "");
     return true;

@@ -309,7 +309,8 @@ bool policy_request_failover(const struct policy_input *input, uint64_t to, bool
     if (cluster_exclusion_find(input->state, to) && !cluster_sync_find(&input->state->sync, to))
         return fail(
             error, error_size,
-            "%s is being rebuilt or is drained; end that first with mhactl rebuild --node %s --cancel",
+            "%s is being rebuilt or is drained. Cancelling a rebuild that has begun copying leaves no usable "
+            "data: check mhactl status, and only then run: mhactl rebuild --node %s --cancel",
             target->name, target->name);
     if (!policy_node_reachable(input, target) || !db || db->state != MHA__DB_STATE__DB_UP)
         return fail(error, error_size, "%s is not usable: its %s", target->name,
@@ -322,18 +323,19 @@ bool policy_request_failover(const struct policy_input *input, uint64_t to, bool
     if (policy_stopped_short(input, db)) {
         snprintf(error, error_size,
                  "%s has received transactions that it cannot apply, and may have the only copy. Correct "
-                 "what stopped its applier: the agent restarts it within 16 s. Only if that is impossible: "
-                 "%s on its server discards them all. %s",
+                 "what stopped its applier: the agent restarts it within 16 s. Only if that is impossible, "
+                 "and you accept losing acknowledged commits: %s on its server discards them all. %s",
                  target->name, input->settings.kind->words.throw_received_away, db->trouble);
         return false;
     }
     /* This node's own database is fenced before it is passed over. */
     if (!old_primary_is_off && target != old && !policy_serving_here(input) &&
         !(old && policy_closed(policy_fresh_db(input, old))))
-        return fail(error, error_size,
-                    "the fence of the old primary %s is not confirmed; if its host is off, confirm with "
-                    "--old-primary-is-off%s",
-                    policy_node_name(input, input->state->primary.node), "");
+        return fail(
+            error, error_size,
+            "the fence of the old primary %s is not confirmed, and an unreachable host may still accept "
+            "writes. Power it off, or see for yourself that it is off; only then add --old-primary-is-off%s",
+            policy_node_name(input, input->state->primary.node), "");
     *command = (struct cluster_command){.kind = COMMAND_FORCE,
                                         .node = to,
                                         .epoch = input->state->primary.epoch,
@@ -455,8 +457,8 @@ static bool may_leave(const struct policy_input *input, uint64_t node, bool lost
         return fail(error, error_size, "%s is the primary: move it first with mhactl switchover%s", name, "");
     if (cluster_sync_find(&state->sync, node) && !lost)
         return fail(error, error_size,
-                    "%s is in the sync set and acknowledges commits; stop its agent and database, wait until "
-                    "mhactl status shows it out of the sync set, and try again%s",
+                    "%s is in the sync set and acknowledges commits; to take it out of the set safely first, "
+                    "add --drain to mhactl member remove or replace%s",
                     name, "");
     if (would_go_on_acknowledging(input, node))
         return fail(error, error_size,

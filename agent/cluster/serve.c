@@ -167,7 +167,7 @@ static const char *primary_trouble(const struct policy_input *input)
     if (db->state == MHA__DB_STATE__DB_DOWN)
         return "its database is down";
     if (policy_shortfall(input->self))
-        return "its database lacks what its promotion counted on";
+        return "its database has lost transactions that its promotion counted on";
     /* Where a full disk is all that is wrong, killing it helps only if another node takes over. */
     if (db->state == MHA__DB_STATE__DB_HUNG && !policy_is_held_up(db) &&
         (policy_disk_trouble(db) ? policy_best_other(input) != NULL : policy_ends_hung(input)))

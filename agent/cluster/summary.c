@@ -53,6 +53,7 @@ static unsigned voters_reachable(const struct policy_input *input, unsigned *all
 
 /* Less than that is a slow moment of a disk or a network. */
 #define WAIT_MIN_MS 1000u
+#define DO_NOT_KILL " Do not kill the sessions: that can commit their writes without a replica."
 
 /* Why the replicas that commits wait for do not acknowledge, as far as it is known here. */
 static void why_writes_wait(const struct policy_input *input, const struct policy_node *primary, char *text,
@@ -94,10 +95,12 @@ static bool writes_wait(const struct policy_input *input, const struct policy_no
         return false;
     why_writes_wait(input, primary, why, sizeof why);
     if (db->acknowledgement_wait_ms < WRITES_HANG_MS)
-        snprintf(text, size, "%s serves, but writes have waited for an acknowledgement for %llu ms: %s.",
+        snprintf(text, size,
+                 "%s serves, but writes have waited for an acknowledgement for %llu ms: %s." DO_NOT_KILL,
                  primary->name, (unsigned long long)db->acknowledgement_wait_ms, why);
     else
-        snprintf(text, size, "%s is writable, but writes have waited for an acknowledgement for %llu s: %s.",
+        snprintf(text, size,
+                 "%s is writable, but writes have waited for an acknowledgement for %llu s: %s." DO_NOT_KILL,
                  primary->name, (unsigned long long)db->acknowledgement_wait_ms / 1000, why);
     return true;
 }
@@ -113,7 +116,8 @@ static void summarise(const struct policy_input *input, char *text, size_t size)
     if (reachable <= all / 2) {
         used = (size_t)snprintf(
             text, size,
-            "No quorum: %u of %u members are reachable from here; no server can accept writes. Missing:",
+            "No quorum: %u of %u members are reachable from here. No server on this side accepts writes, but "
+            "the other side may have a primary: never make one writable by hand. Missing:",
             reachable, all);
         for (unsigned i = 0; i < input->node_count && used < size; i++)
             if (!input->nodes[i].learner && !policy_node_reachable(input, &input->nodes[i]))

@@ -227,7 +227,7 @@ static struct outcome without_sync_member(const struct assessment *all, const st
     if (has_standby(all->input))
         return (struct outcome){"writes wait until another replica acknowledges in its place, then continue",
                                 true};
-    return (struct outcome){"writes wait until it has left the sync set, then continue", true};
+    return (struct outcome){"writes wait until it leaves the sync set automatically, then continue", true};
 }
 
 static struct outcome without(const struct assessment *all, const struct policy_node *node)

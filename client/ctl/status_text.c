@@ -81,7 +81,8 @@ static void show_standing_by(struct table *facts, const Mha__StatusReply *status
     if (names[0] == '\0')
         return;
     heading(facts, "standing by");
-    table_set(facts, 1, CTL_PLAIN, "%s: receives everything, but commits do not wait for it", names);
+    table_set(facts, 1, CTL_PLAIN,
+              "%s: replicates, but commits do not wait for it, so it may lack the latest", names);
 }
 
 static void show_durability(struct table *facts, const Mha__StatusReply *status)

@@ -1,6 +1,7 @@
 /* The preflight: the two roles, their logins and their rights, and the schema mha4rdb. What is wanted here is
  * what packaging/samples/accounts-postgresql.sql makes. */
 #include <arpa/inet.h>
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -103,11 +104,16 @@ static void tell_replication_login(struct pg_check *check, const char *host, uns
                  "ALTER ROLE \"%.63s\" LOGIN REPLICATION PASSWORD '...' VALID UNTIL 'infinity';   (on the "
                  "primary, with the password in %.200s, which is the same on all nodes)",
                  settings->replication_user, settings->replication_password_file);
-    } else {
+    } else if (strstr(err->text, strerror(ECONNREFUSED))) {
         snprintf(remedy, sizeof remedy,
                  "ALTER SYSTEM SET listen_addresses = '*';   (on %.100s, and a restart of that server; if it "
                  "listens there already, check host and port in its agent.conf, and at firewalls)",
                  host);
+    } else {
+        snprintf(remedy, sizeof remedy,
+                 "pg_isready -h %.100s -p %u   (from this host; if there is no response, check that server, "
+                 "the network and the firewalls)",
+                 host, port);
     }
     pg_finding(check, true, what, NULL, remedy, "cannot log in at %.60s:%u: %s", host, port, err->text);
 }

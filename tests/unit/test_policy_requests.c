@@ -194,7 +194,7 @@ static void test_who_may_leave_the_group(void)
     CU_ASSERT_FALSE(policy_may_leave(&w.input, A, error, sizeof error));
     CU_ASSERT_PTR_NOT_NULL(strstr(error, "mhactl switchover"));
     CU_ASSERT_FALSE(policy_may_leave(&w.input, B, error, sizeof error));
-    CU_ASSERT_PTR_NOT_NULL(strstr(error, "stop its agent"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error, "add --drain"));
     sync_is(2, 1);
     CU_ASSERT_TRUE(policy_may_leave(&w.input, C, error, sizeof error));
     CU_ASSERT_TRUE(policy_may_leave(&w.input, 0, error, sizeof error));

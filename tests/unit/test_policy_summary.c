@@ -63,7 +63,8 @@ static void test_writes_wait(void)
     w.db[B].state = MHA__DB_STATE__DB_HUNG;
     describe();
     CU_ASSERT_STRING_EQUAL(
-        summary, "a serves, but writes have waited for an acknowledgement for 2300 ms: b: database hangs.");
+        summary, "a serves, but writes have waited for an acknowledgement for 2300 ms: b: database hangs. Do "
+                 "not kill the sessions: that can commit their writes without a replica.");
     w.db[A].acknowledgement_wait_ms = 12300;
     w.db[B].state = MHA__DB_STATE__DB_UP;
     w.db[B].receiving = true;

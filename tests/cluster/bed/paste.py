@@ -33,7 +33,7 @@ class Operator:
             if text.startswith(("[mysqld] ", "take ")):
                 it = finding["subject"].replace("replication filters", "replicate_ignore_db")
                 self.configure_server(place, text.replace("take it ", "take %s " % it))
-            elif text == "remove that index file":
+            elif text.endswith("remove that index file"):
                 os.unlink(os.path.join(place.server.datadir, re.search(r"(\S+\.index) names ", finding["problem"])[1]))
             elif text.startswith("in "):
                 self.configure_program(place, text, notes)

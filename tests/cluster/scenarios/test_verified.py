@@ -69,7 +69,7 @@ def test_commit_rule_removed(cluster):
         primary.server.query("ALTER SYSTEM RESET ALL")
     primary.server.no_commit_rule()
     cluster.wait_acknowledged(removed)
-    wait_for("the replicas have left the sync set for that", lambda: "as the commit rule demands" in primary.host.log("agent"))
+    wait_for("the replicas have left the sync set for that", lambda: "may have completed without waiting" in primary.host.log("agent"))
     assert [n["name"] for n in cluster.status(primary)["nodes"] if n["in_sync"]] == [primary.name]  # the others apply it a moment later
     primary.power_off()
     cluster.switch.unblock()
