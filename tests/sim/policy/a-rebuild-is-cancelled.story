@@ -42,7 +42,7 @@ cluster A B X copy=2s
         | 4.53 B dbworker starts
         | 4.53 B its rebuild ends
         | 4.53 B server starts in place
-        | 4.55 - request: done: made anew
+        | 4.55 - request: done: rebuilt
         | 4.55 - B is no longer rebuilt
         | 4.68 B receives from A and acknowledges
         | 4.68 A its commits wait for 1 acknowledgement

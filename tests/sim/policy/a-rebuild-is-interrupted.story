@@ -39,7 +39,7 @@ cluster A B X rejoin-auto copy=2s
         | 4.63 B dbworker starts
         | 4.63 B its rebuild ends
         | 4.63 B server starts in place
-        | 4.64 - request: done: made anew
+        | 4.64 - request: done: rebuilt
         | 4.64 - B is no longer rebuilt
         expect sync A B within 10s
         | 4.68 B receives from A and acknowledges

@@ -43,7 +43,7 @@ cluster A B X
         | 13.14 B dbworker starts
         | 13.14 B its rebuild ends
         | 13.14 B server starts in place
-        | 13.15 - request: done: made anew
+        | 13.15 - request: done: rebuilt
         | 13.15 - B is no longer rebuilt
         | 13.26 B receives from A and acknowledges
         | 13.26 A its commits wait for 1 acknowledgement

@@ -34,7 +34,7 @@ cluster A B X mysql
         | 2.96 B dbworker starts
         | 2.96 B its rebuild ends
         | 2.96 B server starts in place
-        | 2.97 - request: done: made anew
+        | 2.97 - request: done: rebuilt
         | 2.97 - B is no longer rebuilt
         | 3.18 B receives from A and acknowledges
         | 3.18 A its commits wait for 1 acknowledgement

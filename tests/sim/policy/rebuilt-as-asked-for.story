@@ -43,7 +43,7 @@ cluster A B C mariadb
         | 3.05 B dbworker starts
         | 3.05 B its rebuild ends
         | 3.05 B server starts in place
-        | 3.06 - request: done: made anew
+        | 3.06 - request: done: rebuilt
         | 3.06 - B is no longer rebuilt
         expect no-aside B
         expect follows B within 5s

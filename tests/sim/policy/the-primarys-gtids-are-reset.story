@@ -41,7 +41,7 @@ cluster A B X
         | 7.74 B dbworker starts
         | 7.74 B its rebuild ends
         | 7.74 B server starts in place
-        | 7.75 - request: done: made anew
+        | 7.75 - request: done: rebuilt
         | 7.75 - B is no longer rebuilt
         | 7.93 B receives from A and acknowledges
         | 7.94 A its commits wait for 1 acknowledgement

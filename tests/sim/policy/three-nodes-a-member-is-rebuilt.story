@@ -42,7 +42,7 @@ cluster A B C mysql
         | 4.21 C dbworker starts
         | 4.21 C its rebuild ends
         | 4.21 C server starts in place
-        | 4.23 - request: done: made anew
+        | 4.23 - request: done: rebuilt
         | 4.23 - C is no longer rebuilt
         expect sync A B C within 5s
         | 4.45 C receives from A
