@@ -50,19 +50,25 @@ static void log_settings(const struct cluster_command *command)
     log_notice("settings changed by %s: %s", command->by, what);
 }
 
+static void log_last_change(const struct agent *agent)
+{
+    static const char *const kinds[] = {"first start", "failover",        "switchover",
+                                        "restart",     "forced failover", "lossy failover"};
+    const struct cluster_change *change = &agent->state.history[agent->state.history_count - 1];
+
+    log_notice("%s %llu: %s -> %s, epoch %llu: %s", kinds[change->kind], (unsigned long long)change->id,
+               name_of(agent, change->from), name_of(agent, change->to), (unsigned long long)change->epoch,
+               change->reason);
+}
+
 static void log_command(const struct agent *agent, const struct cluster_command *command)
 {
     const struct cluster_state *state = &agent->state;
-    static const char *const kinds[] = {"first start", "failover",        "switchover",
-                                        "restart",     "forced failover", "lossy failover"};
     const struct cluster_phases *phases = &command->phases;
 
     switch (command->kind) {
     case COMMAND_PROMOTE:
-        log_notice("%s %llu: %s -> %s, epoch %llu: %s", kinds[command->change],
-                   (unsigned long long)state->history[state->history_count - 1].id,
-                   name_of(agent, state->history[state->history_count - 1].from),
-                   name_of(agent, command->node), (unsigned long long)command->epoch, command->text);
+        log_last_change(agent);
         log_sync(agent, "");
         break;
     case COMMAND_OPENED:
@@ -131,13 +137,16 @@ static void log_command(const struct agent *agent, const struct cluster_command 
     }
 }
 
-/* The log from before this start has been applied once more: one line for all of it. */
+/* The log from before this start has been applied once more: one line for all of it. A promotion that
+ * got no further may be in no journal: every agent may have died before it applied that entry. */
 static void log_known(struct agent *agent)
 {
     if (agent->known_index && agent->state.primary.node)
         log_info("replayed the cluster log up to entry %llu: %s was the primary, epoch %llu",
                  (unsigned long long)agent->known_index, name_of(agent, agent->state.primary.node),
                  (unsigned long long)agent->state.primary.epoch);
+    if (agent->known_index && agent->state.history_count && !agent->state.primary.opened)
+        log_last_change(agent);
     agent->known_index = 0;
 }
 
