@@ -345,9 +345,9 @@ static void test_requests(void)
         refused(policy_request_cancel(&w.input, C, &command, error, sizeof error), error, "no rebuild"));
     exclude(C, MHA__ASIDE_KIND__ASIDE_REBUILD, true);
     CU_ASSERT_TRUE(refused(policy_request_rebuild(&w.input, C, B, 0, &command, error, sizeof error), error,
-                           "rebuilt already"));
-    CU_ASSERT_TRUE(
-        refused(policy_request_drain(&w.input, C, &command, error, sizeof error), error, "rebuilt already"));
+                           "already being rebuilt"));
+    CU_ASSERT_TRUE(refused(policy_request_drain(&w.input, C, &command, error, sizeof error), error,
+                           "already being rebuilt"));
     CU_ASSERT_TRUE(policy_request_cancel(&w.input, C, &command, error, sizeof error));
     CU_ASSERT_PTR_NULL(cluster_state_apply(&w.state, &command));
     CU_ASSERT_TRUE(
