@@ -98,7 +98,7 @@ install-mha4rdb: programs
 	$(call put_sample,mha4rdb,accounts.sql)
 	$(call put,644,README.md,$(DOCDIR)/mha4rdb/README.md)
 	$(Q)install -d "$(DESTDIR)$(DOCDIR)/mha4rdb/docs"
-	$(Q)install -m 644 docs/*.md "$(DESTDIR)$(DOCDIR)/mha4rdb/docs"
+	$(Q)install -m 644 docs/*.md docs/*.png "$(DESTDIR)$(DOCDIR)/mha4rdb/docs"
 	$(call put,644,packaging/monitoring/mha4rdb-rules.yml,$(DOCDIR)/mha4rdb/monitoring/mha4rdb-rules.yml)
 	$(call put,644,packaging/monitoring/grafana-dashboard.json,$(DOCDIR)/mha4rdb/monitoring/grafana-dashboard.json)
 	$(call put,644,packaging/copyright,$(DOCDIR)/mha4rdb/copyright)

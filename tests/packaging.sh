@@ -92,7 +92,7 @@ host_files() {
 		/usr/share/mha4rdb/units/server.socket.conf
 		/usr/share/polkit-1/rules.d/50-mha4rdb.rules
 	END
-	printf '/usr/share/doc/mha4rdb/%s\n' docs/*.md
+	printf '/usr/share/doc/mha4rdb/%s\n' docs/*.md docs/*.png
 }
 
 arbiter_files() {
