@@ -1,5 +1,5 @@
 """New hosts that come with a code from `mhactl invite`: what they are given, and who is given nothing. The questions of `mhactl join` are asked
-by joiner.c; what it does on its own host is tried under a real systemd (tests/machines/setup.py)."""
+by joiner.c; what it does on its own host is tried under a real systemd (tests/machines/three_commands.py)."""
 
 import json
 import subprocess

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import signal
 
 import pytest
@@ -49,6 +50,11 @@ def members(status):
     return sorted((n["name"], n["id"], n["kind"], n["address"], n["voter"]) for n in status["nodes"])
 
 
+def in_todays_words(report):
+    """The releases' --verify-store words the size of the log differently."""
+    return re.sub(r" of together (\d+) bytes", r", \1 bytes in total", report)
+
+
 @pytest.mark.full
 @pytest.mark.parametrize("release", RELEASES)
 def test_stored_data(cluster_of, release):
@@ -81,7 +87,7 @@ def test_stored_data(cluster_of, release):
     for node, store in stores.items():
         assert store.returncode == 0 and snapshot_index(node) > 0, store
         node.host.install(TODAY)
-        assert verify_store(node).stdout == store.stdout
+        assert verify_store(node).stdout == in_todays_words(store.stdout)
     for node in cluster.nodes.values():
         node.start()
     for node in cluster.data:
