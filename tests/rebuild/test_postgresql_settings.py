@@ -125,4 +125,6 @@ def test_the_scripts_override_all_that_the_programs_do():
         with open(os.path.join(ROOT, path)) as f:
             return set(re.findall(r"-c (\w+=\w+)", f.read()))
 
-    assert options("db/postgres/session.c") - {"plan_cache_mode=force_generic_plan"} <= options("packaging/libexec/postgresql-receive")
+    # single sessions of the dbworker put these timeouts in place of the list's lock_timeout=0
+    special = {"plan_cache_mode=force_generic_plan", "lock_timeout=100ms", "lock_timeout=1s"}
+    assert options("db/postgres/session.c") - special <= options("packaging/libexec/postgresql-receive")
