@@ -60,7 +60,7 @@ static void on_deadline(evutil_socket_t fd, short what, void *context)
 
     (void)fd;
     (void)what;
-    snprintf(text, sizeof text, "the hooks did not finish within %u ms; see journalctl -u mha4rdb-hooks",
+    snprintf(text, sizeof text, "the hooks timed out after %u ms; see journalctl -u mha4rdb-hooks",
              hooks_settings_time(question->settings, HOOK_BEFORE_SWITCHOVER));
     question_answer(question, text);
 }

@@ -311,7 +311,7 @@ enum ctl_exit ctl_ask_status(struct ctl *ctl, const char *cluster, bool confirme
     }
     /* An agent has one cluster, and tells of that whatever it is asked for. */
     if (result == CTL_OK && cluster[0] && strcmp((*reply)->status->cluster, cluster) != 0) {
-        fprintf(ctl->err, "mhactl: there is no cluster \"%s\" here, only \"%s\"\n", cluster,
+        fprintf(ctl->err, "mhactl: there is no cluster \"%s\" here; there is \"%s\"\n", cluster,
                 (*reply)->status->cluster);
         control_client_reply_free(*reply);
         *reply = NULL;

@@ -63,7 +63,7 @@ def test_a_typo_in_the_clusters_name(make_cluster):
     replica = cluster.other(primary)
     for node in (primary, cluster.arbiter):
         result = cluster.mhactl("status", "--cluster", "shpo", node=node)
-        assert result.returncode == 1 and not result.stdout and 'there is no cluster "shpo" here, only "shop"' in result.stderr, result
+        assert result.returncode == 1 and not result.stdout and 'there is no cluster "shpo" here; there is "shop"' in result.stderr, result
     wait_for("it is redundant", lambda: cluster.mhactl("status", "--redundant", node=primary).returncode == 0, 10)
     replica.host.stop("agent")
     wait_for("monitoring hears that a member is out, and that clients can write",
