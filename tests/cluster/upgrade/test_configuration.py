@@ -140,7 +140,8 @@ def check(tmp_path):
         path.chmod(0o600)
         old = told(packages(release), program, str(path))
         assert old[0] == 0, old
-        assert told(TODAY, program, str(path)) == old
+        reworded = old[1].replace("is not open to every user", "is not accessible to every user").replace("may use it; say:", "may use it; run:")
+        assert told(TODAY, program, str(path)) == (0, reworded)
     return run
 
 
