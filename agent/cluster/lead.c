@@ -17,6 +17,15 @@ static bool loses_nothing(const struct policy_input *input, const Mha__DbObserva
                                        policy_has_all_of(input->db, old, old->executed));
 }
 
+/* In brackets, and as much of it as fits: the cause often stands at its end. */
+static void add_detail(char *text, size_t size, const char *detail)
+{
+    size_t used = strlen(text);
+
+    if (detail[0] && used + sizeof " ()" < size)
+        snprintf(text + used, size - used, " (%.*s)", (int)(size - used - sizeof " ()"), detail);
+}
+
 static void promotion_reason(const struct policy_input *input, struct cluster_command *command)
 {
     const struct cluster_state *state = input->state;
@@ -48,9 +57,9 @@ static void promotion_reason(const struct policy_input *input, struct cluster_co
         if (db && !detail[0] && old->report->vip)
             detail = old->report->vip->trouble; /* for that it would have given up the leadership */
     }
-    snprintf(command->text, sizeof command->text, "%s was the primary: %s%s%.80s%s",
-             policy_node_name(input, state->primary.node), what, detail[0] ? " (" : "", detail,
-             detail[0] ? ")" : "");
+    snprintf(command->text, sizeof command->text, "%s was the primary: %s",
+             policy_node_name(input, state->primary.node), what);
+    add_detail(command->text, sizeof command->text, detail);
     snprintf(command->by, sizeof command->by, "%s", policy_asked_by(state, command->change));
 }
 
