@@ -8,6 +8,10 @@
  * and once, without gtid_strict_mode, the applier goes on behind it. All else that is written here counts as
  * ever.
  *
+ * With parallel appliers it can take the number while they commit. Then that transaction fails, but the next
+ * of the same group commits (seen on 10.11), and the position has passed a row that is not there. Statements
+ * before such a gap are not noted: the node counts as diverged, and is rebuilt.
+ *
  * A dump of all databases replaces that table. So it is read once, and what is in memory counts from then on.
  */
 #include <ctype.h>
@@ -234,10 +238,23 @@ enum error_code mariadb_restore_unchanged(struct session *session, struct mariad
 struct scan {
     struct position_item last;
     uint64_t before;
-    uint64_t found; /* the newest so far */
-    bool open;      /* its statement comes next */
-    bool changes;   /* one of them is more than such a statement */
+    uint64_t found;   /* the newest so far */
+    bool open;        /* its statement comes next */
+    bool changes;     /* one of them is more than such a statement */
+    uint64_t taken;   /* the first number that they took since the last replicated transaction; 0: none */
+    uint64_t skipped; /* such a number, if the source's transaction of it was never applied */
 };
+
+static void watch_for_gap(struct scan *scan, uint32_t server, uint64_t sequence)
+{
+    if (mariadb_own_number(server) != mariadb_own_number(scan->last.server)) {
+        if (scan->taken && sequence > scan->taken)
+            scan->skipped = scan->taken;
+        scan->taken = 0;
+    } else if (server == scan->last.server && sequence > scan->before && !scan->taken) {
+        scan->taken = sequence;
+    }
+}
 
 static void read_event(void *context, MYSQL_ROW row)
 {
@@ -254,9 +271,12 @@ static void read_event(void *context, MYSQL_ROW row)
         return;
     }
     scan->changes = scan->changes || scan->open;
-    scan->open = sscanf(gtid, "GTID %u-%u-%llu", &domain, &server, &sequence) == 3 &&
-                 domain == scan->last.domain && server == scan->last.server && sequence > scan->before &&
-                 sequence <= scan->last.sequence;
+    scan->open =
+        sscanf(gtid, "GTID %u-%u-%llu", &domain, &server, &sequence) == 3 && domain == scan->last.domain;
+    if (!scan->open)
+        return;
+    watch_for_gap(scan, server, sequence);
+    scan->open = server == scan->last.server && sequence > scan->before && sequence <= scan->last.sequence;
     if (!scan->open)
         return;
     scan->found = sequence;
@@ -333,7 +353,11 @@ static enum error_code sort(struct session *session, struct mariadb_own *own,
     struct scan scan = {.last = *item, .before = sequence_of(&own->seen, item)};
     enum error_code code = scan_log(session, &own->place, now, &scan, err);
 
-    if (code != ERR_OK || scan.changes)
+    if (code == ERR_OK && scan.skipped)
+        log_error("the applier skipped a transaction: a statement on this server took its number, %llu in "
+                  "domain %u; rebuild this node with mhactl rebuild",
+                  (unsigned long long)scan.skipped, item->domain);
+    if (code != ERR_OK || scan.changes || scan.skipped)
         return code;
     code = note(session, &own->unchanged, item, scan.before, err);
     if (code == ERR_OK)

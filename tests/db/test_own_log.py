@@ -113,3 +113,23 @@ def test_a_table_of_notes_that_does_not_exist_is_not_read(pair):
         worker.wait(lambda o: o["observed_us"] > began + 2500000, 30)
         asked = [row["argument"] for row in worker.server.query("SELECT argument FROM mysql.general_log")]
         assert any("mha4rdb.epoch" in text for text in asked) and not any("FROM mha4rdb.unchanged" in text for text in asked)
+
+
+@pytest.mark.full
+def test_a_transaction_that_the_applier_skipped_is_not_hidden(reader):
+    """Parallel appliers leave this log when such a statement takes a number while they commit: that transaction fails, the next one does not."""
+    first, second = reader
+    domain, server, sequence = first.server.position().split("-")
+    after_the_gap = int(sequence) + 2
+    second.fresh()
+    with second.asleep(), second.server.root() as c:
+        c.execute("STOP SLAVE")
+        read_only_work(second.server, ("ANALYZE TABLE shop.t",))
+        c.execute(f"SET SESSION server_id = {server}, gtid_seq_no = {after_the_gap}")
+        c.execute("INSERT INTO shop.orders (v) VALUES (2)")
+        c.execute(f"SET GLOBAL gtid_slave_pos = '{domain}-{server}-{after_the_gap}'")
+        read_only_work(second.server, ("OPTIMIZE TABLE shop.t",))
+    second.fresh()
+    seen = second.fresh()
+    assert f"{domain}-2-{after_the_gap + 1}" in seen["executed"], "it must count as diverged"
+    assert "skipped a transaction" in second.tail()
