@@ -110,7 +110,7 @@ struct probe_result {
     bool standby_account;
     uint64_t received_log; /* where the receiver is in its source's log; 0: not known */
     bool acknowledging;
-    /* What shows that the receiver has connected anew between two probes (MariaDB, tried on 10.11): its
+    /* What shows that the receiver has reconnected between two probes (MariaDB, tried on 10.11): its
      * acknowledgements are counted from 0 again, and it begins another relay log; the name of that is known
      * once the applier has come to it. */
     uint64_t acknowledgements_sent;
@@ -273,7 +273,7 @@ struct adapter_kind {
      * for the primary makes the other once the node's acknowledgements are to count. */
     enum error_code (*login_as_replica)(struct adapter *adapter, const char *host, unsigned port,
                                         bool standing_by, struct error *err);
-    /* All connections log in anew before they are used next: rights count from then on. */
+    /* All connections log in again before they are used next: rights count from then on. */
     void (*renew)(struct adapter *adapter);
 
     /* ---- disk connection ---- */

@@ -1,9 +1,9 @@
 /* GTIDs that were reset by hand (RESET MASTER, RESET BINARY LOGS AND GTIDS).
  *
  * The server gives the same GTIDs to other transactions then. Positions go on being compared by GTIDs,
- * and who holds what was written under them before would seem to hold what came after. So each reset gets a
+ * so a node that has the old transactions would seem to have the new ones. So each reset gets a
  * mark, its time: in the probe's table, where no log sees it. It comes to another server with a copy of the
- * data, and never by replication: who has another mark than the primary has another history, whatever its
+ * data, and never by replication: a node whose mark differs from the primary's has diverged, whatever its
  * GTIDs are.
  *
  * Signs of a reset, the first of which is enough:

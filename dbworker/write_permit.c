@@ -152,7 +152,7 @@ static uint64_t gentle_us(const struct write_permit *permit, const struct permit
     return time_us > LEASE_FENCE_MIN_US / 2 ? time_us : LEASE_FENCE_MIN_US / 2;
 }
 
-/* Somebody has started it again, to mend the account. */
+/* Somebody has started it again, to correct the account. */
 static bool was_ended_once(const struct write_permit *permit, const struct permit_facts *seen)
 {
     return seen->state == MHA__DB_STATE__DB_REFUSED && seen->incarnation && seen->ended_once &&

@@ -1,7 +1,7 @@
 /* query.h - the path and the parameters of a request, decoded.
  *
  * What stands here came from anybody: each part is checked before it is used, and what is odd is refused with
- * a sentence for the one who typed it. Parameters that nobody knows are left to their requesters: balancers
+ * a sentence for the one who typed it. Unknown parameters are ignored: balancers
  * and browsers add some of their own. */
 #ifndef MHA_GATE_QUERY_H
 #define MHA_GATE_QUERY_H

@@ -53,7 +53,7 @@ enum error_code run_check(struct rebuild_run *run, struct error *err);
 enum error_code run_ask(struct rebuild_run *run, struct rebuild_line *line, struct words *words,
                         struct error *err);
 
-/* From now on the run only cleans up: it is not cancelled again, and has its time anew. */
+/* From now on the run only cleans up: it is not cancelled again, and its timeout restarts. */
 void run_clean_up(struct rebuild_run *run);
 
 void run_say(const struct rebuild_line *line);

@@ -22,7 +22,7 @@ typedef void (*switchover_hooks_done)(void *context, const struct requester *req
 
 struct switchover_hooks *switchover_hooks_new(struct agent *agent, switchover_hooks_done done,
                                               void *context); /* NULL: no memory */
-void switchover_hooks_free(struct switchover_hooks *hooks); /* who still waits is told that the agent stops */
+void switchover_hooks_free(struct switchover_hooks *hooks);   /* a waiting requester gets an error */
 
 /* `done` comes, now or later. `asked` is copied; `to`: the target's name. */
 void switchover_hooks_ask(struct switchover_hooks *hooks, const struct requester *asked_by,

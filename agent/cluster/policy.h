@@ -26,7 +26,7 @@
  *   stuck_commits.c  the leader: commits wait, and no remedy has helped
  *   verify.c         servers that lack what a promotion counted on, or have left the cluster's history
  *   requests.c       the leader: switchover, pause, forced failover, settings, who may leave the group
- *   rebuild.c        databases that are made anew, nodes that are drained
+ *   rebuild.c        rebuilding databases and draining nodes
  *   maintenance.c    nodes that are kept out while somebody works on their hosts
  *   follow.c         everybody else: close, freeze, follow, start the server
  *   explain.c        what a forced failover would lose
@@ -144,7 +144,7 @@ enum policy_need {
     NEED_NONE,
     NEED_DIVERGED,   /* it holds transactions that the primary lacks, or databases that are not wanted */
     NEED_PURGED,     /* it cannot receive any more: its source has not got any more what it lacks, say */
-    NEED_UNFINISHED, /* its last rebuild came to no end */
+    NEED_UNFINISHED, /* its last rebuild did not finish */
     NEED_OTHER_GTID_RESET, /* its GTIDs, or the primary's, were reset by hand */
     NEED_LOST_LOG,         /* its server cannot start without the binary log that it lost */
 };

@@ -29,8 +29,8 @@ void policy_wake_at(struct policy_output *output, uint64_t at_us);
 void policy_db_op(const struct policy_input *input, struct policy_output *output, enum db_op op);
 /* Stop receiving what earlier terms' primaries send; true: done in this term. */
 bool policy_freeze(const struct policy_input *input, struct policy_output *output);
-/* false, and why: `missing` is what this node may lack and the primary has. How to give that up is told only
- * while the primary does not serve. */
+/* false, and why: `missing` is what this node may lack and the primary has. The command to accept the loss is
+ * shown only while the primary does not serve. */
 bool policy_refuse_to_lose(const struct policy_input *input, const struct policy_node *node, char *why,
                            size_t why_size, const char *missing);
 
@@ -85,8 +85,8 @@ bool policy_holds_durably(const struct policy_input *input, const Mha__DbObserva
 /* It holds all that this node holds, and more. */
 bool policy_is_ahead(const struct policy_input *input, const struct policy_node *node);
 /* Its GTIDs are those of other transactions: it holds the place of an epoch's record, and has not got that
- * record. A server that was made anew, or restored, writes again under GTIDs that it had used; who holds
- * what it had written under them before would seem to hold what came after. NULL: it does not. */
+ * record. A rebuilt or restored server reuses its old GTIDs, so a node that has the old transactions
+ * would seem to have the new ones. NULL: it does not. */
 const struct cluster_change *policy_other_history(const struct policy_input *input,
                                                   const Mha__DbObservation *db);
 /* NULL: nothing was heard of it yet. */

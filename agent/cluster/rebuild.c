@@ -9,9 +9,9 @@
  * Without a primary nothing is set aside or copied, and any leader ends what is over: whose data an operator
  * wants to go on with is cancelled first, and must not wait for a primary.
  *
- * The leader whose database is the open primary excludes who holds something alone, who cannot receive any
- * more because its source has purged what it lacks, and whose last rebuild came to no end; the node does the
- * work, and tries again after a failure, after growing pauses.
+ * The leader whose database is the open primary excludes a node that has errant transactions, one whose
+ * source has purged the log that it needs, and one whose last rebuild did not finish. The node does the
+ * work, and retries a failure at increasing intervals.
  *
  * A copy can end well and leave the node as it was: the source's log cannot be read, or is purged sooner than
  * the copy is made; the account is refused. The next one that nobody asked for waits, for longer each time

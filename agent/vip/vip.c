@@ -225,7 +225,7 @@ static void on_state(struct vip *vip, const Mha__VipState *message)
     vip->backoff_ms = BACKOFF_FIRST_MS;
     if (message->id > vip->answered_id && message->id <= vip->last_id) {
         vip->answered_id = message->id;
-        /* Each answer is a sign of life: the timeout for the next request begins anew. */
+        /* Each answer is a sign of life: it restarts the timeout for the next request. */
         if (vip->answered_id == vip->last_id)
             timer_set(vip->timer, 0);
         else

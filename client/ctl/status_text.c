@@ -111,7 +111,7 @@ static void show_quorum(struct table *facts, const Mha__StatusReply *status)
                   status->leader[0] ? status->leader : "not known");
 }
 
-/* Nodes that are kept out of the sync set, to be made anew or by an operator's spec. */
+/* Nodes that are kept out of the sync set, for a rebuild or at an operator's request. */
 static void show_exclusions(struct table *facts, const Mha__StatusReply *status)
 {
     for (size_t i = 0; status->state && i < status->state->n_asides; i++) {

@@ -170,7 +170,7 @@ static enum error_code judge_replica(struct adapter *adapter, struct probe *prob
         code = mysqld_parse(replica->received, &retrieved, err);
         if (code != ERR_OK)
             return code;
-        /* what it wrote before it was made anew comes back */
+        /* what it wrote before it was rebuilt comes back */
         if (mysqld_last_of(&retrieved, probe->uuid) >= probed->own_writes)
             probed->own_writes = 0;
         if (!position_merge(&received, &retrieved))

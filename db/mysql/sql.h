@@ -6,7 +6,7 @@
  * (folders without room, removed files), sql_probe.c (parts of a probe), sql_gtid_reset.c (notes of the
  * GTIDs), sql_sessions.c (ending sessions), sql_replica.c (status), sql_relay_log.c and sql_drain.c (applying
  * what was received), sql_accounts.c (who may acknowledge), sql_check_accounts.c (rights), sql_login.c
- * (logging in anew), sql_locks.c (locks of a backup), sql_primary.c (promote, open, close), sql_check.c (the
+ * (trial logins), sql_locks.c (locks of a backup), sql_primary.c (promote, open, close), sql_check.c (the
  * preflight). */
 #ifndef MHA_DB_MYSQL_SQL_H
 #define MHA_DB_MYSQL_SQL_H
