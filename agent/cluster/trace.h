@@ -71,15 +71,4 @@ void policy_trace_request(struct policy_tracer *tracer, const struct policy_inpu
                           const struct policy_request *request, const struct cluster_command *command,
                           const char *error);
 
-/* ---- replay ---- */
-
-struct policy_replay;
-
-struct policy_replay *policy_replay_new(void); /* NULL: no memory */
-void policy_replay_free(struct policy_replay *replay);
-/* Gives a line (its words from "policy" on) to the policy; the tracer then tells what the trace should say.
- * false: no such line. */
-bool policy_trace_replay(struct policy_tracer *tracer, struct policy_replay *replay, uint64_t now_us,
-                         const struct words *words);
-
 #endif

@@ -1,4 +1,4 @@
-/* trace_fields.h - the names in a trace (trace.h): between trace.c and trace_replay.c. */
+/* trace_fields.h - the names in a trace (trace.h): between trace.c and tests/sim/policy_replay.c. */
 #ifndef MHA_CLUSTER_TRACE_FIELDS_H
 #define MHA_CLUSTER_TRACE_FIELDS_H
 

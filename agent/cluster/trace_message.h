@@ -9,8 +9,7 @@
 
 /* `prefix`: "" or one that ends with a dot. Numbers, booleans, enums, strings and messages. */
 void trace_message_write(struct text *text, const char *prefix, const ProtobufCMessage *message);
-/* Freed with protobuf_c_message_free_unpacked(.., NULL). NULL: no memory. */
-ProtobufCMessage *trace_message_read(const struct words *words, const char *prefix,
-                                     const ProtobufCMessageDescriptor *descriptor);
+/* Of one element of a repeated field. */
+size_t trace_message_value_size(const ProtobufCFieldDescriptor *field);
 
 #endif

@@ -12,6 +12,7 @@
 #include "common/group/group.h"
 #include "common/raft/trace.h"
 #include "tests/sim/machine.h"
+#include "tests/sim/policy_replay.h"
 
 /* What the code says should come next. */
 struct expected {

@@ -1,10 +1,12 @@
+#include "tests/sim/policy_replay.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/cluster/trace_fields.h"
-#include "agent/cluster/trace_message.h"
 #include "common/base/error.h"
+#include "tests/sim/message_replay.h"
 
 /* A member of the input, with the words that its texts point into. */
 struct replay_node {
