@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <pwd.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -45,21 +46,34 @@ const struct ctl_verb ctl_verbs[] = {
     {0},
 };
 
+enum ctl_exit ctl_fail(const struct ctl *ctl, enum ctl_exit status, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    vfprintf(ctl->err, format, args);
+    va_end(args);
+    return status;
+}
+
+bool ctl_parse_number(const char *text, uint32_t most, uint32_t *out)
+{
+    char *end;
+    unsigned long value = strtoul(text, &end, 10);
+
+    if (*text < '0' || *text > '9' || *end != '\0' || value < 1 || value > most)
+        return false;
+    *out = (uint32_t)value;
+    return true;
+}
+
 bool ctl_read_ms(struct ctl *ctl, const char *option, const char *text, uint32_t *ms)
 {
-    unsigned long value;
-    char *end;
-
-    errno = 0;
-    value = strtoul(text, &end, 10);
-    if (errno != 0 || *text < '0' || *text > '9' || *end != '\0' || value < 1 ||
-        value > CONTROL_TIMEOUT_MS_MAX) {
-        fprintf(ctl->err, "mhactl: --%s %s: give milliseconds, from 1 to %u\n", option, text,
-                CONTROL_TIMEOUT_MS_MAX);
-        return false;
-    }
-    *ms = (uint32_t)value;
-    return true;
+    if (ctl_parse_number(text, CONTROL_TIMEOUT_MS_MAX, ms))
+        return true;
+    fprintf(ctl->err, "mhactl: --%s %s: give milliseconds, from 1 to %u\n", option, text,
+            CONTROL_TIMEOUT_MS_MAX);
+    return false;
 }
 
 bool ctl_read_output(struct ctl *ctl, const char *text)
@@ -93,7 +107,7 @@ static bool matches(const char *text, const char *name, char letter, const char 
 static const struct ctl_option *find_option(const struct ctl_option *options, const char *text,
                                             const char **value)
 {
-    for (; options->name; options++) {
+    for (; options && options->name; options++) {
         if (matches(text, options->name, options->letter, value))
             return options;
     }
@@ -204,11 +218,27 @@ static const char *choose_socket(const struct ctl *ctl)
                : CONTROL_SOCKET;
 }
 
-static enum error_code ask_here(const struct ctl *ctl, const Mha__ControlRequest *request,
-                                uint32_t timeout_ms, Mha__ControlReply **reply, struct error *err)
+/* No two members of its oneof have the same type, so the body's own says which one it is. */
+static Mha__ControlRequest request_with(const ProtobufCMessage *body)
+{
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+
+    for (unsigned i = 0; i < request.base.descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &request.base.descriptor->fields[i];
+
+        if (field->descriptor == body->descriptor) {
+            request.body_case = field->id;
+            memcpy((char *)&request + field->offset, &body, sizeof body);
+        }
+    }
+    return request;
+}
+
+static enum error_code ask_here(const char *socket, const Mha__ControlRequest *request, uint32_t timeout_ms,
+                                Mha__ControlReply **reply, struct error *err)
 {
     struct control_client *connection;
-    enum error_code code = control_client_connect(choose_socket(ctl), timeout_ms, &connection, err);
+    enum error_code code = control_client_connect(socket, timeout_ms, &connection, err);
 
     if (code != ERR_OK)
         return code;
@@ -223,39 +253,35 @@ static bool asks_others(const struct ctl *ctl)
     return ctl->endpoints && strcmp(ctl->socket, CONTROL_SOCKET) == 0;
 }
 
-enum ctl_exit ctl_ask_whole(struct ctl *ctl, const Mha__ControlRequest *request, uint32_t default_ms,
+enum ctl_exit ctl_ask_whole(struct ctl *ctl, const ProtobufCMessage *body, uint32_t default_ms,
                             Mha__ControlReply **reply)
 {
-    Mha__ControlRequest signed_request = *request;
+    Mha__ControlRequest request = request_with(body);
     uint32_t timeout_ms = ctl->timeout_ms ? ctl->timeout_ms : default_ms;
     struct error err;
     enum error_code code;
 
     *reply = NULL;
-    signed_request.by = (char *)user_name();
+    request.by = (char *)user_name();
     if (ctl->reason)
-        signed_request.reason = (char *)ctl->reason;
-    if (asks_others(ctl) && !ctl->key) {
-        fprintf(ctl->err, "mhactl: remote access needs a key: --key FILE, or MHACTL_KEY; to create one, run "
-                          "`mhactl key derive` on a database host\n");
-        return CTL_USAGE;
-    }
-    code = asks_others(ctl)
-               ? endpoints_ask(ctl->endpoints, ctl->key, &signed_request, timeout_ms, reply, &err)
-               : ask_here(ctl, &signed_request, timeout_ms, reply, &err);
-    if (code != ERR_OK) {
-        fprintf(ctl->err, "mhactl: %s\n", err.text);
-        return CTL_UNREACHABLE;
-    }
+        request.reason = (char *)ctl->reason;
+    if (asks_others(ctl) && !ctl->key)
+        return ctl_fail(ctl, CTL_USAGE,
+                        "mhactl: remote access needs a key: --key FILE, or MHACTL_KEY; to create one, run "
+                        "`mhactl key derive` on a database host\n");
+    code = asks_others(ctl) ? endpoints_ask(ctl->endpoints, ctl->key, &request, timeout_ms, reply, &err)
+                            : ask_here(choose_socket(ctl), &request, timeout_ms, reply, &err);
+    if (code != ERR_OK)
+        return ctl_fail(ctl, CTL_UNREACHABLE, "mhactl: %s\n", err.text);
     if (!ctl->json)
         ctl_make_printable(&(*reply)->base);
     return (*reply)->error[0] ? CTL_REFUSED : CTL_OK;
 }
 
-enum ctl_exit ctl_ask(struct ctl *ctl, const Mha__ControlRequest *request, uint32_t default_ms,
+enum ctl_exit ctl_ask(struct ctl *ctl, const ProtobufCMessage *body, uint32_t default_ms,
                       Mha__ControlReply **reply)
 {
-    enum ctl_exit result = ctl_ask_whole(ctl, request, default_ms, reply);
+    enum ctl_exit result = ctl_ask_whole(ctl, body, default_ms, reply);
 
     if (result == CTL_REFUSED) {
         fprintf(ctl->err, "mhactl: %s\n", (*reply)->error);
@@ -268,18 +294,12 @@ enum ctl_exit ctl_ask(struct ctl *ctl, const Mha__ControlRequest *request, uint3
 Mha__ControlReply *ctl_look(const struct ctl *ctl, const char *cluster)
 {
     Mha__StatusRequest status = MHA__STATUS_REQUEST__INIT;
-    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+    Mha__ControlRequest request = request_with(&status.base);
     uint32_t timeout_ms = ctl->timeout_ms ? ctl->timeout_ms : CTL_TIMEOUT_MS;
     Mha__ControlReply *reply = NULL;
-    struct control_client *connection;
 
     status.cluster = (char *)cluster;
-    request.body_case = MHA__CONTROL_REQUEST__BODY_STATUS;
-    request.status = &status;
-    if (control_client_connect(ctl->socket, timeout_ms, &connection, NULL) != ERR_OK)
-        return NULL;
-    control_client_ask(connection, &request, timeout_ms, &reply, NULL);
-    control_client_close(connection);
+    ask_here(ctl->socket, &request, timeout_ms, &reply, NULL);
     if (reply && !reply->status) {
         control_client_reply_free(reply);
         return NULL;
@@ -292,14 +312,11 @@ Mha__ControlReply *ctl_look(const struct ctl *ctl, const char *cluster)
 enum ctl_exit ctl_ask_status(struct ctl *ctl, const char *cluster, bool confirmed, Mha__ControlReply **reply)
 {
     Mha__StatusRequest status = MHA__STATUS_REQUEST__INIT;
-    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     enum ctl_exit result;
 
     status.cluster = (char *)cluster;
     status.confirmed = confirmed;
-    request.body_case = MHA__CONTROL_REQUEST__BODY_STATUS;
-    request.status = &status;
-    result = ctl_ask(ctl, &request, CTL_TIMEOUT_MS, reply);
+    result = ctl_ask(ctl, &status.base, CTL_TIMEOUT_MS, reply);
     if (result == CTL_OK && !(*reply)->status) {
         fprintf(ctl->err,
                 "mhactl: %s: the response has no status: is the agent a different version? See `mhactl "
@@ -320,10 +337,10 @@ enum ctl_exit ctl_ask_status(struct ctl *ctl, const char *cluster, bool confirme
     return result;
 }
 
-enum ctl_exit ctl_command(struct ctl *ctl, const Mha__ControlRequest *request, uint32_t default_ms)
+enum ctl_exit ctl_command(struct ctl *ctl, const ProtobufCMessage *body, uint32_t default_ms)
 {
     Mha__ControlReply *reply;
-    enum ctl_exit result = ctl_ask(ctl, request, default_ms, &reply);
+    enum ctl_exit result = ctl_ask(ctl, body, default_ms, &reply);
 
     if (result != CTL_OK)
         return result;
@@ -340,11 +357,10 @@ enum ctl_exit ctl_print_json(struct ctl *ctl, json_t *json)
     int result = json ? json_dumpf(json, ctl->out, STATUS_JSON_FLAGS) : -1;
 
     json_decref(json);
-    if (result != 0) {
-        fprintf(ctl->err,
-                "mhactl: cannot write the response as JSON: out of memory, or it contains invalid text\n");
-        return CTL_REFUSED;
-    }
+    if (result != 0)
+        return ctl_fail(
+            ctl, CTL_REFUSED,
+            "mhactl: cannot write the response as JSON: out of memory, or it contains invalid text\n");
     fputc('\n', ctl->out);
     return CTL_OK;
 }

@@ -74,7 +74,7 @@ enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_history(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_maintenance(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_config(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_list(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_list(struct ctl *ctl, int argc, char **argv); /* ctl_member.c */
 enum ctl_exit ctl_reinit(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_completion(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_member(struct ctl *ctl, int argc, char **argv);
@@ -83,11 +83,15 @@ enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_leave(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_version(struct ctl *ctl, int argc, char **argv);
 
+/* Prints the complaint and returns `status`. */
+enum ctl_exit ctl_fail(const struct ctl *ctl, enum ctl_exit status, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
 /* ---- arguments (ctl.c) ---- */
 
 /* Reads the options that stand after the verb: the common ones (-s, -o, --timeout) into *ctl, a verb's own
  * into its list. `value` takes a text, `number` milliseconds from 1 to 86400000, `flag` neither. The list
- * ends with name NULL. A verb's own option comes before a common one of the same name. false: a mistake,
+ * ends with name NULL, or is NULL. A verb's own option comes before a common one of the same name. false: a mistake,
  * already explained on ctl->err. */
 struct ctl_option {
     const char *name; /* without the dashes */
@@ -97,18 +101,20 @@ struct ctl_option {
     bool *flag;
 };
 bool ctl_read_options(struct ctl *ctl, int argc, char **argv, const struct ctl_option *options);
+/* false: `text` is not a whole number from 1 to `most`. */
+bool ctl_parse_number(const char *text, uint32_t most, uint32_t *out);
 bool ctl_read_ms(struct ctl *ctl, const char *option, const char *text, uint32_t *ms);
 bool ctl_read_output(struct ctl *ctl, const char *text);
 
 /* ---- asking (ctl.c) ---- */
 
-/* One question on a connection of its own. CTL_OK: *reply is the caller's. CTL_REFUSED: the agent's reply had
- * an error, which was printed. Both errors' texts go to ctl->err. `default_ms` serves when --timeout was not
- * given. */
-enum ctl_exit ctl_ask(struct ctl *ctl, const Mha__ControlRequest *request, uint32_t default_ms,
+/* One question on a connection of its own; `body` is that of a ControlRequest. CTL_OK: *reply is the
+ * caller's. CTL_REFUSED: the agent's reply had an error, which was printed. Both errors' texts go to ctl->err.
+ * `default_ms` serves when --timeout was not given. */
+enum ctl_exit ctl_ask(struct ctl *ctl, const ProtobufCMessage *body, uint32_t default_ms,
                       Mha__ControlReply **reply);
 /* The same, but a reply with an error is the caller's, too, and nothing was printed of it: CTL_REFUSED. */
-enum ctl_exit ctl_ask_whole(struct ctl *ctl, const Mha__ControlRequest *request, uint32_t default_ms,
+enum ctl_exit ctl_ask_whole(struct ctl *ctl, const ProtobufCMessage *body, uint32_t default_ms,
                             Mha__ControlReply **reply);
 /* Of all texts in a reply: control characters but newlines become spaces. A database's error message, say,
  * may hold what a client of it made up, and must not steer an operator's terminal. ctl_ask does so for all
@@ -120,7 +126,7 @@ enum ctl_exit ctl_ask_status(struct ctl *ctl, const char *cluster, bool confirme
 /* The same without a word where there is no answer: NULL, as while a program starts. */
 Mha__ControlReply *ctl_look(const struct ctl *ctl, const char *cluster);
 /* Asks, prints the reply's message ({"message": ...} as JSON), frees it. */
-enum ctl_exit ctl_command(struct ctl *ctl, const Mha__ControlRequest *request, uint32_t default_ms);
+enum ctl_exit ctl_command(struct ctl *ctl, const ProtobufCMessage *body, uint32_t default_ms);
 /* Prints and drops `json`. CTL_REFUSED when memory or the stream failed. */
 enum ctl_exit ctl_print_json(struct ctl *ctl, json_t *json);
 
@@ -147,7 +153,6 @@ enum ctl_exit ctl_watch_status(struct ctl *ctl);
 void status_print(const struct ctl *ctl, const Mha__StatusReply *status);  /* status_text.c */
 void history_print(const struct ctl *ctl, const Mha__StatusReply *status); /* ctl_history.c */
 void members_print(const struct ctl *ctl, const Mha__StatusReply *status); /* ctl_member.c */
-enum ctl_exit members_list(struct ctl *ctl, int argc, char **argv);        /* ctl_member.c */
 /* What a forced failover may lose. `lacks`: what the target lacks, in the leader's words; "": not known.
  * `accepted`: the operator said so already; else how to say it. ctl_failover.c */
 void failover_explain(const struct ctl *ctl, const Mha__StatusReply *status, const char *to,
@@ -186,11 +191,9 @@ enum error_code key_generate(char text[KEY_TEXT_BYTES], struct error *err);
 /* Its two halves. */
 enum error_code key_random(uint8_t key[NET_KEY_BYTES], struct error *err);
 void key_to_text(const uint8_t key[NET_KEY_BYTES], char text[KEY_TEXT_BYTES]);
-/* A new file of mode 0640, synced; an existing one is refused (ERR_REFUSED). Removed again when it cannot be
- * written. */
-enum error_code key_write(const char *path, const char *text, struct error *err);
-/* The same with another mode, and, for root, of another group; NULL: it stays the user's. */
-enum error_code key_write_for(const char *path, const char *text, unsigned mode, const char *group,
-                              struct error *err);
+/* A new file, synced; an existing one is refused (ERR_REFUSED). Removed again when it cannot be written. For
+ * root it gets that `group`; NULL: it stays the user's. */
+enum error_code key_write(const char *path, const char *text, unsigned mode, const char *group,
+                          struct error *err);
 
 #endif

@@ -61,16 +61,12 @@ void check_print(const struct ctl *ctl, const Mha__ControlReply *reply)
 enum ctl_exit ctl_check(struct ctl *ctl, int argc, char **argv)
 {
     Mha__CheckRequest check = MHA__CHECK_REQUEST__INIT;
-    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
-    const struct ctl_option options[] = {{0}};
     Mha__ControlReply *reply;
     enum ctl_exit result;
 
-    if (!ctl_read_options(ctl, argc, argv, options))
+    if (!ctl_read_options(ctl, argc, argv, NULL))
         return CTL_USAGE;
-    request.body_case = MHA__CONTROL_REQUEST__BODY_CHECK;
-    request.check = &check;
-    result = ctl_ask(ctl, &request, CHECK_TIMEOUT_MS, &reply);
+    result = ctl_ask(ctl, &check.base, CHECK_TIMEOUT_MS, &reply);
     if (result != CTL_OK)
         return result;
     if (ctl->json)

@@ -145,6 +145,5 @@ enum ctl_exit ctl_completion(struct ctl *ctl, int argc, char **argv)
             shells[i].print(ctl->out);
             return CTL_OK;
         }
-    fprintf(ctl->err, "mhactl completion: name the shell: bash, zsh or fish\n");
-    return CTL_USAGE;
+    return ctl_fail(ctl, CTL_USAGE, "mhactl completion: name the shell: bash, zsh or fish\n");
 }

@@ -28,11 +28,10 @@ static void print_settings(const struct ctl *ctl, const Mha__StatusReply *status
 
 static enum ctl_exit show(struct ctl *ctl, int argc, char **argv)
 {
-    const struct ctl_option options[] = {{0}};
     Mha__ControlReply *reply;
     enum ctl_exit result;
 
-    if (!ctl_read_options(ctl, argc, argv, options))
+    if (!ctl_read_options(ctl, argc, argv, NULL))
         return CTL_USAGE;
     result = ctl_ask_status(ctl, "", false, &reply);
     if (result != CTL_OK)
@@ -77,7 +76,6 @@ static enum ctl_exit change(struct ctl *ctl, int argc, char **argv)
 {
     Mha__ConfigChange changes[CHANGES_MAX], *pointers[CHANGES_MAX];
     Mha__ConfigRequest config = MHA__CONFIG_REQUEST__INIT;
-    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     bool unset = strcmp(argv[0], "unset") == 0, accept = false;
     const struct ctl_option options[] = {{.name = "accept-data-loss", .flag = &accept}, {0}};
     int at = 1, used = 1;
@@ -90,20 +88,16 @@ static enum ctl_exit change(struct ctl *ctl, int argc, char **argv)
         one->unset = unset;
         used = read_change(argv + at, argc - at, one);
     }
-    if (config.n_changes == 0 || used == 0) {
-        fprintf(ctl->err, "mhactl config: use `mhactl config %s`%s; `mhactl config` lists the names\n",
-                unset ? "unset NAME" : "set NAME=VALUE",
-                used > 0 && at < argc ? ", with the options last" : "");
-        return CTL_USAGE;
-    }
+    if (config.n_changes == 0 || used == 0)
+        return ctl_fail(
+            ctl, CTL_USAGE, "mhactl config: use `mhactl config %s`%s; `mhactl config` lists the names\n",
+            unset ? "unset NAME" : "set NAME=VALUE", used > 0 && at < argc ? ", with the options last" : "");
     argv[at - 1] = (char *)"config";
     if (!ctl_read_options(ctl, argc - at + 1, argv + at - 1, options))
         return CTL_USAGE;
     config.changes = pointers;
     config.accept_data_loss = accept;
-    request.body_case = MHA__CONTROL_REQUEST__BODY_CONFIG;
-    request.config = &config;
-    return ctl_command(ctl, &request, CTL_COMMAND_TIMEOUT_MS);
+    return ctl_command(ctl, &config.base, CTL_COMMAND_TIMEOUT_MS);
 }
 
 enum ctl_exit ctl_config(struct ctl *ctl, int argc, char **argv)

@@ -83,25 +83,17 @@ void failover_explain(const struct ctl *ctl, const Mha__StatusReply *status, con
                 to, is_unheard(primary) ? " [--old-primary-is-off]" : "");
 }
 
-static void fill_request(Mha__ControlRequest *request, Mha__FailoverRequest *failover)
-{
-    request->body_case = MHA__CONTROL_REQUEST__BODY_FAILOVER;
-    request->failover = failover;
-}
-
 /* What would be lost, on ctl->err: from the state that the agent here knows, and in the words of the leader,
  * which knows all positions. CTL_OK: it was told, and the leader would do it. */
 static enum ctl_exit explain(struct ctl *ctl, const Mha__FailoverRequest *asked)
 {
     Mha__FailoverRequest failover = *asked;
-    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     Mha__ControlReply *answer, *status;
     enum ctl_exit result;
     bool leaderless = false;
 
     failover.explain = true;
-    fill_request(&request, &failover);
-    result = ctl_ask_whole(ctl, &request, CTL_TIMEOUT_MS, &answer);
+    result = ctl_ask_whole(ctl, &failover.base, CTL_TIMEOUT_MS, &answer);
     if (result != CTL_UNREACHABLE && ctl_ask_status(ctl, "", false, &status) == CTL_OK) {
         failover_explain(ctl, status->status, asked->to, answer->message, asked->accept_data_loss);
         leaderless = !status->status->leader[0];
@@ -141,7 +133,6 @@ bool failover_confirm(struct ctl *ctl, const char *to)
 enum ctl_exit ctl_failover(struct ctl *ctl, int argc, char **argv)
 {
     Mha__FailoverRequest failover = MHA__FAILOVER_REQUEST__INIT;
-    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     const char *to = NULL;
     bool accepted = false, off = false, yes = false;
     const struct ctl_option options[] = {
@@ -157,10 +148,8 @@ enum ctl_exit ctl_failover(struct ctl *ctl, int argc, char **argv)
 
     if (!ctl_read_options(ctl, argc, argv, options))
         return CTL_USAGE;
-    if (!to || to[0] == '\0') {
-        fprintf(ctl->err, "mhactl failover: name the node: --to NODE\n");
-        return CTL_USAGE;
-    }
+    if (!to || to[0] == '\0')
+        return ctl_fail(ctl, CTL_USAGE, "mhactl failover: name the node: --to NODE\n");
     failover.to = (char *)to;
     failover.accept_data_loss = accepted;
     failover.old_primary_is_off = off;
@@ -171,6 +160,5 @@ enum ctl_exit ctl_failover(struct ctl *ctl, int argc, char **argv)
         return result == CTL_OK ? CTL_REFUSED : result;
     if (!yes && !failover_confirm(ctl, to))
         return CTL_REFUSED;
-    fill_request(&request, &failover);
-    return ctl_command(ctl, &request, CTL_COMMAND_TIMEOUT_MS);
+    return ctl_command(ctl, &failover.base, CTL_COMMAND_TIMEOUT_MS);
 }

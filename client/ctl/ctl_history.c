@@ -55,11 +55,10 @@ void history_print(const struct ctl *ctl, const Mha__StatusReply *status)
 
 enum ctl_exit ctl_history(struct ctl *ctl, int argc, char **argv)
 {
-    const struct ctl_option options[] = {{0}};
     Mha__ControlReply *reply;
     enum ctl_exit result;
 
-    if (!ctl_read_options(ctl, argc, argv, options))
+    if (!ctl_read_options(ctl, argc, argv, NULL))
         return CTL_USAGE;
     result = ctl_ask_status(ctl, "", false, &reply);
     if (result != CTL_OK)

@@ -6,13 +6,10 @@ enum ctl_exit invitation_ask(struct ctl *ctl, bool arbiter, char command[INVITE_
                              Mha__ControlReply **reply)
 {
     Mha__InviteRequest invite = MHA__INVITE_REQUEST__INIT;
-    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     enum ctl_exit result;
 
     invite.arbiter = arbiter;
-    request.body_case = MHA__CONTROL_REQUEST__BODY_INVITE;
-    request.invite = &invite;
-    result = ctl_ask(ctl, &request, CTL_TIMEOUT_MS, reply);
+    result = ctl_ask(ctl, &invite.base, CTL_TIMEOUT_MS, reply);
     if (result != CTL_OK)
         return result;
     if (!(*reply)->invitation) {

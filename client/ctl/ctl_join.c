@@ -2,7 +2,6 @@
  * waited for until it is what it was to become. */
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "client/ctl/ctl.h"
@@ -15,7 +14,7 @@
 #define ACCOUNT_US (60 * 1000000ull)
 #define CHECK_TIMEOUT_MS 30000
 /* Nobody tells by himself how far it is: so often is asked. */
-#define ASK_INTERVAL_NS 200000000
+#define ASK_INTERVAL_US 200000
 
 struct joining {
     struct ctl *ctl;
@@ -34,11 +33,6 @@ static enum ctl_exit complain(const struct joining *joining, const struct error 
     return err->code == ERR_IO || err->code == ERR_TIMEOUT ? CTL_UNREACHABLE
            : err->code == ERR_INVALID                      ? CTL_USAGE
                                                            : CTL_REFUSED;
-}
-
-static void wait_a_moment(void)
-{
-    nanosleep(&(struct timespec){0, ASK_INTERVAL_NS}, NULL);
 }
 
 /* ---- the exchange ---- */
@@ -192,7 +186,7 @@ static enum ctl_exit enter(struct joining *joining)
                     err.text);
             return CTL_REFUSED;
         }
-        wait_a_moment();
+        usleep(ASK_INTERVAL_US);
     }
 }
 
@@ -268,14 +262,11 @@ enum join_progress join_progress(const Mha__StatusReply *status, char *text, siz
 static enum ctl_exit ask_for_copy(struct ctl *ctl, const char *node)
 {
     Mha__RebuildRequest rebuild = MHA__REBUILD_REQUEST__INIT;
-    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     Mha__ControlReply *reply;
     enum ctl_exit result;
 
     rebuild.node = (char *)node;
-    request.body_case = MHA__CONTROL_REQUEST__BODY_REBUILD;
-    request.rebuild = &rebuild;
-    result = ctl_ask(ctl, &request, CTL_COMMAND_TIMEOUT_MS, &reply);
+    result = ctl_ask(ctl, &rebuild.base, CTL_COMMAND_TIMEOUT_MS, &reply);
     if (result == CTL_OK)
         control_client_reply_free(reply);
     return result;
@@ -301,14 +292,11 @@ static enum ctl_exit wait_for_account(struct ctl *ctl)
 {
     uint64_t deadline_us = clock_now_us() + ACCOUNT_US;
     Mha__CheckRequest check = MHA__CHECK_REQUEST__INIT;
-    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
 
     check.local = true;
-    request.body_case = MHA__CONTROL_REQUEST__BODY_CHECK;
-    request.check = &check;
     for (;;) {
         Mha__ControlReply *reply;
-        enum ctl_exit result = ctl_ask(ctl, &request, CHECK_TIMEOUT_MS, &reply);
+        enum ctl_exit result = ctl_ask(ctl, &check.base, CHECK_TIMEOUT_MS, &reply);
         bool late = clock_now_us() >= deadline_us;
 
         if (result != CTL_OK)
@@ -366,13 +354,11 @@ static enum ctl_exit wait_until_done(struct ctl *ctl, const char *cluster, bool 
                 copied = ask_for_copy(ctl, reply->status->self) == CTL_OK;
         }
         control_client_reply_free(reply);
-        if (late && progress != JOIN_DONE) {
-            fprintf(ctl->err,
-                    "mhactl join: this host is a member, but is not ready yet; see mhactl status\n");
-            return CTL_REFUSED;
-        }
+        if (late && progress != JOIN_DONE)
+            return ctl_fail(ctl, CTL_REFUSED,
+                            "mhactl join: this host is a member, but is not ready yet; see mhactl status\n");
         if (progress != JOIN_DONE)
-            wait_a_moment();
+            usleep(ASK_INTERVAL_US);
     }
     return result;
 }

@@ -53,13 +53,8 @@ static void give_to_group(int fd, const char *name)
         return;
 }
 
-enum error_code key_write(const char *path, const char *text, struct error *err)
-{
-    return key_write_for(path, text, KEY_MODE, KEY_GROUP, err);
-}
-
-enum error_code key_write_for(const char *path, const char *text, unsigned mode, const char *group,
-                              struct error *err)
+enum error_code key_write(const char *path, const char *text, unsigned mode, const char *group,
+                          struct error *err)
 {
     size_t size = strlen(text);
     int number;
@@ -100,10 +95,8 @@ static enum ctl_exit generate(struct ctl *ctl, const char *path, bool client)
     if (client && !path)
         path = CLIENT_KEY_FILE;
     if (key_generate(text, &err) != ERR_OK ||
-        (path && key_write_for(path, text, KEY_MODE, group, &err) != ERR_OK)) {
-        fprintf(ctl->err, "mhactl: %s\n", err.text);
-        return CTL_USAGE;
-    }
+        (path && key_write(path, text, KEY_MODE, group, &err) != ERR_OK))
+        return ctl_fail(ctl, CTL_USAGE, "mhactl: %s\n", err.text);
     if (path)
         fprintf(ctl->err,
                 "%s: written, mode 0640. Copy it to every %s of the cluster; group %s must be able to read "
@@ -141,17 +134,15 @@ static enum ctl_exit derive(struct ctl *ctl, const char *path, const char *clien
     enum error_code code;
 
     if (!role ||
-        (strcmp(role, "observer") != 0 && strcmp(role, "operator") != 0 && strcmp(role, "admin") != 0)) {
-        fprintf(ctl->err, "mhactl key derive: give the key's role: --role observer, operator or admin\n");
-        return CTL_USAGE;
-    }
-    if (!name || !client_name_is_good(name)) {
-        fprintf(ctl->err,
-                "mhactl key derive: name the key's owner: --name NAME, with up to %d letters, digits and any "
-                "of \"._@-\"\n",
-                CLIENT_NAME_BYTES - 1);
-        return CTL_USAGE;
-    }
+        (strcmp(role, "observer") != 0 && strcmp(role, "operator") != 0 && strcmp(role, "admin") != 0))
+        return ctl_fail(ctl, CTL_USAGE,
+                        "mhactl key derive: give the key's role: --role observer, operator or admin\n");
+    if (!name || !client_name_is_good(name))
+        return ctl_fail(
+            ctl, CTL_USAGE,
+            "mhactl key derive: name the key's owner: --name NAME, with up to %d letters, digits and any "
+            "of \"._@-\"\n",
+            CLIENT_NAME_BYTES - 1);
     if (!find_cluster(ctl, cluster, identity.cluster))
         return CTL_USAGE;
     snprintf(identity.role, sizeof identity.role, "%s", role);
@@ -162,7 +153,7 @@ static enum ctl_exit derive(struct ctl *ctl, const char *path, const char *clien
         client_key_derive(secret, text, key);
         client_key_write(text, key, line);
         if (path)
-            code = key_write_for(path, line, PERSONAL_MODE, NULL, &err);
+            code = key_write(path, line, PERSONAL_MODE, NULL, &err);
         else
             fputs(line, ctl->out);
     }
@@ -171,8 +162,7 @@ static enum ctl_exit derive(struct ctl *ctl, const char *path, const char *clien
     explicit_bzero(line, sizeof line);
     if (code == ERR_OK)
         return CTL_OK;
-    fprintf(ctl->err, "mhactl: %s\n", err.text);
-    return CTL_USAGE;
+    return ctl_fail(ctl, CTL_USAGE, "mhactl: %s\n", err.text);
 }
 
 enum ctl_exit ctl_key(struct ctl *ctl, int argc, char **argv)
@@ -190,18 +180,15 @@ enum ctl_exit ctl_key(struct ctl *ctl, int argc, char **argv)
 
     if (argc >= 2 && ctl_key_is_rotation(argv[1]))
         return ctl_key_rotation(ctl, argc - 1, argv + 1);
-    if (argc < 2 || (!derives && strcmp(argv[1], "generate") != 0)) {
-        fprintf(ctl->err,
-                "mhactl key: name an action: `mhactl key generate` creates a cluster key, `mhactl key "
-                "derive` creates a personal key, and `mhactl key rotate` starts replacing the cluster key\n");
-        return CTL_USAGE;
-    }
+    if (argc < 2 || (!derives && strcmp(argv[1], "generate") != 0))
+        return ctl_fail(
+            ctl, CTL_USAGE,
+            "mhactl key: name an action: `mhactl key generate` creates a cluster key, `mhactl key "
+            "derive` creates a personal key, and `mhactl key rotate` starts replacing the cluster key\n");
     if (!ctl_read_options(ctl, argc - 1, argv + 1, options))
         return CTL_USAGE;
-    if (derives ? client : role || name || cluster || client_key) {
-        fprintf(ctl->err,
-                "mhactl key: --client is only for generate, and the other options only for derive\n");
-        return CTL_USAGE;
-    }
+    if (derives ? client : role || name || cluster || client_key)
+        return ctl_fail(ctl, CTL_USAGE,
+                        "mhactl key: --client is only for generate, and the other options only for derive\n");
     return derives ? derive(ctl, path, client_key, cluster, role, name) : generate(ctl, path, client);
 }

@@ -33,14 +33,11 @@ struct rotation {
 static enum ctl_exit ask(const struct rotation *rotation, bool reload, Mha__ControlReply **reply)
 {
     Mha__KeyRequest key = MHA__KEY_REQUEST__INIT;
-    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     enum ctl_exit result;
 
     key.cluster = (char *)rotation->cluster;
     key.reload = reload;
-    request.body_case = MHA__CONTROL_REQUEST__BODY_KEY;
-    request.key = &key;
-    result = ctl_ask(rotation->ctl, &request, CTL_TIMEOUT_MS, reply);
+    result = ctl_ask(rotation->ctl, &key.base, CTL_TIMEOUT_MS, reply);
     if (result != CTL_OK || ((*reply)->keys && key_state_self((*reply)->keys)))
         return result;
     fprintf(rotation->ctl->err, "mhactl: the response lists no keys; see `mhactl version`\n");
@@ -113,7 +110,7 @@ static enum error_code write_next(struct rotation *rotation, const uint8_t key[N
     snprintf(draft, sizeof draft, "%s.draft", rotation->next_file);
     unlink(draft);
     key_to_text(key, text);
-    code = key_write_for(draft, text, model.st_mode & 0770, NULL, &rotation->err);
+    code = key_write(draft, text, model.st_mode & 0770, NULL, &rotation->err);
     explicit_bzero(text, sizeof text);
     if (code == ERR_OK && lchown(draft, model.st_uid, model.st_gid) != 0)
         code = error_set(&rotation->err, ERR_IO, "%s cannot be given the owner of %s: %s; run this as root",

@@ -9,8 +9,7 @@
 
 static enum ctl_exit refuse(struct ctl *ctl, const char *why)
 {
-    fprintf(ctl->err, "mhactl leave: %s\n", why);
-    return CTL_REFUSED;
+    return ctl_fail(ctl, CTL_REFUSED, "mhactl leave: %s\n", why);
 }
 
 static bool has_other_data(const Mha__StatusReply *status)
@@ -25,24 +24,18 @@ static bool has_other_data(const Mha__StatusReply *status)
 static enum ctl_exit hand_over(struct ctl *ctl)
 {
     Mha__SwitchoverRequest switchover = MHA__SWITCHOVER_REQUEST__INIT;
-    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
 
-    request.body_case = MHA__CONTROL_REQUEST__BODY_SWITCHOVER;
-    request.switchover = &switchover;
-    return ctl_command(ctl, &request, CTL_COMMAND_TIMEOUT_MS);
+    return ctl_command(ctl, &switchover.base, CTL_COMMAND_TIMEOUT_MS);
 }
 
 static enum ctl_exit remove_member(struct ctl *ctl, const char *name)
 {
     Mha__MemberRequest member = MHA__MEMBER_REQUEST__INIT;
-    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
 
     member.change = MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE;
     member.name = (char *)name;
     member.drain = true;
-    request.body_case = MHA__CONTROL_REQUEST__BODY_MEMBER;
-    request.member = &member;
-    return ctl_command(ctl, &request, CTL_COMMAND_TIMEOUT_MS);
+    return ctl_command(ctl, &member.base, CTL_COMMAND_TIMEOUT_MS);
 }
 
 static enum ctl_exit leave_group(struct ctl *ctl, const Mha__StatusReply *status, bool dry_run)
@@ -71,11 +64,11 @@ static enum ctl_exit leave_as_arbiter(struct ctl *ctl, const Mha__StatusReply *s
 {
     if (status->removed[0] || status->n_nodes < 2)
         return CTL_OK;
-    fprintf(ctl->err,
-            "mhactl leave: as far as it knows, %s still votes in \"%s\": run `mhactl member remove %s` on a "
-            "database host first, then `mhactl leave --removed` here\n",
-            status->self, status->cluster, status->self);
-    return CTL_REFUSED;
+    return ctl_fail(
+        ctl, CTL_REFUSED,
+        "mhactl leave: as far as it knows, %s still votes in \"%s\": run `mhactl member remove %s` on a "
+        "database host first, then `mhactl leave --removed` here\n",
+        status->self, status->cluster, status->self);
 }
 
 static enum ctl_exit ask_group(const struct ctl *ctl, bool arbiter, bool dry_run)

@@ -57,7 +57,8 @@ void members_print(const struct ctl *ctl, const Mha__StatusReply *status)
     print_non_members(ctl, status);
 }
 
-enum ctl_exit members_list(struct ctl *ctl, int argc, char **argv)
+/* Also a verb of its own, as `patronictl list` is typed. */
+enum ctl_exit ctl_list(struct ctl *ctl, int argc, char **argv)
 {
     const char *cluster = "";
     const struct ctl_option options[] = {{.name = "cluster", .value = &cluster}, {0}};
@@ -123,11 +124,10 @@ static enum ctl_exit save_one(struct ctl *ctl, const char *socket, bool arbiter,
 /* Of each program that this host is set up for. */
 static enum ctl_exit save(struct ctl *ctl, int argc, char **argv)
 {
-    const struct ctl_option options[] = {{0}};
     char cluster[SETUP_NAME_BYTES];
     enum ctl_exit result = CTL_OK, one;
 
-    if (!ctl_read_options(ctl, argc, argv, options))
+    if (!ctl_read_options(ctl, argc, argv, NULL))
         return CTL_USAGE;
     if (access(SETUP_AGENT_FILE, F_OK) == 0)
         result = save_one(ctl, ctl->socket, false, "");
@@ -152,31 +152,25 @@ static const struct {
 enum ctl_exit ctl_member(struct ctl *ctl, int argc, char **argv)
 {
     Mha__MemberRequest member = MHA__MEMBER_REQUEST__INIT;
-    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     bool drain = false;
     const struct ctl_option options[] = {{.name = "drain", .flag = &drain}, {0}};
 
     if (argc >= 2 && strcmp(argv[1], "list") == 0)
-        return members_list(ctl, argc - 1, argv + 1);
+        return ctl_list(ctl, argc - 1, argv + 1);
     if (argc >= 2 && strcmp(argv[1], "save") == 0)
         return save(ctl, argc - 1, argv + 1);
     for (unsigned i = 0; argc >= 2 && i < sizeof changes / sizeof changes[0]; i++)
         if (strcmp(argv[1], changes[i].name) == 0)
             member.change = changes[i].change;
-    if (member.change == MHA__MEMBER_CHANGE__MEMBER_CHANGE_NONE || argc < 3 || argv[2][0] == '-') {
-        fprintf(ctl->err, "mhactl member: name an action: member list, or member add NODE, member remove "
-                          "NODE, member replace NODE\n");
-        return CTL_USAGE;
-    }
+    if (member.change == MHA__MEMBER_CHANGE__MEMBER_CHANGE_NONE || argc < 3 || argv[2][0] == '-')
+        return ctl_fail(ctl, CTL_USAGE,
+                        "mhactl member: name an action: member list, or member add NODE, member remove "
+                        "NODE, member replace NODE\n");
     member.name = argv[2];
     if (!ctl_read_options(ctl, argc - 2, argv + 2, options))
         return CTL_USAGE;
-    if (drain && member.change == MHA__MEMBER_CHANGE__MEMBER_CHANGE_ADD) {
-        fprintf(ctl->err, "mhactl member add: --drain is only for remove and replace\n");
-        return CTL_USAGE;
-    }
+    if (drain && member.change == MHA__MEMBER_CHANGE__MEMBER_CHANGE_ADD)
+        return ctl_fail(ctl, CTL_USAGE, "mhactl member add: --drain is only for remove and replace\n");
     member.drain = drain;
-    request.body_case = MHA__CONTROL_REQUEST__BODY_MEMBER;
-    request.member = &member;
-    return ctl_command(ctl, &request, CTL_COMMAND_TIMEOUT_MS);
+    return ctl_command(ctl, &member.base, CTL_COMMAND_TIMEOUT_MS);
 }

@@ -1,29 +1,13 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
+#include <unistd.h>
 
 #include "client/ctl/ctl.h"
 
 #define RATE_MAX_MB 100000
 /* The control socket answers questions and tells nothing by itself: so often is asked how far it is. */
-#define WATCH_INTERVAL_NS 500000000
-
-static bool read_rate(struct ctl *ctl, const char *text, uint32_t *rate)
-{
-    unsigned long value;
-    char *end;
-
-    errno = 0;
-    value = strtoul(text, &end, 10);
-    if (errno != 0 || *text < '0' || *text > '9' || *end != '\0' || value < 1 || value > RATE_MAX_MB) {
-        fprintf(ctl->err, "mhactl rebuild: --rate %s: give megabytes per second, from 1 to %d\n", text,
-                RATE_MAX_MB);
-        return false;
-    }
-    *rate = (uint32_t)value;
-    return true;
-}
+#define WATCH_INTERVAL_US 500000
 
 enum rebuild_progress rebuild_progress(const Mha__StatusReply *status, const char *name, char *text,
                                        size_t size)
@@ -59,7 +43,6 @@ enum rebuild_progress rebuild_progress(const Mha__StatusReply *status, const cha
 /* Until it is over, a line for each change; not among the JSON of the answer. */
 static enum ctl_exit watch(struct ctl *ctl, const char *name)
 {
-    const struct timespec interval = {0, WATCH_INTERVAL_NS};
     char last[256] = "", text[256];
     enum rebuild_progress progress;
 
@@ -76,14 +59,13 @@ static enum ctl_exit watch(struct ctl *ctl, const char *name)
         memcpy(last, text, sizeof last);
         if (progress != REBUILD_GOES_ON)
             return progress == REBUILD_OVER ? CTL_OK : CTL_REFUSED;
-        nanosleep(&interval, NULL);
+        usleep(WATCH_INTERVAL_US);
     }
 }
 
 enum ctl_exit ctl_rebuild(struct ctl *ctl, int argc, char **argv)
 {
     Mha__RebuildRequest rebuild = MHA__REBUILD_REQUEST__INIT;
-    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     const char *node = "", *donor = "", *rate = NULL;
     bool cancel = false, watched = false, force = false; /* of patronictl: nothing is asked here */
     const struct ctl_option options[] = {{.name = "node", .value = &node},
@@ -95,21 +77,19 @@ enum ctl_exit ctl_rebuild(struct ctl *ctl, int argc, char **argv)
                                          {0}};
     enum ctl_exit result;
 
-    if (!ctl_read_options(ctl, argc, argv, options) || (rate && !read_rate(ctl, rate, &rebuild.rate_mb)))
+    if (!ctl_read_options(ctl, argc, argv, options))
         return CTL_USAGE;
-    if (node[0] == '\0') {
-        fprintf(ctl->err, "mhactl rebuild: name the node to rebuild: --node NODE\n");
-        return CTL_USAGE;
-    }
-    if (cancel && (donor[0] || rate || watched)) {
-        fprintf(ctl->err, "mhactl rebuild: --cancel can only be combined with --node\n");
-        return CTL_USAGE;
-    }
+    if (rate && !ctl_parse_number(rate, RATE_MAX_MB, &rebuild.rate_mb))
+        return ctl_fail(ctl, CTL_USAGE,
+                        "mhactl rebuild: --rate %s: give megabytes per second, from 1 to %d\n", rate,
+                        RATE_MAX_MB);
+    if (node[0] == '\0')
+        return ctl_fail(ctl, CTL_USAGE, "mhactl rebuild: name the node to rebuild: --node NODE\n");
+    if (cancel && (donor[0] || rate || watched))
+        return ctl_fail(ctl, CTL_USAGE, "mhactl rebuild: --cancel can only be combined with --node\n");
     rebuild.node = (char *)node;
     rebuild.donor = (char *)donor;
     rebuild.action = cancel ? MHA__REBUILD_ACTION__REBUILD_CANCEL : MHA__REBUILD_ACTION__REBUILD_START;
-    request.body_case = MHA__CONTROL_REQUEST__BODY_REBUILD;
-    request.rebuild = &rebuild;
-    result = ctl_command(ctl, &request, CTL_COMMAND_TIMEOUT_MS);
+    result = ctl_command(ctl, &rebuild.base, CTL_COMMAND_TIMEOUT_MS);
     return result == CTL_OK && watched ? watch(ctl, node) : result;
 }

@@ -1,13 +1,13 @@
 /* `mhactl setup`: this host becomes the first of a cluster. */
 #include <string.h>
-#include <time.h>
+#include <unistd.h>
 
 #include "client/ctl/ctl.h"
 #include "client/setup/setup.h"
 #include "common/base/clock.h"
 
 #define SERVES_US (60 * 1000000ull)
-#define ASK_INTERVAL_NS 50000000
+#define ASK_INTERVAL_US 50000
 
 static enum ctl_exit fail(struct ctl *ctl, const struct error *err)
 {
@@ -34,7 +34,6 @@ static void take_members(const struct ctl *ctl, struct setup_spec *spec)
 
 static enum ctl_exit wait_until_it_serves(struct ctl *ctl)
 {
-    const struct timespec interval = {0, ASK_INTERVAL_NS};
     uint64_t deadline_us = clock_now_us() + SERVES_US;
 
     for (;;) {
@@ -53,7 +52,7 @@ static enum ctl_exit wait_until_it_serves(struct ctl *ctl)
         control_client_reply_free(reply);
         if (serves || late)
             return serves ? CTL_OK : CTL_REFUSED;
-        nanosleep(&interval, NULL);
+        usleep(ASK_INTERVAL_US);
     }
 }
 
@@ -97,11 +96,10 @@ enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv)
 
     if (!ctl_read_options(ctl, argc, argv, options))
         return CTL_USAGE;
-    if (!cluster[0] || !vip[0]) {
-        fprintf(ctl->err, "mhactl setup: give the cluster's name and an unused address as its virtual IP: "
-                          "mhactl setup --cluster shop --vip 192.0.2.10\n");
-        return CTL_USAGE;
-    }
+    if (!cluster[0] || !vip[0])
+        return ctl_fail(ctl, CTL_USAGE,
+                        "mhactl setup: give the cluster's name and an unused address as its virtual IP: "
+                        "mhactl setup --cluster shop --vip 192.0.2.10\n");
     snprintf(spec.cluster, sizeof spec.cluster, "%s", cluster);
     snprintf(spec.vip, sizeof spec.vip, "%s", vip);
     snprintf(spec.node, sizeof spec.node, "%s", node);

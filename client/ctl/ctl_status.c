@@ -16,10 +16,8 @@ enum ctl_exit ctl_status(struct ctl *ctl, int argc, char **argv)
 
     if (!ctl_read_options(ctl, argc, argv, options))
         return CTL_USAGE;
-    if (watched && (confirmed || redundant || cluster[0])) {
-        fprintf(ctl->err, "mhactl status: --watch cannot be combined with other options\n");
-        return CTL_USAGE;
-    }
+    if (watched && (confirmed || redundant || cluster[0]))
+        return ctl_fail(ctl, CTL_USAGE, "mhactl status: --watch cannot be combined with other options\n");
     if (watched)
         return ctl_watch_status(ctl);
     result = ctl_ask_status(ctl, cluster, confirmed, &reply);

@@ -40,7 +40,6 @@ static enum ctl_exit tell(struct ctl *ctl, const Mha__ControlReply *reply)
 enum ctl_exit ctl_switchover(struct ctl *ctl, int argc, char **argv)
 {
     Mha__SwitchoverRequest switchover = MHA__SWITCHOVER_REQUEST__INIT;
-    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     const char *to = "";
     uint32_t timeout_ms = 0;
     bool check = false, force = false;
@@ -65,9 +64,7 @@ enum ctl_exit ctl_switchover(struct ctl *ctl, int argc, char **argv)
     switchover.to = (char *)to;
     switchover.timeout_ms = timeout_ms;
     switchover.check = check;
-    request.body_case = MHA__CONTROL_REQUEST__BODY_SWITCHOVER;
-    request.switchover = &switchover;
-    result = ctl_ask_whole(ctl, &request, wait_ms, &reply);
+    result = ctl_ask_whole(ctl, &switchover.base, wait_ms, &reply);
     if (reply)
         result = tell(ctl, reply);
     control_client_reply_free(reply);

@@ -277,10 +277,8 @@ static void show_node(struct table *nodes, const Mha__NodeStatus *node, bool dat
 }
 
 /* What a node has to say beyond its row; `any`: a note was printed before. */
-static void show_note(const struct ctl *ctl, bool *any, const char *name, const char *format, ...)
-    __attribute__((format(printf, 4, 5)));
-
-static void show_note(const struct ctl *ctl, bool *any, const char *name, const char *format, ...)
+__attribute__((format(printf, 4, 5))) static void show_note(const struct ctl *ctl, bool *any,
+                                                            const char *name, const char *format, ...)
 {
     char text[NOTE_BYTES];
     va_list args;

@@ -2,10 +2,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "client/ctl/ctl.h"
 
-#define AGAIN_NS 500000000 /* after an answer that did not come */
+#define AGAIN_US 500000 /* after an answer that did not come */
 #define CLEAR "\033[H\033[2J"
 
 static bool same_node(const Mha__NodeStatus *a, const Mha__NodeStatus *b)
@@ -80,20 +81,16 @@ void status_show_news(const struct ctl *ctl, const Mha__StatusReply *before, con
 
 enum ctl_exit ctl_watch_status(struct ctl *ctl)
 {
-    static const struct timespec again = {0, AGAIN_NS};
     Mha__WatchRequest watch = MHA__WATCH_REQUEST__INIT;
-    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     Mha__ControlReply *last = NULL, *reply;
     struct ctl quiet = *ctl;
     bool complained = false; /* once for each time that nobody answers */
     char *said = NULL;
     enum ctl_exit result;
 
-    request.body_case = MHA__CONTROL_REQUEST__BODY_WATCH;
-    request.watch = &watch;
     quiet.err = fopen("/dev/null", "we");
     do {
-        result = ctl_ask(complained && quiet.err ? &quiet : ctl, &request, CTL_TIMEOUT_MS, &reply);
+        result = ctl_ask(complained && quiet.err ? &quiet : ctl, &watch.base, CTL_TIMEOUT_MS, &reply);
         if (result == CTL_OK && reply->status) {
             /* The end of a silence is news, too. */
             status_show_news(ctl, last && !complained ? last->status : NULL, reply->status, &said);
@@ -104,7 +101,7 @@ enum ctl_exit ctl_watch_status(struct ctl *ctl)
             control_client_reply_free(reply);
             break;
         } else {
-            nanosleep(&again, NULL);
+            usleep(AGAIN_US);
         }
         complained = result != CTL_OK;
     } while (fflush(ctl->out) == 0 && !ferror(ctl->out));

@@ -425,17 +425,17 @@ static void test_key(void)
     CU_ASSERT_STRING_NOT_EQUAL(one, two);
 
     snprintf(path, sizeof path, "%s/key", directory);
-    CU_ASSERT_EQUAL(key_write(path, one, &err), ERR_OK);
+    CU_ASSERT_EQUAL(key_write(path, one, 0640, NULL, &err), ERR_OK);
     CU_ASSERT_EQUAL(stat(path, &facts), 0);
     CU_ASSERT_EQUAL(facts.st_mode & 07777, 0640);
-    CU_ASSERT_EQUAL(key_write(path, two, &err), ERR_REFUSED);
+    CU_ASSERT_EQUAL(key_write(path, two, 0640, NULL, &err), ERR_REFUSED);
     CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "not overwritten"));
     fd = open(path, O_RDONLY | O_CLOEXEC);
     CU_ASSERT_EQUAL(read(fd, read_back, sizeof read_back), 65);
     close(fd);
     CU_ASSERT_STRING_EQUAL(read_back, one);
     unlink(path);
-    CU_ASSERT_EQUAL(key_write("/nonexistent/key", one, &err), ERR_IO);
+    CU_ASSERT_EQUAL(key_write("/nonexistent/key", one, 0640, NULL, &err), ERR_IO);
     umask(mask);
 }
 
