@@ -130,6 +130,7 @@ struct probe_result {
     char own_last[96];        /* the GTID of the last of them; "": not told */
     bool own_writes_received; /* all of them may have come by replication, after a crash that had cut them off
                                */
+    char own_passed[48];      /* see DbObservation */
     Mha__DbTrouble trouble_kind;
     /* Of its own log (worker_gtid_reset.c): how far it is, as one number that grows until somebody resets it;
      * how often a RESET of any kind was begun since the server's start; and what its table of the probe's

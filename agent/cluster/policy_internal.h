@@ -164,8 +164,10 @@ void policy_sync_after_promotion(const struct policy_input *input, struct sync_s
 /* The position that its promotion counted on, if its server has not applied all of that; NULL: no such thing.
  */
 const char *policy_shortfall(const struct policy_node *node);
-/* Its server has a shortfall, or is on a timeline that no agent began: it may lack acknowledged writes, and
- * its position stands for nobody. If so, `why` gets what was seen. */
+/* The primary has given the number of db->own_passed to another transaction. */
+bool policy_has_skipped(const struct policy_input *input, const Mha__DbObservation *db);
+/* Its server has a shortfall, may have skipped a transaction, or is on a timeline that no agent began: it may
+ * lack acknowledged writes, and its position stands for nobody. If so, `why` gets what was seen. */
 bool policy_is_suspect(const struct policy_input *input, const struct policy_node *node, char *why,
                        size_t why_size);
 

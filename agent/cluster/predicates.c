@@ -136,7 +136,7 @@ const Mha__DbObservation *policy_eligible_replica(const struct policy_input *inp
         node->report->term != input->raft->term || db->state != MHA__DB_STATE__DB_UP || !db->receiving ||
         !db->applying || db->filtered || policy_disk_trouble(db) || !(db->acknowledging || db->standing_by) ||
         db->source_epoch != input->state->primary.epoch || db->incarnation == 0 ||
-        policy_gtid_resets_differ(input, db))
+        policy_gtid_resets_differ(input, db) || policy_has_skipped(input, db))
         return NULL;
     return db;
 }

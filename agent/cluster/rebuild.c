@@ -93,6 +93,8 @@ enum policy_need policy_needs_rebuild(const struct policy_input *input, const st
     if (policy_gtid_resets_differ(input,
                                   db)) /* one whose worker does not tell would be rebuilt again and again */
         return db->tells_numbers && primary->tells_numbers ? NEED_OTHER_GTID_RESET : NEED_NONE;
+    if (policy_has_skipped(input, db))
+        return NEED_DIVERGED;
     if (db->source_epoch == input->raft->term && db->source[0])
         return policy_cannot_go_on(db)                ? NEED_PURGED
                : policy_has_errant_write(db, primary) ? NEED_DIVERGED

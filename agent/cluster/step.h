@@ -117,6 +117,7 @@ struct step {
     struct policy_tracker tracker;
     struct received_memory received;
     struct verify_note promotion;
+    struct verify_skip skip;
 
     uint64_t proposed_index; /* 0: none open */
     uint64_t proposed_term;

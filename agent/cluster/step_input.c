@@ -61,6 +61,7 @@ void step_report(struct step *step)
     report->observed_ms = db && now_us > db->observed_us ? (now_us - db->observed_us) / 1000 : 0;
     report->unserved_us = policy_unserved_us(&step->tracker, db, now_us);
     report->shortfall = (char *)verify_shortfall(&step->promotion, facts->state, facts->id, db);
+    report->skipped = (char *)verify_skipped(&step->skip);
     report->vip = (Mha__VipState *)facts->vip;
     step->input.db = db;
     step->input.vip = facts->vip_connected ? facts->vip : NULL;
@@ -133,4 +134,6 @@ void step_gather(struct step *step)
     step_report(step);
     gather_members(step);
     gather_memory(step);
+    verify_skip_update(&step->skip, &step->input);
+    step->report.skipped = (char *)verify_skipped(&step->skip);
 }

@@ -44,6 +44,8 @@ static const char *member_trouble(const struct policy_input *input, const struct
         return "its database has restarted";
     if (db->state == MHA__DB_STATE__DB_UP && db->filtered)
         return "it filters what it replicates";
+    if (policy_has_skipped(input, db))
+        return "it has an errant transaction, and may have skipped one of the primary's";
     if (policy_serving_here(input) && policy_gtid_resets_differ(input, db))
         return "the GTIDs of its server or of the primary's were reset by hand";
     *at_once = false;

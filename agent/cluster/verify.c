@@ -85,6 +85,65 @@ void verify_read(const char *text, struct verify_note *note)
         snprintf(note->position, sizeof note->position, "%s", text + length + 1);
 }
 
+/* ---- a skipped transaction ---- */
+
+/* `position` has come as far as the number of `gtid`, in its domain. */
+static bool has_reached(const char *position, const char *gtid)
+{
+    struct position list, one;
+
+    if (!position_parse(gtid, &one) || one.kind != POSITION_GTID_LIST || one.count != 1 ||
+        !position_parse(position, &list) || list.kind != POSITION_GTID_LIST)
+        return false;
+    for (unsigned i = 0; i < list.count; i++)
+        if (list.items[i].domain == one.items[0].domain && list.items[i].sequence >= one.items[0].sequence)
+            return true;
+    return false;
+}
+
+bool policy_has_skipped(const struct policy_input *input, const Mha__DbObservation *db)
+{
+    const Mha__DbObservation *primary = policy_last_of_primary(input);
+
+    return primary && db->own_passed[0] && !policy_is_other_history(db, primary) &&
+           has_reached(primary->executed, db->own_passed) && !policy_holds(primary->executed, db->own_passed);
+}
+
+/* Since the newest epoch record only the node that wrote it has had reason to write. */
+static bool follows_record_of_another(const struct policy_input *input, const char *gtid)
+{
+    for (unsigned i = input->state->history_count; i-- > 0;) {
+        const struct cluster_change *change = &input->state->history[i];
+        if (change->position[0])
+            return change->to != input->self->id && has_reached(gtid, change->position);
+    }
+    return false;
+}
+
+void verify_skip_update(struct verify_skip *skip, const struct policy_input *input)
+{
+    const Mha__DbObservation *db = input->db, *primary = policy_last_of_primary(input);
+
+    if (!db || db->state != MHA__DB_STATE__DB_UP || !db->version[0])
+        return;
+    if (strcmp(skip->gtid, db->own_passed) != 0) {
+        snprintf(skip->gtid, sizeof skip->gtid, "%s", db->own_passed);
+        skip->verdict = SKIP_UNKNOWN;
+    }
+    if (!skip->gtid[0] || policy_gtid_resets_differ(input, db))
+        skip->verdict = SKIP_UNKNOWN;
+    else if (primary && policy_holds(primary->executed, skip->gtid))
+        skip->verdict = SKIP_CLEARED;
+    else if (skip->verdict == SKIP_UNKNOWN &&
+             (policy_has_skipped(input, db) || follows_record_of_another(input, skip->gtid)))
+        skip->verdict = SKIP_SUSPECTED;
+}
+
+const char *verify_skipped(const struct verify_skip *skip)
+{
+    return skip->verdict == SKIP_SUSPECTED ? skip->gtid : "";
+}
+
 /* ---- what the policy makes of it ---- */
 
 const char *policy_shortfall(const struct policy_node *node)
@@ -122,6 +181,13 @@ bool policy_is_suspect(const struct policy_input *input, const struct policy_nod
     if (policy_shortfall(node)) {
         snprintf(why, why_size, "its promotion counted on position %.70s, but the server is at %.70s",
                  policy_shortfall(node), db->executed[0] ? db->executed : "none");
+        return true;
+    }
+    if (node->report && node->report->skipped[0]) {
+        snprintf(why, why_size,
+                 "it has the errant transaction %.47s, and may have skipped the primary's transaction of "
+                 "that number",
+                 node->report->skipped);
         return true;
     }
     if (!left_the_history(input, node, db, &own))

@@ -34,4 +34,16 @@ void verify_write(const struct verify_note *note, char text[VERIFY_TEXT_BYTES]);
 /* Any other text leaves an empty note. */
 void verify_read(const char *text, struct verify_note *note);
 
+/* A MariaDB replica may have skipped a transaction (DbObservation.own_passed) unless the primary has that
+ * GTID too. The answer is remembered, as a primary that has died reports no position. */
+struct verify_skip {
+    char gtid[48];
+    enum { SKIP_UNKNOWN, SKIP_CLEARED, SKIP_SUSPECTED } verdict;
+};
+
+/* Before each decision. */
+void verify_skip_update(struct verify_skip *skip, const struct policy_input *input);
+/* For NodeReport.skipped. */
+const char *verify_skipped(const struct verify_skip *skip);
+
 #endif

@@ -279,7 +279,7 @@ static const struct row rows[] = {
     {STATEMENT_APPLIED, MARIADB, "SELECT @@global.gtid_slave_pos"},
     /* Unlike SHOW MASTER STATUS it waits for nobody who writes the log. */
     {STATEMENT_LOG_PLACE, MARIADB, "SHOW GLOBAL STATUS LIKE 'Binlog_snapshot%'"},
-    {STATEMENT_LOG_EVENTS, MARIADB, "SHOW BINLOG EVENTS IN ?1 FROM $2"},
+    {STATEMENT_LOG_EVENTS, MARIADB, "SHOW BINLOG EVENTS IN ?1 FROM $2 LIMIT $3"},
     {STATEMENT_UNCHANGED_EXISTS, MARIADB,
      MARIADB_SELECT_NOWAIT "COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'mha4rdb' AND "
                            "TABLE_NAME LIKE 'unchanged'"},

@@ -234,6 +234,9 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
         code = sql_probe_gtid_reset(adapter, session, probed, err);
     if (code != ERR_OK)
         return code;
+    if (adapter->own.passed.sequence)
+        snprintf(probed->own_passed, sizeof probed->own_passed, "%u-%u-%llu", adapter->own.passed.domain,
+                 adapter->own.passed.server, (unsigned long long)adapter->own.passed.sequence);
     probed->waiting_commits = probe.status.waiting;
     probed->acknowledging_clients = probe.status.clients;
     probed->acknowledgements_sent = probe.status.sent;

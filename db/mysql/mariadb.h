@@ -1,6 +1,6 @@
 /* mariadb.h - shared by the files of the MariaDB adapter, beside sql.h: mariadb.c (the table, looking),
  * mariadb_words.c (names), mariadb_fence.c, mariadb_rule.c (commit rule), mariadb_replica.c, mariadb_own.c
- * (what changed no data), mariadb_number.c (its server_id), mariadb_resend_ack.c, mariadb_health.c,
+ * and mariadb_scan.c (what was written on a replica), mariadb_number.c (its server_id), mariadb_resend_ack.c, mariadb_health.c,
  * mariadb_locks.c, mariadb_password.c, mariadb_check.c, mariadb_programs.c. */
 #ifndef MHA_DB_MYSQL_MARIADB_H
 #define MHA_DB_MYSQL_MARIADB_H
@@ -18,10 +18,27 @@ adapter_operation mariadb_freeze;
 adapter_operation mariadb_follow;
 enum error_code mariadb_executed(struct session *session, struct position *out, struct error *err);
 
-/* mariadb_own.c */
+/* mariadb_scan.c */
 
 /* A statement as the log shows it: FLUSH, ANALYZE TABLE and the like. */
 bool mariadb_changes_no_data(const char *statement);
+/* Where the log ends; before the probe that it is for. */
+enum error_code mariadb_log_place(struct session *session, struct mariadb_log_place *out, struct error *err);
+/* The transactions of one server in one domain, after `before` and up to `last`. The rest is the result. */
+struct mariadb_scan {
+    struct position_item last;
+    uint64_t before;
+    bool changes;   /* one of them is more than such a statement, or was not found */
+    bool gap;       /* another server's transaction with a higher number follows one of them */
+    uint64_t taken; /* the first of them that no other server's transaction follows; 0: none */
+};
+/* From `from` to the end of the file of `now`. ERR_REFUSED: that is purged, or too long. */
+enum error_code mariadb_scan_log(struct session *session, const struct mariadb_log_place *from,
+                                 const struct mariadb_log_place *now, struct mariadb_scan *scan,
+                                 struct error *err);
+
+/* mariadb_own.c */
+
 /* What is noted on this server so far, whatever a dump has made of the table. */
 enum error_code mariadb_ask_unchanged(struct session *session, struct mariadb_unchanged *out,
                                       struct error *err);
@@ -31,8 +48,6 @@ void mariadb_forget_unchanged(struct adapter *adapter);
 enum error_code mariadb_restore_unchanged(struct session *session, struct mariadb_own *own,
                                           struct error *err);
 void mariadb_leave_out(const struct mariadb_unchanged *list, struct position *position);
-/* Where the log ends; before the probe that it is for. */
-enum error_code mariadb_log_place(struct session *session, struct mariadb_log_place *out, struct error *err);
 /* What one probe has shown. */
 struct mariadb_own_probe {
     bool closed;

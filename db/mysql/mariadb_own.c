@@ -8,13 +8,13 @@
  * and once, without gtid_strict_mode, the applier goes on behind it. All else that is written here counts as
  * ever.
  *
- * With parallel appliers it can take the number while they commit. Then that transaction fails, but the next
- * of the same group commits (seen on 10.11), and the position has passed a row that is not there. Statements
- * before such a gap are not noted: the node counts as diverged, and is rebuilt.
+ * With parallel appliers, whatever is written here can take the number of a transaction that they are
+ * applying. That one fails, but the next of its commit group does not (tried on 10.11), and the position has
+ * passed a row that is not there. The log then looks as if the own transaction had come by replication. Only
+ * the primary's position tells the two apart, so it is reported, and the agent compares (verify.h).
  *
  * A dump of all databases replaces that table. So it is read once, and what is in memory counts from then on.
  */
-#include <ctype.h>
 #include <mysqld_error.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -29,60 +29,6 @@
 #define COMPARE_US 1000000
 /* A dump that is being loaded is through with the table by then; its CREATE TABLE would fail over ours. */
 #define SETTLE_US 3000000
-
-/* ---- statements ---- */
-
-static const char *after_word(const char *text, const char *word)
-{
-    size_t length = strlen(word);
-
-    return strncasecmp(text, word, length) == 0 && !isalnum((unsigned char)text[length]) &&
-                   text[length] != '_'
-               ? text + length
-               : NULL;
-}
-
-/* Blanks and comments; not those that a server executes. */
-static const char *skip(const char *text)
-{
-    for (;;) {
-        const char *end = NULL;
-        if (isspace((unsigned char)*text))
-            end = text + 1;
-        else if (*text == '#' || (strncmp(text, "--", 2) == 0 && isspace((unsigned char)text[2])))
-            end = text + strcspn(text, "\n");
-        else if (strncmp(text, "/*", 2) == 0 && text[2] != '!' && strncmp(text + 2, "M!", 2) != 0)
-            end = strstr(text + 2, "*/") ? strstr(text + 2, "*/") + 2 : NULL;
-        if (!end)
-            return text;
-        text = end;
-    }
-}
-
-bool mariadb_changes_no_data(const char *statement)
-{
-    static const char *const on_tables[] = {"ANALYZE", "OPTIMIZE", "REPAIR"};
-    const char *rest;
-
-    /* SHOW BINLOG EVENTS: "use `shop`; ANALYZE TABLE t" */
-    if (strncmp(statement, "use `", 5) == 0) {
-        statement += 5;
-        while (*statement && (*statement != '`' || statement[1] == '`'))
-            statement += *statement == '`' ? 2 : 1;
-        if (strncmp(statement, "`; ", 3) != 0)
-            return false;
-        statement += 3;
-    }
-    statement = skip(statement);
-    if (after_word(statement, "FLUSH"))
-        return true;
-    for (size_t i = 0; i < sizeof on_tables / sizeof on_tables[0]; i++) {
-        rest = after_word(statement, on_tables[i]);
-        if (rest) /* ANALYZE UPDATE ... updates */
-            return after_word(skip(rest), "TABLE") || after_word(skip(rest), "TABLES");
-    }
-    return false;
-}
 
 /* ---- the table ---- */
 
@@ -232,88 +178,7 @@ enum error_code mariadb_restore_unchanged(struct session *session, struct mariad
     return code == ERR_IO ? code : ERR_OK;
 }
 
-/* ---- the log ---- */
-
-/* The transactions of one server in one domain, after `before` and up to `last`. */
-struct scan {
-    struct position_item last;
-    uint64_t before;
-    uint64_t found;   /* the newest so far */
-    bool open;        /* its statement comes next */
-    bool changes;     /* one of them is more than such a statement */
-    uint64_t taken;   /* the first number that they took since the last replicated transaction; 0: none */
-    uint64_t skipped; /* such a number, if the source's transaction of it was never applied */
-};
-
-static void watch_for_gap(struct scan *scan, uint32_t server, uint64_t sequence)
-{
-    if (mariadb_own_number(server) != mariadb_own_number(scan->last.server)) {
-        if (scan->taken && sequence > scan->taken)
-            scan->skipped = scan->taken;
-        scan->taken = 0;
-    } else if (server == scan->last.server && sequence > scan->before && !scan->taken) {
-        scan->taken = sequence;
-    }
-}
-
-static void read_event(void *context, MYSQL_ROW row)
-{
-    struct scan *scan = context;
-    const char *type = row[2] ? row[2] : "", *info = row[5] ? row[5] : "";
-    const char *gtid = strcmp(type, "Gtid") == 0 ? strstr(info, "GTID ") : NULL;
-    unsigned domain, server;
-    unsigned long long sequence;
-
-    if (!gtid) {
-        if (scan->open)
-            scan->changes = scan->changes || strcmp(type, "Query") != 0 || !mariadb_changes_no_data(info);
-        scan->open = false;
-        return;
-    }
-    scan->changes = scan->changes || scan->open;
-    scan->open =
-        sscanf(gtid, "GTID %u-%u-%llu", &domain, &server, &sequence) == 3 && domain == scan->last.domain;
-    if (!scan->open)
-        return;
-    watch_for_gap(scan, server, sequence);
-    scan->open = server == scan->last.server && sequence > scan->before && sequence <= scan->last.sequence;
-    if (!scan->open)
-        return;
-    scan->found = sequence;
-    scan->changes = scan->changes || gtid != info; /* "BEGIN GTID ...": rows, or several statements */
-}
-
-static enum error_code scan_log(struct session *session, const struct mariadb_log_place *from,
-                                const struct mariadb_log_place *now, struct scan *scan, struct error *err)
-{
-    char place[32];
-    enum error_code code;
-
-    snprintf(place, sizeof place, "%llu", (unsigned long long)from->position);
-    code =
-        session_ask_rows(session, STATEMENT_LOG_EVENTS, ARGUMENTS(from->file, place), read_event, scan, err);
-    if (code == ERR_OK && strcmp(from->file, now->file) != 0)
-        code =
-            session_ask_rows(session, STATEMENT_LOG_EVENTS, ARGUMENTS(now->file, "4"), read_event, scan, err);
-    scan->changes = scan->changes || scan->open || scan->found != scan->last.sequence;
-    return code;
-}
-
-static void note_place(void *context, MYSQL_ROW row)
-{
-    struct mariadb_log_place *place = context;
-
-    if (row[0] && row[1] && strcasecmp(row[0], "Binlog_snapshot_file") == 0)
-        snprintf(place->file, sizeof place->file, "%s", row[1]);
-    else if (row[0] && row[1])
-        place->position = strtoull(row[1], NULL, 10);
-}
-
-enum error_code mariadb_log_place(struct session *session, struct mariadb_log_place *out, struct error *err)
-{
-    memset(out, 0, sizeof *out);
-    return session_ask_rows(session, STATEMENT_LOG_PLACE, NO_ARGUMENTS, note_place, out, err);
-}
+/* ---- what is new ---- */
 
 static uint64_t sequence_of(const struct position *position, const struct position_item *item)
 {
@@ -346,19 +211,22 @@ static enum error_code load_table(struct session *session, struct mariadb_own *o
     return ERR_OK;
 }
 
+/* `passed`: the applier has gone beyond its number. A failure is that of noting it, or ERR_IO. */
 static enum error_code sort(struct session *session, struct mariadb_own *own,
                             const struct position_item *item, const struct mariadb_log_place *now,
-                            struct error *err)
+                            bool passed, struct error *err)
 {
-    struct scan scan = {.last = *item, .before = sequence_of(&own->seen, item)};
-    enum error_code code = scan_log(session, &own->place, now, &scan, err);
+    struct mariadb_scan scan = {.last = *item, .before = sequence_of(&own->seen, item)};
+    enum error_code code = mariadb_scan_log(session, &own->place, now, &scan, err);
 
-    if (code == ERR_OK && scan.skipped)
-        log_error("the applier skipped a transaction: a statement on this server took its number, %llu in "
-                  "domain %u; rebuild this node with mhactl rebuild",
-                  (unsigned long long)scan.skipped, item->domain);
-    if (code != ERR_OK || scan.changes || scan.skipped)
+    if (code == ERR_IO)
         return code;
+    if (code != ERR_OK || scan.gap || (passed && (scan.changes || scan.taken))) {
+        own->passed = *item;
+        return ERR_OK;
+    }
+    if (scan.changes)
+        return ERR_OK;
     code = note(session, &own->unchanged, item, scan.before, err);
     if (code == ERR_OK)
         log_notice("FLUSH or ANALYZE was run without LOCAL: %u-%u-%llu is only in this server's binary log, "
@@ -402,9 +270,9 @@ bool mariadb_may_pass(const struct replica_status *status, const struct mariadb_
     return false;
 }
 
-/* ---- looking ---- */
+/* ---- probing ---- */
 
-enum origin { WRITTEN_HERE, REPLICATED, NOT_KNOWN_YET };
+enum origin { WRITTEN_HERE, PASSED, NOT_KNOWN_YET };
 
 /* After a crash that had cut them off, a server's own come back by replication. One that is written while the
  * applier lags has a number that was received, too: the applier stops at it. */
@@ -413,10 +281,24 @@ static enum origin origin_of(const struct mariadb_own_probe *probe, const struct
     struct position received;
 
     if (has_number(probe->applied, item))
-        return REPLICATED;
+        return PASSED;
     if (!position_parse(probe->replica->received, &received) || !has_number(&received, item))
         return WRITTEN_HERE;
     return stopped_at_a_number(probe->replica) ? WRITTEN_HERE : NOT_KNOWN_YET;
+}
+
+static bool is_own(const struct mariadb_own_probe *probe, const struct position_item *item)
+{
+    return mariadb_own_number(item->server) == mariadb_own_number(probe->server_id);
+}
+
+/* Nobody has watched this replica's log until now: any transaction of its own may have taken a number. */
+static void suspect_newest(struct mariadb_own *own, const struct mariadb_own_probe *probe,
+                           const struct position *executed)
+{
+    for (unsigned i = 0; i < executed->count; i++)
+        if (is_own(probe, &executed->items[i]) && executed->items[i].sequence > own->passed.sequence)
+            own->passed = executed->items[i];
 }
 
 enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *own,
@@ -424,18 +306,18 @@ enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *ow
                                  struct error *err)
 {
     enum error_code code = own->asked ? ERR_OK : load_table(session, own, executed, err);
-    bool all = true;
+    bool all = true, watched = own->place.file[0];
 
-    for (unsigned i = 0; i < executed->count && code == ERR_OK && probe->closed && own->place.file[0]; i++) {
+    for (unsigned i = 0; i < executed->count && code == ERR_OK && probe->closed && watched; i++) {
         const struct position_item *item = &executed->items[i];
         enum origin origin;
-        if (mariadb_own_number(item->server) != mariadb_own_number(probe->server_id) ||
-            item->sequence <= sequence_of(&own->seen, item))
+        if (!is_own(probe, item) || item->sequence <= sequence_of(&own->seen, item))
             continue;
         origin = origin_of(probe, item);
         all = all && origin != NOT_KNOWN_YET;
-        /* what cannot be read or noted now counts as data until the next probe */
-        if (origin == WRITTEN_HERE && sort(session, own, item, &probe->place, err) != ERR_OK) {
+        /* what cannot be noted now counts as data until the next probe */
+        if (origin != NOT_KNOWN_YET &&
+            sort(session, own, item, &probe->place, origin == PASSED, err) != ERR_OK) {
             code = err->code == ERR_IO ? ERR_IO : ERR_OK;
             all = false;
         }
@@ -447,6 +329,10 @@ enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *ow
         own->place = probe->closed ? probe->place : (struct mariadb_log_place){.position = 0};
     }
     mariadb_leave_out(&own->unchanged, executed);
+    if (!watched && probe->closed && probe->replica->configured)
+        suspect_newest(own, probe, executed);
+    if (own->passed.sequence > sequence_of(executed, &own->passed))
+        own->passed.sequence = 0; /* these are other data */
     return ERR_OK;
 }
 

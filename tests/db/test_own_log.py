@@ -79,7 +79,7 @@ def test_data_counts_as_ever(reader):
     assert "but was written to" in second.wait(lambda o: o["trouble"])["trouble"]
     Writer(first.server, 1).join(10)
     seen = second.wait(lambda o: not o["applying"])
-    assert seen["applier_failed"] and not seen["applier_may_go_on"]
+    assert seen["applier_failed"] and not seen["applier_may_go_on"] and not seen["own_passed"]
 
 
 @pytest.mark.full
@@ -132,4 +132,20 @@ def test_a_transaction_that_the_applier_skipped_is_not_hidden(reader):
     second.fresh()
     seen = second.fresh()
     assert f"{domain}-2-{after_the_gap + 1}" in seen["executed"], "it must count as diverged"
-    assert "skipped a transaction" in second.tail()
+    assert seen["own_passed"] == f"{domain}-2-{after_the_gap + 1}"
+
+
+@pytest.mark.full
+def test_a_statement_that_the_applier_has_passed_without_a_gap_is_ignored(reader):
+    """Several files of the log lie between two probes, and the source's transaction of that number is applied."""
+    first, second = reader
+    second.fresh()
+    with second.asleep():
+        second.server.query("SET GLOBAL gtid_strict_mode = 0")
+        for statement in ("FLUSH BINARY LOGS", "FLUSH STATUS", "FLUSH BINARY LOGS"):
+            second.server.query(statement)
+        Writer(first.server, 1).join(10)
+        wait_for(lambda: values(second.server) == {1})
+    second.fresh()
+    seen = second.fresh()
+    assert seen["executed"] == first.server.position() and not seen["own_passed"]

@@ -93,9 +93,73 @@ static void test_note_on_disk(void)
     CU_ASSERT_STRING_EQUAL(note.position, "0-1-10");
 }
 
+static const char *skipped(struct verify_skip *skip)
+{
+    decide();
+    verify_skip_update(skip, &w.input);
+    return w.report[B].skipped = (char *)verify_skipped(skip);
+}
+
+/* B's agent has not heard A since that wrote its record. B has a transaction of its own, and one of A's after it. */
+static void b_has_passed(const char *gtid, const char *executed)
+{
+    b_leads_after_a_died();
+    w.state.history_count = 1;
+    w.state.history[0] = (struct cluster_change){.to = A, .epoch = TERM, .position = "0-1-5"};
+    w.db[A].executed = (char *)"";
+    w.db[B].frozen_term = TERM + 1;
+    w.db[B].own_passed = (char *)gtid;
+    w.db[B].executed = w.db[B].received = (char *)executed;
+}
+
+static void test_skipped_and_not_promoted(void)
+{
+    struct verify_skip skip = {.gtid = ""};
+
+    b_has_passed("0-2-9", "0-1-10,0-2-9");
+    CU_ASSERT_STRING_EQUAL(skipped(&skip), "0-2-9");
+    decide();
+    CU_ASSERT_FALSE(w.out.promotable);
+    CU_ASSERT_FALSE(w.out.propose);
+    snprintf(w.state.history[0].position, sizeof w.state.history[0].position, "0-1-11"); /* A has restarted */
+    CU_ASSERT_STRING_EQUAL(skipped(&skip), "0-2-9");
+    w.db[B].own_passed = (char *)""; /* rebuilt */
+    CU_ASSERT_STRING_EQUAL(skipped(&skip), "");
+}
+
+static void test_own_transaction_that_the_primary_has(void)
+{
+    struct verify_skip skip = {.gtid = ""};
+
+    b_has_passed("0-2-4", "0-1-10,0-2-4"); /* of its own time as the primary */
+    CU_ASSERT_STRING_EQUAL(skipped(&skip), "");
+    b_has_passed("0-2-9", "0-1-10,0-2-9");
+    w.db[A].executed = (char *)"0-1-10,0-2-9";
+    CU_ASSERT_STRING_EQUAL(skipped(&skip), "");
+    w.db[A].executed = (char *)"";
+    CU_ASSERT_STRING_EQUAL(skipped(&skip), "");
+    decide();
+    CU_ASSERT_TRUE(w.out.promotable);
+}
+
 static bool lowers(void)
 {
     return w.out.propose && w.out.command.kind == COMMAND_SYNC && w.out.command.sync.acks == 0;
+}
+
+static void test_skipped_and_dropped(void)
+{
+    all_well();
+    w.db[B].own_passed = (char *)"0-2-11"; /* A's own report may be older than that */
+    decide();
+    later(10000);
+    decide();
+    CU_ASSERT_FALSE(lowers());
+    w.db[B].own_passed = (char *)"0-2-9";
+    decide();
+    later(10000);
+    decide();
+    CU_ASSERT_TRUE(lowers());
 }
 
 /* The server dies in the moment after the breach was seen. */
@@ -181,6 +245,9 @@ int main(void)
         {"the note binds until an operator forces a promotion", test_binds_until_forced},
         {"the note binds until the server is open", test_binds_until_open},
         {"the note on disk", test_note_on_disk},
+        {"a replica that may have skipped a transaction is not promoted", test_skipped_and_not_promoted},
+        {"an own transaction that the primary has is harmless", test_own_transaction_that_the_primary_has},
+        {"a replica that has skipped a transaction leaves the sync set", test_skipped_and_dropped},
         {"a breach goes before a handover", test_breach_goes_before_a_handover},
         {"a breach of a named rule", test_breach_of_a_named_rule},
         {"a breach by a KILL", test_breach_by_a_kill},
