@@ -106,7 +106,6 @@ static void hear(struct rebuild_run *run, struct stream_taker *taker)
     }
 }
 
-/* ERR_IO: it takes no more. */
 static enum error_code feed(struct rebuild_run *run, struct stream_taker *taker, const char *data,
                             size_t size, struct error *err)
 {
@@ -120,7 +119,8 @@ static enum error_code feed(struct rebuild_run *run, struct stream_taker *taker,
             if (code != ERR_OK)
                 return code;
         } else if (errno != EINTR) {
-            return error_set(err, ERR_IO, "rebuild.receive takes no more: %s", strerror(errno));
+            taker->stopped_reading = true;
+            return error_set(err, ERR_IO, "rebuild.receive stopped reading the copy: %s", strerror(errno));
         }
     }
     return ERR_OK;
@@ -200,15 +200,14 @@ static enum error_code take(struct receive *receive, struct net_stream *stream, 
         taker->process.in = -1;
         run_phase(run, "preparing");
     }
-    /* the command's own words about why it took no more come first */
-    if (sent == ERR_OK || taker->process.in >= 0) {
+    /* the command's own explanation of why it stopped reading takes precedence */
+    if (sent == ERR_OK || taker->stopped_reading) {
         struct error later;
-        bool told = sent == ERR_OK || strstr(err->text, "takes no more") != NULL;
-        if (told && hear_all(run, taker, &later) == ERR_OK &&
+        if (hear_all(run, taker, &later) == ERR_OK &&
             process_wait(run, &taker->process, UINT64_MAX, how, sizeof how, &later) == ERR_OK)
             code =
                 !how[0] && taker->position[0] && sent == ERR_OK ? ERR_OK : explain(taker, how, log_path, err);
-        else if (told)
+        else
             *err = later, code = later.code;
         taker->unsettled = sent == ERR_OK && taker->process.child.pid > 0;
     }

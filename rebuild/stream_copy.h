@@ -23,7 +23,8 @@ struct stream_taker {
     uint64_t began_us;
     struct text said;
     bool swapping;
-    bool unsettled; /* given up after it had the whole stream: whether it swaps is not known */
+    bool stopped_reading; /* a write to its standard input failed */
+    bool unsettled;       /* given up after it had the whole stream: whether it swaps is not known */
     char log_file[256];
     unsigned long long log_offset;
     char position[1024];

@@ -73,6 +73,14 @@ enum error_code child_start(struct child *child, const struct child_order *order
     return ERR_IO;
 }
 
+int child_exit_status(const struct child *child)
+{
+    siginfo_t info = {0};
+
+    waitid(P_PIDFD, (id_t)child->pidfd, &info, WEXITED | WNOHANG | WNOWAIT);
+    return info.si_pid && info.si_code == CLD_EXITED ? info.si_status : -1;
+}
+
 bool child_reap(const struct child *child, char *how, size_t size, bool *well)
 {
     siginfo_t info = {0};

@@ -33,6 +33,9 @@ struct child_order {
  * error and ends with exit status 127. */
 enum error_code child_start(struct child *child, const struct child_order *order, struct error *err);
 
+/* Call before child_reap. -1: it is still running, or a signal ended it. */
+int child_exit_status(const struct child *child);
+
 /* false: it still runs. Otherwise its end has been taken, and only child_leave is left to do; `how` is such
  * as "ended with exit status 2", and `well` (may be NULL) whether that status is 0. */
 bool child_reap(const struct child *child, char *how, size_t size, bool *well);

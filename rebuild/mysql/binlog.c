@@ -84,6 +84,7 @@ static enum error_code run_binlog(struct rebuild_run *run, struct save_place *pl
     char how[128], words[256];
     off_t from = lseek(place->events_fd, 0, SEEK_END);
     bool ended = false;
+    int status;
     enum error_code code = process_start(&process, &order, err);
 
     while (code == ERR_OK && !ended) {
@@ -92,15 +93,16 @@ static enum error_code run_binlog(struct rebuild_run *run, struct save_place *pl
         if (fstat(place->events_fd, &st) == 0)
             run_progress(run, (uint64_t)st.st_size, 0);
     }
+    status = ended ? child_exit_status(&process.child) : -1;
     if (code == ERR_OK)
         code = process_wait(run, &process, UINT64_MAX, how, sizeof how, err);
     process_stop(&process);
     if (code != ERR_OK || !how[0])
         return code;
     /* it stops at the first event behind `end`, and there is none */
-    if (part->torn && strcmp(how, "ended with exit status 1") == 0 && read_up_to(place, from, part->end))
+    if (part->torn && status == 1 && read_up_to(place, from, part->end))
         return ERR_OK;
-    if (strcmp(how, "ended with exit status 127") == 0) /* as of a shell: it could not be executed */
+    if (status == 127) /* as in a shell: it could not be executed */
         return error_set(err, ERR_IO,
                          "cannot save this node's errant transactions: there is no program %s; install it, "
                          "or name it in rebuild.mysqlbinlog",

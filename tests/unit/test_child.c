@@ -81,8 +81,22 @@ static void check_end(const char *script, const char *expected, bool expected_we
     CU_ASSERT_EQUAL(child.pidfd, -1);
 }
 
+static void check_exit_status(const char *script, int expected)
+{
+    char how[64];
+
+    start(script, plain);
+    poll(&(struct pollfd){.fd = child.pidfd, .events = POLLIN}, 1, TIMEOUT_MS);
+    CU_ASSERT_EQUAL(child_exit_status(&child), expected);
+    CU_ASSERT_TRUE(ends(how, sizeof how, NULL));
+    CU_ASSERT_PTR_NULL(strstr(how, "reaped elsewhere"));
+    child_leave(&child);
+}
+
 static void test_ends(void)
 {
+    check_exit_status("exit 3", 3);
+    check_exit_status("kill -KILL $$", -1);
     check_end("exit 0", "ended with exit status 0", true);
     check_end("exit 3", "ended with exit status 3", false);
     check_end("kill -KILL $$", "was ended by signal 9", false);
