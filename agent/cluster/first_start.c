@@ -155,7 +155,7 @@ static const char *reason(const struct policy_input *input)
     bool all_empty = true;
 
     if (input->state->init.id)
-        return "first start: an operator chose it";
+        return CLUSTER_FIRST_START_CHOSEN;
     if (input->db->open)
         return "first start: it is already serving and has all transactions of the others";
     for (unsigned i = 0; i < input->node_count; i++)

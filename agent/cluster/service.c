@@ -147,11 +147,14 @@ void policy_measure_change(const struct policy_tracker *tracker, const struct po
     phases->announced_us = phase_until(&mark_us, tracker->announced_us);
     if (before_us)
         command->outage_us = tracker->announced_us > before_us ? tracker->announced_us - before_us : 1;
-    /* Agreed on under an earlier feature level: who the operator was is not known any more. */
+    /* Committed under an earlier feature level, which does not record who asked. For a first start, only the reason in the log shows that an operator did. */
     if (!change->at_us) {
+        bool requested = change->kind == MHA__CHANGE_KIND__CHANGE_FIRST_START
+                             ? strcmp(change->reason, CLUSTER_FIRST_START_CHOSEN) == 0
+                             : change->kind == MHA__CHANGE_KIND__CHANGE_SWITCHOVER ||
+                                   change->kind == MHA__CHANGE_KIND__CHANGE_FORCED;
         command->at_us = tracker->open_us;
-        snprintf(command->by, sizeof command->by, "%s",
-                 strstr(change->reason, "an operator") ? "" : CLUSTER_BY_ITSELF);
+        snprintf(command->by, sizeof command->by, "%s", requested ? "" : CLUSTER_BY_ITSELF);
     }
 }
 

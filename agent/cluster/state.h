@@ -22,6 +22,8 @@
 #define CLUSTER_POSITION_BYTES 64 /* one GTID */
 #define CLUSTER_BY_BYTES 96       /* user@host */
 #define CLUSTER_BY_ITSELF "automatic"
+#define CLUSTER_FIRST_START_CHOSEN \
+    "first start: an operator chose it" /* read back from the log: never reword */
 #define CLUSTER_COMMAND_BYTES_MAX 4096
 
 struct sync_member {

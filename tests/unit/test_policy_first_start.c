@@ -217,6 +217,33 @@ static void test_an_operator_chooses(void)
     CU_ASSERT_EQUAL(w.state.init.id, 0);
 }
 
+static const char *author_of(Mha__ChangeKind kind, const char *reason)
+{
+    static struct cluster_command command;
+
+    all_well();
+    w.state.history_count = 1;
+    w.state.history[0] = (struct cluster_change){.kind = kind};
+    snprintf(w.state.history[0].reason, sizeof w.state.history[0].reason, "%s", reason);
+    policy_measure_change(&w.tracker, &w.input, &command);
+    return command.by;
+}
+
+/* Early feature levels do not record who asked for a change. */
+static void test_author_of_a_change_without_one(void)
+{
+    CU_ASSERT_STRING_EQUAL(
+        author_of(MHA__CHANGE_KIND__CHANGE_FIRST_START, "first start: an operator chose it"), "");
+    CU_ASSERT_STRING_EQUAL(
+        author_of(MHA__CHANGE_KIND__CHANGE_FIRST_START, "first start: all servers are empty"),
+        CLUSTER_BY_ITSELF);
+    CU_ASSERT_STRING_EQUAL(author_of(MHA__CHANGE_KIND__CHANGE_SWITCHOVER, "any words"), "");
+    CU_ASSERT_STRING_EQUAL(author_of(MHA__CHANGE_KIND__CHANGE_FORCED, "any words"), "");
+    CU_ASSERT_STRING_EQUAL(
+        author_of(MHA__CHANGE_KIND__CHANGE_FAILOVER, "its database is down (an operator is missing)"),
+        CLUSTER_BY_ITSELF);
+}
+
 int main(void)
 {
     static const struct policy_test tests[] = {
@@ -225,6 +252,7 @@ int main(void)
         {"a pair that serves goes on", test_a_pair_that_serves},
         {"once there is a primary, all others without data are closed", test_others_are_closed_then},
         {"an operator chooses", test_an_operator_chooses},
+        {"the author of a change that records none", test_author_of_a_change_without_one},
     };
 
     return run_policy_tests("policy: first start", tests, sizeof tests / sizeof tests[0]);
