@@ -3,6 +3,7 @@
 #include "agent/api/lasting.h"
 #include "agent/cluster/failing.h"
 #include "agent/cluster/verdict.h"
+#include "common/group/group.h"
 #include "tests/unit/policy_fixture.h"
 
 #define SECOND_US 1000000u
@@ -148,6 +149,26 @@ static void test_a_server_that_lacks_what_was_counted_on(void)
     CU_ASSERT_EQUAL(verdict.successors, 0);
 }
 
+/* With the longest names and positions, and behind a leader's own words. */
+static void test_the_command_that_accepts_the_loss_is_never_cut_off(void)
+{
+    char name[GROUP_NAME_BYTES] = "", position[101] = "";
+
+    memset(name, 'n', sizeof name - 1);
+    for (unsigned i = 10; i < 20; i++)
+        sprintf(position + strlen(position), "%s%u-1-9999", i > 10 ? "," : "", i);
+    for (unsigned was_primary = 0; was_primary < 2; was_primary++) {
+        b_leads_after_a_died();
+        w.nodes[A - 1].name = w.nodes[B - 1].name = name;
+        w.state.primary.node = was_primary ? B : A;
+        w.report[B].shortfall = w.db[B].executed = w.db[B].received = position;
+        w.db[B].frozen_term = TERM + 1;
+        decide();
+        CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "no node may be promoted"));
+        CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, " --accept-data-loss"));
+    }
+}
+
 static void test_housekeeping_is_no_obstacle(void)
 {
     all_well();
@@ -248,6 +269,8 @@ int main(void)
         {"no contradiction", test_no_contradiction},
         {"the address cannot be taken", test_the_address_cannot_be_taken},
         {"a server that lacks what was counted on", test_a_server_that_lacks_what_was_counted_on},
+        {"the command that accepts the loss is never cut off",
+         test_the_command_that_accepts_the_loss_is_never_cut_off},
         {"housekeeping is no obstacle", test_housekeeping_is_no_obstacle},
         {"a tool of a rebuild is missing", test_a_tool_of_a_rebuild_is_missing},
         {"trouble of the primary", test_trouble_of_the_primary},
