@@ -7,14 +7,14 @@
  *   ops              does what the agent asks
  *   fence            is kept open, so that a fence depends neither on a free slot nor on the others
  *   sweep            a second one of the fence's thread, which ends sessions while the first one waits
- *   log              asks what waits for whoever writes the server's log, as every commit does
- *   diagnosis        asks why another one is not answered
- *   check            looks for what stands in the way, beside all operations
+ *   log              runs a query that waits for the server's log writer, as every commit does
+ *   diagnosis        finds out why another query hangs
+ *   check            runs the checks, in parallel with all operations
  *   login            logs in again and again
  *   disk             writes on closed servers
  *   probe write      the probe's, for a statement that it does not wait for
  *   heartbeat write  the same, for writes that take waiting commits along
- *   housekeeping     is opened now and then, for what may take its time
+ *   housekeeping     is opened now and then, for slow work
  *
  * No late statements (design, section 5): a statement that its caller has given up may still run in the
  * server. So before the first statement of the ops connection, before every opening, and in every fence, all
@@ -67,10 +67,10 @@ enum adapter_connection {
 
 struct adapter; /* one database, with one session per connection */
 
-/* Why a server owes an answer. */
+/* Why a server does not respond. */
 struct diagnosis {
-    Mha__DbTrouble kind;       /* DB_TROUBLE_NONE: it cannot be told */
-    bool has_room;             /* of DISK_FULL: no longer, but the server has not looked since */
+    Mha__DbTrouble kind;       /* DB_TROUBLE_NONE: cause unknown */
+    bool has_room;             /* of DISK_FULL: no longer, but the server has not noticed yet */
     uint64_t log_bytes;        /* grows with what is written where the log lies, by whomever; 0: not known */
     dev_t disks[DB_DISKS_MAX]; /* the devices that it writes to; 0: not known */
     char text[PROBE_TEXT_BYTES]; /* for a person; "": nothing seen */
@@ -96,14 +96,14 @@ struct probe_result {
     unsigned acknowledging_clients;
     bool not_ready; /* it listens, but starts or shuts down; nothing else is filled in */
     unsigned waiting_commits;
-    bool replicas_locked_out; /* no replica can connect until the commit rule is set anew */
+    bool replicas_locked_out; /* no replica can connect until the commit rule is set again */
     bool has_source;
     char source[DB_TEXT_BYTES + 8];
     bool receiving;
     bool receiver_stopped; /* seen stopped, of each connection; true without replication */
     bool applying;
     bool applier_failed;                      /* it has stopped with an error */
-    uint64_t receiver_thread, applier_thread; /* their numbers in the server; 0: not running, or not told */
+    uint64_t receiver_thread, applier_thread; /* their thread ids; 0: not running, or not reported */
     bool drained;
     uint64_t lag_ms;
     uint64_t applier_delay_s; /* it stays so far behind on purpose */
@@ -112,34 +112,33 @@ struct probe_result {
     bool acknowledging;
     /* What shows that the receiver has reconnected between two probes (MariaDB, tried on 10.11): its
      * acknowledgements are counted from 0 again, and it begins another relay log; the name of that is known
-     * once the applier has come to it. */
+     * once the applier has reached it. */
     uint64_t acknowledgements_sent;
     char relay_log[128];
     uint64_t acknowledged;    /* commits so far that one has */
-    uint64_t unacked_commits; /* commits so far that no replica acknowledged; 0 where it is not told */
+    uint64_t unacked_commits; /* commits so far that no replica acknowledged; 0 where not reported */
     bool standing_by;
     bool applier_may_go_on; /* it stopped over what may be over by now (sql_replica.c) */
-    bool filtered;          /* it drops a part of what it receives, and acknowledges it all the same */
+    bool filtered;          /* it drops a part of what it receives, and acknowledges it anyway */
     bool received_is_durable;
     bool foreign; /* no epoch record; or, by worker_records.c, only another cluster's */
     char record_author[DB_AUTHOR_BYTES]; /* of the newest record (db_record_author); "": not known */
     bool older_data;
-    /* Grows with each transaction of this server's own in its log, not with what it applies as a replica; 0:
-     * not told. Growing while it is read-only: somebody writes all the same. */
+    /* Grows with each transaction that this server originates in its log, not with what it applies as a
+     * replica; 0: not reported. Growth while it is read-only means that a session bypasses that. */
     uint64_t own_writes;
-    char own_last[96];        /* the GTID of the last of them; "": not told */
+    char own_last[96];        /* the GTID of the last of them; "": not reported */
     bool own_writes_received; /* all of them may have come by replication, after a crash that had cut them off
                                */
     char own_passed[48];      /* see DbObservation */
     Mha__DbTrouble trouble_kind;
-    /* Of its own log (worker_gtid_reset.c): how far it is, as one number that grows until somebody resets it;
-     * how often a RESET of any kind was begun since the server's start; and what its table of the probe's
-     * notes. */
+    /* For detecting a reset (worker_gtid_reset.c): its log's position, as one number that grows until a
+     * reset; how many RESETs of any kind began since the server's start; and what its probe table has
+     * recorded. */
     uint64_t logged, resets;
     uint64_t numbers_since_us, noted_logged;
     bool log_is_on;
-    bool write_refused; /* the write that was asked for, by the server's files rather than by a lock or a
-                           right */
+    bool write_refused; /* the requested write, by the server's files rather than by a lock or privilege */
     char executed[PROBE_POSITION_BYTES]; /* canonical, db/position/position.h */
     char received[PROBE_POSITION_BYTES];
     char trouble[PROBE_TEXT_BYTES]; /* "" = nothing */
@@ -167,7 +166,7 @@ struct adapter_call {
     bool needs_fence;                    /* a close that has failed has begun to shut the server down */
     int shutdown_fd; /* an eventfd, written when a switchover has shut new clients out for good */
     pid_t ending; /* the operation has stopped this server, whose processes may take long to end; 0: none */
-    bool kill_ending; /* at once: left alone, it would still write to its log */
+    bool kill_ending; /* at once: if left, it would still write to its log */
 };
 
 /* Carries an order out. ERR_BUSY: stopped early, as asked. What is done by then, by enum db_op:
@@ -179,11 +178,11 @@ struct adapter_call {
  *   follow             read-only, replicating from host:port: by this node's own account and
  *                      acknowledging, or `standing_by`: by the account of those whose acknowledgements
  *                      never count, and giving none. Which of the two changes only while the receiver is
- *                      stopped. Nothing if it does so already. Who is `counted_on` for what it has
- *                      received drops nothing of that: an error if it cannot be applied
+ *                      stopped. Nothing if it does so already. If `counted_on`, it drops nothing
+ *                      that it has received: an error if it cannot be applied
  *   promote            replication ended and forgotten, epoch record written, rule in force; still
  *                      read-only
- *   open               writable, if the newest epoch record is `epoch` and the lease lives
+ *   open               writable, if the newest epoch record is `epoch` and the lease is valid
  *   set_commit_rule    commits wait for `acks` acknowledgements, of `names` where the server knows names;
  *                      ERR_INVALID: this database cannot wait for that many
  *   set_acknowledging  whether acknowledgements of `node` count here: its account unlocked; or locked
@@ -209,7 +208,7 @@ struct db_findings {
     struct db_finding items[FINDINGS_MAX];
 };
 
-/* What a preflight is to look at. */
+/* What a preflight is to check. */
 struct check_request {
     uint64_t
         lost_record; /* the epoch whose record a closed server had, and has lacked for a while; 0: none */
@@ -250,15 +249,15 @@ struct adapter_kind {
     /* ---- probe connection ---- */
 
     /* `write`: if the server is writable, write a row too that no log sees. ERR_OK: `probed` is filled in.
-     * ERR_BUSY: it lives but has no connection free. ERR_REFUSED: it answers, but not to our account. ERR_IO:
-     * lost or not listening. ERR_TIMEOUT with probed->not_ready, which is always set: it counts as down. */
+     * ERR_BUSY: it is up but has no connection free. ERR_REFUSED: it refuses our account. ERR_IO: lost or not
+     * listening. ERR_TIMEOUT with probed->not_ready, which is always set: it counts as down. */
     enum error_code (*probe)(struct adapter *adapter, bool write, struct probe_result *probed,
                              struct error *err);
 
     /* ---- log connection ---- */
 
-    /* Answered once nobody who writes the server's log is at work: it hangs as commits do where the log's
-     * device is full or hangs. NULL: this adapter has no such question. */
+    /* Returns once no writer of the server's log is busy, so it hangs as commits do when the log's device is
+     * full or hangs. NULL: this adapter has no such query. */
     enum error_code (*ask_log)(struct adapter *adapter, enum log_answer *answer, struct error *err);
     /* Acknowledges to the source again, by this node's own account, what was received: a commit there that
      * waits for it, since its acknowledgement was lost, goes on. NULL: this server does so itself when it
@@ -267,14 +266,14 @@ struct adapter_kind {
 
     /* ---- login connection ---- */
 
-    /* Logs in anew with `password`, looks whether the account has its rights, and leaves. ERR_REFUSED: it
-     * could not, or has not; the text has the way out. Anything else but ERR_OK: it cannot be told. */
+    /* Logs in afresh with `password`, checks the account's privileges, and disconnects. ERR_REFUSED: the
+     * login failed or one is missing; the text has the remedy. Any other error: unknown. */
     enum error_code (*login)(struct adapter *adapter, const char *password, struct error *err);
-    /* The same at host:port by the accounts by which this node replicates. `standing_by`: by that one alone,
-     * for the primary makes the other once the node's acknowledgements are to count. */
+    /* Tests the login at host:port with this node's replication accounts. `standing_by`: only the standby
+     * account, as the primary creates the other once the node's acknowledgements are to count. */
     enum error_code (*login_as_replica)(struct adapter *adapter, const char *host, unsigned port,
                                         bool standing_by, struct error *err);
-    /* All connections log in again before they are used next: rights count from then on. */
+    /* All connections log in again before their next use, to pick up changed privileges. */
     void (*renew)(struct adapter *adapter);
 
     /* ---- disk connection ---- */
@@ -283,10 +282,10 @@ struct adapter_kind {
      * nothing about the disk. */
     enum error_code (*write_closed)(struct adapter *adapter, struct error *err);
     /* ---- housekeeping connection ---- */
-    /* Now and then, while it is up: whether replicas can read the file that its log is written to, and a new
-     * one begun if they cannot. What is still wrong then the next probes tell. NULL: ask_log sees to that. */
+    /* Called now and then while it is up: checks that replicas can read its active log file, and starts a new
+     * one if not. The next probes report what is still wrong. NULL: ask_log covers that. */
     enum error_code (*housekeeping)(struct adapter *adapter, struct error *err);
-    bool housekeeping_learns_disks; /* those that `diagnose` tells of */
+    bool housekeeping_learns_disks; /* those that `diagnose` reports on */
 
     /* ---- commits connection ---- */
 
@@ -305,8 +304,8 @@ struct adapter_kind {
 
     /* ---- diagnosis connection ---- */
 
-    /* Why the server owes an answer. Asks nothing that waits for a disk or a lock. NULL: this adapter
-     * cannot tell. */
+    /* Why the server does not respond. No query of it waits for a disk or a lock. NULL: this adapter cannot
+     * find out. */
     enum error_code (*diagnose)(struct adapter *adapter, struct diagnosis *out, struct error *err);
 
     /* ---- fence connection ---- */
@@ -322,14 +321,14 @@ struct adapter_kind {
     /* What a person does about a write to a closed server. */
     const char *intruder;
     /* Ends the sessions of all accounts but our own that can write though the server is read-only; `who`:
-     * whose they were, "" if none was there. NULL: it is no matter of accounts. */
+     * whose they were, "" if none was there. NULL: this does not depend on accounts. */
     enum error_code (*expel)(struct adapter *adapter, char *who, size_t size, struct error *err);
 
     /* ---- ops connection ---- */
 
     adapter_operation *operations[DB_OPS];
-    /* Between two operations, unlogged, on a closed server too; NULL: not needed. The one makes the account
-     * by which `node` replicates, locked; the other writes what note_gtid_reset was told. */
+    /* Between two operations, unlogged, on a closed server too; NULL: not needed. The first creates the
+     * account by which `node` replicates, locked; the second writes what note_gtid_reset was given. */
     enum error_code (*make_account)(struct adapter *adapter, const char *node, struct error *err);
     enum error_code (*write_notes)(struct adapter *adapter, struct error *err);
 

@@ -1,4 +1,4 @@
-/* finding.h - all that `mhactl check` and the look before a switchover can find.
+/* finding.h - all that `mhactl check` and the check before a switchover can find.
  *
  * Each finding has a name, by which scripts and monitoring know it: it stays as it is. The subject is what
  * people read in front of the problem; where it is NULL the finding says it (a variable's name, say).

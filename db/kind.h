@@ -11,8 +11,8 @@
 /* What a commit can wait for, and so what the commit rule (M, k) is made of. N is the number of voting data
  * nodes. */
 enum db_waits {
-    DB_WAITS_ONE,   /* one acknowledgement of anybody who may: k <= 1, M = {primary, one replica} */
-    DB_WAITS_COUNT, /* k acknowledgements of anybody who may: k <= N/2, M = all healthy data nodes */
+    DB_WAITS_ONE,   /* one acknowledgement from any allowed replica: k <= 1, M = {primary, one replica} */
+    DB_WAITS_COUNT, /* k acknowledgements from any allowed replicas: k <= N/2, M = all healthy data nodes */
     DB_WAITS_NAMED, /* "ANY k (names)": k <= N/2, M = all healthy data nodes, the names are M */
 };
 
@@ -21,7 +21,7 @@ struct db_words {
     const char *product;
     const char *list_databases;
     const char *throw_received_away; /* and what it replicates from is forgotten */
-    const char *close_by_hand;       /* a server that was never ours */
+    const char *close_by_hand;       /* a server that we never managed */
     const char *acknowledging;       /* what a replica has switched on that acknowledges */
     const char *copying;             /* by which one that copies itself does so */
     const char *rebuild_by_hand;     /* NULL: the agent can rebuild it */
@@ -37,7 +37,7 @@ struct db_kind {
     /* Planned, too, it is closed by its end: that its process is gone is then no failure. */
     bool closes_by_stopping;
     bool holds_commits; /* promoted and still closed, it lets commits wait until it opens, and refuses none */
-    bool slow_after_promotion; /* near its end a promotion empties all caches, and each session's next look
+    bool slow_after_promotion; /* near its end a promotion empties all caches, and each session's next query
                                   takes long */
     bool has_children; /* a process for each session, which outlives the server's own if that is killed */
     /* Servers are of one cluster only if one is a copy of the other, so an empty one cannot follow as it is.

@@ -14,7 +14,7 @@
 
 #define DB_ORDER_NAMES_MAX 7
 
-/* Numbers that a note on disk holds (agent/cluster/received.h): new ones come last. */
+/* These values are stored on disk (agent/cluster/received.h): add new ones at the end. */
 enum db_op {
     DB_OP_NONE,
     DB_OP_FENCE,
@@ -33,7 +33,7 @@ struct db_order {
     enum db_op op;
     uint64_t epoch;      /* follow, promote, open, set_commit_rule, set_acknowledging; freeze: the term */
     uint32_t acks;       /* promote, set_commit_rule */
-    unsigned name_count; /* the same, where a rule names who may acknowledge */
+    unsigned name_count; /* likewise, for a rule that names its replicas */
     char names[DB_ORDER_NAMES_MAX][DB_NODE_BYTES];
     char node[DB_NODE_BYTES];   /* set_acknowledging: whose; promote: this node */
     bool allowed;               /* set_acknowledging */

@@ -1,7 +1,7 @@
 /* password.h - the passwords of the database's accounts: read from their files, and renewed while threads use
  * them.
  *
- * Somebody who changes a password writes it into the file, too, and expects no restart of anything. */
+ * An operator who changes a password also writes it into the file, and expects not to restart anything. */
 #ifndef MHA_DB_PASSWORD_H
 #define MHA_DB_PASSWORD_H
 

@@ -4,7 +4,7 @@
  * To the child, the first line:
  *   receive donor=db2 host=192.0.2.12 port=3306 known="..." rate_mb=0 [discard] [unsaved] reason="..."
  *           [primary_host=192.0.2.13 primary_port=3306]
- *   donate donor=db1 rate_mb=0              (here `donor` is whom it is for)
+ *   donate donor=db1 rate_mb=0              (here `donor` is the recipient)
  * and, after it has said `want`, one of
  *   offer address=192.0.2.12:7421 token=...
  *   offer why="..."

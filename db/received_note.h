@@ -14,7 +14,7 @@
 struct received_note {
     uint64_t incarnation;       /* of the server that was seen last; 0: none */
     uint64_t receiver, applier; /* its threads that ran then; if it is stopped, before */
-    bool stopped;               /* neither runs, and whoever starts one drops what is not applied */
+    bool stopped;               /* neither runs, and starting one drops what is not applied */
     uint64_t dropped;           /* so often, in this start of the server */
     bool lost_by_start;         /* and the node has not been taken into the sync set since */
     enum db_op op;              /* was under way then, and may have stopped and started threads since */

@@ -1,9 +1,9 @@
 /* server_place.h - whether the nodes name their own servers.
  *
  * `host` and `port` of the group "database" say where the other nodes reach this node's server. Copied from
- * another node with the rest of agent.conf they name that one's, and nobody notices before a switchover: then
- * a replica replicates from itself. The virtual IP there does the same. Pure, and so used by `mha4rdb-agent
- * -t`, which knows one file, by `mhactl check` and before a switchover. */
+ * another node with the rest of agent.conf they name that node's server, which goes unnoticed until a
+ * switchover: then a replica replicates from itself. The virtual IP there does the same. Pure, and so used by
+ * `mha4rdb-agent -t`, which knows one file, by `mhactl check` and before a switchover. */
 #ifndef MHA_DB_SERVER_PLACE_H
 #define MHA_DB_SERVER_PLACE_H
 

@@ -32,8 +32,8 @@ struct db_settings {
     /* As read from it at the start. In the dbworker, which renews both passwords while it runs, they are had
      * from password.h. */
     char password[DB_TEXT_BYTES];
-    /* By which replicas connect. With "%n" in it, each node has an account of its own, that is the node's
-     * name, and one more with DB_STANDBY_NAME there: needed with more than two data nodes. All have the same
+    /* The account that replicas connect with. A "%n" in it is replaced by the node's name, giving each node
+     * its own account, plus one with DB_STANDBY_NAME: needed with more than two data nodes. All have the same
      * password. */
     char replication_user[DB_TEXT_BYTES];
     char replication_password_file[DB_PATH_BYTES];
@@ -51,11 +51,11 @@ struct db_settings {
     const char *lock_path;       /* in the dbworker: its notes lie beside this file; else NULL */
 };
 
-/* What the column `node` of an epoch record holds: "db1@shop". Release 0.2.0 wrote the node's name alone. */
+/* What the column `node` of an epoch record holds: "db1@shop". Release 0.2.0 wrote only the node's name. */
 void db_record_author(const struct db_settings *settings, const char *node, char *out, size_t size);
 /* Whether `author` names a cluster, and not this one. */
 bool db_author_is_foreign(const struct db_settings *settings, const char *author);
-/* The account by which `node` replicates; DB_STANDBY_NAME: who stands by. */
+/* The account by which `node` replicates; DB_STANDBY_NAME: the standby account. */
 void db_replication_user(const struct db_settings *settings, const char *node, char *out, size_t size);
 /* What all those names begin with: the whole name, where all nodes share one account. */
 void db_replication_prefix(const struct db_settings *settings, char *out, size_t size);

@@ -3,12 +3,13 @@
 #define MHA_DB_SPACE_H
 
 enum space {
-    SPACE_UNKNOWN, /* no folder is named, or it cannot be looked at */
+    SPACE_UNKNOWN, /* no folder is named, or it cannot be examined */
     SPACE_FULL,    /* less than 1 MB is left for an ordinary user */
     SPACE_ROOM,
 };
 
-/* Whether it is read-only is not looked at: the agent's unit may see all but its own folders so. */
+/* Does not check for a read-only file system: the agent's unit may see all but its own folders as
+ * read-only. */
 enum space space_in(const char *folder);
 
 #endif
