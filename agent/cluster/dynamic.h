@@ -1,7 +1,7 @@
 /* dynamic.h - the settings that an operator changes for the whole cluster while it runs (`mhactl config`).
  *
- * They stand in the replicated state, so every data node has the same ones at the same place in the log, and
- * each takes precedence over its namesake in agent.conf. Names, words and limits are those of that file.
+ * They are kept in the replicated state, so every data node has the same ones at the same place in the log,
+ * and each takes precedence over its namesake in agent.conf. Names, words and limits are those of that file.
  * Pure.
  */
 #ifndef MHA_CLUSTER_DYNAMIC_H

@@ -1,17 +1,17 @@
 /* level.h - the feature level: what replicated commands and the replicated state may hold.
  *
- * All data members apply the same log. A field that one of them skipped would lead it another way in silence,
- * so each refuses what it does not know, and nobody writes what some member cannot read:
+ * All data members apply the same log. A field that one of them skipped would make its state diverge
+ * silently, so each refuses what it does not know, and none writes what some member cannot read:
  *
  *   - A node's report says up to which level its program understands (NodeReport.feature_level; 0, as from
- * the first release: LEVEL_FIRST).
- *   - The level in force stands in the replicated state. cluster_command_pack leaves out what is newer.
+ *     the first release: LEVEL_FIRST).
+ *   - The level in force is kept in the replicated state. cluster_command_pack leaves out what is newer.
  *   - The leader raises it by a command (policy_raise_level), once every data member has been heard for
- *     LEVEL_CALM_US without a break, and understands more. One that is away keeps it down. Until then each
- * program may be put back; afterwards an older one is refused.
+ *     LEVEL_CALM_US without a break, and understands more. One that is away holds it back. Until then each
+ *     program may be downgraded; afterwards an older one is refused.
  *   - It never goes back.
- *   - A program that meets what it does not know goes on voting and storing, holds no power, and says why
- *     (group_cannot_apply, policy_stand_back).
+ *   - A program that meets what it does not know goes on voting and storing, takes no active role, and says
+ *     why (group_cannot_apply, policy_stand_back).
  *
  * To add something to cluster.proto's commands or state: give it the next level if LEVEL_NEWEST is released
  * already, name it below, and write it only from that level on; what a guard in state.c means for all may

@@ -2,18 +2,18 @@
  *
  * policy_decide is a pure function of its input. It reconciles by level: it remembers no half-done procedure,
  * so that an agent killed between any two steps carries on after its restart. What needs "since when" (a
- * replica silent for longer than E, a phase's duration) stands in a struct policy_tracker, which policy_track
- * derives from the same inputs; a lost tracker costs time, never safety.
+ * replica silent for longer than E, a phase's duration) is kept in a struct policy_tracker, which
+ * policy_track derives from the same inputs; a lost tracker costs time, never safety.
  *
  * The rules are those of docs/design.md: section 4 (leases), 5 (commit rule, promotion rule), 6 (what happens
  * when). Where each lives:
  *
  *   policy.c         the decision: leader or not; when to campaign
  *   output.c         how its parts say what is to be done
- *   predicates.c     what is: questions to the input that all parts ask
+ *   predicates.c     queries on the input that all parts share
  *   track.c          since when: what is remembered of earlier inputs
  *   service.c        since when nobody serves
- *   promotion.c      who may be promoted: the promotion rule, on every node alike
+ *   promotion.c      which node may be promoted: the promotion rule, on every node alike
  *   first_start.c    the leader of a cluster that has had no primary yet
  *   lead.c           the leader: whom to promote, take over
  *   demote.c         the leader: how it is demoted, and who takes over
@@ -27,8 +27,8 @@
  *   verify.c         servers that lack what a promotion counted on, or have left the cluster's history
  *   requests.c       the leader: switchover, pause, forced failover, settings, who may leave the group
  *   rebuild.c        rebuilding databases and draining nodes
- *   maintenance.c    nodes that are kept out while somebody works on their hosts
- *   follow.c         everybody else: close, freeze, follow, start the server
+ *   maintenance.c    nodes that are kept out during work on their hosts
+ *   follow.c         all other nodes: close, freeze, follow, start the server
  *   explain.c        what a forced failover would lose
  *   level.c          the feature level: raised once all programs understand it
  *   summary.c        sentences for the operator; verdict.h has those on health and on the next failure */
@@ -65,14 +65,14 @@ struct policy_settings {
     uint64_t heartbeat_us;
     uint64_t election_us;
     uint64_t probe_timeout_us;
-    uint64_t standstill_timeout_us; /* a hang can be told after that; 0: as probe_timeout_us */
+    uint64_t standstill_timeout_us; /* a hang is detected after that; 0: as probe_timeout_us */
     bool has_vip;
     const struct db_kind *kind; /* of server, of all databases in the cluster */
     /* An operator's choice: commits wait for nobody, and a failover takes the best that is there, if it lags
      * by no more than lag_most_us: acknowledged writes may be lost. */
     bool durability_available;
     uint64_t lag_most_us;
-    bool rejoin_auto; /* a node that holds something alone is rebuilt by itself, that saved first */
+    bool rejoin_auto; /* a node with errant transactions is rebuilt automatically; they are saved first */
     uint64_t switchover_timeout_us, pause_length_us; /* of requests that name none */
 };
 
@@ -103,8 +103,8 @@ struct policy_input {
     uint64_t vip_released_epoch; /* vipd has confirmed: neither address nor lease of this epoch or lower */
     uint64_t vip_until_us;       /* no lease that was ever given to vipd ends later */
     bool db_busy;                /* an operation on the database is under way */
-    /* The last operation of this very worker was carried out, so that its server runs no statement of an
-     * earlier one (or of one that was given up): what is seen there stays until somebody of ours changes it.
+    /* The current worker completed its last operation, so its server runs no statement of an earlier or
+     * abandoned one: what is observed there stays until the agent changes it.
      */
     bool db_settled;
     enum db_op failed_op; /* the last operation of this term failed, with nothing done since */
@@ -112,7 +112,7 @@ struct policy_input {
     const char *failed_error;
     bool rebuilding; /* a rebuild of the own database runs: nothing else is done to it, and no worker sees it
                       */
-    bool rebuild_unfinished; /* one has come to no end: no worker looks at the database, nothing starts it */
+    bool rebuild_unfinished; /* a rebuild did not finish: the database is neither probed nor started */
     uint64_t rebuild_id; /* of the one that runs or ran last in this agent (cluster_exclusion.id); 0: none */
     uint64_t rebuild_failed_us; /* when the last one ended without success; 0: it did not */
     unsigned rebuild_failures;  /* so many in a row */
@@ -121,7 +121,7 @@ struct policy_input {
     bool server_busy;           /* a start command runs, or ran less than a second ago */
     bool proposal_pending;      /* a proposal of this term is neither applied nor lost */
     const char *cannot_apply;   /* why nothing that is committed is applied here any more; NULL: all is */
-    bool stopping; /* the agent was told to stop: give up what it holds, hand over, start nothing */
+    bool stopping;              /* the agent is stopping: give up what it holds, hand over, start nothing */
 };
 
 /* What the leader changes about the commit rule with the database's help. */
@@ -139,7 +139,7 @@ struct policy_near {
     uint64_t since_us;   /* it receives, without a break */
 };
 
-/* Why a database must be made anew. */
+/* Why a database must be rebuilt. */
 enum policy_need {
     NEED_NONE,
     NEED_DIVERGED,   /* it holds transactions that the primary lacks, or databases that are not wanted */
@@ -190,7 +190,7 @@ struct policy_tracker {
     unsigned starts_to_follow;
     /* The own server is down, and the leader cannot be promoted: it starts in place then; 0: not so. */
     uint64_t needed_from_us;
-    /* The own receiver has given up: it is told to follow again then; 0: it has not. Over terms. */
+    /* This node's receiver has given up, and is restarted at this time; 0: it has not. Kept across terms. */
     uint64_t follow_again_us;
     uint64_t follow_pause_us; /* before the next time */
     uint64_t other_since_us;  /* the own server seems to have another history; 0: it does not. Over terms */
@@ -206,7 +206,7 @@ struct policy_tracker {
     unsigned node_count;
     bool members_known; /* the above was filled before, in this term */
 
-    /* Who was dropped from the sync set for its trouble is taken in again after a calm time that grows. */
+    /* A node that was dropped from the sync set for trouble rejoins after a growing trouble-free period. */
     struct policy_calm {
         uint64_t id;
         unsigned drops;
@@ -220,16 +220,16 @@ struct policy_tracker {
 
     /* the change of the rule that is under way */
     enum rule_change change;
-    uint64_t change_node;     /* who joins or leaves; 0 for raising k */
+    uint64_t change_node;     /* the node that joins or leaves; 0 for raising k */
     uint64_t change_version;  /* of the sync set that it is made of */
     uint64_t change_since_us; /* when it began */
-    uint64_t change_start;    /* of who joins: the start of its database that the end of the log is for */
+    uint64_t change_start;    /* of the joining node: the database start that the end of the log refers to */
     uint64_t strained_us;     /* since when commits wait for more than is committed; 0: they do not */
     uint64_t in_force_us;     /* the observation that first showed the rule as the change needs it; 0: none */
     uint64_t end_us;          /* 0: none */
     struct position end;      /* the end of the log at end_us, later than in_force_us */
     uint64_t raise_again_us;  /* after a failed try: not before this */
-    uint64_t failed_node;     /* who was to join then: another one goes first */
+    uint64_t failed_node;     /* the node that failed to join: others go first */
     uint64_t locked_out_us;   /* when the server let no replica connect, last; 0: never */
     uint64_t foreign_acks_since_us; /* more replicas acknowledge to it than may; 0: they do not */
 
@@ -240,7 +240,7 @@ struct policy_tracker {
     uint64_t progress_us;       /* ... and when that last changed */
 
     struct policy_ailing ailing[POLICY_NODES_MAX]; /* as the nodes of the input */
-    uint64_t drained_since_us;                     /* somebody is drained */
+    uint64_t drained_since_us;                     /* a node is drained */
 
     uint64_t switchover_since_us;   /* a switchover is under way */
     uint64_t applied_mark_us;       /* the end of the log at this time ... */
@@ -270,17 +270,17 @@ struct policy_tracker {
 
 struct policy_output {
     struct db_order order; /* for the own database; DB_OP_NONE: nothing */
-    bool db_watch;         /* look at the database quickly: a step waits for it */
+    bool db_watch;         /* probe at a fast pace: a step waits for it */
 
     uint64_t lease_epoch; /* not 0: give raft's lease of this epoch to the database; 0: it has none */
     bool vip_hold;        /* and to vipd; false: release */
     bool vip_leave;       /* neither: it keeps the lease that it has, to that one's own end */
 
     enum policy_server_op server_op;
-    uint64_t rebuild_from;    /* make the own database anew from this node's; 0: no */
+    uint64_t rebuild_from;    /* rebuild this node's database from that node; 0: no */
     uint64_t rebuild_id;      /* for which cluster_exclusion */
     uint32_t rebuild_rate_mb; /* MB a second at most; 0: as configured */
-    bool rebuild_unsaved;     /* if what this node has alone cannot be seen, nothing of it is needed */
+    bool rebuild_unsaved;     /* if its errant transactions cannot be determined, none are needed */
     bool rebuild_cancel;      /* the one that runs */
     uint64_t aside_over; /* for the report: of this cluster_exclusion nothing is under way here; 0: none */
 
@@ -335,12 +335,12 @@ bool policy_request_rebuild(const struct policy_input *input, uint64_t node, uin
 bool policy_request_cancel(const struct policy_input *input, uint64_t node, struct cluster_command *command,
                            char *error, size_t error_size);
 /* Takes a node out of the sync set and ends its acknowledgements, so that it may leave the group; its server
- * goes on. For who policy_may_leave refuses now; once that agrees, the change of membership follows, and the
- * drain ends with it (or by itself some minutes later). */
+ * goes on. For a node that policy_may_leave refuses now; once that agrees, the change of membership follows,
+ * and the drain ends with it (or automatically some minutes later). */
 bool policy_request_drain(const struct policy_input *input, uint64_t node, struct cluster_command *command,
                           char *error, size_t error_size);
 
-/* The same without an end of its own, for work on that host: until it is `over`. */
+/* A drain without a time limit, for work on that host: it lasts until `over`. */
 bool policy_request_maintenance(const struct policy_input *input, uint64_t node, bool over,
                                 struct cluster_command *command, char *error, size_t error_size);
 
@@ -354,9 +354,9 @@ bool policy_request_settings(const struct policy_input *input, const struct poli
  * leaves the sync set before it leaves the group: one that is in it, or is the primary, is refused with what
  * to do first (policy_request_drain). true for one that the group does not know: there is nothing to keep. */
 bool policy_may_leave(const struct policy_input *input, uint64_t node, char *error, size_t error_size);
-/* The same where another identity takes its place. The last primary may be replaced once it is gone: its
- * agent's memory is lost, but its server may be the only one that has everything, and be opened by a forced
- * failover. */
+/* Like policy_may_leave, where a new identity takes its place. The last primary may be replaced once it is
+ * gone: its agent's memory is lost, but its server may be the only one that has everything, and be opened by
+ * a forced failover. */
 bool policy_may_be_replaced(const struct policy_input *input, uint64_t node, char *error, size_t error_size);
 
 /* Why the own database is to be rebuilt, in a few words. */
@@ -374,9 +374,9 @@ const char *policy_node_role(const struct policy_input *input, const struct poli
 /* "ok" or what is wrong, in a few words; may point into the input or to static text. */
 const char *policy_node_health(const struct policy_input *input, const struct policy_node *node);
 bool policy_node_reachable(const struct policy_input *input, const struct policy_node *node);
-/* Somebody has reset the GTIDs of its server, or of the primary's, by hand, and its data are no copy of
- * later: the same GTIDs mean other transactions in the two. What the primary reported last counts, however
- * long ago. false too where one of them is not known. */
+/* The GTIDs of its server, or of the primary's, were reset by hand, and it has not been copied since: the
+ * same GTIDs name different transactions on the two. The primary's last report counts, however old. Also
+ * false where either is not known. */
 bool policy_gtid_resets_differ(const struct policy_input *input, const Mha__DbObservation *db);
 /* What is, in a sentence. What would be after one more failure: verdict.h. */
 void policy_summary(const struct policy_input *input, char *text, size_t size);

@@ -1,12 +1,11 @@
-/* received.h - a server may drop, without a word, what a replica acknowledged and has not applied yet. Then
- * it is no longer the member of the sync set that it was, as if it had restarted. No single observation shows
- * it.
+/* received.h - a server may silently drop what a replica acknowledged and has not applied yet. Then it is no
+ * longer the member of the sync set that it was, as if it had restarted. No single observation shows it.
  *
  * MariaDB throws its relay log away when replication starts while neither the receiver nor the applier runs
- * (tried on 10.11). A freeze or a drain of ours goes on in it all the same; whoever else starts it has
- * dropped it. MySQL keeps it, but not over RESET REPLICA, nor over a start with relay_log_recovery = ON: what
- * a later start says of itself does not make up for that. Both show it in the position, if the last
- * observation had that much.
+ * (tried on 10.11). Our freeze or drain still continues in it; any other start of replication drops it. MySQL
+ * keeps it, but not over RESET REPLICA, nor over a start with relay_log_recovery = ON: what a later start
+ * says of itself does not make up for that. Both show it in the position, if the last observation had that
+ * much.
  *
  * Pure; the agent keeps the memory, which outlives its dbworkers, and the note in it, which outlives itself.
  */

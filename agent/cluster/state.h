@@ -2,8 +2,8 @@
  *
  * Every data node applies the same committed commands in the same order and so holds the same state. Applying
  * is pure. A command names what its proposer saw (an epoch, a version, an id); if that is no longer so, the
- * command is void: it changes nothing, everywhere. The rules behind the guards stand in the design,
- * section 5. */
+ * command is void: it changes nothing, everywhere. The rules behind the guards are in the design, section
+ * 5. */
 #ifndef MHA_CLUSTER_STATE_H
 #define MHA_CLUSTER_STATE_H
 
@@ -44,7 +44,7 @@ struct cluster_primary {
     bool opened;
     char epoch_position[CLUSTER_POSITION_BYTES];
     uint64_t incarnation;
-    char written[CLUSTER_POSITION_BYTES]; /* its own transactions, as it last told; "": not known */
+    char written[CLUSTER_POSITION_BYTES]; /* its own transactions, as last reported; "": not known */
 };
 
 struct cluster_phases {
@@ -60,7 +60,7 @@ struct cluster_change {
     struct cluster_phases phases;
     bool complete;
     char position[CLUSTER_POSITION_BYTES]; /* of the record of its epoch, once that is open */
-    uint64_t at_us;                        /* since 1970, by the clock of who proposed it; 0: not known */
+    uint64_t at_us;                        /* since 1970, by the proposer's clock; 0: not known */
     char by[CLUSTER_BY_BYTES];             /* or CLUSTER_BY_ITSELF; "": not known */
     uint64_t outage_us;                    /* for so long nobody served; 0: not known */
 };
@@ -87,8 +87,8 @@ struct cluster_force {
     char by[CLUSTER_BY_BYTES];
 };
 
-/* A data node that is kept out of the sync set. While it stands here no command takes the node in: what is
- * done to its database then is done to no member. */
+/* A data node that is kept out of the sync set. While it is listed here no command adds the node, so work on
+ * its database never touches a member. */
 /* The reason of a drain that lasts until an operator ends it. */
 #define CLUSTER_MAINTENANCE "maintenance"
 
@@ -100,7 +100,7 @@ struct cluster_exclusion {
     bool by_operator;
     bool cancelled;
     uint32_t rate_mb;                /* 0: as configured */
-    char reason[CLUSTER_TEXT_BYTES]; /* "": an operator's wish, or not known */
+    char reason[CLUSTER_TEXT_BYTES]; /* "": an operator's request, or not known */
 };
 
 struct cluster_init {
@@ -171,8 +171,8 @@ struct cluster_command {
     Mha__ChangeKind change;
     struct sync_set sync;
     struct cluster_phases phases;
-    /* From level 3 on. The policy gives an instant of its own clock, and whoever proposes the command makes
-     * wall time of it. */
+    /* From level 3 on. The policy gives an instant of its own clock, which the proposer converts to wall
+     * time. */
     uint64_t at_us;
     uint64_t outage_us;        /* from level 3 on */
     char by[CLUSTER_BY_BYTES]; /* from level 3 on */

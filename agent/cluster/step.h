@@ -1,15 +1,15 @@
 /* step.h - one turn of an agent, without its sockets and processes: what is remembered from one turn to the
  * next, and the rules about it.
  *
- *   the edge fills in struct step_facts: what is, as it was said, however old
+ *   the edge fills in struct step_facts: the facts as reported, however old
  *     -> step_gather: what of that counts: struct policy_input, and the own NodeReport
  *     -> step_decide: policy_track, policy_decide; then what is to be done, in this order: struct
  *        step_actions
  *     -> the edge does one after the other, and says of each whether it was done: step_took
- *   what comes back between two turns is told by step_observed, step_answered, step_server_command_ended, ...
+ *   what comes back between turns goes to step_observed, step_answered, step_server_command_ended, ...
  *
  * Pure: no clock, no I/O. The agent (agent/gather.c, agent/carry_out.c) and the simulator
- * (tests/sim/agent_gather.c, agent_carry_out.c) are two edges of the same object code.
+ * (tests/sim/agent_gather.c, agent_carry_out.c) are two I/O layers ("edges") around the same object code.
  *
  *   step.c        the turn, and what comes back
  *   step_input.c  what counts of the facts; the own report
@@ -101,7 +101,7 @@ struct step_actions {
     struct step_action list[STEP_ACTIONS_MAX];
 };
 
-/* Begins with step_init. Edges read it; they write `facts` alone. */
+/* Begins with step_init. Edges read it; they write only `facts`. */
 struct step {
     struct step_facts facts;
 
@@ -135,7 +135,7 @@ struct step {
     uint64_t worker_heard_us; /* the last observation */
     uint64_t worker_retry_us; /* until the next one is started */
 
-    uint64_t leased_epoch; /* what the worker was told last; 0: nothing */
+    uint64_t leased_epoch; /* last sent to the worker; 0: nothing */
     uint64_t leased_until_us;
     uint64_t vip_until_us;      /* no lease that vipd was ever given ends later */
     uint64_t pause_proposed_us; /* when this agent proposed the pause that is in force; 0: it did not */
@@ -187,7 +187,8 @@ void step_rebuild_ended(struct step *step, uint64_t now_us, bool well);
 uint64_t step_worker_gone(struct step *step);
 /* May one be started? Not while a rebuild has the database. */
 bool step_wants_worker(const struct step *step, bool rebuild_has_database);
-/* What a new one must know before it looks: a database that is open under our lease stays so. false: nothing.
+/* What a new worker must know before its first probe: a database that is open under our lease stays open.
+ * false: nothing.
  */
 bool step_adopt(const struct step *step, struct step_action *lease);
 
@@ -197,7 +198,7 @@ bool step_adopt(const struct step *step, struct step_action *lease);
 void step_pause(struct step *step);
 /* A pause ends first at the enforcers, then in the log: a later leader then has nothing to wait for. */
 void step_resume(struct step *step);
-/* The agent was told to stop: from now on it gives up what it holds and hands over. */
+/* The agent was asked to stop: from now on it gives up what it holds and hands over. */
 void step_stop(struct step *step, uint64_t now_us);
 /* Has it? `sent`: all that was sent to members has left this process. */
 bool step_has_stopped(struct step *step, uint64_t now_us, bool sent);

@@ -5,7 +5,7 @@
  *   policy apply index=.. data=HEX      a committed command;       policy -> applied .. or void=".."
  *   policy restore index=.. data=HEX    the state from a snapshot; policy -> restored ..
  *   policy settings .., policy raft .., policy db .., policy vip .., policy node i=0 .., policy report i=0 ..
- *                                       parts of the input, each told only when it is another than before
+ *                                       parts of the input, each written only when it has changed
  *   policy decide ..                    the rest of the input: policy_track, policy_decide
  *   policy -> do ..                     the whole output
  *   policy request KIND ..              an operator's, checked; policy -> granted .. or refused error=".."
@@ -24,7 +24,7 @@ struct policy_tracer {
     void (*line)(void *context, uint64_t now_us, const char *text); /* NULL: nothing is traced */
     void *context;
     struct text text;
-    struct text told[POLICY_TRACE_PARTS]; /* the parts of the input, as they were told last */
+    struct text told[POLICY_TRACE_PARTS]; /* the parts of the input, as last written */
 };
 
 void policy_tracer_end(struct policy_tracer *tracer); /* frees what it holds; it may go on */
@@ -56,7 +56,7 @@ enum policy_request_kind {
 };
 
 struct policy_request {
-    enum policy_request_kind kind; /* NONE: nothing is told */
+    enum policy_request_kind kind; /* NONE: nothing is written */
     uint64_t node;                 /* of all but pause and resume */
     uint64_t us;                   /* switchover: the timeout; pause: the length */
     bool old_primary_is_off;       /* failover */

@@ -4,7 +4,7 @@
 
 #include "agent/cluster/trace.h"
 
-/* The parts of the input that are told when they change, and where in struct policy_tracer. */
+/* The parts of the input that are written when they change, and where in struct policy_tracer. */
 enum trace_part {
     TRACE_SETTINGS,
     TRACE_RAFT,
@@ -29,7 +29,7 @@ extern const char *const policy_trace_changes[POLICY_TRACE_CHANGES];
 extern const struct field policy_trace_command_fields[]; /* but for its kind */
 extern const struct field policy_trace_phases_fields[];
 
-/* One part of the input, told if it is another than before. */
+/* One part of the input, written if it has changed. */
 void policy_trace_settings(struct policy_tracer *tracer, uint64_t now_us,
                            const struct policy_settings *settings);
 void policy_trace_raft(struct policy_tracer *tracer, uint64_t now_us, const struct raft_status *raft);
@@ -37,7 +37,7 @@ void policy_trace_db(struct policy_tracer *tracer, uint64_t now_us, const Mha__D
 void policy_trace_vip(struct policy_tracer *tracer, uint64_t now_us, const Mha__VipState *vip);
 void policy_trace_node(struct policy_tracer *tracer, uint64_t now_us, unsigned i,
                        const struct policy_node *node);
-/* What of the own report is the own observation is not told twice: `input` knows it. */
+/* The observation in this node's own report is not written twice: `input` has it. */
 void policy_trace_report(struct policy_tracer *tracer, uint64_t now_us, unsigned i,
                          const Mha__NodeReport *report, const Mha__DbObservation *db,
                          const Mha__VipState *vip);

@@ -1,7 +1,7 @@
 /* verify.h - a promotion is verified before its server is opened (design, section 5).
  *
  * The promotion rule counts on the position that the new primary had applied when it was proposed. Between
- * then and the opening the server is told to end its replication, and may restart. Whatever makes it hold
+ * then and the opening the server is asked to end its replication, and may restart. Whatever makes it hold
  * less afterwards, or continue on another history, it must stay closed. So that position is noted before the
  * proposal, and every later observation is compared with it until the server has been seen open.
  *
