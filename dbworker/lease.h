@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #define LEASE_FENCE_MIN_US 20000   /* the gentle part of F is never taken for less */
-#define LEASE_FENCE_FIRST_US 30000 /* the same before one was measured */
+#define LEASE_FENCE_FIRST_US 30000 /* its value before any measurement */
 #define LEASE_KILL_FIRST_US 40000  /* the part for SIGKILL before one was measured */
 #define LEASE_COSTS 8
 

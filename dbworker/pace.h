@@ -1,4 +1,4 @@
-/* pace.h - how often the server is looked at.
+/* pace.h - how often the server is probed.
  *
  * While the agent waits for a change it asks for a watch, a probe every few milliseconds. A probe costs the
  * server one or two, which it needs for the failover that is being watched. So a watch is slack

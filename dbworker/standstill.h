@@ -1,8 +1,8 @@
-/* standstill.h - whether a server that owes an answer is at work, or stands still.
+/* standstill.h - whether a server that does not respond is busy or stalled.
  *
- * A busy server answers late, and must be given the time. Two things never pass for work: a process that is
- * stopped, and one of whose threads or children waits for a disk while its disks complete nothing at all.
- * Whatever cannot be told from outside counts as work.
+ * A busy server responds late, and must be given time. Two things never count as busy: a stopped process, and
+ * one with a thread or child that waits for a disk while its disks complete no I/O. Whatever cannot be
+ * determined from outside counts as busy.
  *
  * Only time that this program has seen pass counts: where it gets no processor, or its machine is paused, the
  * server may have had none. */
@@ -16,19 +16,19 @@
 #include "db/adapter.h"
 
 struct standstill {
-    uint64_t sampled_us; /* 0: not since it owes the answer */
+    uint64_t sampled_us; /* 0: not since it stopped responding */
     uint64_t still_us;   /* for so long nothing was seen to move */
     uint64_t longest_us;
-    uint64_t moved_us;  /* when its disks were last seen at work; 0: not since it owes the answer */
+    uint64_t moved_us;  /* when its disks last completed I/O; 0: not since it stopped responding */
     uint64_t completed; /* requests that disks had completed when that began, for it or others */
 };
 
 enum standstill_cause { STANDSTILL_NONE, STANDSTILL_STOPPED, STANDSTILL_DISK };
 
 void standstill_forget(struct standstill *still);
-/* Call it every 10 ms or so while the server `pid` owes an answer. `has_children`: it works in child
+/* Call it every 10 ms or so while the server `pid` does not respond. `has_children`: it works in child
  * processes. `disks`: the devices that it writes to; 0: no further one. Once nothing has moved for
- * `enough_us` it says why, each time. Reads a few small files of the kernel's, none of a disk. */
+ * `enough_us` it says why, each time. Reads a few small kernel files, none on a disk. */
 enum standstill_cause standstill_sample(struct standstill *still, pid_t pid, bool has_children,
                                         const dev_t disks[DB_DISKS_MAX], uint64_t now_us, uint64_t enough_us);
 

@@ -1,20 +1,20 @@
-/* start_note.h - what a server is that cannot be looked at: by what was seen of it before.
+/* start_note.h - what to assume about a server that cannot be probed, from what was seen before.
  *
  * Whether it is the cluster's own: only then may it be closed or killed (write_permit.h). It is once it has
  * let the agent in and had an epoch record, and until it is seen without one.
  *
- * Whether it is open: servers boot closed by their configuration, and the agent alone opens them. So one of
- * ours that was not opened since its start is closed, though it lets nobody of ours in.
+ * Whether it is open: servers are configured to boot closed, and only the agent opens them. So a managed
+ * server that was not opened since its start is closed, even if it refuses our login.
  *
  * What is needed to know that over a restart of the worker stands beside its lock file, in
  * <data_dir>/dbworker.lock.start, one line of
  *
  *   v1 OURS COMPLETE INCARNATION EPOCH BOOTS KILLED
  *
- * which are the fields below: numbers in decimal, INCARNATION in hexadecimal. A worker takes a line of
- * another version for none. Where there is none an earlier release may have served here: a server that has
- * let its agent in, as that agent's own note tells (agent/cluster/received.h), counts as ours. The note is
- * not synced: a crash of the machine ends the server, too. */
+ * which are the fields below: numbers in decimal, INCARNATION in hexadecimal. A worker ignores a line of
+ * another version. Where there is none an earlier release may have served here: a server that has let its
+ * agent in, as that agent's own note shows (agent/cluster/received.h), counts as ours. The note is not
+ * synced: a crash of the machine ends the server, too. */
 #ifndef MHA_DBWORKER_START_NOTE_H
 #define MHA_DBWORKER_START_NOTE_H
 
@@ -28,12 +28,12 @@ enum server_boots { BOOTS_UNKNOWN, BOOTS_CLOSED, BOOTS_OPEN };
 struct start_note {
     char path[START_NOTE_PATH_BYTES]; /* "": none is kept */
     bool ours;
-    /* Whoever opened a server has noted it: an earlier worker left a note, or this one has seen it down. */
+    /* Every opening has been noted: an earlier worker left a note, or this one has seen the server down. */
     bool complete;
     uint64_t incarnation;    /* the one that was opened last; 0: none */
     uint64_t epoch;          /* under which it is open; 0: it is closed again */
     enum server_boots boots; /* how a start was seen last */
-    bool killed;             /* since it let nobody of ours in and might have been open: that is done once */
+    bool killed;             /* because it refused our login and might have been open; done only once */
 };
 
 /* Reads what an earlier worker left beside `lock_path` (NULL: none is kept). false: nothing, and what is

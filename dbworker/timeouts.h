@@ -18,15 +18,15 @@ uint64_t timeout_operation_us(enum db_op op, uint64_t timeout_us);
 /* A newer request ends such an operation early. */
 bool timeout_gives_way(enum db_op op);
 
-/* For how long an answer has been owed since `since_us`; 0: none is. */
+/* How long a response has been outstanding since `since_us`; 0: none is. */
 uint64_t timeout_late_us(uint64_t since_us, uint64_t now_us);
 /* How long an answer may take. */
 struct timeouts {
-    uint64_t standstill_us; /* of a server that stands still */
+    uint64_t standstill_us; /* for a stalled server */
     uint64_t timeout_us;    /* of one that may be at work; not shorter */
 };
-/* The next moment at which such an answer means something by being missing. Whoever asks, and however often,
- * gets the same one until it has come. UINT64_MAX: none is owed. */
+/* The next moment at which the missing response has a consequence. Repeated calls return the same moment
+ * until it has passed. UINT64_MAX: none is outstanding. */
 uint64_t timeout_next_us(uint64_t since_us, uint64_t now_us, const struct timeouts *timeouts,
                          uint64_t interval_us);
 /* After a hang the server must have answered for so long. */

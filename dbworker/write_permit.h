@@ -1,12 +1,12 @@
-/* write_permit.h - who may write to a database, as a value: whether it is open and may be, when its fence
- * begins, and when SIGKILL takes over. Pure: no clock, no I/O, no threads. worker_fence.c carries it out on a
- * server, tests/sim/dbworker_fence.c on the model of one.
+/* write_permit.h - permission to write to a database, as a value: whether it is open and may be, when its
+ * fence begins, and when SIGKILL takes over. Pure: no clock, no I/O, no threads. worker_fence.c carries it
+ * out on a server, tests/sim/dbworker_fence.c on the model of one.
  *
- * A server that is, or may be, writable is permitted to be so only under an opening whose lease lives
- * (lease.h). Everything else is fenced at once, but for a server that is not known to be this cluster's: one
- * without any epoch record, or one that has not let the agent in yet and was not ours before. Nobody's permit
- * to write to that is ours to end, and it is neither closed nor killed, whoever asks for it and whatever
- * becomes of the agent. Only DB_OP_CLOSE closes it: the agent has looked at it then, and decides.
+ * A server may be writable only under an opening whose lease is valid (lease.h). Any other is fenced at once,
+ * except a server that is not known to be this cluster's: one without any epoch record, or one that has not
+ * let the agent in yet and was not managed by it before. We have no authority over writes to such a server,
+ * so it is neither closed nor killed, whoever asks and whatever becomes of the agent. Only DB_OP_CLOSE closes
+ * it: by then the agent has observed it, and decided.
  *
  * A fence is a ladder: read-only and the clients gone, or SIGKILL. The time for the gentle rung is what the
  * lease leaves without that which SIGKILL takes. */
@@ -24,7 +24,7 @@
  * SIGKILL; one of a server that hangs less. */
 #define PERMIT_ASKED_US 250000
 #define PERMIT_HUNG_US 20000
-/* A server that lives so long after SIGKILL gets it again. */
+/* A server that survives SIGKILL for this long is sent it again. */
 #define PERMIT_KILL_AGAIN_US 2000000
 
 /* Whether clients can write. */
@@ -39,7 +39,7 @@ struct write_permit {
     uint64_t record_epoch;       /* of the newest epoch record that was written through this worker */
     uint64_t writable_until_us;  /* until then an operation under way may open it; 0: not at all */
     bool adopted_once;           /* an open database is taken over only at the worker's own first probe */
-    bool ending;                 /* no agent, or told to stop: over once nothing needs a fence */
+    bool ending;                 /* no agent, or asked to stop: exit once nothing needs a fence */
     bool told_to_stop;           /* no lease counts any more, unless a pause is in force */
     /* the lease of a pause, for the next worker; epoch 0: none is in force */
     uint64_t pause_epoch, pause_deadline_us;
@@ -58,7 +58,7 @@ struct permit_facts {
     bool foreign;         /* ... no epoch record */
     bool opened_here;     /* this start of it was opened by the cluster, by an earlier worker perhaps */
     uint64_t written_epoch;
-    bool ours; /* it had one when it was looked at last, by an earlier worker perhaps (start_note.h) */
+    bool ours; /* it had one at the last probe, perhaps an earlier worker's (start_note.h) */
     /* of one that lets nobody in (start_note.h): */
     uint64_t noted_epoch; /* under which it was opened */
     bool ended_once;      /* and that it was ended for that, once */
@@ -72,8 +72,8 @@ enum permit_action {
     PERMIT_IS_FENCING,     /* one is under way */
     PERMIT_KILLS,          /* SIGKILL, at once; then permit_kill at `at_us` */
     PERMIT_IS_FENCED,      /* the fence has ended */
-    PERMIT_SPARES_CLOSED,  /* no fence: it lets nobody of ours in, and is closed */
-    PERMIT_SPARES_ENDED,   /* no fence: it lets nobody of ours in, and was ended for that once */
+    PERMIT_SPARES_CLOSED,  /* no fence: it refuses our login, and is closed */
+    PERMIT_SPARES_ENDED,   /* no fence: it refuses our login, and was killed for that once */
     PERMIT_SPARES_FOREIGN, /* no fence: permit_spares_server */
 };
 
@@ -97,7 +97,7 @@ void permit_stop(struct write_permit *permit);
  * closed, and no probe before counts. */
 bool permit_probe(struct write_permit *permit, const struct permit_facts *seen, uint64_t began_us, bool first,
                   bool read_only);
-/* Nobody of ours is let in, and nothing else tells whether it is open: permit_presume. */
+/* Our login is refused, and nothing else shows whether it is open: permit_presume. */
 bool permit_is_unseen(const struct write_permit *permit, const struct permit_facts *seen);
 void permit_presume(struct write_permit *permit, uint64_t incarnation, bool open);
 /* Its process has ended; or another one has taken its place. */
@@ -137,7 +137,7 @@ struct permit_step permit_kill(struct write_permit *permit, uint64_t now_us);
 /* The gentle rung has done it: read-only is confirmed, and no client is left. The fence has ended. */
 void permit_closed(struct write_permit *permit, uint64_t incarnation, uint64_t now_us);
 
-/* It is not known to be this cluster's: nobody's permit to write to it is ours to enforce. */
+/* It is not known to be this cluster's, so its writes are not ours to stop. */
 bool permit_spares_server(const struct write_permit *permit, const struct permit_facts *seen);
 /* It is closed since a fence or its own start, and no client of an earlier time is left. */
 bool permit_is_fenced(const struct write_permit *permit, uint64_t incarnation);
