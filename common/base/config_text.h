@@ -11,8 +11,8 @@ struct config_mistake {
     char text[320];
 };
 
-/* What no line can be read of: UTF-16, zero bytes, lines that end in CR alone. `text` has a zero byte behind
- * `size`. false: nothing of that. */
+/* Detects what makes the whole file unreadable: UTF-16, zero bytes, lines that end in a bare CR. `text` has a
+ * zero byte after `size`. false: none of these. */
 bool config_text_check_encoding(const char *text, size_t size, struct config_mistake *out);
 
 /* A copy from malloc, with the same lines: without a byte-order mark, commas and semicolons that end nothing;

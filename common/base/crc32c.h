@@ -8,7 +8,7 @@
 /* Start with crc 0 (or a seed of one's own); the result continues in a next call. Uses the CPU's instruction
  * where there is one. */
 uint32_t crc32c(uint32_t crc, const void *data, size_t size);
-/* The same without the instruction. */
+/* The same checksum, without the CPU instruction. */
 uint32_t crc32c_portable(uint32_t crc, const void *data, size_t size);
 
 #endif

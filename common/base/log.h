@@ -13,8 +13,8 @@ enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARNING, LOG_LEVEL_NOTICE, LOG_LEVEL
  */
 void log_open(const char *program, enum log_level level);
 void log_set_level(enum log_level level);
-/* For those who have deadlines. Whoever reads the log may hang, on a disk too: lines are then lost rather
- * than waited with. Where it goes to a regular file that cannot be had. */
+/* For programs with deadlines. The log's reader may hang, on a disk too: lines are then dropped instead of
+ * blocking. Not possible when the log is a regular file. */
 void log_never_wait(void);
 bool log_level_parse(const char *name, enum log_level *level); /* "error" ... "debug" */
 

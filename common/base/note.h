@@ -8,9 +8,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* false: errno says why; what stood there still does. */
+/* false: errno says why; the old content is intact. */
 bool note_write(const char *path, const char *text);
-/* The same, readable for everybody on the host, and synced: it outlasts a crash of the machine. */
+/* Like note_write, but world-readable, and synced: it survives a crash of the machine. */
 bool note_write_public(const char *path, const char *text);
 /* "" when there is none, or no more than `size` - 1 bytes of it. */
 void note_read(const char *path, char *text, size_t size);

@@ -1,7 +1,7 @@
 /* repeat.h - what would be said again and again, said seldom. Pure: no clock, no I/O.
  *
- * A text that differs from the last one is said at once. The same one is said again after 1, 2, 4, ...
- * seconds, at the most a minute. */
+ * A text that differs from the last one is logged at once. The same one is logged again after 1, 2, 4, ...
+ * seconds, up to a minute. */
 #ifndef MHA_BASE_REPEAT_H
 #define MHA_BASE_REPEAT_H
 

@@ -1,9 +1,9 @@
-/* secret.h - words that no log, status or trace shows, whoever says them.
+/* secret.h - strings that no log, status or trace shows, wherever they come from.
  *
  * Servers and programs quote what they were given: MariaDB's error about a password that is too long for
- * CHANGE MASTER has that password in it. So whoever reads a secret keeps it here, and every text that leaves
- * the program for people passes secret_hide: errors (error.h) and log lines (log.h) do so by themselves.
- * From any thread. */
+ * CHANGE MASTER has that password in it. So code that reads a secret registers it here, and every text that
+ * leaves the program for people passes secret_hide: errors (error.h) and log lines (log.h) do so by
+ * themselves. From any thread. */
 #ifndef MHA_BASE_SECRET_H
 #define MHA_BASE_SECRET_H
 

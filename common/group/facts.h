@@ -1,11 +1,11 @@
-/* facts.h - what the agent and the arbiter alike tell of themselves, for `mhactl check`. */
+/* facts.h - what both agent and arbiter report about themselves, for `mhactl check`. */
 #ifndef MHA_GROUP_FACTS_H
 #define MHA_GROUP_FACTS_H
 
 #include "common/group/group.h"
 #include "control.pb-c.h"
 
-/* What the lists of a told CheckFacts point to; the names and reasons stay the group's. */
+/* What the lists of a filled-in CheckFacts point to; the names and reasons belong to the group. */
 struct group_facts {
     Mha__PeerTrouble peers[GROUP_TOLD_MAX], *pointers[GROUP_TOLD_MAX];
 };

@@ -1,15 +1,15 @@
 /* formation.h - how a group comes to be, once.
  *
- * Every member makes its identity at its first start (store_open), before it says a word. While no group is
- * formed, the configured node with the smallest name gathers the others' identities from their greetings.
+ * Every member makes its identity at its first start (store_open), before it sends anything. While no group
+ * is formed, the configured node with the smallest name gathers the others' identities from their greetings.
  * Once *all* are connected, unformed and configured with the same names and arbiters (nodes_digest in Hello),
  * it stores the founding membership as a snapshot at index 0, is formed by that, and sends it to all (Form).
  * Each stores it before it counts as formed.
  *
- * A node that `joins` is none of those: it waits until the group lets it in, and founds none alone.
+ * A node that `joins` takes no part in this: it waits to be admitted, and never founds a group.
  *
- * Whoever crashes on the way: a formed member's greeting carries the membership, and an unformed one whose
- * own identity is in it takes it over, from whichever member it meets first. So the founding needs no second
+ * After a crash of any of them: a formed member's greeting carries the membership, and an unformed one whose
+ * own identity is in it adopts it, from whichever member it meets first. So the founding needs no second
  * attempt, and there are never two: a second coordinator would need all members unformed and agreeing with
  * its configuration, which names the same coordinator.
  *

@@ -36,7 +36,7 @@ struct group_config {
     const char *cluster;
     const char *name;        /* one of nodes[] */
     const uint8_t *key;      /* NET_KEY_BYTES, copied */
-    const uint8_t *next_key; /* the same; NULL: none (keyring.h) */
+    const uint8_t *next_key; /* likewise; NULL: none (keyring.h) */
     const char *data_dir;
     uint64_t heartbeat_us;
     uint64_t election_us;
@@ -72,10 +72,10 @@ struct group_callbacks {
     void (*read_done)(void *context, uint64_t read, bool done);
 };
 
-/* A member makes a snapshot, and its log starts anew behind it, once one of these has come together since the
- * last one; at a quiet moment, so that it does not stand in the way of a failover, but at the latest at twice
- * as much. So the log stays under about 1 MiB on disk (wal.h: WAL_SEGMENT_BYTES), for a member that was away
- * too: what it lacks is sent as a snapshot. An arbiter follows within RAFT_ARBITER_BEHIND entries. */
+/* A member takes a snapshot, and restarts its log after it, once one of these limits is reached since the
+ * last one. It waits for a quiet moment, so as not to delay a failover, but not beyond twice the limit. So
+ * the log stays under about 1 MiB on disk (wal.h: WAL_SEGMENT_BYTES), even with a member that was away: what
+ * that lacks is sent as a snapshot. An arbiter follows within RAFT_ARBITER_BEHIND entries. */
 #define GROUP_COMPACT_ENTRIES 256
 #define GROUP_COMPACT_BYTES (96 * 1024)
 #define GROUP_COMPACT_QUIET_US 1000000u /* nothing was applied for so long */
@@ -97,7 +97,7 @@ struct group_member {
     const char *trouble; /* why it is not connected, for a person; "" */
 };
 
-/* One that presented itself lately and is no member: by what command it could be let in says `replaces`. */
+/* A non-member that connected recently; `replaces` says which command would admit it. */
 struct group_non_member {
     uint64_t id;
     const char *name;
@@ -146,21 +146,22 @@ bool group_send_spare(struct raft_group *group, uint64_t to, const void *data, s
 /* All that was sent to members has left this process. */
 bool group_sent(const struct raft_group *group);
 
-/* A change of the members, by one. The leader lets in whom it has seen present itself; the newcomer gets its
- * vote from whoever leads once it has caught up; the second member gets it together with the third, for of
- * two that vote neither is a majority. GROUP_REPLACE takes out the identity that the name has and lets in
- * the one that presents itself now. Done: as group_member says and group_settled. ERR_NOT_LEADER;
- * ERR_BUSY: not now; ERR_REFUSED: against a rule. Whom the owner's rules keep in the group he checks before.
+/* Changes the membership by one. The leader admits only a node that it has seen connect; the newcomer gets
+ * its vote from the current leader once it has caught up. The second member gets it together with the third,
+ * because neither of two voters is a majority. GROUP_REPLACE removes the name's old identity and admits the
+ * one that connects now. Done: see group_member and group_settled. ERR_NOT_LEADER; ERR_BUSY: not now;
+ * ERR_REFUSED: against a rule. The owner first checks its own rules on which members must stay.
  */
 enum group_change { GROUP_ADD, GROUP_REMOVE, GROUP_REPLACE };
 enum error_code group_change_member(struct raft_group *group, enum group_change change, const char *name,
                                     struct error *err);
-/* Is the membership that group_member tells committed, with nothing left to do? */
+/* Is the membership that group_member reports committed, with nothing left to do? */
 bool group_settled(const struct raft_group *group);
 /* What is left to do, for a person; "". In `text`. */
 const char *group_changing(const struct raft_group *group, char *text, size_t size);
 /* Notes in the file "nodes" beside the control socket that the members have changed, once nothing is left to
- * do; at a start, too. For who keeps `nodes` in the configuration up to date. To be called at each `changed`.
+ * do; at a start, too. For the unit that keeps `nodes` in the configuration up to date. To be called at each
+ * `changed`.
  */
 void group_note_members(struct raft_group *group, const char *control_socket);
 /* Why this node takes no part any more, for a person; "" for a member. */
@@ -168,7 +169,7 @@ const char *group_removed(const struct raft_group *group);
 /* How often this program was late by half an election time: a little more, and leases end and others
  * campaign, though nothing but this host was at fault. */
 struct group_stalls {
-    uint64_t machine; /* busy or paused: this program stood still */
+    uint64_t machine; /* busy or paused: this program stalled */
     uint64_t disk;    /* syncing the log took so long */
 };
 struct group_stalls group_stalls(const struct raft_group *group);

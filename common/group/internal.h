@@ -3,9 +3,9 @@
  *   group.c      the owner's interface: open, close, ask, command
  *   engine.c     raft and store: an input, its output, one sync for all that waits
  *   snapshots.c  snapshots: the owner's, the leader's, the one on disk
- *   members.c    the membership that counts, and the peers by it; who was removed
+ *   members.c    the membership that counts, its peers, and removed members
  *   change.c     the membership changed: by an operator, and what the leader does of itself
- *   greeting.c   who may connect: what a greeting says, and those that were refused
+ *   greeting.c   admission: what a greeting says, and the peers that were refused
  *   peers.c      the other members: links, greetings, frames
  *   formation.c  from configured nodes to a group that is formed */
 #ifndef MHA_GROUP_INTERNAL_H
@@ -34,23 +34,23 @@ struct peer { /* a slot; its name is "" while it is free */
                                             configured */
     bool arbiter;
     bool configured;
-    uint64_t id; /* the membership's once formed, see vouched_id; before that what it last told us; 0: none */
+    uint64_t id; /* the membership's once formed, see vouched_id; before that the one it last sent; 0: none */
     uint64_t vouched_id;    /* from a greeting with a newer membership than ours, that has both of us: we are
                                behind, and it may be the leader. 0: none */
     uint64_t vouched_index; /* that membership's */
-    uint64_t former_until_us; /* it was removed and keeps its id until then, so that it can be told; 0 */
-    struct net_link *link;    /* ours to it */
+    uint64_t former_until_us; /* it was removed and keeps its id until then, so that it can be notified; 0 */
+    struct net_link *link;    /* our link to it */
     bool welcomed;            /* both greetings on our link fit: frames may go */
     bool unformed;            /* so it said in its last greeting on our link */
     struct net_conn *conn;    /* its link to us, after a fitting greeting; NULL: none */
     uint64_t heard_us;
     char trouble[WIRE_REFUSED_BYTES]; /* why its greeting or ours did not fit; "" = nothing */
-    uint64_t without_us_index; /* of its membership, which does not have us: we were removed, unless ours is
+    uint64_t without_us_index; /* of its membership, which does not list us: we were removed, unless ours is
                                   newer. 0: none */
 };
 
 #define NON_MEMBERS_MAX 8
-/* One that greeted, or answered a greeting, and is no member: an operator may let it in. */
+/* A non-member that sent or answered a greeting: an operator may admit it. */
 struct non_member {
     char name[GROUP_NAME_BYTES]; /* "": a free slot */
     uint64_t id;
@@ -99,7 +99,7 @@ struct raft_group {
     struct peer peers[GROUP_PEERS_MAX];
     struct refusals refusals;
     struct non_member non_members[NON_MEMBERS_MAX];
-    bool removed;             /* as told to the log last */
+    bool removed;             /* as last logged */
     uint64_t noted_index;     /* membership_index + 1 when the members were noted last; 0: not yet */
     uint64_t change_again_us; /* the leader's next try to go on with a change */
 
@@ -115,7 +115,7 @@ struct raft_group {
     unsigned due_entries; /* for which room is reserved and which are not written yet */
     size_t due_bytes;     /* of data in them */
     struct timer *timer;
-    struct repeat stood_still, sync_was_slow; /* as told to the log */
+    struct repeat stood_still, sync_was_slow; /* as last logged */
     struct group_stalls stalls;
     struct pending_write *writes; /* appended, not synced */
     unsigned write_count;
@@ -124,7 +124,7 @@ struct raft_group {
     struct held_messages held;
     struct raft_read reads[RAFT_READS_MAX]; /* what they came to, until the end of this flush */
     unsigned read_count;
-    unsigned reads_open; /* begun by the owner, and not told about yet */
+    unsigned reads_open; /* begun by the owner, and not yet reported to it */
     uint64_t commit_index;
     uint64_t applied_index;
     uint64_t applied_term;                      /* of the entry at applied_index */
@@ -155,18 +155,18 @@ enum error_code engine_start(struct raft_group *group, struct error *err);
 /* After every input to raft. What comes of all inputs of a loop turn is one output: it is carried out at the
  * turn's end, up to the write, and the rest in the next one, if there is a write. */
 void engine_step(struct raft_group *group);
-/* The same after a command of the owner's, who is told of a change only if it had an effect: an owner who
- * commands anew whenever something changes shall not keep itself busy for ever. */
+/* A step after one of the owner's commands. The owner is notified only if it had an effect, so that one that
+ * repeats its command on every change does not loop for ever. */
 void engine_step_for_owner(struct raft_group *group);
-/* Carries out what is due now: for who must see what his input has done to the membership, or needs the room
- * on the disk as it is. */
+/* Carries out what is due now, for a caller that must see its input's effect on the membership, or needs the
+ * disk space to be up to date. */
 void engine_take_output(struct raft_group *group);
 void engine_receive(struct raft_group *group, const struct raft_message *message);
 /* Is there room on the disk for so many more entries, beside those that wait to be written? Before the input
  * that brings them. */
 enum error_code engine_reserve(struct raft_group *group, unsigned entry_count, size_t bytes,
                                struct error *err);
-/* The owner will be told that something changed, or that all is over, before this loop turn or the next one
+/* The owner will be notified of a change, or of the group's end, before this loop turn or the next one
  * ends. */
 void engine_note_change(struct raft_group *group);
 void engine_fail(struct raft_group *group, const char *why);
@@ -194,11 +194,11 @@ void members_follow(struct raft_group *group);
 /* Gives the peers the ids of the membership; makes peers of members that are not configured, and lets go of
  * those that are neither. */
 enum error_code members_learn(struct raft_group *group, struct error *err);
-/* What time brings: those who were removed have been told; are we? */
+/* Timers: have removed members been notified, and has this node been removed? */
 void members_tick(struct raft_group *group, uint64_t now_us);
 bool members_has(const struct group_membership *membership, const char *name, uint64_t id);
-/* The member of that name: one whose removal is not committed is a member still, as it may come to nothing,
- * and may need that very member for it. NULL: none. */
+/* The member of that name. One whose removal is not committed is still a member: the removal may fail, and
+ * may need that very member to commit. NULL: none. */
 const struct group_membership_member *members_find(const struct raft_group *group, const char *name);
 
 /* ---- change.c ---- */
@@ -211,7 +211,7 @@ bool greeting_pack(const struct raft_group *group, const char *to, const char *r
 /* Both sides ask this of the other's greeting. "" in `why`: it fits; then peers_by_name has it. What does not
  * fit and might be let in is remembered. */
 void greeting_judge(struct raft_group *group, const struct wire_hello *hello, char why[WIRE_REFUSED_BYTES]);
-/* It refuses us, and its membership is newer than ours and does not have us: the index of that; 0: not so. */
+/* It refuses us, and its membership is newer than ours and does not list us: its index; otherwise 0. */
 uint64_t greeting_lacks_us(const struct raft_group *group, const struct wire_hello *hello);
 /* NULL: none of that name was seen lately. */
 const struct non_member *greeting_non_member(const struct raft_group *group, const char *name,

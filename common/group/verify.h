@@ -17,7 +17,7 @@ enum group_verify_result {
 int group_verify_store(const char *dir, FILE *out, FILE *errors);
 
 /* ERR_REFUSED: `dir` belongs to another cluster or node; the text names both. What else may be wrong there,
- * or that it is not there yet or cannot be read, is ERR_OK: the start tells. */
+ * or that it is not there yet or cannot be read, is ERR_OK: start-up reports it. */
 enum error_code group_check_owner(const char *dir, const char *cluster, const char *node, struct error *err);
 
 #endif

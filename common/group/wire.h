@@ -40,7 +40,7 @@ struct wire_hello {
     char to[GROUP_NAME_BYTES];          /* "" in an answer */
     uint64_t nodes_digest;              /* see formation.h */
     uint64_t membership_index;          /* where it stands in the sender's log */
-    char address[GROUP_ADDRESS_BYTES];  /* the sender's own; not checked: whoever uses it does */
+    char address[GROUP_ADDRESS_BYTES];  /* the sender's own; not checked: its user must check it */
     bool arbiter;
 };
 

@@ -1,9 +1,9 @@
 /* client_key.h - the keys by which people and programs on other machines ask: mhactl, libmha4rdb.
  *
- * A cluster has one client key, a secret of its own, beside the key of its members. Whoever may ask gets a
- * key that is derived of it for his identity, "CLUSTER/ROLE/NAME", by HKDF (RFC 5869) with SHA-256: a
- * listener that has the client key needs no list of users, and nobody can make another identity's key of his
- * own. On the wire it is the identity and the key of TLS (net.h).
+ * A cluster has one client key, a secret separate from its members' key. Each client gets a key derived from
+ * it for its identity, "CLUSTER/ROLE/NAME", by HKDF (RFC 5869) with SHA-256: a listener that has the client
+ * key needs no list of users, and no client can derive another identity's key from its own. On the wire it is
+ * the identity and the key of TLS (net.h).
  *
  * A personal key's file is one line: the identity, a space, 64 hexadecimal digits. */
 #ifndef MHA_NET_CLIENT_KEY_H

@@ -1,5 +1,5 @@
-/* hello.h - whether a whole ClientHello waits in a socket, seen without taking it. OpenSSL would set aside
- * as much memory as its first bytes announce, for as long as the rest does not come. */
+/* hello.h - whether a whole ClientHello waits in a socket, seen without taking it. OpenSSL would allocate as
+ * much memory as its first bytes announce, for as long as the rest does not come. */
 #ifndef MHA_NET_HELLO_H
 #define MHA_NET_HELLO_H
 
@@ -9,12 +9,12 @@
 
 enum hello_result {
     HELLO_WHOLE,
-    HELLO_COMING, /* look again when `fd` is readable, which is when the rest has come */
+    HELLO_COMING, /* call again when `fd` is readable, which is when the rest has come */
     HELLO_ENDED,
     HELLO_FOREIGN /* no ClientHello that fills one record of at most HELLO_BYTES_MAX */
 };
 
-/* `fd` is readable. `seen` is 0 at first, and kept by the caller between two looks. */
+/* `fd` is readable. `seen` is 0 at first, and kept by the caller between calls. */
 enum hello_result hello_look(int fd, size_t *seen);
 
 #endif

@@ -1,12 +1,13 @@
 /* invitation.h - the code by which a new host is let in: how a person types it, and what both sides make of
  * it.
  *
- * 128 random bits, as seven groups of four characters: "k7m2-x04t-...". The alphabet has no i, l, o and u;
- * who reads an l or an o types what is taken for the 1 or the 0 that was meant. Two of the 28 characters
- * check the others, so that the group with a typo can be named before anybody is asked.
+ * 128 random bits, as seven groups of four characters: "k7m2-x04t-...". The alphabet has no i, l, o and u; an
+ * l or an o that is typed is read as 1 or 0. Two of the 28 characters check the others, so that the group
+ * with a typo can be named before any connection.
  *
  * On the wire it is a TLS identity and key of its own (net.h), both derived from the code by SHA-256: the
- * identity is seen by everyone on the way, and tells nothing of the code. No cluster can have such a name. */
+ * identity is seen by everyone on the way, and reveals nothing of the code. No cluster can have such a
+ * name. */
 #ifndef MHA_NET_INVITATION_H
 #define MHA_NET_INVITATION_H
 
@@ -26,7 +27,7 @@ void invitation_write(const uint8_t code[INVITATION_BYTES], char text[INVITATION
 enum error_code invitation_read(const char *text, uint8_t code[INVITATION_BYTES], struct error *err);
 void invitation_derive(const uint8_t code[INVITATION_BYTES], char identity[NET_CLUSTER_BYTES],
                        uint8_t key[NET_KEY_BYTES]);
-/* Of a TLS identity that somebody asks for. */
+/* For a TLS identity that a peer presents. */
 bool invitation_is_identity(const char *identity);
 
 #endif

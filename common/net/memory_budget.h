@@ -63,6 +63,6 @@ void memory_budget_leave(struct memory_budget *budget,
 /* Evicts until the spare bytes suffice, but never the last one. To be called after memory_budget_hold, at a
  * point where any connection may end. */
 void memory_budget_trim(struct memory_budget *budget);
-bool memory_budget_is_wanted(const struct memory_budget *budget); /* somebody waits */
+bool memory_budget_is_wanted(const struct memory_budget *budget); /* a request is queued */
 
 #endif

@@ -1,8 +1,8 @@
 /* names.h - the addresses of a name, from /etc/hosts and the servers of /etc/resolv.conf, without blocking.
  *
- * Each question has an evdns_base of its own, so that both files are read as they are now, and no question
- * suffers from what another one met. (A base that is kept cannot read them anew: what libevent 2.1 offers for
- * it, evdns_base_clear_nameservers_and_suspend, frees name servers that callbacks still use.) */
+ * Each lookup has an evdns_base of its own, so that both files are read as they are now, and no lookup
+ * suffers from another's failures. (A base that is kept cannot reread them: what libevent 2.1 offers for it,
+ * evdns_base_clear_nameservers_and_suspend, frees name servers that callbacks still use.) */
 #ifndef MHA_NET_NAMES_H
 #define MHA_NET_NAMES_H
 

@@ -14,8 +14,8 @@
  * A link is one dialled connection, kept up with backoff (20 ms first, doubled up to half the silence below,
  * with jitter), for sending to one peer; what the peer sends comes in on the peer's own link to us (an
  * accepted connection). A link whose peer acknowledges nothing for that silence is broken (TCP_USER_TIMEOUT)
- * and dialled anew; a dial that nobody answers is given up after a quarter of it and repeated at once, so
- * that a healed cut is noticed soon.
+ * and dialled again; an unanswered dial is given up after a quarter of it and repeated at once, so that a
+ * healed cut is noticed soon.
  *
  * Addresses are numeric, or names: a name to listen on is resolved once, by the system's resolver; a name to
  * dial is asked for at every dial, without blocking, from /etc/hosts and the servers of /etc/resolv.conf as
@@ -56,7 +56,7 @@ void net_free(struct net *net);
 /* `address` is host:port; port 0 takes a free one, seen by net_port. ERR_INVALID: not an address; ERR_BUSY:
  * in use; ERR_IO. */
 enum error_code net_listen(struct net *net, const char *address, struct error *err);
-/* The same on a socket that listens already; it is the net's then. */
+/* Like net_listen, on a socket that is already listening; the net takes it over. */
 enum error_code net_listen_on(struct net *net, int fd, struct error *err);
 unsigned net_port(const struct net *net);
 /* For a listener with a bound on its memory; before it listens. A handshake begins only when its ClientHello

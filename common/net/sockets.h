@@ -8,7 +8,8 @@
 #define SOCKETS_ADDRESS_BYTES 72
 
 /* TCP_NODELAY, keepalive, and TCP_USER_TIMEOUT: a connection whose peer acknowledges nothing for `silence_ms`
- * is broken, so that a silent cut does not outlive itself. Options that the kernel refuses are left alone. */
+ * is broken, so that a silent cut does not linger after it has healed. Options that the kernel refuses are
+ * skipped. */
 void sockets_prepare(int fd, unsigned silence_ms);
 /* "1.2.3.4:5" or "[::1]:5". */
 void sockets_address_text(const struct sockaddr *address, socklen_t size, char text[SOCKETS_ADDRESS_BYTES]);

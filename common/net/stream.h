@@ -24,8 +24,8 @@ struct net_stream_waiter {
 /* Listens on host:port (0: a free one). `port` is the one that it got. ERR_INVALID, ERR_BUSY, ERR_IO. */
 enum error_code net_stream_listen(const char *address, int *fd, unsigned *port, struct error *err);
 
-/* Takes a connection on `listener`, with the handshake of one who knows one of the keys. ERR_REFUSED: who
- * came does not; the owner may try again. `waiter` and what it points to outlive the stream. */
+/* Accepts a connection on `listener`, with a handshake by one of the keys. ERR_REFUSED: the peer has none of
+ * them; the owner may try again. `waiter` and what it points to outlive the stream. */
 enum error_code net_stream_accept(int listener, const char *cluster, const struct keyring *keyring,
                                   const struct net_stream_waiter *waiter, struct net_stream **out,
                                   struct error *err);

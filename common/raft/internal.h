@@ -60,7 +60,7 @@ struct raft_open_read {
     uint64_t round; /* that must be answered; 0: the next one */
 };
 
-/* One slot for each member, and one for a member that was removed and need yet be told. */
+/* One slot for each member, and one for a member that was removed and is still to be notified. */
 #define RAFT_SLOTS (RAFT_MEMBERS_MAX + 1)
 #define RAFT_NO_SLOT RAFT_SLOTS
 
@@ -85,7 +85,7 @@ struct raft_peer {
     uint64_t snapshot_index; /* its own log starts after this, as far as it has said */
     uint64_t heard_us;
     uint64_t answered_sent_us; /* when the newest round that it answered was sent */
-    uint64_t promised_sent_us; /* the same, of the rounds answered with a promise that covers E */
+    uint64_t promised_sent_us; /* likewise, for the rounds answered with a promise that covers E */
 };
 
 struct raft {
@@ -97,8 +97,8 @@ struct raft {
     bool arbiter;                           /* this node is one, or was while it was a member */
     uint64_t leaving_index; /* of the entry that took its vote: until that is committed, the vote may count;
                                0: none */
-    uint64_t departing;     /* leader: removed, but not told yet; its slot follows the members'. 0: nobody */
-    uint64_t departing_until_us;     /* told or not */
+    uint64_t departing; /* leader: removed, but not notified yet; its slot follows the members'. 0: none */
+    uint64_t departing_until_us;     /* notified or not */
     uint64_t departing_committed_us; /* when that was seen to be committed; 0: not yet */
     uint64_t now_us;
 
@@ -113,8 +113,8 @@ struct raft {
     struct raft_incoming incoming;
 
     enum raft_role role;
-    uint64_t term_leader; /* who leads this term, once known; survives a campaign of ours in the same term */
-    uint64_t leader;      /* whom we follow now; 0: nobody */
+    uint64_t term_leader; /* this term's leader, once known; survives a campaign of ours in the same term */
+    uint64_t leader;      /* the leader we follow now; 0: none */
     uint64_t heard_leader_us;
     struct raft_peer peers[RAFT_SLOTS];
 
@@ -141,7 +141,7 @@ struct raft {
     uint64_t published_us; /* the last lease deadline that raft_status gave out and that is not released; 0:
                               none */
     uint64_t restart_hold_us; /* neither votes nor campaigns until this */
-    uint64_t lease_hold_us;   /* the same, for the old lease of a leader that stepped down */
+    uint64_t lease_hold_us;   /* likewise, for the old lease of a leader that stepped down */
     uint64_t transfer_to;     /* 0: none under way */
     uint64_t transfer_until_us;
 
@@ -225,7 +225,7 @@ uint64_t raft_replicate_deadline(const struct raft *raft);
 void raft_replicate_receive_reply(struct raft *raft, unsigned peer, const struct raft_message *message);
 /* A round after everything that was sent so far: now, or at the next instant. */
 void raft_replicate_want_round(struct raft *raft);
-/* The slot of a member of whom nothing is known yet: it is asked at once. */
+/* The slot of a member of which nothing is known yet: it is probed at once. */
 void raft_replicate_begin(const struct raft *raft, struct raft_peer *peer);
 /* The log of that member matches up to `match`, durably. */
 void raft_replicate_granted(struct raft *raft, unsigned peer, uint64_t match);
@@ -276,7 +276,7 @@ bool raft_snapshot_valid(const struct raft_snapshot *snapshot);
 /* Copies it. false: no memory, and nothing has changed. */
 bool raft_snapshot_keep(struct raft *raft, const struct raft_snapshot *snapshot);
 void raft_snapshot_free(struct raft *raft);
-/* What was put together so far came from a leader who leads no more. */
+/* What was put together so far came from a former leader. */
 void raft_snapshot_forget_incoming(struct raft *raft);
 void raft_snapshot_receive(struct raft *raft, const struct raft_message *message);
 
@@ -306,7 +306,7 @@ unsigned raft_peer_slot(const struct raft *raft, uint64_t id);
 bool raft_change_decode(const struct raft *raft, const struct raft_entry *entry, struct raft_membership *out);
 /* Whether the leader may append an entry with `membership` now. */
 enum raft_code raft_change_check(const struct raft *raft, const struct raft_membership *membership);
-/* A candidate that is no member: it may not know yet. The leader tells it. */
+/* A candidate that has been removed may not know that yet: the leader notifies it. */
 void raft_change_tell(struct raft *raft, uint64_t id);
 /* The departing member knows that its removal is committed, or has had its time. */
 void raft_change_step(struct raft *raft);

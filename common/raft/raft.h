@@ -76,7 +76,7 @@
  *
  * Learners do not campaign, nor do removed members once they know that their removal is committed; before
  * that they must, without counting themselves, as they may be the only ones who can get it committed
- * (dissertation 4.2.2). Who is asked for a vote answers whether it knows the candidate or not (it may not
+ * (dissertation 4.2.2). A node asked for a vote answers whether it knows the candidate or not (it may not
  * know yet). A member that is removed is sent the log until it knows that this is committed, for E at most;
  * and again for E when it asks the leader for a PreVote later. Until then messages to it go on, though it is
  * in no membership. If the membership has ever changed and nobody campaigns for 6 E, the arbiter does: the
@@ -88,8 +88,8 @@
  * answered a round sent after the call. All that are open are lost with the leadership.
  *
  * Every function that can be called by a mistaken message or a late caller answers with a code; assertions
- * guard only what a bug in this folder or a caller who breaks the order above could cause. Two leaders in one
- * term stop the process (I1). */
+ * guard only what a bug in this folder or a caller that breaks the order above could cause. Two leaders in
+ * one term stop the process (I1). */
 #ifndef MHA_RAFT_RAFT_H
 #define MHA_RAFT_RAFT_H
 
@@ -129,7 +129,7 @@ struct raft_entry {
     uint64_t index; /* from 1 */
     uint64_t term;
     enum raft_entry_kind kind;
-    const void *data; /* who owns it: see each function */
+    const void *data; /* ownership: see each function */
     size_t size;
 };
 
@@ -252,7 +252,7 @@ struct raft_config {
 /* What the disk held. `entries` (ascending, without gaps, the first follows snapshot_index) are copied. */
 struct raft_restored {
     struct raft_hard_state hard_state;
-    /* As of snapshot_index; MEMBERSHIP entries in the log override it. Empty: a new member that was told
+    /* As of snapshot_index; MEMBERSHIP entries in the log override it. Empty: a new member that has received
      * nothing yet. It has no vote, answers everybody, and learns who is in the group from the log. */
     struct raft_membership membership;
     struct raft_snapshot snapshot; /* index 0: none, or only a founding membership. Data is copied */

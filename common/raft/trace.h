@@ -1,8 +1,8 @@
 /* trace.h - raft.h with a record of every input and output, one line of text each, complete enough to be
  * replayed: the same inputs, given to the same code, bring the same outputs (raft_trace_replay).
  *
- * Whoever owns a struct raft may call the functions below instead of those of raft.h of the same name. With
- * no `line` in the tracer they only pass on. The lines (common/base/text.h says how values are written):
+ * The owner of a struct raft may call the functions below instead of those of raft.h of the same name. With
+ * no `line` in the tracer they only forward. The lines (common/base/text.h says how values are written):
  *
  *   raft new codec=NAME id=.. members=1:data:voter,.. entries=INDEX/TERM/KIND/HEX,..     raft_new
  *   raft receive KIND from=.. term=.. ..       raft tick       raft persisted write=..   and so on: inputs
@@ -25,7 +25,7 @@ struct raft_tracer {
     void (*line)(void *context, uint64_t now_us, const char *text); /* NULL: nothing is traced */
     void *context;
     const char *codec; /* names decode_membership and decode_snapshot of the config */
-    uint64_t input_us; /* when the newest input came, or a look at the status after it */
+    uint64_t input_us; /* when the newest input came, or a status query after it */
     unsigned inputs;   /* since the last output */
     uint64_t told_lease_us, told_commit;
     struct text text;

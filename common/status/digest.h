@@ -1,5 +1,5 @@
 /* digest.h - a number that differs when any of the texts and numbers put into it does (FNV-1a). Pure; no
- * protection against anybody who wants two to be alike. */
+ * protection against deliberate collisions. */
 #ifndef MHA_STATUS_DIGEST_H
 #define MHA_STATUS_DIGEST_H
 

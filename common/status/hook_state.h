@@ -1,4 +1,5 @@
-/* hook_state.h - what mha4rdb-hooks remembers: what its node's hooks were told last, and how often they ran.
+/* hook_state.h - what mha4rdb-hooks remembers: the last events passed to its node's hooks, and how often they
+ * ran.
  *
  * One line in a file that everybody on the host may read: the next start goes on from it, and mha4rdb-gate
  * shows the counts as metrics. */
@@ -29,9 +30,9 @@ struct hook_told {
     uint64_t member;     /* this node's id; 0: nothing is known, as at the very first start */
     enum hook_kind role; /* HOOK_PROMOTED, HOOK_DEMOTED or HOOK_FENCED; HOOK_NONE: one is reported in part */
     uint64_t epoch;      /* at which it had that role */
-    uint64_t begun;      /* of the last primary that a failover from was told to begin */
+    uint64_t begun;      /* the last primary whose failover was announced to the hooks */
     uint64_t failed;     /* ... to find no successor */
-    uint64_t count;      /* of all that was told */
+    uint64_t count;      /* of all events passed */
 };
 
 struct hook_counts {

@@ -1,7 +1,7 @@
 /* since.h - for how long each member, and the service, have been as they are. Pure.
  *
- * The agent says what is. The gate sees it change, and keeps when: for an operator who looks at the page
- * minutes later. What was so before the gate came has been so for longer than it can tell. */
+ * The agent reports the current state. The gate sees it change, and records when, for an operator who opens
+ * the page minutes later. What predates the gate's start has lasted for an unknown longer time. */
 #ifndef MHA_STATUS_SINCE_H
 #define MHA_STATUS_SINCE_H
 

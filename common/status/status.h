@@ -27,12 +27,12 @@ bool status_has_open_primary(const Mha__StatusReply *status);
 bool status_writes_hang(const Mha__StatusReply *status);
 /* Clients can write: there is one, and its commits do not hang. */
 bool status_is_serving(const Mha__StatusReply *status);
-/* The word of an arbiter, which sees the members but knows no database, no primary and no address. */
+/* The status comes from an arbiter, which sees the members but knows no database, primary or VIP. */
 bool status_is_arbiters(const Mha__StatusReply *status);
 /* Of an arbiter: the group has a leader and a quorum. Of an agent: it serves. */
 bool status_is_fine(const Mha__StatusReply *status);
 #define STATUS_WHY_BYTES 2048
-/* After any one further failure somebody would serve. false: `why` says what is missing, for a person. */
+/* After any one further failure a node would still serve. false: `why` says what is missing, for a person. */
 bool status_is_redundant(const Mha__StatusReply *status, char *why, size_t size);
 /* Members other than the primary that could take over now, as the configured durability demands. */
 unsigned status_count_successors(const Mha__StatusReply *status);

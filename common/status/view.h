@@ -37,8 +37,7 @@ const Mha__NodeStatus *status_view_self(const struct status_view *view);
 bool status_view_is_fresh(const struct status_view *view);
 
 /* Each is NULL when the node is that, else why not, in a few words. */
-const char *
-status_view_not_primary(const struct status_view *view); /* open for writes, with the right to be */
+const char *status_view_not_primary(const struct status_view *view); /* open for writes, with a valid lease */
 const char *status_view_not_replica(const struct status_view *view); /* receives and applies */
 const char *status_view_not_up(const struct status_view *view);      /* its database answers */
 

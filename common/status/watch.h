@@ -1,8 +1,8 @@
 /* watch.h - what the agent of this host says, kept for the gate and the hooks.
  *
  * Asks at the agent's public socket (agent/api/watch.h) for the next snapshot, always, and comes back by
- * itself after an agent's end. What was heard last stays, with its time: how long it holds is for those who
- * answer to judge (view.h). */
+ * itself after an agent's end. What was heard last stays, with its time: its users judge how long it stays
+ * valid (view.h). */
 #ifndef MHA_STATUS_WATCH_H
 #define MHA_STATUS_WATCH_H
 
@@ -19,7 +19,7 @@ void status_watch_free(struct status_watch *watch);
 void status_watch_count_hooks(struct status_watch *watch, const char *hooks_state);
 /* Called after each snapshot; NULL: not any more. */
 void status_watch_on_news(struct status_watch *watch, void (*news)(void *context), void *context);
-/* Somebody looks at the page, and wants to see what `mhactl check` finds. */
+/* The page is being viewed, and is to show what `mhactl check` finds. */
 void status_watch_want_findings(struct status_watch *watch);
 /* All but the tags and what belongs to a listener or a request; what it points to is valid until the loop
  * goes on. */

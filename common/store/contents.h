@@ -1,7 +1,6 @@
 /* contents.h - all that a store's directory holds, read and checked without changing anything.
  *
- * What store_open takes up, and what store_verify tells: one function, so that the two never judge
- * differently. */
+ * What store_open loads and store_verify reports: one function, so that the two never judge differently. */
 #ifndef MHA_STORE_CONTENTS_H
 #define MHA_STORE_CONTENTS_H
 

@@ -10,8 +10,8 @@
 #define FILEIO_PATH_BYTES 1024
 #define FILEIO_NEW_SUFFIX ".new" /* of a file that is not finished */
 
-/* The way out of a member's damaged directory. Nothing asks anybody to delete it: an agent's has rows in
- * set-aside/ that stand nowhere else. */
+/* The remedy for a member's damaged directory. It never suggests deleting it: an agent's has rows in
+ * set-aside/ that exist nowhere else. */
 #define STORE_AS_NEW_MEMBER \
     "move the directory away (rows that were saved may be in it), and let the node join as a new member"
 

@@ -80,7 +80,7 @@ void store_release_recovered(struct store *store);
  * store_sync. The first entry supersedes all at and after its index: recovery never brings those back. After
  * a crash before the sync a prefix of what was appended may be there, the hard state before the entries of
  * its batch, and never a part of a hard state or of an entry. ERR_BUSY: see above, nothing was written.
- * ERR_NO_MEMORY: the same. ERR_IO: final. */
+ * ERR_NO_MEMORY: likewise. ERR_IO: final. */
 enum error_code store_append(struct store *store, const struct raft_hard_state *hard_state,
                              const struct raft_entry *entries, unsigned entry_count, struct error *err);
 /* Makes sure that a batch of `entry_count` entries with together `bytes` of data can be appended next.
@@ -88,17 +88,17 @@ enum error_code store_append(struct store *store, const struct raft_hard_state *
 enum error_code store_reserve(struct store *store, unsigned entry_count, size_t bytes, struct error *err);
 /* One fdatasync covers all appended so far; none if nothing was. ERR_IO: final. */
 enum error_code store_sync(struct store *store, struct error *err);
-/* Durable when it returns, with all that was appended before it. The log then starts anew in a new segment,
+/* Durable when it returns, with all that was appended before it. The log then restarts in a new segment,
  * without the entries that the snapshot covers. If the log's entry at last_index has another term, all
  * entries go. ERR_INVALID: older than the snapshot that is there, too large, or not what its data says.
  * ERR_BUSY: the disk is full; the old one stays. ERR_IO: final. */
 enum error_code store_save_snapshot(struct store *store, const struct store_snapshot *snapshot,
                                     struct error *err);
-/* Is there room now for a snapshot of this size, and for the segment in which the log starts anew behind it?
- * ERR_BUSY: no; do without it, or refuse it before Raft has taken it: a log that has not started anew takes
- * no entries, not even a leader's first one. ERR_IO: final. */
+/* Is there room now for a snapshot of this size, and for the segment in which the log restarts after it?
+ * ERR_BUSY: no; do without it, or refuse it before Raft has taken it: a log that has not restarted takes no
+ * entries, not even a leader's first one. ERR_IO: final. */
 enum error_code store_reserve_snapshot(struct store *store, size_t bytes, struct error *err);
-/* What the log takes since it was started anew: whoever makes snapshots bounds this. */
+/* The log's size since it was last restarted: the caller bounds it by taking snapshots. */
 uint64_t store_log_bytes(const struct store *store);
 void store_close(struct store *store); /* NULL is allowed */
 

@@ -40,7 +40,7 @@ void wal_init(struct wal *wal, const struct folder *folder, uint64_t segment_byt
 /* Closes; a pending mark is synced, its failure of no interest. */
 void wal_close(struct wal *wal);
 
-/* Starts the log anew in segment `number` with a copy of all that counts: the first record has number
+/* Restarts the log in segment `number` with a copy of all that counts: the first record has number
  * `first_sequence`. The current segment, if any, is left. Durable when it returns. ERR_BUSY (disk full):
  * nothing has changed. */
 enum error_code wal_start(struct wal *wal, uint64_t number, uint64_t first_sequence,
