@@ -6,6 +6,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/loop.h"
 #include "common/base/note.h"
 
 /* ---- events of raft, vipd, peers ---- */
@@ -162,15 +163,12 @@ static void on_worker_timer(evutil_socket_t fd, short what, void *context)
 
 static enum error_code make_events(struct agent *agent, struct error *err)
 {
-    uint64_t heartbeat_us = agent->settings->group.heartbeat_us;
-    struct timeval interval = {(time_t)(heartbeat_us / 1000000), (suseconds_t)(heartbeat_us % 1000000)};
-
     agent->turn = event_new(agent->base, -1, 0, run_step, agent);
     agent->timer = timer_new(agent->base, on_due, agent);
     agent->worker_timer = event_new(agent->base, -1, 0, on_worker_timer, agent);
     agent->report_timer = event_new(agent->base, -1, EV_PERSIST, on_report_timer, agent);
     if (!agent->turn || !agent->timer || !agent->worker_timer || !agent->report_timer ||
-        event_add(agent->report_timer, &interval) != 0)
+        loop_add_after(agent->report_timer, agent->settings->group.heartbeat_us) != 0)
         return error_set(err, ERR_NO_MEMORY, "no memory for the agent's timers");
     return ERR_OK;
 }
@@ -293,28 +291,22 @@ void agent_stop(struct agent *agent)
 
 void agent_free(struct agent *agent)
 {
-    struct event *events[] = {agent->turn, agent->worker_timer, agent->report_timer};
-
     if (agent->worker) {
         dbworker_stop(agent->worker);
         dbworker_free(agent->worker);
     }
     command_free(agent->server_command);
     rebuild_child_free(agent->rebuild);
-    if (agent->vip)
-        vip_free(agent->vip);
+    vip_free(agent->vip);
     vip_clients_free(agent->vip_clients);
-    if (agent->group)
-        group_close(agent->group);
-    if (agent->net)
-        net_free(agent->net);
+    group_close(agent->group);
+    net_free(agent->net);
     timer_free(agent->timer);
     policy_tracer_end(&agent->tracer);
     trace_close(agent->trace);
     for (unsigned i = 0; i < agent->node_count; i++)
-        if (agent->nodes[i].message)
-            mha__agent_message__free_unpacked(agent->nodes[i].message, NULL);
-    for (unsigned i = 0; i < sizeof events / sizeof events[0]; i++)
-        if (events[i])
-            event_free(events[i]);
+        mha__agent_message__free_unpacked(agent->nodes[i].message, NULL);
+    loop_free_event(&agent->turn);
+    loop_free_event(&agent->worker_timer);
+    loop_free_event(&agent->report_timer);
 }

@@ -6,6 +6,7 @@
 
 #include "agent/agent.h"
 #include "common/base/clock.h"
+#include "common/base/text.h"
 
 static const char *name_of(const struct agent *agent, uint64_t id)
 {
@@ -24,11 +25,9 @@ static void log_sync(const struct agent *agent, const char *reason)
 {
     const struct sync_set *sync = &agent->state.sync;
     char members[256] = "";
-    size_t used = 0;
 
-    for (unsigned i = 0; i < sync->count && used < sizeof members; i++)
-        used += (size_t)snprintf(members + used, sizeof members - used, "%s%s", i ? ", " : "",
-                                 name_of(agent, sync->members[i].node));
+    for (unsigned i = 0; i < sync->count; i++)
+        text_append(members, sizeof members, "%s%s", i ? ", " : "", name_of(agent, sync->members[i].node));
     log_notice("sync set: {%s}, acknowledgements %u%s%s", members, sync->acks, reason[0] ? ": " : "", reason);
 }
 
@@ -217,8 +216,7 @@ enum error_code agent_restore_state(struct agent *agent, uint64_t index, const v
     Mha__ClusterState *message = mha__cluster_state__unpack(NULL, size, data);
     bool known = message && cluster_state_from_message(message, &agent->state);
 
-    if (message)
-        mha__cluster_state__free_unpacked(message, NULL);
+    mha__cluster_state__free_unpacked(message, NULL);
     if (!known)
         return error_set(err, ERR_NEWER,
                          "the snapshot up to entry %llu holds a state that this version (" MHA_VERSION

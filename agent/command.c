@@ -11,6 +11,8 @@
 #include <unistd.h>
 
 #include "common/base/child.h"
+#include "common/base/io.h"
+#include "common/base/loop.h"
 
 #define PASSED_ON_BYTES 8192
 #define QUOTED_BYTES 300
@@ -82,7 +84,6 @@ static void on_exited(evutil_socket_t fd, short what, void *context)
 enum error_code command_run(struct event_base *base, const char *line, uint64_t timeout_us, command_done done,
                             void *context, struct command **out, struct error *err)
 {
-    struct timeval timeout = {(time_t)(timeout_us / 1000000), (suseconds_t)(timeout_us % 1000000)};
     struct command *command = calloc(1, sizeof *command);
     struct child_order order = {
         .argv = (const char *const[]){"/bin/sh", "-c", line, NULL}, .out = -1, .err = -1, .third = -1};
@@ -103,7 +104,7 @@ enum error_code command_run(struct event_base *base, const char *line, uint64_t 
     command->exited = event_new(base, command->child.pidfd, EV_READ | EV_PERSIST, on_exited, command);
     command->deadline = event_new(base, -1, 0, on_deadline, command);
     if (!command->exited || !command->deadline || event_add(command->exited, NULL) != 0 ||
-        event_add(command->deadline, &timeout) != 0) {
+        loop_add_after(command->deadline, timeout_us) != 0) {
         code = error_set(err, ERR_NO_MEMORY, "cannot watch \"%s\": no memory", line);
         child_discard(&command->child);
         goto fail;
@@ -112,8 +113,7 @@ enum error_code command_run(struct event_base *base, const char *line, uint64_t 
     *out = command;
     return ERR_OK;
 fail:
-    if (order.in >= 0)
-        close(order.in);
+    io_close(&order.in);
     command_free(command);
     return code;
 }
@@ -122,12 +122,9 @@ void command_free(struct command *command)
 {
     if (!command)
         return;
-    if (command->exited)
-        event_free(command->exited);
-    if (command->deadline)
-        event_free(command->deadline);
-    if (command->errors_fd >= 0)
-        close(command->errors_fd);
+    loop_free_event(&command->exited);
+    loop_free_event(&command->deadline);
+    io_close(&command->errors_fd);
     child_leave(&command->child);
     free(command);
 }

@@ -10,6 +10,8 @@
 #include "common/base/child.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/loop.h"
+#include "common/base/text.h"
 
 /* What waits for an answer. */
 struct waiting {
@@ -41,17 +43,13 @@ struct dbworker {
 static void destroy(struct dbworker *worker)
 {
     for (int i = 0; i < WAITING_COUNT; i++)
-        if (worker->waiting[i].deadline)
-            event_free(worker->waiting[i].deadline);
-    if (worker->readable)
-        event_free(worker->readable);
-    if (worker->ended)
-        event_free(worker->ended);
+        loop_free_event(&worker->waiting[i].deadline);
+    loop_free_event(&worker->readable);
+    loop_free_event(&worker->ended);
     if (worker->fd >= 0)
         close(worker->fd);
     child_leave(&worker->child);
-    if (worker->newest)
-        mha__db_reply__free_unpacked(worker->newest, NULL);
+    mha__db_reply__free_unpacked(worker->newest, NULL);
     free(worker);
 }
 
@@ -117,8 +115,7 @@ static bool handle_reply(struct dbworker *worker, Mha__DbReply *reply)
     bool alive = true, kept = reply->observation != NULL;
 
     if (kept) {
-        if (worker->newest)
-            mha__db_reply__free_unpacked(worker->newest, NULL);
+        mha__db_reply__free_unpacked(worker->newest, NULL);
         worker->newest = reply;
         enter(worker);
         worker->callbacks.observation(worker->context, reply->observation);
@@ -296,8 +293,6 @@ static enum error_code send_waiting(struct dbworker *worker, enum waiting_slot s
     struct waiting *waiting = &worker->waiting[slot];
     uint64_t now_us = clock_now_us();
     uint64_t left_us = deadline_us > now_us ? deadline_us - now_us : 0;
-    struct timeval left = {.tv_sec = (time_t)(left_us / 1000000),
-                           .tv_usec = (suseconds_t)(left_us % 1000000)};
     enum error_code code;
 
     request->id = ++worker->last_id;
@@ -306,7 +301,7 @@ static enum error_code send_waiting(struct dbworker *worker, enum waiting_slot s
         return code;
     *waiting = (struct waiting){
         .id = request->id, .reply = reply, .context = context, .deadline = waiting->deadline};
-    evtimer_add(waiting->deadline, &left);
+    loop_add_after(waiting->deadline, left_us);
     return ERR_OK;
 }
 
@@ -376,10 +371,9 @@ bool dbworker_members(struct dbworker *worker, const char *const *names, size_t 
     Mha__DbRequest request = MHA__DB_REQUEST__INIT;
     Mha__DbMembers members = MHA__DB_MEMBERS__INIT;
     char text[sizeof worker->members] = "";
-    size_t used = 0;
 
-    for (size_t i = 0; i < count && used < sizeof text; i++)
-        used += (size_t)snprintf(text + used, sizeof text - used, "%s\n", names[i]);
+    for (size_t i = 0; i < count; i++)
+        text_append(text, sizeof text, "%s\n", names[i]);
     if (strcmp(text, worker->members) == 0)
         return true;
     members.n_names = count;

@@ -24,8 +24,7 @@ void agent_take_report(struct agent *agent, uint64_t from, Mha__AgentMessage *me
         mha__agent_message__free_unpacked(message, NULL);
         return;
     }
-    if (node->message)
-        mha__agent_message__free_unpacked(node->message, NULL);
+    mha__agent_message__free_unpacked(node->message, NULL);
     node->message = message;
     node->reported_us = clock_now_us();
 }
@@ -90,8 +89,7 @@ static void forget_former(struct agent *agent)
         }
         if (is_member)
             continue;
-        if (agent->nodes[i].message)
-            mha__agent_message__free_unpacked(agent->nodes[i].message, NULL);
+        mha__agent_message__free_unpacked(agent->nodes[i].message, NULL);
         agent->nodes[i] = agent->nodes[--agent->node_count];
     }
 }

@@ -28,10 +28,7 @@ static void read_vip(struct config_file *file, const config_setting_t *root, str
 /* Where a problem of one key of the database group stands. */
 static const config_setting_t *database_member(const config_setting_t *root, const char *key)
 {
-    const config_setting_t *database = config_setting_get_member(root, "database");
-    const config_setting_t *member = config_setting_get_member(database, key);
-
-    return member ? member : database;
+    return config_place(config_setting_get_member(root, "database"), key);
 }
 
 /* With a third data node beside the sync set, an acknowledgement of its could be taken for a member's: the
@@ -232,7 +229,6 @@ static void read_all(struct config_file *file, struct agent_settings *out)
                                        NULL};
     const config_setting_t *root = config_root_setting(&file->config);
     const config_setting_t *database;
-    long long number = 0;
 
     config_finish_group(file, root, keys);
     group_settings_read(file, root, &out->group);
@@ -252,13 +248,10 @@ static void read_all(struct config_file *file, struct agent_settings *out)
     config_get_log_level(file, root, &out->log_level);
     trace_settings_read(file, root, &out->trace);
     read_vip(file, root, out);
-    config_get_int(file, root, "switchover_timeout_ms", false, 10000, 100, 600000, &number);
-    out->switchover_timeout_ms = (unsigned)number;
-    config_get_int(file, root, "pause_length_ms", false, 60000, 1000, 600000, &number);
-    out->pause_length_ms = (unsigned)number;
+    out->switchover_timeout_ms = config_get_unsigned(file, root, "switchover_timeout_ms", 10000, 100, 600000);
+    out->pause_length_ms = config_get_unsigned(file, root, "pause_length_ms", 60000, 1000, 600000);
     out->durability_available = read_choice(file, root, "durability", "quorum", "available");
-    config_get_int(file, root, "lag_most_ms", false, 10000, 0, 3600000, &number);
-    out->lag_most_ms = (unsigned)number;
+    out->lag_most_ms = config_get_unsigned(file, root, "lag_most_ms", 10000, 0, 3600000);
     out->rejoin_auto = read_choice(file, root, "rejoin", "manual", "auto");
     rebuild_settings_read(file, root, &out->rebuild);
     database = config_get_group(file, root, "database", true);
@@ -319,17 +312,11 @@ void agent_settings_tell(const struct agent_settings *settings, const struct pol
 enum error_code agent_settings_read(const char *path, struct agent_settings *out, struct error *err)
 {
     struct config_file file;
-    enum error_code code;
 
     memset(out, 0, sizeof *out);
-    code = config_file_open(&file, path, err);
-    if (code == ERR_OK) {
+    if (config_file_open(&file, path, err) == ERR_OK)
         read_all(&file, out);
-        if (file.failed)
-            code = err->code;
-    }
-    config_file_close(&file);
-    return code;
+    return config_file_close(&file);
 }
 
 void agent_settings_tell_now(const struct agent_settings *settings, const struct policy_settings *in_force,

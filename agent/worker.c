@@ -5,6 +5,7 @@
 #include "agent/agent.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/loop.h"
 #include "common/base/note.h"
 
 /* While a rebuild has the database, until an operator has restored it by hand say; and after a failure. */
@@ -40,13 +41,6 @@ static void on_observation(void *context, Mha__DbObservation *observation)
     agent_send_report(agent);
 }
 
-static void spawn_after(struct agent *agent, uint64_t delay_us)
-{
-    struct timeval delay = {(time_t)(delay_us / 1000000), (suseconds_t)(delay_us % 1000000)};
-
-    event_add(agent->worker_timer, &delay);
-}
-
 static bool wants_worker(const struct agent *agent)
 {
     return step_wants_worker(&agent->step, rebuild_child_has_database(agent->rebuild));
@@ -64,7 +58,7 @@ static void on_exited(void *context, const char *how)
     agent->worker = NULL;
     agent->worker_killed = false;
     agent->worker_probe_ms = agent->worker_standstill_ms = 0;
-    spawn_after(agent, step_worker_gone(&agent->step));
+    loop_add_after(agent->worker_timer, step_worker_gone(&agent->step));
     agent_wake(agent);
 }
 
@@ -78,13 +72,13 @@ void agent_spawn_worker(struct agent *agent)
     if (agent->worker || agent->step.stopping)
         return;
     if (!wants_worker(agent)) {
-        spawn_after(agent, LOOK_AGAIN_US);
+        loop_add_after(agent->worker_timer, LOOK_AGAIN_US);
         return;
     }
     if (dbworker_spawn(agent->base, &config, &callbacks, agent, &agent->worker, &err) != ERR_OK) {
         log_error("%s", err.text);
         agent->worker = NULL;
-        spawn_after(agent, LOOK_AGAIN_US);
+        loop_add_after(agent->worker_timer, LOOK_AGAIN_US);
         return;
     }
     if (step_adopt(&agent->step, &lease))

@@ -74,6 +74,5 @@ void arbiter_on_message(void *context, uint64_t from, const void *data, size_t s
     if (message && message->body_case == MHA__AGENT_MESSAGE__BODY_REQUEST && message->request->request &&
         message->request->request->body_case == MHA__CONTROL_REQUEST__BODY_CHECK)
         answer_check(cluster, from, message->request->id, message->request->request->check->regular);
-    if (message)
-        mha__agent_message__free_unpacked(message, NULL);
+    mha__agent_message__free_unpacked(message, NULL);
 }

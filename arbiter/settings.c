@@ -80,17 +80,12 @@ static void read_root(struct config_file *file, struct arbiter_settings *out)
 enum error_code arbiter_settings_read(const char *path, struct arbiter_settings *out, struct error *err)
 {
     struct config_file file;
-    enum error_code failed;
 
     memset(out, 0, sizeof *out);
     snprintf(out->path, sizeof out->path, "%s", path);
-    failed = config_file_open(&file, path, err);
-    if (!failed)
+    if (config_file_open(&file, path, err) == ERR_OK)
         read_root(&file, out);
-    if (!failed && file.failed)
-        failed = err->code;
-    config_file_close(&file);
-    return failed;
+    return config_file_close(&file);
 }
 
 void arbiter_settings_free(struct arbiter_settings *settings)

@@ -23,24 +23,12 @@ struct status_memory {
     char if_one_fails[SENTENCE_BYTES];
 };
 
-static void reply(struct control_request *request, Mha__ControlReply *answer)
-{
-    size_t size = mha__control_reply__get_packed_size(answer);
-    uint8_t *bytes = malloc(size ? size : 1);
-
-    /* Without memory an empty reply: the client is closed, and asks again. */
-    if (bytes)
-        mha__control_reply__pack(answer, bytes);
-    control_reply(request, bytes, bytes ? size : 0);
-    free(bytes);
-}
-
 static void reply_error(struct control_request *request, const char *text)
 {
     Mha__ControlReply answer = MHA__CONTROL_REPLY__INIT;
 
     answer.error = (char *)text;
-    reply(request, &answer);
+    control_reply_message(request, &answer.base);
 }
 
 static void describe_member(const struct arbiter_cluster *cluster, const struct raft_status *raft, unsigned i,
@@ -150,7 +138,7 @@ static void reply_status(struct control_request *request, const struct arbiter_c
     describe_non_members(cluster, &status, memory);
     summarize(cluster, &status, memory);
     answer.status = &status;
-    reply(request, &answer);
+    control_reply_message(request, &answer.base);
     free(memory);
 }
 
@@ -212,7 +200,7 @@ static void on_key(struct arbiter *arbiter, struct control_request *request, con
         if (other != cluster->settings && is_same_file(other->key_file, cluster->settings->key_file))
             answer.keys->shared_with = (char *)other->cluster;
     }
-    reply(request, &answer);
+    control_reply_message(request, &answer.base);
 }
 
 void arbiter_on_request(void *context, struct control_request *request, const uint8_t *data, size_t size)
@@ -236,7 +224,7 @@ void arbiter_on_request(void *context, struct control_request *request, const ui
         break;
     case MHA__CONTROL_REQUEST__BODY_VERSION:
         answer.version = (char *)MHA_VERSION;
-        reply(request, &answer);
+        control_reply_message(request, &answer.base);
         break;
     default:
         reply_error(request,

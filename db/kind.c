@@ -6,6 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/text.h"
+
 /* openGauss and what is made of it differ in the names of their programs; see db/opengauss/gauss.h. */
 #define GAUSS_KIND(kind, product_name, ctl)                                                                  \
     {                                                                                                        \
@@ -88,11 +90,9 @@ const struct db_kind *db_kind_that_waits(enum db_waits waits)
 
 void db_kind_names(char *out, size_t size)
 {
-    size_t used = 0;
-
     out[0] = '\0';
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0] && used < size; i++)
-        used += (size_t)snprintf(out + used, size - used, "%s%s", used ? ", " : "", kinds[i].name);
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+        text_append(out, size, "%s%s", out[0] ? ", " : "", kinds[i].name);
 }
 
 enum error_code db_kind_exec(const struct db_kind *kind, char **argv, struct error *err)

@@ -11,6 +11,7 @@
 
 #include "common/base/child.h"
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/program_path.h"
 
 #define RUN_US 5000000u
@@ -134,9 +135,7 @@ bool server_program_run(const char *const *argv, int third, bool with_output, st
     error_set(err, ERR_IO, "cannot store the output of the server's program");
     ran = nothing >= 0 && file >= 0 && child_start(&child, &order, err) == ERR_OK &&
           wait_for_end(&child, call, well, err) && read_all(file, printed);
-    if (nothing >= 0)
-        close(nothing);
-    if (file >= 0)
-        close(file);
+    io_close(&nothing);
+    io_close(&file);
     return ran;
 }

@@ -122,25 +122,16 @@ static void check_host(struct config_file *file, const config_setting_t *group, 
                     out->host);
 }
 
-static unsigned read_ms(struct config_file *file, const config_setting_t *group, const char *key,
-                        unsigned fallback, unsigned least, unsigned most)
-{
-    long long value = fallback;
-
-    config_get_int(file, group, key, false, fallback, least, most, &value);
-    return (unsigned)value;
-}
-
 /* A file that names only the one timeout says how long every server is waited for. */
 static void read_timeouts(struct config_file *file, const config_setting_t *group, struct db_settings *out)
 {
     bool named = group && config_setting_get_member(group, "probe_timeout_ms");
 
     out->probe_timeout_ms =
-        read_ms(file, group, "probe_timeout_ms", 2000, DB_TIMEOUT_MIN_MS, DB_TIMEOUT_MAX_MS);
+        config_get_unsigned(file, group, "probe_timeout_ms", 2000, DB_TIMEOUT_MIN_MS, DB_TIMEOUT_MAX_MS);
     out->standstill_timeout_ms =
-        read_ms(file, group, "standstill_timeout_ms", named ? out->probe_timeout_ms : 1000, DB_TIMEOUT_MIN_MS,
-                DB_TIMEOUT_MAX_MS);
+        config_get_unsigned(file, group, "standstill_timeout_ms", named ? out->probe_timeout_ms : 1000,
+                            DB_TIMEOUT_MIN_MS, DB_TIMEOUT_MAX_MS);
     if (out->standstill_timeout_ms > out->probe_timeout_ms)
         out->standstill_timeout_ms = out->probe_timeout_ms;
 }
@@ -222,7 +213,6 @@ void db_settings_read(struct config_file *file, const config_setting_t *group, s
         "command_timeout_ms",
         NULL,
     };
-    long long port = 0;
 
     memset(out, 0, sizeof *out);
     read_kind(file, group, out);
@@ -234,14 +224,13 @@ void db_settings_read(struct config_file *file, const config_setting_t *group, s
             "\"socket\" must be an absolute path of at most 107 characters; take it from SELECT @@socket");
     check_socket_name(file, group, out);
     config_get_string(file, group, "host", NULL, out->host, sizeof out->host);
-    config_get_int(file, group, "port", false, out->kind->port, 1, 65535, &port);
-    out->port = (unsigned)port;
+    out->port = config_get_unsigned(file, group, "port", out->kind->port, 1, 65535);
     config_get_string(file, group, "user", NULL, out->user, sizeof out->user);
     read_password(file, group, "password_file", false, out->password_file, out->password,
                   sizeof out->password);
     check_host(file, group, out);
     read_replication(file, group, out);
-    out->probe_interval_ms = read_ms(file, group, "probe_interval_ms", 250, 10, 60000);
+    out->probe_interval_ms = config_get_unsigned(file, group, "probe_interval_ms", 250, 10, 60000);
     read_timeouts(file, group, out);
     config_get_string(file, group, "start", NULL, out->start, sizeof out->start);
     /* The sample's command for that, left in by mistake, would start a server of another kind. */
@@ -256,6 +245,6 @@ void db_settings_read(struct config_file *file, const config_setting_t *group, s
         refuse_key(file, group, out, "promote");
     config_get_string(file, group, "stop", NULL, out->stop, sizeof out->stop);
     config_get_string(file, group, "kill", NULL, out->kill, sizeof out->kill);
-    out->command_timeout_ms = read_ms(file, group, "command_timeout_ms", 60000, 1000, 600000);
+    out->command_timeout_ms = config_get_unsigned(file, group, "command_timeout_ms", 60000, 1000, 600000);
     config_finish_group(file, group, known);
 }

@@ -46,9 +46,8 @@ static enum error_code read_settings(const char *path, struct db_settings *setti
                                      size_t node_size, struct error *err)
 {
     struct config_file file;
-    enum error_code code = config_file_open(&file, path, err);
 
-    if (code == ERR_OK) {
+    if (config_file_open(&file, path, err) == ERR_OK) {
         const config_setting_t *root = config_root_setting(&file.config);
         config_setting_t *database;
         char level[16];
@@ -63,10 +62,8 @@ static enum error_code read_settings(const char *path, struct db_settings *setti
             db_settings_read(&file, database, settings);
         snprintf(settings->node, sizeof settings->node, "%s", node);
         config_get_string(&file, root, "cluster", "", settings->cluster, sizeof settings->cluster);
-        code = file.failed ? err->code : ERR_OK;
     }
-    config_file_close(&file);
-    return code;
+    return config_file_close(&file);
 }
 
 /* One worker per database: waits until an earlier one has finished its fence. */

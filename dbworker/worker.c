@@ -8,7 +8,9 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
+#include "common/base/loop.h"
 
 /* Exits with 0 if an end is asked for and nothing needs to be enforced any more. */
 static void end_if_done(struct worker *worker)
@@ -31,10 +33,8 @@ static void agent_gone(struct worker *worker)
     log_notice("the agent is gone%s", worker->permit.writable == WRITABLE_NO
                                           ? ""
                                           : "; the database will be fenced when its lease expires");
-    event_free(worker->agent_event);
-    worker->agent_event = NULL;
-    close(worker->agent_fd);
-    worker->agent_fd = -1;
+    loop_free_event(&worker->agent_event);
+    io_close(&worker->agent_fd);
     worker->pending.id = 0;
     permit_agent_gone(&worker->permit);
     worker_judge(worker);

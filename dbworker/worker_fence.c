@@ -11,7 +11,9 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
+#include "common/base/loop.h"
 #include "dbworker/worker.h"
 
 /* Before version 18, PostgreSQL waits for a client that has connected during the shutdown and says nothing,
@@ -37,10 +39,8 @@ static void on_kill_ended(evutil_socket_t fd, short what, void *arg)
     if (info.si_code != CLD_EXITED || info.si_status != 0)
         log_error("the kill command (%s) failed: %s %d", worker->settings.kill,
                   info.si_code == CLD_EXITED ? "exit status" : "signal", info.si_status);
-    event_free(worker->kill_event);
-    worker->kill_event = NULL;
-    close(worker->kill_pidfd);
-    worker->kill_pidfd = -1;
+    loop_free_event(&worker->kill_event);
+    io_close(&worker->kill_pidfd);
     worker->kill_pid = 0;
 }
 

@@ -15,6 +15,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/text.h"
 #include "dbworker/timeouts.h"
 #include "dbworker/worker.h"
 
@@ -77,7 +78,6 @@ static uint64_t log_late_us(const struct worker *worker, uint64_t now_us)
 static void take_reason(const struct worker *worker, uint64_t since_us, uint64_t now_us, struct hang *out)
 {
     const struct diagnosis *diagnosis = &worker->diagnosis;
-    size_t used = strlen(out->text);
 
     out->silent_us = timeout_late_us(since_us, now_us);
     if (worker->diagnosed_us < since_us || worker->diagnosed_us == 0)
@@ -87,7 +87,7 @@ static void take_reason(const struct worker *worker, uint64_t since_us, uint64_t
     if (!diagnosis->has_room || timeout_late_us(since_us, now_us) < TIMEOUT_FACTOR * timeout_us(worker))
         out->kind = diagnosis->kind;
     if (diagnosis->text[0])
-        snprintf(out->text + used, sizeof out->text - used, ": %s", diagnosis->text);
+        text_append(out->text, sizeof out->text, ": %s", diagnosis->text);
 }
 
 /* How long the log has stood still, of the time that it has owed an answer. Once that was a hang, only the

@@ -3,6 +3,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/loop.h"
 #include "dbworker/worker.h"
 
 /* How often one that owes an answer, or is killed, is looked at for being dead. */
@@ -34,9 +35,7 @@ void worker_attach(struct worker *worker, pid_t pid)
 
     if (pid == worker->server.pid && worker->server.pidfd >= 0)
         return;
-    if (worker->server_event)
-        event_free(worker->server_event);
-    worker->server_event = NULL;
+    loop_free_event(&worker->server_event);
     if (!server_process_attach(&worker->server, pid)) {
         /* a server that ended just now is found gone by the next probe */
         if (pid <= 1)
@@ -105,9 +104,7 @@ void worker_forget_server(struct worker *worker)
 
     describe_end(worker, known, text, sizeof text);
 
-    if (worker->server_event)
-        event_free(worker->server_event);
-    worker->server_event = NULL;
+    loop_free_event(&worker->server_event);
     if (server_process_lives(&worker->server)) {
         server_process_leave(&worker->server, &worker->remains);
         if (!worker_stops_server(worker))

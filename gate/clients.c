@@ -5,6 +5,8 @@
 #include <sys/queue.h>
 #include <unistd.h>
 
+#include "common/base/clock.h"
+#include "common/base/loop.h"
 #include "common/net/hello.h"
 #include "common/net/memory_budget.h"
 #include "gate/channel.h"
@@ -71,19 +73,10 @@ static void destroy(void *context)
     if (client->state == CLIENT_WATCHES)
         streams_leave(all->streams, client);
     memory_budget_leave(budget_of(client), &client->slot);
-    if (client->ready)
-        event_free(client->ready);
-    if (client->deadline)
-        event_free(client->deadline);
+    loop_free_event(&client->ready);
+    loop_free_event(&client->deadline);
     channel_close(&client->channel);
     free(client);
-}
-
-static void allow(const struct client *client, unsigned ms)
-{
-    struct timeval time = {.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000};
-
-    evtimer_add(client->deadline, &time);
 }
 
 static void on_deadline(evutil_socket_t fd, short what, void *context)
@@ -113,12 +106,12 @@ static enum channel_result send_answer(struct client *client)
     if (!client->stays) { /* closed with something unread, what was sent would not arrive */
         channel_finish(&client->channel);
         client->state = CLIENT_LEAVES;
-        allow(client, LINGER_MS);
+        loop_add_after(client->deadline, MS_TO_US(LINGER_MS));
         return CHANNEL_READS;
     }
     client->state = CLIENT_ASKS;
     client->idle = !channel_has_input(&client->channel);
-    allow(client, client->idle ? CLIENTS_IDLE_MS : CLIENTS_SEND_MS);
+    loop_add_after(client->deadline, MS_TO_US(client->idle ? CLIENTS_IDLE_MS : CLIENTS_SEND_MS));
     /* If its next request is here already, that is for the next turn of the loop. */
     return client->idle ? CHANNEL_READS : CHANNEL_WRITES;
 }
@@ -132,7 +125,7 @@ static enum channel_result send_event(struct client *client)
         return CHANNEL_READS;
     }
     if (!evtimer_pending(client->deadline, NULL))
-        allow(client, CLIENTS_SEND_MS);
+        loop_add_after(client->deadline, MS_TO_US(CLIENTS_SEND_MS));
     return result == CHANNEL_WRITES ? result : CHANNEL_ENDED;
 }
 
@@ -168,7 +161,7 @@ static enum channel_result answer(struct client *client, const struct request *r
     free(answer.body);
     if (!added)
         return CHANNEL_ENDED;
-    allow(client, CLIENTS_SEND_MS);
+    loop_add_after(client->deadline, MS_TO_US(CLIENTS_SEND_MS));
     return client->state == CLIENT_WATCHES ? send_event(client) : send_answer(client);
 }
 
@@ -183,7 +176,7 @@ static enum channel_result read_request(struct client *client)
     if (size == 0)
         return result;
     if (client->idle)
-        allow(client, CLIENTS_ASK_MS);
+        loop_add_after(client->deadline, MS_TO_US(CLIENTS_ASK_MS));
     client->idle = false;
     taken = request_read(data, size, &request);
     if (taken == 0)
@@ -360,7 +353,7 @@ void gate_clients_accept(struct clients *clients, const struct gate_listener_set
         destroy(client);
         return;
     }
-    allow(client, CLIENTS_ASK_MS);
+    loop_add_after(client->deadline, MS_TO_US(CLIENTS_ASK_MS));
     settle(client, listener->agent_check[0] ? check_agent(client) : CHANNEL_READS);
 }
 

@@ -11,7 +11,9 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
+#include "common/base/loop.h"
 #include "common/base/repeat.h"
 #include "common/net/client_key.h"
 #include "common/net/control.h"
@@ -66,9 +68,7 @@ static void leave_line(struct session *session)
 static void hang_up(struct session *session)
 {
     leave_line(session);
-    if (session->spoken)
-        event_free(session->spoken);
-    session->spoken = NULL;
+    loop_free_event(&session->spoken);
     if (session->agent)
         bufferevent_free(session->agent);
     session->agent = NULL;
@@ -212,8 +212,7 @@ static bool dial(struct session *session)
              "mha4rdb-agent` there",
              path, strerror(errno));
     hang_up(session);
-    if (fd >= 0)
-        close(fd);
+    io_close(&fd);
     refuse(session, why, true);
     return false;
 }
@@ -272,8 +271,7 @@ static void on_frame(void *context, struct net_conn *conn, const uint8_t *data, 
         refuse(session, "the request cannot be read; install the same version on both machines", false);
     else if (session->agent || dial(session))
         pass_on(session, request);
-    if (request)
-        mha__control_request__free_unpacked(request, NULL);
+    mha__control_request__free_unpacked(request, NULL);
 }
 
 static bool has_room(const struct remote *remote, const struct client_identity *who)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "common/base/loop.h"
 #include "gate/certificate.h"
 #include "gate/clients.h"
 #include "gate/listen.h"
@@ -33,7 +34,6 @@ struct server {
 static void on_accept(struct evconnlistener *socket, evutil_socket_t fd, struct sockaddr *address, int size,
                       void *context)
 {
-    static const struct timeval rest = {.tv_usec = 1000};
     struct listener *listener = context;
     struct server *server = listener->server;
 
@@ -41,7 +41,7 @@ static void on_accept(struct evconnlistener *socket, evutil_socket_t fd, struct 
     (void)size;
     if (++server->accepted % ACCEPT_IN_A_ROW == 0) {
         evconnlistener_disable(socket);
-        evtimer_add(server->accept_again, &rest);
+        loop_add_after(server->accept_again, 1000);
     }
     gate_clients_accept(server->clients, listener->settings, listener->certificate, fd);
 }
@@ -59,11 +59,10 @@ static void accept_again(evutil_socket_t fd, short what, void *context)
 /* No more descriptors, say. */
 static void on_accept_error(struct evconnlistener *socket, void *context)
 {
-    static const struct timeval rest = {.tv_usec = ACCEPT_AGAIN_MS * 1000};
     struct listener *listener = context;
 
     evconnlistener_disable(socket);
-    evtimer_add(listener->server->accept_again, &rest);
+    loop_add_after(listener->server->accept_again, ACCEPT_AGAIN_MS * 1000);
 }
 
 static void on_refresh(evutil_socket_t fd, short what, void *context)
@@ -136,9 +135,7 @@ void gate_server_free(struct server *server)
             evconnlistener_free(server->listeners[i].socket);
         certificate_free(server->listeners[i].certificate);
     }
-    if (server->accept_again)
-        event_free(server->accept_again);
-    if (server->refresh)
-        event_free(server->refresh);
+    loop_free_event(&server->accept_again);
+    loop_free_event(&server->refresh);
     free(server);
 }

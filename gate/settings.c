@@ -9,13 +9,6 @@
 #include "common/base/config.h"
 #include "gate/health.h"
 
-static const config_setting_t *setting_of(const config_setting_t *group, const char *key)
-{
-    const config_setting_t *setting = config_setting_get_member(group, key);
-
-    return setting ? setting : group;
-}
-
 /* ":8008" is every address of the host. */
 static void read_address(struct config_file *file, const config_setting_t *group,
                          struct gate_listener_settings *out)
@@ -35,7 +28,7 @@ static void read_address(struct config_file *file, const config_setting_t *group
     if (all)
         out->host[0] = '\0';
     if (!good)
-        config_fail(file, setting_of(group, "listen"),
+        config_fail(file, config_place(group, "listen"),
                     "\"%s\" is not a listen address; write \":8008\" for all addresses of this host, or a "
                     "numeric address, such as \"192.0.2.11:8008\" or \"[2001:db8::11]:8008\"",
                     out->listen);
@@ -49,7 +42,7 @@ static void read_routes(struct config_file *file, const config_setting_t *group,
     config_get_string(file, group, "routes", "health", routes, sizeof routes);
     out->codes_only = strcmp(routes, "all") != 0;
     if (!file->failed && out->codes_only && strcmp(routes, "health") != 0)
-        config_fail(file, setting_of(group, "routes"),
+        config_fail(file, config_place(group, "routes"),
                     "\"routes\" is \"%s\"; write \"health\" for status codes only, or \"all\" for "
                     "information and metrics as well",
                     routes);
@@ -71,7 +64,7 @@ static void read_listener(struct config_file *file, const config_setting_t *grou
                     out->key[0] ? "key" : "certificate", out->key[0] ? "certificate" : "key");
     else if (!file->failed && out->client_ca[0] && !out->certificate[0])
         config_fail(
-            file, setting_of(group, "client_ca"),
+            file, config_place(group, "client_ca"),
             "\"client_ca\" asks clients for a certificate, which needs HTTPS; add \"certificate\" and "
             "\"key\"");
 }
@@ -97,7 +90,7 @@ static void read_agent_check(struct config_file *file, const config_setting_t *g
     config_get_string(file, group, "route", "/primary", out->agent_check, sizeof out->agent_check);
     config_finish_group(file, group, keys);
     if (!file->failed && !is_health_route(out->agent_check))
-        config_fail(file, setting_of(group, "route"),
+        config_fail(file, config_place(group, "route"),
                     "\"%s\" is not a route; write \"/primary\" or \"/replica\"", out->agent_check);
 }
 
@@ -124,7 +117,7 @@ static void read_list(struct config_file *file, const config_setting_t *root, co
         read(file, group, listener);
         for (unsigned j = 0; j < out->listener_count && !file->failed; j++)
             if (strcmp(out->listeners[j].listen, listener->listen) == 0)
-                config_fail(file, setting_of(group, "listen"), "\"%s\" is listed twice; remove one",
+                config_fail(file, config_place(group, "listen"), "\"%s\" is listed twice; remove one",
                             listener->listen);
         out->listener_count++;
     }
@@ -174,7 +167,7 @@ static void check_socket(struct config_file *file, const config_setting_t *group
                          const char *path)
 {
     if (!file->failed && (path[0] != '/' || strlen(path) >= sizeof((struct sockaddr_un *)NULL)->sun_path))
-        config_fail(file, setting_of(group, key),
+        config_fail(file, config_place(group, key),
                     "\"%s\" is not a valid socket path; use the \"%s\" of agent.conf", path,
                     strcmp(key, "socket") == 0 ? "remote_socket" : key);
 }
@@ -243,15 +236,9 @@ static void read_all(struct config_file *file, struct gate_settings *out)
 enum error_code gate_settings_read(const char *path, struct gate_settings *out, struct error *err)
 {
     struct config_file file;
-    enum error_code code;
 
     memset(out, 0, sizeof *out);
-    code = config_file_open(&file, path, err);
-    if (code == ERR_OK) {
+    if (config_file_open(&file, path, err) == ERR_OK)
         read_all(&file, out);
-        if (file.failed)
-            code = err->code;
-    }
-    config_file_close(&file);
-    return code;
+    return config_file_close(&file);
 }

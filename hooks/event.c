@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/text.h"
 #include "common/status/drained.h"
 #include "common/status/json.h"
 #include "common/status/status.h"
@@ -33,9 +34,7 @@ static void place(const Mha__StatusReply *status, uint64_t id, struct event_plac
 
 static void add_host(char *list, size_t size, const char *text)
 {
-    size_t used = strlen(list);
-
-    snprintf(list + used, size - used, "%s%s", used ? "," : "", text);
+    text_append(list, size, "%s%s", list[0] ? "," : "", text);
 }
 
 static void list_hosts(struct hook_event *event, const Mha__StatusReply *status)

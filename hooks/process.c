@@ -9,7 +9,10 @@
 #include <unistd.h>
 
 #include "common/base/child.h"
+#include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
+#include "common/base/loop.h"
 
 /* What is read of one that has ended and has said more than anybody reads. */
 #define REST_BYTES_MAX (1024 * 1024)
@@ -60,10 +63,8 @@ static void close_output(struct hook_process *program)
     if (program->output < 0)
         return;
     end_line(program);
-    event_free(program->readable);
-    program->readable = NULL;
-    close(program->output);
-    program->output = -1;
+    loop_free_event(&program->readable);
+    io_close(&program->output);
 }
 
 /* Returns what was read; 0: nothing is there now, or it is at its end and closed. */
@@ -118,8 +119,6 @@ static void on_gone(evutil_socket_t fd, short what, void *context)
 
 static void on_deadline(evutil_socket_t fd, short what, void *context)
 {
-    static const struct timeval rest = {.tv_sec = PROGRAM_KILL_MS / 1000,
-                                        .tv_usec = PROGRAM_KILL_MS % 1000 * 1000};
     struct hook_process *program = context;
 
     (void)fd;
@@ -130,28 +129,15 @@ static void on_deadline(evutil_socket_t fd, short what, void *context)
     }
     program->late = true;
     child_terminate(&program->child);
-    evtimer_add(program->deadline, &rest);
+    loop_add_after(program->deadline, MS_TO_US(PROGRAM_KILL_MS));
 }
 
 /* ---- its start ---- */
 
-static int make_input(const char *text)
-{
-    int fd = memfd_create("hook", MFD_CLOEXEC);
-    size_t size = strlen(text);
-
-    if (fd >= 0 && (write(fd, text, size) != (ssize_t)size || lseek(fd, 0, SEEK_SET) != 0)) {
-        close(fd);
-        return -1;
-    }
-    return fd;
-}
-
 static enum error_code start(struct event_base *base, struct hook_process *program,
                              const struct hook_process_spec *order, struct error *err)
 {
-    struct timeval time = {.tv_sec = order->timeout_ms / 1000, .tv_usec = order->timeout_ms % 1000 * 1000};
-    int output[2] = {-1, -1}, input = make_input(order->input);
+    int output[2] = {-1, -1}, input = io_memory_file("hook", order->input);
     struct child_order child = {.argv = order->argv, .env = order->env, .third = -1, .in = input};
     enum error_code code;
 
@@ -163,8 +149,7 @@ static enum error_code start(struct event_base *base, struct hook_process *progr
         close(output[1]);
         program->output = output[0];
     }
-    if (input >= 0)
-        close(input);
+    io_close(&input);
     if (code != ERR_OK)
         return code;
     fcntl(program->output, F_SETFL, O_NONBLOCK);
@@ -173,7 +158,7 @@ static enum error_code start(struct event_base *base, struct hook_process *progr
     program->deadline = evtimer_new(base, on_deadline, program);
     if (!program->readable || !program->gone || !program->deadline ||
         event_add(program->readable, NULL) != 0 || event_add(program->gone, NULL) != 0 ||
-        evtimer_add(program->deadline, &time) != 0)
+        loop_add_after(program->deadline, MS_TO_US(order->timeout_ms)) != 0)
         return error_set(err, ERR_NO_MEMORY, "no memory to watch %s", order->argv[0]);
     return ERR_OK;
 }
@@ -208,14 +193,10 @@ void hook_process_free(struct hook_process *program)
 
     if (!program)
         return;
-    if (program->gone)
-        event_free(program->gone);
-    if (program->deadline)
-        event_free(program->deadline);
-    if (program->readable)
-        event_free(program->readable);
-    if (program->output >= 0)
-        close(program->output);
+    loop_free_event(&program->gone);
+    loop_free_event(&program->deadline);
+    loop_free_event(&program->readable);
+    io_close(&program->output);
     if (program->child.pid > 0 && !child_reap(&program->child, how, sizeof how, NULL))
         child_discard(&program->child);
     child_leave(&program->child);

@@ -6,6 +6,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/clock.h"
+#include "common/base/loop.h"
 #include "common/net/control.h"
 #include "hooks.pb-c.h"
 
@@ -22,17 +24,10 @@ struct question {
 static void reply(struct control_request *request, unsigned timeout_ms, const char *refusal)
 {
     Mha__BeforeSwitchoverReply message = MHA__BEFORE_SWITCHOVER_REPLY__INIT;
-    uint8_t *bytes;
-    size_t size;
 
     message.timeout_ms = timeout_ms;
     message.refusal = (char *)refusal;
-    size = mha__before_switchover_reply__get_packed_size(&message);
-    bytes = malloc(size + 1);
-    if (bytes)
-        mha__before_switchover_reply__pack(&message, bytes);
-    control_reply(request, bytes, bytes ? size : 0);
-    free(bytes);
+    control_reply_message(request, &message.base);
 }
 
 void question_answer(struct question *question, const char *refusal)
@@ -77,13 +72,12 @@ static void begin(struct question *question, struct control_request *request,
                   const Mha__BeforeSwitchoverRequest *asked)
 {
     unsigned ms = hooks_settings_time(question->settings, HOOK_BEFORE_SWITCHOVER);
-    struct timeval time = {.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000};
 
     question->request = request;
     question->facts.number++;
     snprintf(question->facts.to, sizeof question->facts.to, "%s", asked->to);
     snprintf(question->facts.by, sizeof question->facts.by, "%s", asked->by);
-    evtimer_add(question->deadline, &time);
+    loop_add_after(question->deadline, MS_TO_US(ms));
     question->asked(question->context);
 }
 
@@ -135,7 +129,6 @@ void question_close(struct question *question)
     if (question->request)
         question_answer(question, "mha4rdb-hooks is being stopped; try again");
     control_free(question->control);
-    if (question->deadline)
-        event_free(question->deadline);
+    loop_free_event(&question->deadline);
     free(question);
 }

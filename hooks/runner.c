@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/loop.h"
 #include "common/base/repeat.h"
 #include "common/status/view.h"
 #include "common/status/watch.h"
@@ -61,12 +62,8 @@ static void end_event(struct runner *runner)
 
 static void look_at(struct runner *runner, uint64_t again_us, uint64_t now_us)
 {
-    uint64_t left_us = again_us > now_us ? again_us - now_us : 0;
-    struct timeval rest = {.tv_sec = (time_t)(left_us / 1000000),
-                           .tv_usec = (suseconds_t)(left_us % 1000000)};
-
     if (again_us)
-        evtimer_add(runner->look, &rest);
+        loop_add_after(runner->look, again_us > now_us ? again_us - now_us : 0);
 }
 
 enum standing {
@@ -280,7 +277,6 @@ void runner_close(struct runner *runner)
     hook_process_free(runner->program);
     hook_event_free(&runner->event);
     status_watch_free(runner->watch);
-    if (runner->look)
-        event_free(runner->look);
+    loop_free_event(&runner->look);
     free(runner);
 }

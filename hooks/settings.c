@@ -6,13 +6,6 @@
 
 #include "common/base/config.h"
 
-static const config_setting_t *setting_of(const config_setting_t *group, const char *key)
-{
-    const config_setting_t *setting = config_setting_get_member(group, key);
-
-    return setting ? setting : group;
-}
-
 static unsigned find(const char *const *names, unsigned count, const char *name)
 {
     for (unsigned i = 1; i < count; i++)
@@ -25,35 +18,33 @@ static void read_hook(struct config_file *file, const config_setting_t *group, s
 {
     static const char *const keys[] = {"on", "run", "style", "timeout_ms", NULL};
     char on[32] = "", style[32] = "";
-    long long timeout_ms = 0;
 
     config_get_string(file, group, "on", NULL, on, sizeof on);
     config_get_string(file, group, "run", NULL, out->run, sizeof out->run);
     config_get_string(file, group, "style", "", style, sizeof style);
-    config_get_int(file, group, "timeout_ms", false, 10000, 100, 600000, &timeout_ms);
+    out->timeout_ms = config_get_unsigned(file, group, "timeout_ms", 10000, 100, 600000);
     config_finish_group(file, group, keys);
     if (file->failed)
         return;
     out->on = find(hook_names, HOOK_KINDS, on);
     out->style = find(hook_style_names, HOOK_STYLES, style);
-    out->timeout_ms = (unsigned)timeout_ms;
     if (!out->on)
-        config_fail(file, setting_of(group, "on"),
+        config_fail(file, config_place(group, "on"),
                     "\"%s\" is not an event; write \"before_switchover\", \"failover_begun\", \"promoted\", "
                     "\"demoted\", \"fenced\" or \"failover_failed\"",
                     on);
     else if (!out->style && style[0])
-        config_fail(file, setting_of(group, "style"),
+        config_fail(file, config_place(group, "style"),
                     "\"%s\" is not a style; write \"patroni\", \"keepalived\", \"mha\", \"mha-stop\" or "
                     "\"mha-report\", or leave it out: the environment has all the details",
                     style);
     else if (!hook_event_has_words(out->on, out->style))
         config_fail(
-            file, setting_of(group, "style"),
+            file, config_place(group, "style"),
             "the style \"%s\" does not support \"%s\"; leave it out: the environment has all the details",
             style, on);
     else if (out->run[0] != '/')
-        config_fail(file, setting_of(group, "run"),
+        config_fail(file, config_place(group, "run"),
                     "\"%s\" is not an absolute path; give a program's full path, without arguments",
                     out->run);
 }
@@ -86,7 +77,7 @@ static void read_socket(struct config_file *file, const config_setting_t *root, 
 {
     config_get_string(file, root, key, fallback, out, HOOKS_PATH_BYTES);
     if (!file->failed && (out[0] != '/' || strlen(out) >= sizeof((struct sockaddr_un *)NULL)->sun_path))
-        config_fail(file, setting_of(root, key),
+        config_fail(file, config_place(root, key),
                     "\"%s\" is not a valid socket path; use the \"%s\" of agent.conf", out, key);
 }
 
@@ -107,17 +98,11 @@ static void read_all(struct config_file *file, struct hooks_settings *out)
 enum error_code hooks_settings_read(const char *path, struct hooks_settings *out, struct error *err)
 {
     struct config_file file;
-    enum error_code code;
 
     memset(out, 0, sizeof *out);
-    code = config_file_open(&file, path, err);
-    if (code == ERR_OK) {
+    if (config_file_open(&file, path, err) == ERR_OK)
         read_all(&file, out);
-        if (file.failed)
-            code = err->code;
-    }
-    config_file_close(&file);
-    return code;
+    return config_file_close(&file);
 }
 
 unsigned hooks_settings_time(const struct hooks_settings *settings, enum hook_kind kind)

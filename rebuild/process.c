@@ -7,11 +7,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/io.h"
+
 static void close_pair(int pair[2])
 {
-    for (int i = 0; i < 2; i++)
-        if (pair[i] >= 0)
-            close(pair[i]);
+    io_close(&pair[0]);
+    io_close(&pair[1]);
 }
 
 enum error_code process_start(struct process *process, const struct process_order *order, struct error *err)
@@ -97,8 +98,7 @@ void process_last_words(const char *path, char *text, size_t size)
     if (end > 0)
         got = pread(fd, bytes, sizeof bytes - 1,
                     end > (off_t)sizeof bytes - 1 ? end - (off_t)sizeof bytes + 1 : 0);
-    if (fd >= 0)
-        close(fd);
+    io_close(&fd);
     bytes[got > 0 ? got : 0] = '\0';
     while ((line = strsep(&rest, "\n"))) {
         int says = weight(line);

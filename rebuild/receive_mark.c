@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/io.h"
 #include "rebuild/receive.h"
 #include "rebuild/save.h"
 
@@ -32,7 +33,7 @@ enum error_code receive_unmark(const struct receive *receive, struct error *err)
     marker_path(receive, path, sizeof path);
     if (unlink(path) != 0 && errno != ENOENT)
         return error_set(err, ERR_IO, "%s cannot be removed: %s", path, strerror(errno));
-    save_sync_parent(path);
+    io_sync_folder_of(path);
     return ERR_OK;
 }
 

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <event2/buffer.h>
 #include <event2/bufferevent.h>
-#include <event2/event.h>
 #include <event2/listener.h>
 #include <netinet/in.h>
 #include <pthread.h>
@@ -15,6 +14,7 @@
 #include <unistd.h>
 
 #include "common/base/log.h"
+#include "common/base/loop.h"
 #include "common/net/sockets.h"
 
 #define TICK_MS 50u
@@ -267,8 +267,7 @@ void relay_stop(struct relay *relay)
         free_pair(relay->pairs);
     if (relay->listener)
         evconnlistener_free(relay->listener);
-    if (relay->stop_event)
-        event_free(relay->stop_event);
+    loop_free_event(&relay->stop_event);
     if (relay->group)
         bufferevent_rate_limit_group_free(relay->group);
     if (relay->rate)

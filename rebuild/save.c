@@ -12,27 +12,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/base/io.h"
 #include "common/base/log.h"
 
 #define PATH_BYTES SAVE_PATH_BYTES
-
-void save_sync_parent(const char *path)
-{
-    char parent[PATH_BYTES + 64];
-    char *slash;
-    int fd;
-
-    snprintf(parent, sizeof parent, "%s", path);
-    slash = strrchr(parent, '/');
-    if (!slash)
-        return;
-    *slash = '\0';
-    fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0)
-        return;
-    fsync(fd);
-    close(fd);
-}
 
 enum error_code save_file(const char *path, const char *bytes, struct error *err)
 {
@@ -41,12 +24,11 @@ enum error_code save_file(const char *path, const char *bytes, struct error *err
 
     if (fd < 0 || write(fd, bytes, size) != (ssize_t)size || fsync(fd) != 0) {
         error_set(err, ERR_IO, "%s cannot be written: %s", path, strerror(errno));
-        if (fd >= 0)
-            close(fd);
+        io_close(&fd);
         return ERR_IO;
     }
     close(fd);
-    save_sync_parent(path);
+    io_sync_folder_of(path);
     return ERR_OK;
 }
 
@@ -133,7 +115,7 @@ static enum error_code write_readme(struct rebuild_run *run, const struct save_p
 void save_remove(const char *folder)
 {
     remove_folder(folder);
-    save_sync_parent(folder);
+    io_sync_folder_of(folder);
 }
 
 /* What a rebuild that was cut off had begun to save is still in the server, and is saved now. */
@@ -189,18 +171,16 @@ enum error_code save_errant(struct rebuild_run *run, struct query *own, const st
     if (code == ERR_OK && rename(place.dir, place.shown) != 0)
         code = error_set(err, ERR_IO, "%s cannot be created: %s", place.shown, strerror(errno));
     if (code == ERR_OK) {
-        save_sync_parent(place.shown);
-        save_sync_parent(place.top);
+        io_sync_folder_of(place.shown);
+        io_sync_folder_of(place.top);
         snprintf(folder, SAVE_PATH_BYTES, "%s", place.shown);
         saved.transactions = parts.transactions;
         run_say(&saved);
     } else if (made) {
         remove_folder(place.dir);
     }
-    if (place.events_fd >= 0)
-        close(place.events_fd);
-    if (place.log_fd >= 0)
-        close(place.log_fd);
+    io_close(&place.events_fd);
+    io_close(&place.log_fd);
     free(parts.list);
     return code;
 }

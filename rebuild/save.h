@@ -52,7 +52,5 @@ void save_remove(const char *folder);
 
 /* Written bytes and directory, synced. */
 enum error_code save_file(const char *path, const char *bytes, struct error *err);
-/* The directory that `path` lies in. */
-void save_sync_parent(const char *path);
 
 #endif

@@ -6,10 +6,9 @@
 enum error_code run_settings_read(const char *path, struct run_settings *out, struct error *err)
 {
     struct config_file file;
-    enum error_code code = config_file_open(&file, path, err);
 
     memset(out, 0, sizeof *out);
-    if (code == ERR_OK) {
+    if (config_file_open(&file, path, err) == ERR_OK) {
         const config_setting_t *root = config_root_setting(&file.config);
         const config_setting_t *database = config_get_group(&file, root, "database", true);
 
@@ -20,8 +19,6 @@ enum error_code run_settings_read(const char *path, struct run_settings *out, st
         if (database)
             db_settings_read(&file, database, &out->database);
         snprintf(out->database.node, sizeof out->database.node, "%s", out->group.node);
-        code = file.failed ? err->code : ERR_OK;
     }
-    config_file_close(&file);
-    return code;
+    return config_file_close(&file);
 }

@@ -33,13 +33,6 @@ static enum error_code check_owner(const char *path, struct error *err)
     return ERR_OK;
 }
 
-static const config_setting_t *setting_of(const config_setting_t *group, const char *key)
-{
-    const config_setting_t *setting = config_setting_get_member(group, key);
-
-    return setting ? setting : group;
-}
-
 /* A name or a number. A number needs no account; its group is then the same number. */
 static bool find_user(const char *text, uid_t *uid, gid_t *gid)
 {
@@ -72,7 +65,7 @@ static void read_users(struct config_file *file, const config_setting_t *root, s
     if (file->failed)
         return;
     if (!find_user(peer, &out->peer_uid, &ignored))
-        config_fail(file, setting_of(root, "peer_user"),
+        config_fail(file, config_place(root, "peer_user"),
                     "there is no user \"%s\"; name the user that the agent runs as in peer_user", peer);
     if (run_as[0] == '\0') {
         out->change_user = find_user(DEFAULT_RUN_AS, &out->run_as_uid, &out->run_as_gid);
@@ -81,7 +74,7 @@ static void read_users(struct config_file *file, const config_setting_t *root, s
     }
     out->change_user = true;
     if (!find_user(run_as, &out->run_as_uid, &out->run_as_gid))
-        config_fail(file, setting_of(root, "run_as"),
+        config_fail(file, config_place(root, "run_as"),
                     "there is no user \"%s\"; create it or name another in run_as", run_as);
 }
 
@@ -105,7 +98,7 @@ static void read_address(struct config_file *file, const config_setting_t *group
     config_finish_group(file, group, known);
     if (file->failed)
         return;
-    at = setting_of(group, "address");
+    at = config_place(group, "address");
     if (strchr(text, ':')) {
         config_fail(file, at,
                     "\"%s\" is an IPv6 address, which vipd does not handle yet; give an IPv4 address", text);
@@ -155,7 +148,7 @@ static void read_all(struct config_file *file, struct vipd_settings *out)
     if (file->failed)
         return;
     if (out->socket[0] != '/')
-        config_fail(file, setting_of(root, "socket"),
+        config_fail(file, config_place(root, "socket"),
                     "\"socket\" must be an absolute path; write for example %s", DEFAULT_SOCKET);
     if (config_setting_length(list) < 1 || config_setting_length(list) > VIPD_ADDRESSES_MAX) {
         config_fail(file, list, "\"addresses\" has %d entries; it must have 1 to %d",
@@ -177,12 +170,7 @@ enum error_code vipd_settings_read(const char *path, struct vipd_settings *out, 
     code = check_owner(path, err);
     if (code != ERR_OK)
         return code;
-    code = config_file_open(&file, path, err);
-    if (code == ERR_OK) {
+    if (config_file_open(&file, path, err) == ERR_OK)
         read_all(&file, out);
-        if (file.failed)
-            code = err->code;
-    }
-    config_file_close(&file);
-    return code;
+    return config_file_close(&file);
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/log.h"
+#include "common/base/text.h"
 
 #define WHAT_BYTES 256
 
@@ -59,15 +60,13 @@ static void describe_member(const Mha__MemberRequest *member, char *text, size_t
 
 static void describe_config(const Mha__ConfigRequest *config, char *text, size_t size)
 {
-    size_t used = (size_t)snprintf(text, size, "a change of settings (");
-
-    for (size_t i = 0; i < config->n_changes && used < size; i++) {
+    snprintf(text, size, "a change of settings (");
+    for (size_t i = 0; i < config->n_changes; i++) {
         const Mha__ConfigChange *change = config->changes[i];
-        used += (size_t)snprintf(text + used, size - used, "%s%s%s%s", i ? ", " : "", change->name,
-                                 change->unset ? " unset" : " = ", change->unset ? "" : change->value);
+        text_append(text, size, "%s%s%s%s", i ? ", " : "", change->name, change->unset ? " unset" : " = ",
+                    change->unset ? "" : change->value);
     }
-    if (used < size)
-        snprintf(text + used, size - used, ")");
+    text_append(text, size, ")");
 }
 
 void audit_describe(const Mha__ControlRequest *asked, char *text, size_t size)

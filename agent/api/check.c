@@ -10,6 +10,7 @@
 #include "agent/api/regular.h"
 #include "agent/api/server_places.h"
 #include "common/base/clock.h"
+#include "common/base/message.h"
 
 #define CHECKS_MAX 16
 /* Beyond what a local check takes: both ways. */
@@ -73,27 +74,13 @@ struct checks {
 
 /* ---- one node's answer ---- */
 
-static Mha__ControlReply *copy_reply(const Mha__ControlReply *reply)
-{
-    size_t size = mha__control_reply__get_packed_size(reply);
-    uint8_t *bytes = malloc(size ? size : 1);
-    Mha__ControlReply *copy = NULL;
-
-    if (bytes) {
-        mha__control_reply__pack(reply, bytes);
-        copy = mha__control_reply__unpack(NULL, size, bytes);
-    }
-    free(bytes);
-    return copy;
-}
-
 static void on_local(void *context, const Mha__ControlReply *reply)
 {
     struct part *part = context;
 
     part->over = true;
     part->answered_us = clock_wall_us();
-    part->reply = copy_reply(reply);
+    part->reply = message_copy(&reply->base);
     if (!part->reply)
         snprintf(part->trouble, sizeof part->trouble, "the agent is out of memory");
 }
@@ -172,11 +159,9 @@ static void free_gathering(struct gathering *gathering)
     local_check_free(gathering->local);
     for (unsigned i = 0; i < gathering->count; i++) {
         forward_forget(gathering->checks->forwards, &gathering->parts[i]);
-        if (gathering->parts[i].reply)
-            mha__control_reply__free_unpacked(gathering->parts[i].reply, NULL);
+        mha__control_reply__free_unpacked(gathering->parts[i].reply, NULL);
     }
-    if (gathering->asked)
-        mha__control_request__free_unpacked(gathering->asked, NULL);
+    mha__control_request__free_unpacked(gathering->asked, NULL);
     gathering->purpose = PURPOSE_NONE;
     gathering->count = 0;
     gathering->local = NULL;
@@ -273,9 +258,8 @@ static void keep_for_observers(struct checks *checks, Mha__ControlReply *reply)
 {
     answer_observers(checks, reply);
     checks->observed = false;
-    if (checks->told)
-        mha__control_reply__free_unpacked(checks->told, NULL);
-    checks->told = copy_reply(reply);
+    mha__control_reply__free_unpacked(checks->told, NULL);
+    checks->told = message_copy(&reply->base);
     checks->told_us = clock_now_us();
 }
 
@@ -464,17 +448,13 @@ void checks_switchover(struct checks *checks, const struct requester *requester,
                        const Mha__ControlRequest *asked, uint64_t target)
 {
     struct gathering *gathering = begin(checks, requester, PURPOSE_SWITCHOVER);
-    size_t size = mha__control_request__get_packed_size(asked);
-    uint8_t *bytes = malloc(size ? size : 1);
 
-    if (gathering && bytes) {
-        mha__control_request__pack(asked, bytes);
-        gathering->asked = mha__control_request__unpack(NULL, size, bytes);
-    }
-    free(bytes);
-    if (gathering && gathering->asked) {
+    if (!gathering)
+        return;
+    gathering->asked = message_copy(&asked->base);
+    if (gathering->asked) {
         ask_members(gathering, false, target, true);
-    } else if (gathering) {
+    } else {
         requester_reply_text(checks->agent, requester, "the agent is out of memory", "");
         gathering->purpose = PURPOSE_NONE;
     }
@@ -531,8 +511,7 @@ void checks_free(struct checks *checks)
         return;
     stopped.error = (char *)"the agent is being stopped";
     answer_observers(checks, &stopped);
-    if (checks->told)
-        mha__control_reply__free_unpacked(checks->told, NULL);
+    mha__control_reply__free_unpacked(checks->told, NULL);
     for (unsigned i = 0; i < CHECKS_MAX; i++) {
         if (checks->list[i].purpose == PURPOSE_NONE)
             continue;
@@ -542,6 +521,6 @@ void checks_free(struct checks *checks)
     if (checks->round.purpose != PURPOSE_NONE)
         free_gathering(&checks->round);
     regular_free(&checks->regular);
-    server_check_free(&checks->server);
+    server_check_forget(&checks->server);
     free(checks);
 }

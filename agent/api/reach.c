@@ -9,6 +9,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "common/base/io.h"
+#include "common/base/loop.h"
+
 struct reach {
     int fd;
     struct event *event; /* writable: connected or failed; or the timeout */
@@ -27,8 +30,7 @@ static void on_event(evutil_socket_t fd, short what, void *context)
         error = errno;
     if (!error && !(what & EV_WRITE))
         error = ETIMEDOUT;
-    close(reach->fd);
-    reach->fd = -1;
+    io_close(&reach->fd);
     reach->done(reach->context, error ? strerror(error) : NULL);
 }
 
@@ -44,7 +46,6 @@ static bool make_address(const char *address, unsigned port, struct sockaddr_sto
 struct reach *reach_start(struct event_base *base, const char *address, unsigned port, uint64_t timeout_us,
                           reach_done done, void *context)
 {
-    struct timeval timeout = {(time_t)(timeout_us / 1000000), (suseconds_t)(timeout_us % 1000000)};
     struct sockaddr_storage to;
     struct reach *reach;
     int size;
@@ -64,7 +65,7 @@ struct reach *reach_start(struct event_base *base, const char *address, unsigned
         goto failed;
     if (connect(reach->fd, (struct sockaddr *)&to, (socklen_t)size) != 0 && errno != EINPROGRESS)
         reach->failed = errno;
-    if (event_add(reach->event, &timeout) != 0)
+    if (loop_add_after(reach->event, timeout_us) != 0)
         goto failed;
     if (reach->failed)
         event_active(reach->event, EV_TIMEOUT, 0);
@@ -79,9 +80,7 @@ void reach_free(struct reach *reach)
 {
     if (!reach)
         return;
-    if (reach->event)
-        event_free(reach->event);
-    if (reach->fd >= 0)
-        close(reach->fd);
+    loop_free_event(&reach->event);
+    io_close(&reach->fd);
     free(reach);
 }

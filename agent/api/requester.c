@@ -18,19 +18,12 @@ static void log_outcome(const char *command, const Mha__ControlReply *reply)
 
 void requester_reply(struct agent *agent, const struct requester *requester, Mha__ControlReply *reply)
 {
-    size_t size = mha__control_reply__get_packed_size(reply);
-    uint8_t *bytes;
-
     if (!requester->request) {
         forward_reply(agent, requester->node, requester->id, reply);
         return;
     }
     log_outcome(control_request_note(requester->request), reply);
-    bytes = malloc(size ? size : 1);
-    if (bytes)
-        mha__control_reply__pack(reply, bytes);
-    control_reply(requester->request, bytes, bytes ? size : 0);
-    free(bytes);
+    control_reply_message(requester->request, &reply->base);
 }
 
 void requester_reply_text(struct agent *agent, const struct requester *requester, const char *error,

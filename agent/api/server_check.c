@@ -7,6 +7,7 @@
 #include "agent/api/lasting.h"
 #include "agent/api/local_check.h"
 #include "common/base/clock.h"
+#include "common/base/message.h"
 
 /* After a change of role, which is over by then. */
 #define SETTLE_US 3000000u
@@ -16,22 +17,11 @@
 /* Operations that follow each other without a break do not put the check off for longer. */
 #define OVERDUE_US 5000000u
 
-static void forget(struct server_check *check)
+void server_check_forget(struct server_check *check)
 {
-    if (check->reply)
-        mha__db_reply__free_unpacked(check->reply, NULL);
+    mha__db_reply__free_unpacked(check->reply, NULL);
     check->reply = NULL;
     check->error[0] = '\0';
-}
-
-static Mha__DbReply *copy_reply(const Mha__DbReply *reply)
-{
-    size_t size = mha__db_reply__get_packed_size(reply);
-    uint8_t *bytes = malloc(size ? size : 1);
-    Mha__DbReply *copy = bytes ? mha__db_reply__unpack(NULL, mha__db_reply__pack(reply, bytes), bytes) : NULL;
-
-    free(bytes);
-    return copy;
 }
 
 static bool is_fatal(const struct server_check *check)
@@ -47,10 +37,10 @@ void server_check_keep(struct server_check *check, enum error_code code, const c
 {
     uint64_t now_us = clock_now_us(), pause_us = SERVER_CHECK_US;
 
-    forget(check);
+    server_check_forget(check);
     if (code != ERR_OK || !reply)
         snprintf(check->error, sizeof check->error, "%s", why);
-    else if (!(check->reply = copy_reply(reply)))
+    else if (!(check->reply = message_copy(&reply->base)))
         snprintf(check->error, sizeof check->error, "the agent is out of memory");
     if (!is_fatal(check))
         check->fatal_since_us = 0;
@@ -131,7 +121,7 @@ static void follow_role(struct server_check *check, const Mha__DbObservation *db
     check->role = role;
     check->asked = false;
     if (check->fatal_since_us && now_us < check->fatal_since_us + LASTING_US) {
-        forget(check);
+        server_check_forget(check);
         check->fatal_since_us = 0;
     }
     if (check->due_us <= now_us || check->due_us > now_us + SETTLE_US)
@@ -146,7 +136,7 @@ void server_check_step(struct server_check *check)
 
     if (!agent->worker || !db || db->state == MHA__DB_STATE__DB_DOWN ||
         db->state == MHA__DB_STATE__DB_UNKNOWN) {
-        forget(check);
+        server_check_forget(check);
         *check = (struct server_check){.agent = check->agent, .due_us = now_us + SETTLE_US};
         return;
     }
@@ -158,9 +148,4 @@ void server_check_step(struct server_check *check)
         (agent->step.running_op == DB_OP_NONE || now_us < check->due_us + OVERDUE_US))
         return;
     ask(check, now_us);
-}
-
-void server_check_free(struct server_check *check)
-{
-    forget(check);
 }

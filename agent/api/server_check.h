@@ -33,6 +33,6 @@ void server_check_yield(struct server_check *check);
 /* The result of a whole check, as a dbworker_reply gets it. The other members are told that there is news. */
 void server_check_keep(struct server_check *check, enum error_code code, const char *why,
                        const Mha__DbReply *reply);
-void server_check_free(struct server_check *check);
+void server_check_forget(struct server_check *check);
 
 #endif

@@ -9,7 +9,10 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/loop.h"
+#include "common/base/message.h"
 #include "common/net/frames.h"
 #include "hooks.pb-c.h"
 
@@ -44,13 +47,6 @@ static void finish(struct switchover_hooks *hooks, const char *refusal)
     hooks->asked = NULL;
     hooks->done(hooks->context, &requester, asked, refusal[0] ? text : "");
     mha__control_request__free_unpacked(asked, NULL);
-}
-
-static void allow(struct switchover_hooks *hooks, uint64_t ms)
-{
-    struct timeval time = {.tv_sec = (time_t)(ms / 1000), .tv_usec = (suseconds_t)(ms % 1000 * 1000)};
-
-    evtimer_add(hooks->deadline, &time);
 }
 
 static void on_deadline(evutil_socket_t fd, short what, void *context)
@@ -103,7 +99,7 @@ static void on_readable(struct bufferevent *bev, void *context)
         uint64_t ms =
             reply->timeout_ms < SWITCHOVER_HOOKS_US / 1000 ? reply->timeout_ms : SWITCHOVER_HOOKS_US / 1000;
         log_info("the hooks before a switchover to %s may take %llu ms", hooks->to, (unsigned long long)ms);
-        allow(hooks, ms + ARRIVAL_MS);
+        loop_add_after(hooks->deadline, MS_TO_US(ms + ARRIVAL_MS));
         ask(hooks, true);
     }
     mha__before_switchover_reply__free_unpacked(reply, NULL);
@@ -148,15 +144,8 @@ static struct bufferevent *dial(const struct switchover_hooks *hooks, const char
 /* With the target by name: it is the one that the hooks hear of. */
 static Mha__ControlRequest *copy(const Mha__ControlRequest *asked, const char *to)
 {
-    size_t size = mha__control_request__get_packed_size(asked);
-    uint8_t *bytes = malloc(size ? size : 1);
-    Mha__ControlRequest *result = NULL;
+    Mha__ControlRequest *result = message_copy(&asked->base);
 
-    if (bytes) {
-        mha__control_request__pack(asked, bytes);
-        result = mha__control_request__unpack(NULL, size, bytes);
-    }
-    free(bytes);
     if (result && !result->switchover->to[0])
         result->switchover->to = strdup(to);
     if (result && !result->switchover->to) {
@@ -198,7 +187,7 @@ void switchover_hooks_ask(struct switchover_hooks *hooks, const struct requester
     frames_open(hooks->bev);
     bufferevent_setcb(hooks->bev, on_readable, NULL, on_event, hooks);
     bufferevent_enable(hooks->bev, EV_READ | EV_WRITE);
-    allow(hooks, SWITCHOVER_HOOKS_BEGIN_US / 1000);
+    loop_add_after(hooks->deadline, SWITCHOVER_HOOKS_BEGIN_US);
     ask(hooks, false);
 }
 

@@ -7,6 +7,7 @@
 #include "agent/api/api.h"
 #include "agent/api/requester.h"
 #include "common/base/clock.h"
+#include "common/base/loop.h"
 
 /* A lease is given for about an election time, and renewed with each heartbeat: whoever hears of its end this
  * often knows one that lies ahead. */
@@ -103,12 +104,9 @@ static void answer_watchers(struct watch *watch)
 static void wait_for_tick(struct watch *watch)
 {
     uint64_t interval_us = watch->agent->settings->group.election_us / TICKS_PER_ELECTION;
-    struct timeval interval = {.tv_sec = 1};
 
-    if (interval_us < TICK_US_MAX)
-        interval = (struct timeval){.tv_usec = (suseconds_t)interval_us};
     if (!evtimer_pending(watch->tick, NULL))
-        evtimer_add(watch->tick, &interval);
+        loop_add_after(watch->tick, interval_us < TICK_US_MAX ? interval_us : TICK_US_MAX);
 }
 
 static void on_tick(evutil_socket_t fd, short what, void *context)

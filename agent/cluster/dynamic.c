@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "agent/cluster/policy.h"
+#include "common/base/text.h"
 
 static const struct row {
     const char *name;
@@ -149,19 +150,15 @@ bool dynamic_is_applied(const struct dynamic_settings *settings, const struct dy
 
 void dynamic_describe(const struct dynamic_change *change, char *text, size_t size)
 {
-    size_t used = 0;
-
     text[0] = '\0';
-    for (unsigned i = 0; i < DYNAMIC_COUNT && used < size; i++) {
+    for (unsigned i = 0; i < DYNAMIC_COUNT; i++) {
         char value[DYNAMIC_TEXT_BYTES];
 
         dynamic_text(i, change->to.values[i], value);
         if (dynamic_has(change->to.set, i))
-            used += (size_t)snprintf(text + used, size - used, "%s%s = %s", used ? ", " : "", rows[i].name,
-                                     value);
+            text_append(text, size, "%s%s = %s", text[0] ? ", " : "", rows[i].name, value);
         else if (dynamic_has(change->unset, i))
-            used += (size_t)snprintf(text + used, size - used, "%s%s as in agent.conf", used ? ", " : "",
-                                     rows[i].name);
+            text_append(text, size, "%s%s as in agent.conf", text[0] ? ", " : "", rows[i].name);
     }
 }
 

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "agent/cluster/policy_internal.h"
+#include "common/base/text.h"
 
 #define STAND_BACK_ELECTIONS 4u /* raft.h: the most that a campaign can be delayed by */
 
@@ -58,17 +59,15 @@ void policy_raise_level(struct policy_tracker *tracker, const struct policy_inpu
 void policy_explain_level(const struct policy_input *input, char *text, size_t size)
 {
     unsigned newest = level_of(input, input->self);
-    size_t used = 0;
 
     text[0] = '\0';
-    for (unsigned i = 0; i < input->node_count && used < size; i++) {
+    for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
         unsigned level = level_of(input, node);
         if (node->arbiter || level >= newest || input->state->level >= newest)
             continue;
-        used += (size_t)snprintf(text + used, size - used, "%s%s (%s%s)", used ? ", " : "waiting for ",
-                                 node->name, level ? "its agent is " : "unreachable",
-                                 level ? node->report->program_version : "");
+        text_append(text, size, "%s%s (%s%s)", text[0] ? ", " : "waiting for ", node->name,
+                    level ? "its agent is " : "unreachable", level ? node->report->program_version : "");
     }
 }
 

@@ -10,7 +10,9 @@
 
 #include "common/base/child.h"
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
+#include "common/base/loop.h"
 #include "db/rebuild_lines.h"
 
 #define NODE_BYTES 256
@@ -56,16 +58,12 @@ struct rebuild_child {
 
 static void process_release(struct process *process)
 {
-    if (process->readable)
-        event_free(process->readable);
-    if (process->ended)
-        event_free(process->ended);
+    loop_free_event(&process->readable);
+    loop_free_event(&process->ended);
     if (process->said)
         evbuffer_free(process->said);
-    if (process->in >= 0)
-        close(process->in);
-    if (process->out >= 0)
-        close(process->out);
+    io_close(&process->in);
+    io_close(&process->out);
     child_leave(&process->child);
     *process = (struct process){.owner = process->owner, .child = CHILD_NONE, .in = -1, .out = -1};
 }
@@ -101,10 +99,8 @@ static enum error_code process_start(struct process *process, const char *verb, 
             &(struct child_order){.argv = argv, .in = to[0], .out = from[1], .err = -1, .third = -1}, err);
     process->in = to[1];
     process->out = from[0];
-    if (to[0] >= 0)
-        close(to[0]);
-    if (from[1] >= 0)
-        close(from[1]);
+    io_close(&to[0]);
+    io_close(&from[1]);
     if (code == ERR_OK && !process_watch(process)) {
         code = error_set(err, ERR_NO_MEMORY, "no memory to watch mha4rdb-rebuild");
         child_discard(&process->child); /* it has not read its order yet: nothing is half done */
@@ -130,9 +126,7 @@ static bool process_tell(struct process *process, const struct rebuild_line *lin
 /* End of file is the child's order to cancel. */
 static void process_hang_up(struct process *process)
 {
-    if (process->in >= 0)
-        close(process->in);
-    process->in = -1;
+    io_close(&process->in);
 }
 
 /* ---- what they say ---- */

@@ -9,7 +9,9 @@
 
 #include "agent/vip/relay.h"
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
+#include "common/base/loop.h"
 #include "common/base/timer.h"
 
 #define PACKET_BYTES_MAX 4096 /* vipd.proto */
@@ -44,14 +46,9 @@ struct vip_clients {
 
 static void disconnect(struct vip_clients *clients, uint64_t again_us)
 {
-    if (clients->readable)
-        event_free(clients->readable);
-    if (clients->writable)
-        event_free(clients->writable);
-    clients->readable = clients->writable = NULL;
-    if (clients->fd >= 0)
-        close(clients->fd);
-    clients->fd = -1;
+    loop_free_event(&clients->readable);
+    loop_free_event(&clients->writable);
+    io_close(&clients->fd);
     clients->known = false;
     timer_set(clients->dial, clock_now_us() + again_us);
 }
@@ -259,12 +256,9 @@ void vip_clients_free(struct vip_clients *clients)
 {
     if (!clients)
         return;
-    if (clients->readable)
-        event_free(clients->readable);
-    if (clients->writable)
-        event_free(clients->writable);
-    if (clients->fd >= 0)
-        close(clients->fd);
+    loop_free_event(&clients->readable);
+    loop_free_event(&clients->writable);
+    io_close(&clients->fd);
     timer_free(clients->dial);
     timer_free(clients->again);
     timer_free(clients->rest);

@@ -11,7 +11,9 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
+#include "common/base/loop.h"
 #include "common/base/timer.h"
 #include "vipd.pb-c.h"
 
@@ -101,12 +103,8 @@ static void dial_later(struct vip *vip)
 
 static void disconnect(struct vip *vip, const char *reason)
 {
-    if (vip->readable)
-        event_free(vip->readable);
-    vip->readable = NULL;
-    if (vip->fd >= 0)
-        close(vip->fd);
-    vip->fd = -1;
+    loop_free_event(&vip->readable);
+    io_close(&vip->fd);
     vip->wish_sent = false;
     set_unconnected(vip, reason);
     dial_later(vip);
@@ -365,13 +363,10 @@ void vip_free(struct vip *vip)
 {
     if (!vip)
         return;
-    if (vip->readable)
-        event_free(vip->readable);
+    loop_free_event(&vip->readable);
     timer_free(vip->timer);
-    if (vip->announce)
-        event_free(vip->announce);
-    if (vip->fd >= 0)
-        close(vip->fd);
+    loop_free_event(&vip->announce);
+    io_close(&vip->fd);
     free(vip);
 }
 

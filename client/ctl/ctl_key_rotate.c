@@ -14,6 +14,7 @@
 #include "client/ctl/ctl.h"
 #include "client/ctl/key_state.h"
 #include "common/base/clock.h"
+#include "common/base/io.h"
 
 #define RECONNECT_US 5000000u
 #define LOOK_AGAIN_US 20000u
@@ -75,20 +76,10 @@ static enum error_code read_files(struct rotation *rotation)
 
 static enum error_code sync_folder(struct rotation *rotation)
 {
-    char path[PATH_MAX];
-    int fd;
-
-    snprintf(path, sizeof path, "%s", rotation->key_file);
-    fd = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd >= 0 && fsync(fd) == 0) {
-        close(fd);
+    if (io_sync_folder_of(rotation->key_file))
         return ERR_OK;
-    }
-    error_set(&rotation->err, ERR_IO, "the folder of %s cannot be synced: %s", rotation->key_file,
-              strerror(errno));
-    if (fd >= 0)
-        close(fd);
-    return ERR_IO;
+    return error_set(&rotation->err, ERR_IO, "the folder of %s cannot be synced: %s", rotation->key_file,
+                     strerror(errno));
 }
 
 static enum error_code put_in_place(struct rotation *rotation, const char *from, const char *to)

@@ -6,6 +6,7 @@
 #include "client/setup/files.h"
 #include "client/setup/setup.h"
 #include "client/setup/units.h"
+#include "common/base/text.h"
 
 static enum ctl_exit refuse(struct ctl *ctl, const char *why)
 {
@@ -106,12 +107,11 @@ static void name_what_runs_on(FILE *out)
     static const char *const units[] = {"mha4rdb-gate.service", "mha4rdb-remote.service",
                                         "mha4rdb-hooks.service", NULL};
     char list[128] = "";
-    size_t used = 0;
 
     for (const char *const *unit = units; *unit; unit++)
         if (unit_is_in_use(*unit))
-            used += (size_t)snprintf(list + used, sizeof list - used, " %s", *unit);
-    if (used)
+            text_append(list, sizeof list, " %s", *unit);
+    if (list[0])
         fprintf(
             out,
             "Other mha4rdb services are still enabled here. Unless this host will join again, stop them:\n"

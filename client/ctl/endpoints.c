@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/text.h"
 #include "common/net/client_key.h"
 #include "common/net/stream.h"
 #include "common/status/status.h"
@@ -173,10 +174,9 @@ static void host_free(struct host *host)
 
 static void note_trouble(struct question *question, enum error_code code, const char *text)
 {
-    size_t used = strlen(question->troubles);
-
     question->code = code;
-    snprintf(question->troubles + used, sizeof question->troubles - used, "%s%s", used ? "; " : "", text);
+    text_append(question->troubles, sizeof question->troubles, "%s%s", question->troubles[0] ? "; " : "",
+                text);
 }
 
 static uint64_t within(const struct question *question, unsigned ms)

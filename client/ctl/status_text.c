@@ -5,6 +5,7 @@
 
 #include "client/ctl/ctl.h"
 #include "client/ctl/table.h"
+#include "common/base/text.h"
 
 #define POSITION_WIDTH 32
 #define NOTE_BYTES 2048
@@ -50,16 +51,15 @@ static void show_sync(struct table *facts, const Mha__StatusReply *status)
 {
     const Mha__SyncSet *sync = status->state ? status->state->sync : NULL;
     char names[TABLE_CELL_BYTES / 2] = "";
-    size_t used = 0;
 
     heading(facts, "sync set");
     if (!sync || sync->n_members == 0) {
         table_set(facts, 1, CTL_YELLOW, "none yet");
         return;
     }
-    for (size_t i = 0; i < sync->n_members && used < sizeof names; i++)
-        used += (size_t)snprintf(names + used, sizeof names - used, "%s%s", i ? ", " : "",
-                                 status_node_name(status, sync->members[i]->node));
+    for (size_t i = 0; i < sync->n_members; i++)
+        text_append(names, sizeof names, "%s%s", i ? ", " : "",
+                    status_node_name(status, sync->members[i]->node));
     if (sync->acks == 0)
         table_set(facts, 1, CTL_YELLOW, "{%s}, 0 acknowledgements: each commit is on one node only", names);
     else
@@ -71,12 +71,11 @@ static void show_sync(struct table *facts, const Mha__StatusReply *status)
 static void show_standing_by(struct table *facts, const Mha__StatusReply *status)
 {
     char names[TABLE_CELL_BYTES / 2] = "";
-    size_t used = 0;
 
-    for (size_t i = 0; i < status->n_nodes && used < sizeof names; i++) {
+    for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
         if (node->database && node->database->standing_by && !node->in_sync)
-            used += (size_t)snprintf(names + used, sizeof names - used, "%s%s", used ? ", " : "", node->name);
+            text_append(names, sizeof names, "%s%s", names[0] ? ", " : "", node->name);
     }
     if (names[0] == '\0')
         return;

@@ -10,6 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/io.h"
+
 enum error_code file_read(const char *path, struct text *out, struct error *err)
 {
     char part[4096];
@@ -57,19 +59,6 @@ static bool fill(int fd, const char *path, const char *content, enum file_manner
            fchmod(fd, facts.st_mode & 07777) == 0 && fsync(fd) == 0;
 }
 
-static void sync_folder(char *path)
-{
-    char *slash = strrchr(path, '/');
-    int fd;
-
-    *slash = '\0';
-    fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd >= 0) {
-        fsync(fd);
-        close(fd);
-    }
-}
-
 /* As that of MySQL's options, which its own RPM may lack. The server's user reads it, whatever our umask. */
 static void make_folder(const char *path)
 {
@@ -95,7 +84,7 @@ enum error_code file_write(const char *path, const char *content, enum file_mann
         return error_set(err, ERR_IO, "%s cannot be written: %s", path, strerror(errno));
     if (fill(fd, real, content, manner) && rename(scratch, real) == 0) {
         close(fd);
-        sync_folder(real);
+        io_sync_folder_of(real);
         return ERR_OK;
     }
     number = errno;

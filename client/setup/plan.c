@@ -8,6 +8,7 @@
 #include "client/setup/render.h"
 #include "client/setup/settings.h"
 #include "client/setup/units.h"
+#include "common/base/text.h"
 
 /* ---- files ---- */
 
@@ -223,12 +224,11 @@ static void plan_includer(struct setup_plan *plan, const struct setup_host *host
 static void plan_enable(struct setup_plan *plan, const char *const *units, const char *why)
 {
     char list[512] = "";
-    size_t used = 0;
 
     for (; *units; units++)
         if (!unit_is(*units, "UnitFileState", "enabled") || !unit_is(*units, "ActiveState", "active"))
-            used += (size_t)snprintf(list + used, sizeof list - used, " %s", *units);
-    if (used)
+            text_append(list, sizeof list, " %s", *units);
+    if (list[0])
         plan_add_command(plan, STEP_COMMAND, why, "systemctl enable --now%s", list);
 }
 

@@ -7,19 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/child.h"
-
-/* Files in memory instead of pipes: nobody has to read while another one writes. */
-static int make_file(const char *content)
-{
-    int fd = memfd_create("setup", MFD_CLOEXEC);
-    size_t size = content ? strlen(content) : 0;
-
-    if (fd >= 0 && (write(fd, content, size) != (ssize_t)size || lseek(fd, 0, SEEK_SET) != 0)) {
-        close(fd);
-        return -1;
-    }
-    return fd;
-}
+#include "common/base/io.h"
 
 static void read_file(int fd, struct text *out)
 {
@@ -64,7 +52,9 @@ static enum error_code wait_for(struct child *child, const char *name, int compl
 enum error_code run(const char *const *argv, const char *input, unsigned timeout_ms, struct text *out,
                     struct error *err)
 {
-    int in = make_file(input), answer = make_file(NULL), complaints = make_file(NULL);
+    /* Files in memory instead of pipes: nobody has to read while another one writes. */
+    int in = io_memory_file("setup", input ? input : "");
+    int answer = io_memory_file("setup", ""), complaints = io_memory_file("setup", "");
     const struct child_order order = {
         .argv = argv, .in = in, .out = answer, .err = complaints, .third = -1, .shares_session = true};
     struct child child = CHILD_NONE;
@@ -81,10 +71,8 @@ enum error_code run(const char *const *argv, const char *input, unsigned timeout
         if (out->failed)
             code = error_set(err, ERR_NO_MEMORY, "no memory for the output of %s", argv[0]);
     }
-    for (int i = 0; i < 3; i++) {
-        int fd = (int[]){in, answer, complaints}[i];
-        if (fd >= 0)
-            close(fd);
-    }
+    io_close(&in);
+    io_close(&answer);
+    io_close(&complaints);
     return code;
 }

@@ -8,6 +8,7 @@
 #include "client/setup/plan.h"
 #include "client/setup/server.h"
 #include "client/setup/units.h"
+#include "common/base/text.h"
 #include "common/net/keyring.h"
 
 #define SERVER_FILE "/etc/my.cnf"
@@ -24,12 +25,11 @@ static void stop_programs(struct setup_plan *plan)
                                         "mha4rdb-nodes.path",
                                         NULL};
     char list[512] = "";
-    size_t used = 0;
 
     for (const char *const *unit = units; *unit; unit++)
         if (unit_is_in_use(*unit))
-            used += (size_t)snprintf(list + used, sizeof list - used, " %s", *unit);
-    if (used)
+            text_append(list, sizeof list, " %s", *unit);
+    if (list[0])
         plan_add_command(plan, STEP_COMMAND, "stop the services; this also removes the virtual IP",
                          "systemctl disable --now%s", list);
 }

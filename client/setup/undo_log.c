@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "client/setup/plan.h"
+#include "common/base/io.h"
 
 #define LIST SETUP_UNDO_LOG "/list"
 
@@ -39,8 +40,7 @@ static enum error_code add_line(const char *line, struct error *err)
     int fd = open(LIST, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     bool done = fd >= 0 && write(fd, line, strlen(line)) == (ssize_t)strlen(line) && fsync(fd) == 0;
 
-    if (fd >= 0)
-        close(fd);
+    io_close(&fd);
     return done ? ERR_OK : error_set(err, ERR_IO, "%s cannot be written: %s", LIST, strerror(errno));
 }
 
@@ -67,8 +67,7 @@ static enum error_code copy(const char *from, const char *to, struct error *err)
             fchmod(fd, facts.st_mode & 07777) != 0 || fsync(fd) != 0)
             code = error_set(err, ERR_IO, "%s cannot be written: %s", to, strerror(errno));
     }
-    if (fd >= 0)
-        close(fd);
+    io_close(&fd);
     text_free(&content);
     return code;
 }

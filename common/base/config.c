@@ -155,7 +155,7 @@ enum error_code config_file_open(struct config_file *file, const char *path, str
     return code;
 }
 
-void config_file_close(struct config_file *file)
+enum error_code config_file_close(struct config_file *file)
 {
     if (file->shown && !file->failed) {
         fprintf(show_on, "# %s\n", file->path);
@@ -164,6 +164,7 @@ void config_file_close(struct config_file *file)
     config_shown_free(file->shown);
     file->shown = NULL;
     config_destroy(&file->config);
+    return !file->failed ? ERR_OK : file->err ? file->err->code : ERR_INVALID;
 }
 
 static bool print_setting(const config_setting_t *setting, FILE *out)
@@ -212,6 +213,13 @@ bool config_print_value(const char *path, const char *key, FILE *out, struct err
         printed = print_despite_mistakes(path, key, out);
     config_file_close(&file);
     return printed;
+}
+
+const config_setting_t *config_place(const config_setting_t *group, const char *key)
+{
+    const config_setting_t *setting = config_setting_get_member(group, key);
+
+    return setting ? setting : group;
 }
 
 void config_fail(struct config_file *file, const config_setting_t *at, const char *format, ...)
@@ -306,6 +314,15 @@ void config_get_int(struct config_file *file, const config_setting_t *group, con
     *out = value;
     snprintf(text, sizeof text, "%lld", value);
     show(file, group, key, setting, text);
+}
+
+unsigned config_get_unsigned(struct config_file *file, const config_setting_t *group, const char *key,
+                             unsigned fallback, unsigned least, unsigned most)
+{
+    long long value = fallback;
+
+    config_get_int(file, group, key, false, fallback, least, most, &value);
+    return (unsigned)value;
 }
 
 void config_get_bool(struct config_file *file, const config_setting_t *group, const char *key, bool fallback,

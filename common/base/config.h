@@ -31,7 +31,8 @@ void config_show_default(struct config_file *file, const config_setting_t *group
 
 /* ERR_IO: cannot be read; ERR_INVALID: syntax. Closed with config_file_close in every case. */
 enum error_code config_file_open(struct config_file *file, const char *path, struct error *err);
-void config_file_close(struct config_file *file);
+/* Returns the code of the first problem, also one of config_file_open. */
+enum error_code config_file_close(struct config_file *file);
 
 /* For scripts: prints the value that the file gives `key` ("data_dir", "database.kind") as one line, and
  * judges no other setting. A string is also found in a file with a syntax error, where it can be made out: a
@@ -39,6 +40,8 @@ void config_file_close(struct config_file *file);
  * says what is wrong with the file either way. */
 bool config_print_value(const char *path, const char *key, FILE *out, struct error *err);
 
+/* For config_fail: the setting `key`, or the group if it has none. */
+const config_setting_t *config_place(const config_setting_t *group, const char *key);
 /* Records "path:line: problem; remedy" unless a problem is there already. `at` NULL: the whole file. */
 void config_fail(struct config_file *file, const config_setting_t *at, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -49,6 +52,9 @@ void config_get_string(struct config_file *file, const config_setting_t *group, 
                        const char *fallback, char *out, size_t size);
 void config_get_int(struct config_file *file, const config_setting_t *group, const char *key, bool required,
                     long long fallback, long long least, long long most, long long *out);
+/* One that is not required; `fallback` after a problem, too. */
+unsigned config_get_unsigned(struct config_file *file, const config_setting_t *group, const char *key,
+                             unsigned fallback, unsigned least, unsigned most);
 void config_get_bool(struct config_file *file, const config_setting_t *group, const char *key, bool fallback,
                      bool *out);
 /* The key "log_level" of every program; "info" when it is absent. */

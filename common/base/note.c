@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/io.h"
 #include "common/base/log.h"
 
 static bool write_whole(const char *path, const char *text, mode_t mode, bool sync)
@@ -29,21 +30,6 @@ static bool write_whole(const char *path, const char *text, mode_t mode, bool sy
     return close(fd) == 0 && written && rename(temporary, path) == 0;
 }
 
-static bool sync_folder_of(const char *path)
-{
-    char copy[PATH_MAX];
-    bool synced;
-    int fd;
-
-    snprintf(copy, sizeof copy, "%s", path);
-    fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0)
-        return false;
-    synced = fsync(fd) == 0;
-    close(fd);
-    return synced;
-}
-
 bool note_write(const char *path, const char *text)
 {
     return write_whole(path, text, 0600, false);
@@ -51,7 +37,7 @@ bool note_write(const char *path, const char *text)
 
 bool note_write_public(const char *path, const char *text)
 {
-    return write_whole(path, text, 0644, true) && sync_folder_of(path);
+    return write_whole(path, text, 0644, true) && io_sync_folder_of(path);
 }
 
 void note_read(const char *path, char *text, size_t size)

@@ -82,6 +82,15 @@ void text_add(struct text *text, const char *format, ...)
     text->size += (size_t)length;
 }
 
+void text_append(char *buffer, size_t size, const char *format, ...)
+{
+    size_t used = strlen(buffer);
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(buffer + used, size - used, format, arguments);
+    va_end(arguments);
+}
+
 void text_add_hex(struct text *text, const void *data, size_t size)
 {
     static const char digits[] = "0123456789abcdef";

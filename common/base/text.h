@@ -25,6 +25,9 @@ void text_add_hex(struct text *text, const void *data, size_t size);
 /* The value, in quotes where it needs them. */
 void text_add_value(struct text *text, const char *value);
 
+/* For a buffer of fixed size: to the end of the string in it, cut to fit. */
+void text_append(char *buffer, size_t size, const char *format, ...) __attribute__((format(printf, 3, 4)));
+
 /* The value of a hexadecimal digit; -1: it is none. */
 int text_hex_digit(char c);
 /* Of a byte-order mark at the beginning, which some editors write there; 0: there is none. */

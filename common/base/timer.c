@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/loop.h"
 
 struct timer {
     void (*due)(void *context);
@@ -68,10 +69,8 @@ void timer_free(struct timer *timer)
 {
     if (!timer)
         return;
-    if (timer->expired)
-        event_free(timer->expired);
-    if (timer->last)
-        event_free(timer->last);
+    loop_free_event(&timer->expired);
+    loop_free_event(&timer->last);
     if (timer->fd >= 0)
         close(timer->fd);
     free(timer);

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
 
@@ -23,8 +24,7 @@ struct trace {
 static void end(struct trace *trace, const char *why)
 {
     log_warning("trace %s has ended: %s", trace->path, why);
-    close(trace->fd);
-    trace->fd = -1;
+    io_close(&trace->fd);
     text_free(&trace->waiting);
 }
 
@@ -53,8 +53,7 @@ enum error_code trace_open(const char *path, uint64_t bytes_max, struct trace **
                   "the trace %s cannot be opened: %s; make its directory writable, or remove \"trace\" from "
                   "the configuration",
                   path, trace->fd < 0 ? strerror(errno) : "it is not a regular file");
-        if (trace->fd >= 0)
-            close(trace->fd);
+        io_close(&trace->fd);
         free(trace->path);
         free(trace);
         return ERR_IO;
@@ -70,8 +69,7 @@ void trace_close(struct trace *trace)
     if (trace == NULL)
         return;
     trace_flush(trace);
-    if (trace->fd >= 0)
-        close(trace->fd);
+    io_close(&trace->fd);
     text_free(&trace->waiting);
     free(trace->path);
     free(trace);

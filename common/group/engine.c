@@ -8,6 +8,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/loop.h"
 #include "common/base/timer.h"
 #include "common/group/internal.h"
 
@@ -492,10 +493,8 @@ void engine_close(struct raft_group *group)
         free(held->bytes.data);
         free(held);
     }
-    if (group->flush)
-        event_free(group->flush);
-    if (group->sync)
-        event_free(group->sync);
+    loop_free_event(&group->flush);
+    loop_free_event(&group->sync);
     timer_free(group->timer);
     free(group->writes);
     snapshots_end(group);

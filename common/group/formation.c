@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/log.h"
+#include "common/base/text.h"
 
 uint64_t formation_digest(const struct group_node *nodes, unsigned count)
 {
@@ -211,19 +212,16 @@ enum error_code formation_restore(struct raft_group *group, struct error *err)
 
 void formation_explain(struct raft_group *group)
 {
-    size_t used;
-
     group->forming[0] = '\0';
     if (group->formed)
         return;
-    used = (size_t)snprintf(group->forming, sizeof group->forming, "the group is not formed yet; ");
-    for (unsigned i = 0; i < group->peer_count && used < sizeof group->forming; i++) {
+    snprintf(group->forming, sizeof group->forming, "the group is not formed yet; ");
+    for (unsigned i = 0; i < group->peer_count; i++) {
         const struct peer *peer = &group->peers[i];
         if (!peers_connected(peer))
-            used += (size_t)snprintf(group->forming + used, sizeof group->forming - used, "%s: %s; ",
-                                     peer->name, peers_trouble(peer));
+            text_append(group->forming, sizeof group->forming, "%s: %s; ", peer->name, peers_trouble(peer));
     }
-    if (used < sizeof group->forming && coordinator(group))
-        snprintf(group->forming + used, sizeof group->forming - used, "%s forms it once all are connected",
-                 coordinator(group));
+    if (coordinator(group))
+        text_append(group->forming, sizeof group->forming, "%s forms it once all are connected",
+                    coordinator(group));
 }

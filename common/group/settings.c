@@ -22,19 +22,12 @@ static const struct {
 #define ELECTION_MIN_MS 30
 #define ELECTION_MAX_MS 60000
 
-static config_setting_t *at(const config_setting_t *group, const char *key)
-{
-    config_setting_t *setting = config_setting_get_member(group, key);
-
-    return setting ? setting : (config_setting_t *)group;
-}
-
 static void read_name(struct config_file *file, const config_setting_t *group, const char *key,
                       char out[GROUP_NAME_BYTES])
 {
     config_get_string(file, group, key, NULL, out, GROUP_NAME_BYTES);
     if (!file->failed && !group_name_valid(out))
-        config_fail(file, at(group, key),
+        config_fail(file, config_place(group, key),
                     "\"%s\" is \"%s\"; use letters, digits, \"_\", \".\" and \"-\" only", key, out);
 }
 
@@ -52,8 +45,8 @@ static void read_times(struct config_file *file, const config_setting_t *group, 
     if (file->failed)
         return;
     if (i == sizeof profiles / sizeof profiles[0]) {
-        config_fail(file, at(group, "profile"), "\"profile\" is \"%s\"; choose \"lan\", \"fast\" or \"wan\"",
-                    profile);
+        config_fail(file, config_place(group, "profile"),
+                    "\"profile\" is \"%s\"; choose \"lan\", \"fast\" or \"wan\"", profile);
         return;
     }
     config_get_int(file, group, "heartbeat_ms", false, profiles[i].heartbeat_ms, HEARTBEAT_MIN_MS,
@@ -63,7 +56,8 @@ static void read_times(struct config_file *file, const config_setting_t *group, 
     if (!file->failed && heartbeat_ms * 3 > election_ms)
         config_fail(
             file,
-            at(group, config_setting_get_member(group, "heartbeat_ms") ? "heartbeat_ms" : "election_ms"),
+            config_place(group,
+                         config_setting_get_member(group, "heartbeat_ms") ? "heartbeat_ms" : "election_ms"),
             "the heartbeat of %lld ms is more than a third of the election timeout of %lld ms; shorten the "
             "first or "
             "lengthen the second",
@@ -101,16 +95,16 @@ static void read_node(struct config_file *file, const config_setting_t *setting,
     if (file->failed)
         return;
     if (!config_parse_address(node->address, host, sizeof host, &port) || port == 0) {
-        config_fail(file, at(setting, "address"), "\"%s\" is not an address; write host:port or [v6]:port",
-                    node->address);
+        config_fail(file, config_place(setting, "address"),
+                    "\"%s\" is not an address; write host:port or [v6]:port", node->address);
         return;
     }
     for (unsigned i = 0; i < out->node_count; i++) {
         if (strcmp(out->nodes[i].name, node->name) == 0)
-            config_fail(file, at(setting, "name"), "node \"%s\" is named twice; give each node its own name",
-                        node->name);
+            config_fail(file, config_place(setting, "name"),
+                        "node \"%s\" is named twice; give each node its own name", node->name);
         if (strcmp(out->nodes[i].address, node->address) == 0)
-            config_fail(file, at(setting, "address"),
+            config_fail(file, config_place(setting, "address"),
                         "address \"%s\" is given to two nodes; give each its own", node->address);
     }
     out->node_count++;
@@ -161,7 +155,7 @@ static void read_nodes(struct config_file *file, const config_setting_t *group, 
         found = found || strcmp(out->nodes[i].name, out->node) == 0;
     check_nodes(file, nodes, out);
     if (!found)
-        config_fail(file, at(group, "node"),
+        config_fail(file, config_place(group, "node"),
                     "\"node\" is \"%s\", which is not in \"nodes\"; give this host's name there", out->node);
 }
 
@@ -177,7 +171,7 @@ void group_settings_read(struct config_file *file, const config_setting_t *group
     read_nodes(file, group, out);
     if (!file->failed && keyring_read(out->key_file, &out->keyring, &err) != ERR_OK) {
         if (out->keyring.count == 0)
-            config_fail(file, at(group, "key_file"), "%s", err.text);
+            config_fail(file, config_place(group, "key_file"), "%s", err.text);
         else /* the key in force will do for all members that have not dropped it */
             log_warning("the next key is not used: %s", err.text);
     }
@@ -210,12 +204,9 @@ void group_settings_tell(const struct group_settings *settings, struct text *out
 
 void trace_settings_read(struct config_file *file, const config_setting_t *root, struct trace_settings *out)
 {
-    long long megabytes = 0;
-
     config_get_string(file, root, "trace", "", out->path, sizeof out->path);
     if (!file->failed && out->path[0] && out->path[0] != '/')
         config_fail(file, config_setting_get_member(root, "trace"),
                     "trace \"%s\" is not an absolute path; begin it with /", out->path);
-    config_get_int(file, root, "trace_mb", false, 256, 1, 65536, &megabytes);
-    out->bytes_max = (uint64_t)megabytes * 1024 * 1024;
+    out->bytes_max = (uint64_t)config_get_unsigned(file, root, "trace_mb", 256, 1, 65536) * 1024 * 1024;
 }

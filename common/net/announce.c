@@ -12,6 +12,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "common/base/io.h"
+
 #define PACKETS_AT_ONCE 64
 #define INTERFACES_MAX 64
 
@@ -58,9 +60,7 @@ enum error_code announce_open(struct announce *announce, struct in_addr address,
 
 void announce_close(struct announce *announce)
 {
-    if (announce->fd >= 0)
-        close(announce->fd);
-    announce->fd = -1;
+    io_close(&announce->fd);
 }
 
 int announce_bind(struct announce *announce, int index, const uint8_t *mac)

@@ -65,8 +65,7 @@ void net_conn_destroy(struct net_conn *conn)
     }
     if (conn->bev)
         bufferevent_free(conn->bev);
-    if (conn->deadline)
-        event_free(conn->deadline);
+    loop_free_event(&conn->deadline);
     free(conn);
 }
 
@@ -105,7 +104,7 @@ static void close_after_flush(struct net_conn *conn)
     bufferevent_event_cb event;
     bufferevent_getcb(conn->bev, NULL, NULL, &event, NULL);
     bufferevent_setcb(conn->bev, NULL, on_flushed, event, conn);
-    net_timer_set(conn->deadline, MS_TO_US(NET_HANDSHAKE_MS));
+    loop_add_after(conn->deadline, MS_TO_US(NET_HANDSHAKE_MS));
 }
 
 /* After each callback of the owner. false: the connection is gone. */
@@ -167,7 +166,7 @@ void net_conn_check_key(struct net_conn *conn)
     if (!key_is_gone(conn))
         return;
     conn->revoked = true;
-    net_timer_set(conn->deadline, 0);
+    loop_add_after(conn->deadline, 0);
 }
 
 static void on_authenticated(struct net_conn *conn)
@@ -236,10 +235,8 @@ static void on_admitted(void *context)
 
     conn->bev = net_bufferevent_new(conn->net, event_get_fd(conn->hello), &conn->peer, false, on_readable,
                                     on_event, conn);
-    if (conn->bev) {
-        event_free(conn->hello);
-        conn->hello = NULL;
-    }
+    if (conn->bev)
+        loop_free_event(&conn->hello);
     if (!conn->bev || !evbuffer_add_cb(bufferevent_get_input(conn->bev), on_queue, conn) ||
         !evbuffer_add_cb(bufferevent_get_output(conn->bev), on_queue, conn))
         net_conn_destroy(conn);
@@ -327,7 +324,7 @@ void net_conn_accept(struct net *net, int fd, const struct sockaddr *address, so
         net_conn_destroy(conn);
         return;
     }
-    net_timer_set(conn->deadline, MS_TO_US(NET_HANDSHAKE_MS));
+    loop_add_after(conn->deadline, MS_TO_US(NET_HANDSHAKE_MS));
 }
 
 bool net_conn_send(struct net_conn *conn, const void *data, size_t size)

@@ -17,6 +17,8 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/loop.h"
+#include "common/base/message.h"
 #include "common/base/repeat.h"
 #include "common/net/frames.h"
 
@@ -156,6 +158,15 @@ void control_reply(struct control_request *request, const void *data, size_t siz
     }
 }
 
+void control_reply_message(struct control_request *request, const ProtobufCMessage *message)
+{
+    size_t size;
+    uint8_t *bytes = message_pack(message, &size);
+
+    control_reply(request, bytes, size);
+    free(bytes);
+}
+
 static uid_t user_of(int fd)
 {
     struct ucred peer;
@@ -211,7 +222,6 @@ static const char *lacks_room(const struct control *control, uid_t user)
 static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struct sockaddr *address, int size,
                       void *context)
 {
-    static const struct timeval rest = {.tv_usec = ACCEPT_REST_MS * 1000};
     struct control *control = context;
     struct control_client *client = NULL;
     uid_t user = user_of(fd);
@@ -221,7 +231,7 @@ static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struc
     (void)size;
     if (++control->accepted % ACCEPT_IN_A_ROW == 0) {
         evconnlistener_disable(listener);
-        event_add(control->accept_again, &rest);
+        loop_add_after(control->accept_again, MS_TO_US(ACCEPT_REST_MS));
     }
     if (!why)
         client = calloc(1, sizeof *client);
@@ -255,11 +265,10 @@ static void accept_again(evutil_socket_t fd, short what, void *context)
 
 static void on_accept_error(struct evconnlistener *listener, void *context)
 {
-    static const struct timeval rest = {.tv_usec = ACCEPT_AGAIN_MS * 1000};
     struct control *control = context;
 
     evconnlistener_disable(listener);
-    event_add(control->accept_again, &rest);
+    loop_add_after(control->accept_again, MS_TO_US(ACCEPT_AGAIN_MS));
 }
 
 /* Takes a dead socket out of the way, and nothing else. */
@@ -382,7 +391,6 @@ void control_free(struct control *control)
         destroy(LIST_FIRST(&control->clients));
     if (control->listener)
         evconnlistener_free(control->listener);
-    if (control->accept_again)
-        event_free(control->accept_again);
+    loop_free_event(&control->accept_again);
     free(control);
 }

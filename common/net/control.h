@@ -16,6 +16,7 @@
 #define MHA_NET_CONTROL_H
 
 #include <event2/event.h>
+#include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -49,6 +50,8 @@ enum error_code control_new_shared(struct event_base *base, const char *path, co
 /* Ends `request`, also when its client has gone or the server was freed meanwhile. A reply above
  * CONTROL_REPLY_BYTES_MAX is a bug of the caller: the client is closed, and it is logged. */
 void control_reply(struct control_request *request, const void *data, size_t size);
+/* Without memory to pack it the reply is empty, and the client sees its connection end. */
+void control_reply_message(struct control_request *request, const ProtobufCMessage *message);
 /* The user id of the process that asks, by the kernel's word; (uid_t)-1: it has gone. */
 uid_t control_request_uid(const struct control_request *request);
 /* A text of the owner's about a request, copied and kept until the reply. false: no memory. */

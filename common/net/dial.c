@@ -7,6 +7,8 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
+#include "common/base/io.h"
+
 #define TIMER DIAL_ADDRESSES_MAX /* its number among the sockets' */
 
 struct race {
@@ -49,8 +51,7 @@ static void begin_next(struct race *race)
             break;
         }
         note_failure(race, errno);
-        if (fd >= 0)
-            close(fd);
+        io_close(&fd);
     }
     timerfd_settime(race->timer, 0, &time, NULL);
 }
@@ -99,11 +100,8 @@ enum error_code dial_any(const struct addrinfo *addresses, const char *name,
             *fd = take_news(&race);
     }
     for (unsigned i = 0; i < race.begun; i++)
-        if (race.sockets[i] >= 0)
-            close(race.sockets[i]);
-    if (race.timer >= 0)
-        close(race.timer);
-    if (race.all >= 0)
-        close(race.all);
+        io_close(&race.sockets[i]);
+    io_close(&race.timer);
+    io_close(&race.all);
     return code;
 }

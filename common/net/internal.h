@@ -7,6 +7,7 @@
 #include <event2/listener.h>
 #include <sys/queue.h>
 
+#include "common/base/loop.h"
 #include "common/net/memory_budget.h"
 #include "common/net/names.h"
 #include "common/net/net.h"
@@ -110,8 +111,6 @@ struct bufferevent *net_bufferevent_new(struct net *net, int fd, struct tls_peer
 /* Why a bufferevent's event callback was called with `what`, in words. */
 void net_explain(struct bufferevent *bev, short what, const struct tls_peer *peer, bool handshake,
                  char why[TLS_WHY_BYTES]);
-/* One-shot timer in `us`. */
-void net_timer_set(struct event *timer, uint64_t us);
 
 /* conn.c */
 void net_conn_accept(struct net *net, int fd, const struct sockaddr *address, socklen_t size);

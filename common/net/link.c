@@ -11,7 +11,9 @@
 
 #include "common/base/clock.h"
 #include "common/base/config.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
+#include "common/base/text.h"
 #include "common/net/frames.h"
 #include "common/net/internal.h"
 
@@ -31,14 +33,8 @@ static uint64_t jitter(uint64_t us)
 static void drop_connection(struct net_link *link)
 {
     event_del(link->timer);
-    if (link->writable) {
-        event_free(link->writable);
-        link->writable = NULL;
-    }
-    if (link->fd >= 0) {
-        close(link->fd);
-        link->fd = -1;
-    }
+    loop_free_event(&link->writable);
+    io_close(&link->fd);
     if (link->bev) {
         bufferevent_free(link->bev);
         link->bev = NULL;
@@ -48,7 +44,7 @@ static void drop_connection(struct net_link *link)
 static void wait_and_dial(struct net_link *link, uint64_t wait_us)
 {
     link->state = LINK_WAITING;
-    net_timer_set(link->timer, wait_us);
+    loop_add_after(link->timer, wait_us);
 }
 
 static void back_off(struct net_link *link)
@@ -81,11 +77,9 @@ static void log_trouble(struct net_link *link)
 /* Next time another one of the name's addresses is dialled, if it has several. */
 static void note_failed_dial(struct net_link *link)
 {
-    size_t used = strlen(link->trouble);
-
     link->turn++;
     if (link->unresolved[0])
-        snprintf(link->trouble + used, sizeof link->trouble - used, "; %s", link->unresolved);
+        text_append(link->trouble, sizeof link->trouble, "; %s", link->unresolved);
 }
 
 static void fail(struct net_link *link, const char *why)
@@ -198,8 +192,7 @@ static void on_event(struct bufferevent *bev, short what, void *context)
 
 static void begin_handshake(struct net_link *link)
 {
-    event_free(link->writable);
-    link->writable = NULL;
+    loop_free_event(&link->writable);
     sockets_prepare(link->fd, link->group->silence_ms);
     link->bev =
         net_bufferevent_new(link->group->net, link->fd, &link->peer, true, on_readable, on_event, link);
@@ -209,7 +202,7 @@ static void begin_handshake(struct net_link *link)
     }
     link->fd = -1;
     link->state = LINK_HANDSHAKE;
-    net_timer_set(link->timer, MS_TO_US(NET_HANDSHAKE_MS));
+    loop_add_after(link->timer, MS_TO_US(NET_HANDSHAKE_MS));
 }
 
 static void on_writable(evutil_socket_t fd, short what, void *context)
@@ -255,7 +248,7 @@ static void connect_to(struct net_link *link, const struct evutil_addrinfo *addr
     }
     /* By default half a second, longer than any round trip on the ground; a lost SYN is sent again by the
      * next dial. */
-    net_timer_set(link->timer, MS_TO_US(link->group->silence_ms / 4));
+    loop_add_after(link->timer, MS_TO_US(link->group->silence_ms / 4));
 }
 
 static void connect_if_known(struct net_link *link)
@@ -379,8 +372,7 @@ void net_link_free(struct net_link *link)
     if (link->timer)
         drop_connection(link);
     LIST_REMOVE(link, entry);
-    if (link->timer)
-        event_free(link->timer);
+    loop_free_event(&link->timer);
     names_forget(link->question);
     if (link->addresses)
         evutil_freeaddrinfo(link->addresses);
@@ -434,7 +426,7 @@ void net_link_redial(struct net_link *link)
 void net_link_hurry(struct net_link *link)
 {
     if (link->state == LINK_WAITING)
-        net_timer_set(link->timer, BACKOFF_MIN_US);
+        loop_add_after(link->timer, BACKOFF_MIN_US);
 }
 
 const char *net_link_trouble(const struct net_link *link)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/clock.h"
+#include "common/base/loop.h"
 
 #define LOOK_AGAIN_US 5000
 
@@ -20,10 +21,8 @@ struct memory_budget {
 
 static void look_in(struct memory_budget *budget, unsigned us)
 {
-    struct timeval time = {.tv_usec = us};
-
     if (memory_budget_is_wanted(budget))
-        evtimer_add(budget->turn, &time);
+        loop_add_after(budget->turn, us);
 }
 
 static bool has_space(const struct memory_budget *budget)

@@ -32,8 +32,7 @@ static void question_free(struct names_question *question)
 {
     if (question->dns)
         evdns_base_free(question->dns, 0);
-    if (question->timer)
-        event_free(question->timer);
+    loop_free_event(&question->timer);
     free(question);
 }
 
@@ -54,7 +53,7 @@ static void on_found(int failed, struct evutil_addrinfo *found, void *context)
     struct names_question *question = context;
 
     question->request = NULL;
-    net_timer_set(question->timer, 0); /* until the next turn of the loop evdns may still use its base */
+    loop_add_after(question->timer, 0); /* until the next turn of the loop evdns may still use its base */
     if (question->answer)
         question->answer(question->context, found,
                          failed == EVUTIL_EAI_CANCEL ? "no name server responds"
@@ -103,7 +102,7 @@ struct names_question *names_ask(struct event_base *base, const char *host, cons
     }
     question->answer = answer;
     question->context = context;
-    net_timer_set(question->timer, MS_TO_US(ANSWER_MS));
+    loop_add_after(question->timer, MS_TO_US(ANSWER_MS));
     question->request = evdns_getaddrinfo(question->dns, host, port, &hints, on_found, question);
     return question->request ? question : NULL;
 }

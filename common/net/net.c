@@ -116,13 +116,6 @@ void net_explain(struct bufferevent *bev, short what, const struct tls_peer *pee
         snprintf(why, TLS_WHY_BYTES, "%s", strerror(os_error));
 }
 
-void net_timer_set(struct event *timer, uint64_t us)
-{
-    struct timeval delay = {.tv_sec = (time_t)(us / 1000000u), .tv_usec = (suseconds_t)(us % 1000000u)};
-
-    event_add(timer, &delay);
-}
-
 /* ---- the listener ---- */
 
 static void accept_again(evutil_socket_t fd, short what, void *context)
@@ -142,7 +135,7 @@ static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struc
     net_conn_accept(net, fd, address, (socklen_t)size);
     if (++net->accepted % ACCEPT_IN_A_ROW == 0) {
         evconnlistener_disable(listener);
-        net_timer_set(net->accept_again, MS_TO_US(ACCEPT_REST_MS));
+        loop_add_after(net->accept_again, MS_TO_US(ACCEPT_REST_MS));
     }
 }
 
@@ -156,7 +149,7 @@ static void on_accept_error(struct evconnlistener *listener, void *context)
     if (oldest)
         net_conn_destroy(oldest);
     evconnlistener_disable(listener);
-    net_timer_set(net->accept_again, MS_TO_US(ACCEPT_AGAIN_MS));
+    loop_add_after(net->accept_again, MS_TO_US(ACCEPT_AGAIN_MS));
 }
 
 static unsigned local_port(int fd)
@@ -261,12 +254,10 @@ void net_free(struct net *net)
         net_conn_destroy(TAILQ_FIRST(&net->closing));
     if (net->listener)
         evconnlistener_free(net->listener);
-    if (net->accept_again)
-        event_free(net->accept_again);
+    loop_free_event(&net->accept_again);
     memory_budget_free(net->handshakes);
     memory_budget_free(net->queues);
-    if (net->trim)
-        event_free(net->trim);
+    loop_free_event(&net->trim);
     SSL_CTX_free(net->tls);
     free(net);
 }

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/base/config.h"
+#include "common/base/io.h"
 #include "common/net/dial.h"
 #include "common/net/frames.h"
 #include "common/net/internal.h"
@@ -65,9 +66,7 @@ enum error_code net_stream_listen(const char *address, int *fd, unsigned *port, 
         getsockname(*fd, (struct sockaddr *)&local, &size) != 0) {
         code = error_set(err, errno == EADDRINUSE ? ERR_BUSY : ERR_IO, "cannot listen on %s: %s", address,
                          strerror(errno));
-        if (*fd >= 0)
-            close(*fd);
-        *fd = -1;
+        io_close(fd);
     } else {
         char service[8] = "0";
         (void)getnameinfo((struct sockaddr *)&local, size, NULL, 0, service, sizeof service, NI_NUMERICSERV);
@@ -344,10 +343,8 @@ void net_stream_free(struct net_stream *stream)
     if (!stream)
         return;
     SSL_free(stream->ssl);
-    if (stream->group)
-        net_group_free(stream->group);
-    if (stream->net)
-        net_free(stream->net);
+    net_group_free(stream->group);
+    net_free(stream->net);
     if (stream->base)
         event_base_free(stream->base);
     close(stream->fd);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/text.h"
 #include "common/status/status.h"
 
 static bool has_spare_vote(const Mha__StatusReply *status, char *why, size_t size)
@@ -56,8 +57,7 @@ unsigned status_count_successors(const Mha__StatusReply *status)
 
 static bool has_successor(const Mha__StatusReply *status, char *why, size_t size)
 {
-    size_t used =
-        (size_t)snprintf(why, size, "no node could take over from %s", status_primary(status)->name);
+    snprintf(why, size, "no node could take over from %s", status_primary(status)->name);
 
     if (status_count_successors(status) > 0) {
         why[0] = '\0';
@@ -65,8 +65,8 @@ static bool has_successor(const Mha__StatusReply *status, char *why, size_t size
     }
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
-        if (may_succeed(status, node) && used < size)
-            used += (size_t)snprintf(why + used, size - used, "; %s: %s", node->name, obstacle(status, node));
+        if (may_succeed(status, node))
+            text_append(why, size, "; %s: %s", node->name, obstacle(status, node));
     }
     return false;
 }

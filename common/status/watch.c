@@ -5,6 +5,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/loop.h"
 #include "common/base/repeat.h"
 #include "common/net/frames.h"
 #include "common/status/dial.h"
@@ -41,15 +42,13 @@ struct status_watch {
 
 static void come_again(struct status_watch *watch, const char *why)
 {
-    static const struct timeval rest = {.tv_usec = AGAIN_MS * 1000};
-
     if (watch->bev)
         bufferevent_free(watch->bev);
     watch->bev = NULL;
     if (repeat_is_due(&watch->complaint, clock_now_us(), why))
         log_warning("%s: the agent does not respond: %s; see `systemctl status mha4rdb-agent`", watch->path,
                     why);
-    evtimer_add(watch->again, &rest);
+    loop_add_after(watch->again, MS_TO_US(AGAIN_MS));
 }
 
 static void ask(struct status_watch *watch)
@@ -181,8 +180,7 @@ void status_watch_free(struct status_watch *watch)
         return;
     if (watch->bev)
         bufferevent_free(watch->bev);
-    if (watch->again)
-        event_free(watch->again);
+    loop_free_event(&watch->again);
     status_findings_free(watch->findings);
     mha__control_reply__free_unpacked(watch->reply, NULL);
     free(watch);

@@ -53,8 +53,7 @@ enum error_code identity_read(const struct folder *folder, const char *cluster, 
         snprintf(out->cluster, sizeof out->cluster, "%s", message->cluster);
         snprintf(out->name, sizeof out->name, "%s", message->name);
     }
-    if (message)
-        mha__identity__free_unpacked(message, NULL);
+    mha__identity__free_unpacked(message, NULL);
     return code;
 }
 

@@ -38,8 +38,7 @@ static enum error_code ask_positions(struct session *session, struct position ou
         if (!row || !position_parse(row[i] ? row[i] : "", &out[i]))
             code =
                 error_set(err, ERR_REFUSED, "the server's GTID state is not a position that can be compared");
-    if (result)
-        mysql_free_result(result);
+    mysql_free_result(result);
     if (code == ERR_OK)
         code = mariadb_ask_unchanged(session, &unchanged, err);
     for (unsigned i = 0; code == ERR_OK && i < 3; i++)

@@ -51,8 +51,7 @@ static enum error_code ask_rule(struct session *session, struct rule *rule, stru
     } else {
         code = error_set(err, ERR_IO, "the server did not return its semi-sync settings");
     }
-    if (result)
-        mysql_free_result(result);
+    mysql_free_result(result);
     return code;
 }
 

@@ -88,8 +88,7 @@ static enum error_code probe_variables(struct adapter *adapter, struct session *
     } else {
         code = error_set(err, ERR_IO, "the server did not return its variables");
     }
-    if (result)
-        mysql_free_result(result);
+    mysql_free_result(result);
     probe->admitted = admissions % 2 == 1 || atomic_load(&adapter->admissions) != admissions;
     return code;
 }

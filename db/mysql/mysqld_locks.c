@@ -33,8 +33,7 @@ static enum error_code try_backup_lock(struct session *session, bool *held, stru
     while (code == ERR_OK && result && (row = mysql_fetch_row(result)))
         *held =
             *held || (row[2] && row[3] && strcmp(row[2], "Error") == 0 && strstr(row[3], "ock wait timeout"));
-    if (result)
-        mysql_free_result(result);
+    mysql_free_result(result);
     return code == ERR_IO ? code : ERR_OK;
 }
 

@@ -91,8 +91,7 @@ enum error_code mysqld_owned(struct session *session, struct position *out, stru
     else if (!mysqld_parse_owned(row[0] ? row[0] : "", out))
         code = error_set(err, ERR_REFUSED, "cannot compare the GTIDs that are waiting to commit: %.200s",
                          row[0]);
-    if (result)
-        mysql_free_result(result);
+    mysql_free_result(result);
     return code;
 }
 

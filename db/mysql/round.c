@@ -51,8 +51,7 @@ static void pass_over(struct round *round, MYSQL *mysql)
 {
     MYSQL_RES *result = round_read(round, mysql) == 0 ? mysql_store_result(mysql) : NULL;
 
-    if (result)
-        mysql_free_result(result);
+    mysql_free_result(result);
 }
 
 bool round_has(struct round *round, MYSQL *mysql, const char *question)

@@ -377,8 +377,7 @@ enum error_code session_finish(struct session *session, enum statement statement
     MYSQL_RES *result;
     enum error_code code = take_answer(session, statement, false, &result, err);
 
-    if (result)
-        mysql_free_result(result);
+    mysql_free_result(result);
     return code;
 }
 
@@ -422,8 +421,7 @@ enum error_code session_run(struct session *session, enum statement statement, c
     MYSQL_RES *result;
     enum error_code code = session_ask(session, statement, arguments, &result, err);
 
-    if (result)
-        mysql_free_result(result);
+    mysql_free_result(result);
     return code;
 }
 
@@ -459,8 +457,7 @@ enum error_code session_ask_text(struct session *session, enum statement stateme
     else if (row[0] && (size_t)snprintf(out, size, "%s", row[0]) >= size)
         code = error_set(err, ERR_INVALID, "%.60s: the result is too long",
                          dialect_text(statement, session->dialect));
-    if (result)
-        mysql_free_result(result);
+    mysql_free_result(result);
     return code;
 }
 

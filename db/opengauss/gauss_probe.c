@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/text.h"
 #include "db/opengauss/gauss.h"
 
 #define SERVER                                                                               \
@@ -39,13 +40,6 @@ _Static_assert(TIMELINE_HISTORY_MAX + 1 == 33, "RECORDS has one row for each epo
     "SELECT a.application_name, w.state, w.sync_priority, w.receiver_flush_location " \
     "FROM pg_stat_get_wal_senders() w LEFT JOIN pg_stat_get_activity(NULL) a ON a.pid = w.pid"
 #define WAITING "SELECT count(*) FROM pg_thread_wait_status WHERE wait_status = 'wait wal sync'"
-
-static void add_remedy(struct error *err, const char *remedy)
-{
-    size_t used = strlen(err->text);
-
-    snprintf(err->text + used, sizeof err->text - used, "; %s", remedy);
-}
 
 /* The server's own methods have the numbers that PostgreSQL gave to SASL later. It falls back on MD5 only for
  * a password that is stored that way too (auth.cpp, sendAuthRequest). */
@@ -281,9 +275,11 @@ enum error_code gauss_probe(struct pg_session *session, struct gauss_probe *out,
     if (code == ERR_OK) /* last, so that a standby seen frozen has its final one */
         code = probe_position(session, out, err);
     if (code == ERR_REFUSED && strcmp(session->state, GAUSS_STATE_FIRST_CHANNEL) == 0)
-        add_remedy(err, "replconninfo1 must begin with localhost= and localport=, in that order");
+        text_append(err->text, sizeof err->text,
+                    "; replconninfo1 must begin with localhost= and localport=, in that order");
     else if (code == ERR_REFUSED &&
              (strncmp(session->state, "42", 2) == 0 || strcmp(session->state, "3F000") == 0))
-        add_remedy(err, "run accounts-opengauss.sql in the database " PG_DATABASE " of the primary");
+        text_append(err->text, sizeof err->text,
+                    "; run accounts-opengauss.sql in the database " PG_DATABASE " of the primary");
     return code;
 }

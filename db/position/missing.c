@@ -3,14 +3,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/text.h"
 #include "db/position/kinds.h"
 
 static void add_range(struct position_missing *out, const char *what)
 {
-    size_t used = strlen(out->ranges);
-
     out->some = true;
-    snprintf(out->ranges + used, sizeof out->ranges - used, "%s%s", used ? ", " : "", what);
+    text_append(out->ranges, sizeof out->ranges, "%s%s", out->ranges[0] ? ", " : "", what);
 }
 
 /* One domain's sequence numbers grow over all its servers, so a server's own need not follow on each other.

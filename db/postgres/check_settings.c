@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/text.h"
 #include "db/postgres/check_leftovers.h"
 #include "db/postgres/check_parts.h"
 
@@ -164,15 +165,14 @@ static void check_archive_mode(struct pg_check *check, const PGresult *rows)
 {
     int row = row_of(rows, "archive_mode");
     char remedy[PG_REMEDY_BYTES];
-    size_t used;
 
     if (!is(rows, row, VALUE, "on"))
         return;
     word_remedy(rows, row, "always", remedy);
-    used = strlen(remedy);
-    snprintf(remedy + used, sizeof remedy - used,
-             " (on all members; first make sure that archive_command succeeds when the archive already has "
-             "the same file, and can run on several hosts at once)");
+    text_append(
+        remedy, sizeof remedy,
+        " (on all members; first make sure that archive_command succeeds when the archive already has "
+        "the same file, and can run on several hosts at once)");
     pg_finding(check, false, FINDING_SETTING, "archive_mode", remedy,
                "it is on, so only the primary archives: if that is lost or rebuilt while segments wait for "
                "archive_command, the WAL archive keeps a gap that no restore gets past");
@@ -183,15 +183,12 @@ static void check_archive_mode(struct pg_check *check, const PGresult *rows)
 static void tell_limits(const PGresult *rows, struct db_findings *out)
 {
     char names[CATALOGUE_NAMES_BYTES], *rest;
-    size_t used = 0;
 
     catalogue_names(CATALOGUE_POSTGRESQL, CATALOGUE_LIMIT, names);
-    for (char *name = strtok_r(names, ",", &rest); name && used < sizeof out->limits;
-         name = strtok_r(NULL, ",", &rest)) {
+    for (char *name = strtok_r(names, ",", &rest); name; name = strtok_r(NULL, ",", &rest)) {
         int row = row_of(rows, name);
         if (row >= 0)
-            used += (size_t)snprintf(out->limits + used, sizeof out->limits - used, "%s=%s\n", name,
-                                     PQgetvalue(rows, row, VALUE));
+            text_append(out->limits, sizeof out->limits, "%s=%s\n", name, PQgetvalue(rows, row, VALUE));
     }
 }
 

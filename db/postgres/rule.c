@@ -6,6 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "common/base/text.h"
+
 #define BLANKS " \t\r\n"
 
 /* PostgreSQL manual, "synchronous_standby_names": [FIRST | ANY] k ( name, ... ), or the names alone. */
@@ -53,16 +55,13 @@ void pg_rule_parse(const char *text, struct pg_rule *out)
 
 void pg_rule_format(const struct pg_rule *rule, char *text, size_t size)
 {
-    size_t used = 0;
-
     text[0] = '\0';
     if (rule->acks == 0)
         return;
-    used = (size_t)snprintf(text, size, "ANY %u (%s", rule->acks, rule->count ? "" : RULE_NOBODY);
-    for (unsigned i = 0; i < rule->count && used < size; i++) /* no node's name has a quote in it */
-        used += (size_t)snprintf(text + used, size - used, "%s\"%s\"", i ? ", " : "", rule->names[i]);
-    if (used < size)
-        snprintf(text + used, size - used, ")");
+    snprintf(text, size, "ANY %u (%s", rule->acks, rule->count ? "" : RULE_NOBODY);
+    for (unsigned i = 0; i < rule->count; i++) /* no node's name has a quote in it */
+        text_append(text, size, "%s\"%s\"", i ? ", " : "", rule->names[i]);
+    text_append(text, size, ")");
 }
 
 void pg_rule_of_order(const struct db_order *order, struct pg_rule *out)

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "db/password.h"
 
 /* Whatever the server, its database or the role have set for people is not meant for us. SQL_ASCII is
@@ -64,9 +65,7 @@ void pg_session_close(struct pg_session *session)
 void pg_session_end(struct pg_session *session)
 {
     pg_session_close(session);
-    if (session->wake_fd >= 0)
-        close(session->wake_fd);
-    session->wake_fd = -1;
+    io_close(&session->wake_fd);
 }
 
 void pg_session_interrupt(struct pg_session *session)
@@ -282,8 +281,7 @@ enum error_code pg_ping(struct pg_session *session, struct error *err)
         code = error_set(err, ERR_IO, "%s: %s", address.sun_path, strerror(errno));
     else if ((code = wait_for(session, fd, POLLIN, 0, err)) == ERR_OK && recv(fd, &answer, 1, 0) != 1)
         code = error_set(err, ERR_IO, "the server has closed a new connection");
-    if (fd >= 0)
-        close(fd);
+    io_close(&fd);
     return code;
 }
 

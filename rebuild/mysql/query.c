@@ -205,8 +205,7 @@ enum error_code query_run(struct query *sql, struct error *err, const char *form
     va_start(arguments, format);
     code = ask(sql, false, &result, err, format, arguments);
     va_end(arguments);
-    if (result)
-        mysql_free_result(result);
+    mysql_free_result(result);
     return code;
 }
 

@@ -1,0 +1,41 @@
+#include "common/base/io.h"
+
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+void io_close(int *fd)
+{
+    if (*fd >= 0)
+        close(*fd);
+    *fd = -1;
+}
+
+int io_memory_file(const char *name, const char *text)
+{
+    int fd = memfd_create(name, MFD_CLOEXEC);
+    size_t size = strlen(text);
+
+    if (fd >= 0 && (write(fd, text, size) != (ssize_t)size || lseek(fd, 0, SEEK_SET) != 0))
+        io_close(&fd);
+    return fd;
+}
+
+bool io_sync_folder_of(const char *path)
+{
+    char copy[PATH_MAX];
+    bool synced;
+    int fd;
+
+    snprintf(copy, sizeof copy, "%s", path);
+    fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    synced = fsync(fd) == 0;
+    close(fd);
+    return synced;
+}

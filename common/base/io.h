@@ -1,0 +1,14 @@
+/* io.h - small things for descriptors. */
+#ifndef MHA_BASE_IO_H
+#define MHA_BASE_IO_H
+
+#include <stdbool.h>
+
+/* Closes *fd unless it is negative; it is -1 afterwards. */
+void io_close(int *fd);
+/* A file in memory that holds `text`, to be read from its beginning. -1: errno says why. */
+int io_memory_file(const char *name, const char *text);
+/* So that a new name of `path`, or its removal, outlasts a crash. false: errno says why. */
+bool io_sync_folder_of(const char *path);
+
+#endif

@@ -1,0 +1,28 @@
+/* message.h - protobuf messages, packed and copied on the heap. */
+#ifndef MHA_BASE_MESSAGE_H
+#define MHA_BASE_MESSAGE_H
+
+#include <protobuf-c/protobuf-c.h>
+#include <stdlib.h>
+
+/* From malloc, even for an empty message. NULL, with *size 0: no memory. */
+static inline uint8_t *message_pack(const ProtobufCMessage *message, size_t *size)
+{
+    uint8_t *bytes = malloc(protobuf_c_message_get_packed_size(message) + 1);
+
+    *size = bytes ? protobuf_c_message_pack(message, bytes) : 0;
+    return bytes;
+}
+
+/* Freed as one that was unpacked. NULL: no memory. */
+static inline void *message_copy(const ProtobufCMessage *message)
+{
+    size_t size;
+    uint8_t *bytes = message_pack(message, &size);
+    void *copy = bytes ? protobuf_c_message_unpack(message->descriptor, NULL, size, bytes) : NULL;
+
+    free(bytes);
+    return copy;
+}
+
+#endif
