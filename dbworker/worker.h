@@ -127,6 +127,7 @@ struct worker_gtid_reset {
     bool seen; /* the rest is of this start of the server */
     uint64_t probed_us, logged, resets;
     char executed[PROBE_POSITION_BYTES];
+    bool replicated;            /* it had a source then */
     unsigned empty_probes;      /* so many in a row, the first ones */
     uint64_t steady, steady_us; /* `logged` at that time */
     uint64_t noted;             /* some seconds before that */

@@ -57,7 +57,8 @@ static bool went_back(const struct worker_gtid_reset *before, const struct probe
         return false;
     if (then.kind == POSITION_GTID_LIST && then.count > 0)
         return went_back_in_list(&then, &since);
-    return now->logged < before->logged;
+    /* A primary's set includes what has not committed yet, and may never. */
+    return now->logged < before->logged || (before->replicated && !position_contains(&since, &then));
 }
 
 /* Somebody began a RESET of some kind, and the new GTIDs may have passed the old ones meanwhile. (A closed
@@ -122,6 +123,7 @@ static void remember(struct worker *worker)
     gtid_reset->probed_us = worker->view_us;
     gtid_reset->logged = probed->logged;
     gtid_reset->resets = probed->resets;
+    gtid_reset->replicated = probed->source[0] != '\0';
     memcpy(gtid_reset->executed, probed->executed, sizeof gtid_reset->executed);
 }
 

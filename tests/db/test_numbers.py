@@ -6,6 +6,8 @@ import time
 import pymysql
 import pytest
 
+from clients import values, wait_for
+
 pytestmark = pytest.mark.kinds("mariadb", "mysql")
 HARMLESS = {"mariadb": ("RESET QUERY CACHE", "RESET SLAVE"), "mysql": ("RESET PERSIST", "RESET REPLICA")}
 
@@ -69,6 +71,18 @@ def test_reset_of_a_replica(pair):
         second.fresh()
         assert second.fresh()["numbers_since_us"] == 0
         second.catch_up(first.server)
+
+
+@pytest.mark.full
+@pytest.mark.kinds("mysql")
+def test_a_replica_applies_more_than_it_had_between_two_looks(pair):
+    first, second = pair
+    with second.asleep():
+        second.server.query(second.server.RESET)
+        for i in range(20):
+            first.server.query(f"INSERT INTO shop.orders (v) VALUES ({i})")
+        wait_for(lambda: len(values(second.server)) == 20)
+    reset_seen(second)
 
 
 @pytest.mark.full
