@@ -97,8 +97,8 @@ bool policy_acknowledgers_are(const struct policy_input *input, struct policy_ou
 
 bool policy_accounts_are_locked(const struct policy_input *input)
 {
-    return !policy_rule_names(input) && !input->db->acknowledgers_known && input->db->waiting_commits > 0 &&
-           policy_databases(input) > 2;
+    return !policy_rule_names(input) && input->db->waiting_commits > 0 && policy_databases(input) > 2 &&
+           (!input->db->acknowledgers_known || input->failed_op == DB_OP_SET_ACKNOWLEDGING);
 }
 
 bool policy_foreign_replicas_acknowledge(const struct policy_input *input, struct policy_output *output,

@@ -207,7 +207,7 @@ void policy_set_rule(const struct policy_input *input, struct policy_output *out
 bool policy_acknowledgers_are(const struct policy_input *input, struct policy_output *output,
                               const struct acknowledgers *who);
 /* Somebody who changes accounts (CREATE USER, GRANT) waits for an acknowledgement, and locks them meanwhile:
- * until that ends nobody else can be let in to give one. */
+ * until that ends nobody else can be let in to give one. The same holds if a change has just failed, as under a dump's lock. */
 bool policy_accounts_are_locked(const struct policy_input *input);
 /* More replicas acknowledge to the server than are allowed to: one of them is none of ours, and a commit that
  * waits could be answered by it. */

@@ -95,6 +95,13 @@ static const struct policy_node *next_to_join(const struct policy_tracker *track
 
 /* ---- who is gone ---- */
 
+/* A member whose account is locked, and cannot be unlocked now: commits would wait for it in vain. */
+static bool is_shut_out(const struct policy_input *input, uint64_t node)
+{
+    return policy_accounts_are_locked(input) && input->db->acknowledgers_known &&
+           !policy_counts_there(input->db, policy_node_name(input, node));
+}
+
 /* The first member to be dropped, as an index into tracker->nodes; node_count: none. A member that is in
  * trouble but not due yet is sound. "A drop is proposed only after a quorum has answered a round that was
  * sent after the member was found gone": a leader that is cut off itself must not shrink the set to itself.
@@ -111,7 +118,7 @@ static unsigned first_gone(const struct policy_tracker *tracker, const struct po
         if (since_us)
             output->db_watch = true;
         if (!since_us || input->now_us < due_us) {
-            (*sound)++;
+            *sound += !is_shut_out(input, tracker->nodes[i].id);
             if (since_us)
                 policy_wake_at(output, due_us);
         } else if (input->raft->round_sent_us > since_us && gone == tracker->node_count) {

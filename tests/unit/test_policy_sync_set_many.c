@@ -145,6 +145,30 @@ static void test_standby_that_cannot_be_let_in(void)
     expect_acknowledging("c", true); /* it takes the place now */
 }
 
+/* A dump's lock shows only when the standby's account is to be unlocked. Commits do not wait for a second
+ * try, neither before the rule is lowered nor after. */
+static void test_standby_whose_account_cannot_be_changed(void)
+{
+    group_is_well(3, DB_WAITS_ONE);
+    sync_is(2, 1);
+    acknowledgers_at_a("b");
+    w.db[A].waiting_commits = 1;
+    dies(B);
+    applied();
+    decide();
+    expect_acknowledging("c", true);
+    w.input.failed_op = DB_OP_SET_ACKNOWLEDGING;
+    w.input.failed_us = w.input.now_us;
+    w.input.failed_error = "Waiting for table level lock";
+    operated(NULL);
+    CU_ASSERT_TRUE_FATAL(w.out.propose && w.out.command.kind == COMMAND_SYNC);
+    CU_ASSERT_EQUAL(w.out.command.sync.acks, 0);
+    applied();
+    decide();
+    CU_ASSERT_EQUAL(w.out.order.op, DB_OP_SET_COMMIT_RULE);
+    CU_ASSERT_EQUAL(w.out.order.acks, 0);
+}
+
 /* One acknowledgement covers two members: who came last goes. */
 static void test_surplus_member(void)
 {
@@ -584,6 +608,7 @@ int main(void)
         {"one-wait: no standby is near", test_no_standby_is_near},
         {"one-wait: one whose applier has failed gives its place", test_broken_applier},
         {"one-wait: a standby that cannot be let in", test_standby_that_cannot_be_let_in},
+        {"one-wait: its account cannot be changed", test_standby_whose_account_cannot_be_changed},
         {"one-wait: a member too many", test_surplus_member},
         {"k-wait: a member is dropped at the same k", test_member_is_dropped_at_the_same_acks},
         {"who stands by yet holds nothing for certain", test_who_stands_by_yet_holds_nothing_for_certain},
