@@ -172,13 +172,16 @@ static const struct row rows[] = {
      "(SELECT 1 FROM mysql.roles_mapping m JOIN information_schema.USER_PRIVILEGES g "
      "ON LEFT(g.GRANTEE, CHAR_LENGTH(m.Role) + 2) = CONCAT('''', m.Role, '''') "
      "WHERE m.User = p.USER AND g.PRIVILEGE_TYPE IN ('SUPER', 'READ_ONLY ADMIN', 'READ ONLY ADMIN')))"},
+    {STATEMENT_KILL_QUERY, MARIADB, "KILL SOFT QUERY $1"},
+    {STATEMENT_STATE_OF, MARIADB, "SELECT STATE FROM information_schema.PROCESSLIST WHERE ID = $1"},
     {STATEMENT_KILL_USER, MARIADB, "KILL HARD CONNECTION USER ?1"},
     {STATEMENT_SLEEPS, MARIADB,
      "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE ID = $1 AND STATE = 'User sleep'"},
     {STATEMENT_LONGEST, MARIADB,
      "SELECT ID, USER, HOST, ROUND(TIME_MS / 1000, 1), COALESCE(STATE, ''), COALESCE(LEFT(INFO, 100), '') "
      "FROM information_schema.PROCESSLIST WHERE USER NOT IN ('system user', 'event_scheduler', ?1) "
-     "AND COMMAND NOT IN ('Binlog Dump', 'Sleep', 'Daemon') ORDER BY TIME_MS DESC LIMIT 1"},
+     "AND COMMAND NOT IN ('Binlog Dump', 'Sleep', 'Daemon') "
+     "ORDER BY COALESCE(STATE, '') LIKE 'Waiting for %lock', TIME_MS DESC LIMIT 1"},
 
     {STATEMENT_LOCK_TIMEOUT, MARIADB,
      "SET SESSION lock_wait_timeout = $1, innodb_lock_wait_timeout = LEAST($1, 5)"},
@@ -196,15 +199,18 @@ static const struct row rows[] = {
      "''"},
     {STATEMENT_TRY_BACKUP, MARIADB, "SET STATEMENT lock_wait_timeout = 0 FOR BACKUP STAGE START"},
     {STATEMENT_END_TRY, MARIADB, "BACKUP STAGE END"},
+    /* Those who may take a backup's lock come before those who may only lock tables. */
     {STATEMENT_LOCK_SUSPECTS, MARIADB,
-     "SELECT ID, USER, HOST, TIME, '' FROM information_schema.PROCESSLIST p "
-     "WHERE USER NOT IN ('system user', 'event_scheduler', ?1) AND COMMAND NOT IN ('Killed', 'Binlog Dump', "
-     "'Daemon') AND COALESCE(STATE, '') NOT LIKE 'Waiting for %lock' AND (EXISTS "
-     "(SELECT 1 FROM information_schema.USER_PRIVILEGES g WHERE g.PRIVILEGE_TYPE IN ('SUPER', 'RELOAD') "
-     "AND LEFT(g.GRANTEE, CHAR_LENGTH(p.USER) + 3) = CONCAT('''', p.USER, '''@')) OR EXISTS "
-     "(SELECT 1 FROM mysql.roles_mapping m JOIN information_schema.USER_PRIVILEGES g "
-     "ON LEFT(g.GRANTEE, CHAR_LENGTH(m.Role) + 2) = CONCAT('''', m.Role, '''') "
-     "WHERE m.User = p.USER AND g.PRIVILEGE_TYPE IN ('SUPER', 'RELOAD'))) ORDER BY TIME DESC LIMIT 4"},
+     "SELECT ID, p.USER, p.HOST, TIME, '' FROM information_schema.PROCESSLIST p JOIN (SELECT GRANTEE, "
+     "PRIVILEGE_TYPE FROM information_schema.USER_PRIVILEGES UNION SELECT GRANTEE, PRIVILEGE_TYPE FROM "
+     "information_schema.SCHEMA_PRIVILEGES) g ON g.PRIVILEGE_TYPE IN ('SUPER', 'RELOAD', 'LOCK TABLES') AND "
+     "(LEFT(g.GRANTEE, CHAR_LENGTH(p.USER) + 3) = CONCAT('''', p.USER, '''@') OR EXISTS (SELECT 1 FROM "
+     "mysql.roles_mapping m WHERE m.User = p.USER AND "
+     "LEFT(g.GRANTEE, CHAR_LENGTH(m.Role) + 2) = CONCAT('''', m.Role, ''''))) "
+     "WHERE p.USER NOT IN ('system user', 'event_scheduler', ?1) AND COMMAND NOT IN ('Killed', 'Binlog "
+     "Dump', "
+     "'Daemon') AND COALESCE(STATE, '') NOT LIKE 'Waiting for %lock' "
+     "GROUP BY ID ORDER BY MIN(g.PRIVILEGE_TYPE = 'LOCK TABLES'), TIME DESC LIMIT 4"},
 
     /* max_statement_time has microseconds, lock_wait_timeout only seconds; both ended it in trials. */
     {STATEMENT_READ_ONLY_ON, MARIADB,
@@ -450,6 +456,7 @@ static const struct row rows[] = {
      "SELECT ID, USER, COMMAND, COALESCE(STATE, '') FROM information_schema.PROCESSLIST "
      "WHERE USER IN (?1, 'unauthenticated user')"},
     {STATEMENT_KILL, MYSQL, "KILL CONNECTION $1"},
+    {STATEMENT_KILL_QUERY, MYSQL, "KILL QUERY $1"},
     /* The time is in whole seconds, and that of a write counts from when it began to wait for read_only: of
        as old ones the commits come last. */
     {STATEMENT_LONGEST, MYSQL,
@@ -477,9 +484,12 @@ static const struct row rows[] = {
     {STATEMENT_END_TRY, MYSQL, "UNLOCK TABLES"},
     {STATEMENT_LOCK_HOLDERS, MYSQL,
      "SELECT DISTINCT t.PROCESSLIST_ID, t.PROCESSLIST_USER, t.PROCESSLIST_HOST, t.PROCESSLIST_TIME, "
-     "IF(m.OBJECT_TYPE = 'GLOBAL', 'FLUSH TABLES WITH READ LOCK', 'LOCK INSTANCE FOR BACKUP') "
+     "CASE m.OBJECT_TYPE WHEN 'GLOBAL' THEN 'FLUSH TABLES WITH READ LOCK' WHEN 'TABLE' THEN "
+     "'LOCK TABLES ... WRITE' ELSE 'LOCK INSTANCE FOR BACKUP' END "
      "FROM performance_schema.metadata_locks m JOIN performance_schema.threads t ON t.THREAD_ID = "
-     "m.OWNER_THREAD_ID WHERE m.OBJECT_TYPE IN ('GLOBAL', 'BACKUP LOCK') AND m.LOCK_TYPE = 'SHARED' AND "
+     "m.OWNER_THREAD_ID WHERE (m.OBJECT_TYPE IN ('GLOBAL', 'BACKUP LOCK') AND m.LOCK_TYPE = 'SHARED' OR "
+     "m.LOCK_TYPE = 'SHARED_NO_READ_WRITE' AND t.PROCESSLIST_COMMAND = 'Sleep' AND t.PROCESSLIST_TIME > 1) "
+     "AND "
      "m.LOCK_STATUS = 'GRANTED' AND t.PROCESSLIST_USER <> ?1 ORDER BY 4 DESC LIMIT 4"},
     {STATEMENT_LOCK_SUSPECTS, MYSQL,
      "SELECT ID, USER, HOST, TIME, '' FROM information_schema.PROCESSLIST p "

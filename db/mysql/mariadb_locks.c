@@ -2,7 +2,7 @@
  *
  * Tried on 10.11: FLUSH TABLES WITH READ LOCK of another session lets SET GLOBAL read_only = 1 and BACKUP
  * STAGE START pass, and holds up any ALTER TABLE; so does BACKUP STAGE from BLOCK_DDL on. BACKUP STAGE START
- * waits for the whole of another session's. Nothing that is always there tells who holds them: the plugin
+ * waits for the whole of another session's, and for LOCK TABLES ... WRITE and DDL, as read_only does. Nothing that is always there tells who holds them: the plugin
  * metadata_lock_info and the performance schema are off by default. */
 #include "db/mysql/mariadb.h"
 
@@ -19,7 +19,7 @@ enum error_code mariadb_try_locks(struct session *session, bool closed, const ch
         return ERR_OK;
     code = session_run(session, STATEMENT_TRY_BACKUP, NO_ARGUMENTS, err);
     if (code == ERR_TIMEOUT)
-        *lock = "BACKUP STAGE";
+        *lock = ddl_held ? "BACKUP STAGE" : "BACKUP STAGE, LOCK TABLES or DDL";
     else if (ddl_held)
         *lock = "FLUSH TABLES WITH READ LOCK";
     if (code == ERR_OK)

@@ -130,6 +130,12 @@ enum error_code session_send(struct session *session, enum statement statement, 
 bool session_answered(struct session *session, uint64_t until_us);
 enum error_code session_finish(struct session *session, enum statement statement, struct error *err);
 
+/* session_run, of a statement whose own limit on lock waits is a second or more. The reserve watches it and
+ * cancels it once it waits for a lock while commits wait, or on a closed server: ERR_TIMEOUT, with its state.
+ * So it does one that is interrupted. One that is merely slow is left alone (session_reserve.c). */
+enum error_code session_run_giving_way(struct session *session, enum statement statement,
+                                       const char *const *arguments, struct error *err);
+
 #define ARGUMENTS(...) ((const char *const[]){__VA_ARGS__, NULL})
 #define NO_ARGUMENTS NULL
 

@@ -8,6 +8,7 @@
 #include <mysqld_error.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/base/clock.h"
 #include "db/mysql/session.h"
@@ -15,6 +16,9 @@
 /* Clients that are being turned away take the administrator's connection for a moment. */
 #define TRIES 20
 #define AGAIN_US 10000000
+/* A lock that is seen so many times in a row is no passing one, as a probe's is. */
+#define HELD_LOOKS 3
+#define LOOK_US 40000
 
 struct limits {
     unsigned long long connections, per_user; /* per_user 0: none */
@@ -124,4 +128,57 @@ enum error_code session_connect(struct session *session, struct error *err)
     code = connect_over_limit(list->reserve, session, err);
     pthread_mutex_unlock(&list->reserve_lock);
     return code;
+}
+
+/* ---- a statement that gives way ---- */
+
+/* The state of the session `id`, if it waits for a lock while the service waits for the agent; else "". */
+static void ask_holdup(struct session *helper, const char *id, char *state, size_t size)
+{
+    uint64_t urgent = 0;
+    struct error ignored;
+
+    state[0] = '\0';
+    if (session_ask_number(helper, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &urgent, &ignored) == ERR_OK &&
+        !urgent)
+        session_ask_number(helper, STATEMENT_WAITING_ASK, NO_ARGUMENTS, &urgent, &ignored);
+    if (urgent)
+        session_ask_text(helper, STATEMENT_STATE_OF, ARGUMENTS(id), state, size, &ignored);
+    if (strncmp(state, "Waiting for ", 12) != 0 || !strstr(state, " lock"))
+        state[0] = '\0';
+}
+
+static void cancel(struct sessions *list, const char *id)
+{
+    struct error ignored;
+
+    pthread_mutex_lock(&list->reserve_lock);
+    session_run(list->reserve, STATEMENT_KILL_QUERY, ARGUMENTS(id), &ignored);
+    pthread_mutex_unlock(&list->reserve_lock);
+}
+
+enum error_code session_run_giving_way(struct session *session, enum statement statement,
+                                       const char *const *arguments, struct error *err)
+{
+    struct sessions *list = session->list;
+    char id[24], state[128] = "";
+    unsigned held = 0;
+    enum error_code code = session_send(session, statement, arguments, err);
+
+    if (code != ERR_OK)
+        return code;
+    snprintf(id, sizeof id, "%lu", mysql_thread_id(session->mysql));
+    while (held < HELD_LOOKS && !session_answered(session, clock_now_us() + LOOK_US)) {
+        pthread_mutex_lock(&list->reserve_lock);
+        ask_holdup(list->reserve, id, state, sizeof state);
+        pthread_mutex_unlock(&list->reserve_lock);
+        held = state[0] ? held + 1 : 0;
+    }
+    if (held == HELD_LOOKS)
+        cancel(list, id);
+    code = session_finish(session, statement, err);
+    /* Interrupted, it would go on waiting in the server, and a fence's read_only behind it. */
+    if (code == ERR_IO)
+        cancel(list, id);
+    return code == ERR_REFUSED && held == HELD_LOOKS ? error_set(err, ERR_TIMEOUT, "%s", state) : code;
 }

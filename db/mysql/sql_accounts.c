@@ -220,7 +220,7 @@ static enum error_code change_account(struct adapter *adapter, struct session *s
     if (code == ERR_OK)
         code = sql_wait_briefly(session, true, err);
     if (code == ERR_OK)
-        code = session_run(session, statement, arguments, err);
+        code = session_run_giving_way(session, statement, arguments, err);
     sql_wait_briefly(session, false, &ignored);
     if (adapter->sql->unlogged && adapter->sql->unlogged(session, false, &ignored) != ERR_OK)
         session_close(session); /* what it writes next must be logged */

@@ -1,5 +1,5 @@
 /* Who holds the lock of a backup: a planned switchover gives way to it, for ending its session would break
- * the backup. */
+ * the backup. So it does to LOCK TABLES ... WRITE, for which read_only would wait with all writes behind it. */
 #include <stdio.h>
 
 #include "db/mysql/sql.h"
@@ -12,7 +12,7 @@ static void add_holder(struct db_findings *out, const char *lock, bool known, MY
 {
     char remedy[128];
 
-    snprintf(remedy, sizeof remedy, "KILL %.20s;   %sor wait for its backup to finish", row[0],
+    snprintf(remedy, sizeof remedy, "KILL %.20s;   %sor wait for it to finish", row[0],
              known ? "" : "(if it is the holder) ");
     if (known)
         sql_finding(out, true, FINDING_BACKUP_LOCK, remedy,
@@ -65,7 +65,7 @@ enum error_code sql_find_backups(struct adapter *adapter, struct session *sessio
     code = name_holders(adapter, session, lock, out, err);
     if (code == ERR_OK && out->count == before)
         sql_finding(out, true, FINDING_BACKUP_LOCK,
-                    "SHOW FULL PROCESSLIST;   and end the backup, or wait for its end",
+                    "SHOW FULL PROCESSLIST;   and end that session, or wait for it",
                     WAITED "; a switchover would end that session", lock);
     return code;
 }

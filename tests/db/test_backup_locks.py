@@ -5,7 +5,7 @@ import time
 import pymysql
 import pytest
 
-from clients import Raw, Writer, create_orders, stalls, values
+from clients import Raw, Writer, create_orders, stalls, values, wait_for
 from dbworker import Refused
 
 GLOBAL = "FLUSH TABLES WITH READ LOCK"
@@ -187,3 +187,50 @@ def test_where_the_server_keeps_books_on_locks_nobody_else_is_named(make_server,
     assert len(found) == 1, found
     names_it(found[0]["problem"], backup, name)
     innocent.close()
+
+
+# ---- LOCK TABLES ... WRITE, of a session that is idle ----
+
+def lock_orders(server, worker):
+    worker.open(3)
+    create_orders(server)
+    server.query("CREATE USER loader@localhost")
+    server.query("GRANT SELECT, INSERT, LOCK TABLES ON shop.* TO loader@localhost")
+    holder = server.connect("loader", "")
+    holder.cursor().execute("LOCK TABLES shop.orders WRITE")
+    return holder
+
+
+@pytest.mark.full
+@pytest.mark.kinds("mariadb", "mysql")
+def test_a_locked_table_is_not_blamed_on_who_waits_for_it(server, worker):
+    """The close is given up and ends nobody; a fence does not wait for that session."""
+    holder = lock_orders(server, worker)
+    victim = Writer(server, 1)
+    wait_for(lambda: server.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE USER = 'app' AND STATE LIKE 'Waiting%lock'"))
+    with pytest.raises(Refused) as refused:
+        worker.ask("close", timeout_us=3000000, spare_backups=True)
+    said = str(refused.value)
+    assert "LOCK TABLES" in said and "app@" not in said, said
+    if server.kind == "mariadb":  # MySQL names nobody without its performance schema
+        assert f"connection {holder.thread_id()} of loader@localhost" in said, said
+    assert worker.fresh()["open"] and victim.told is None
+    holder.cursor().execute("SELECT 1")
+    begin = time.monotonic()
+    assert worker.ask("fence", reason="a test")["observation"]["fenced"] and worker.waited < 2.5 + stalls.since(begin)
+    victim.join(10)
+    with pytest.raises((pymysql.Error, OSError)):
+        holder.cursor().execute("INSERT INTO shop.orders (v) VALUES (2)")
+
+
+@pytest.mark.full
+@pytest.mark.kinds("mysql")
+def test_a_locked_table_is_named_beforehand_where_the_server_keeps_books(make_server, make_worker):
+    server = make_server(1, "--performance-schema=ON")
+    worker = make_worker(server)
+    holder = lock_orders(server, worker)
+    wait_for(lambda: locks_found(worker))
+    with pytest.raises(Refused, match=f"LOCK TABLES.*connection {holder.thread_id()} of loader@localhost"):
+        worker.ask("close", timeout_us=600000000, spare_backups=True)
+    holder.cursor().execute("UNLOCK TABLES")
+    assert worker.ask("close", timeout_us=3000000, spare_backups=True)["observation"]["fenced"]
