@@ -104,7 +104,7 @@ static enum error_code restart(const struct setup_plan *plan, const struct step 
     enum error_code code = run_words(step->text, err);
 
     if (code == ERR_OK)
-        return plan->server_unseen ? check_started(&plan->host, &visitor, err) : ERR_OK;
+        return plan->host.runs ? ERR_OK : check_started(&plan->host, &visitor, err);
     name_reason(plan->host.unit, err);
     if (undo_log_visit(&visitor, &second) != ERR_OK || !options.done ||
         run(RUN("systemctl", "restart", plan->host.unit), NULL, COMMAND_MS, NULL, &second) != ERR_OK)

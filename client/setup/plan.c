@@ -180,7 +180,6 @@ static void plan_settings(struct setup_plan *plan, const struct rendering *rende
     if (rendering->facts->asked)
         settings_compare(options, host->server, rendering->facts, &now, &restart);
     if (!rendering->facts->asked) {
-        plan->server_unseen = true;
         plan_add_command(plan, STEP_RESTART, "the server, with its new options", "systemctl start %s",
                          host->unit);
     } else if (restart.size) {

@@ -29,8 +29,7 @@ struct setup_plan {
     struct setup_host host;
     unsigned count;
     struct step steps[PLAN_STEPS_MAX];
-    bool server_unseen; /* it did not run: STEP_RESTART checks its plugins once it does */
-    bool failed;        /* no memory */
+    bool failed; /* no memory */
 };
 
 /* Takes the text over, and leaves `text` empty. */

@@ -448,7 +448,8 @@ static void test_old_plugins(void)
 
 /* Carries out a start and one more step, with stand-ins for systemctl and for a client that shows `variable`.
  * `calls`: what systemctl was asked. */
-static enum error_code start_server_with(const char *variable, struct text *calls, struct error *err)
+static enum error_code start_server_with(const char *variable, bool runs, struct text *calls,
+                                         struct error *err)
 {
     static const char *const names[] = {"systemctl", "mysql", "calls"};
     char folder[] = "/tmp/mha4rdb-setup.XXXXXX", paths[3][64], *search = strdup(getenv("PATH"));
@@ -465,7 +466,7 @@ static enum error_code start_server_with(const char *variable, struct text *call
     fprintf(files[1], "#!/bin/sh\necho '%s\tOFF'\n", variable);
     fclose(files[0]);
     fclose(files[1]);
-    *plan = (struct setup_plan){.host = {.server = SETUP_MYSQL, .unit = "db"}, .server_unseen = true};
+    *plan = (struct setup_plan){.host = {.server = SETUP_MYSQL, .unit = "db", .runs = runs}};
     plan_add_command(plan, STEP_RESTART, "", "systemctl start db");
     plan_add_command(plan, STEP_COMMAND, "", "systemctl start agent");
     setenv("PATH", folder, 1);
@@ -485,10 +486,13 @@ static void test_old_plugins_of_a_stopped_server(void)
     struct text calls = {0};
     struct error err = {0};
 
-    CU_ASSERT_EQUAL(start_server_with("rpl_semi_sync_master_enabled", &calls, &err), ERR_REFUSED);
+    CU_ASSERT_EQUAL(start_server_with("rpl_semi_sync_master_enabled", false, &calls, &err), ERR_REFUSED);
     CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "UNINSTALL PLUGIN rpl_semi_sync_master;"));
     check_text(&calls, "start db\nstop db\n");
-    CU_ASSERT_EQUAL(start_server_with("rpl_semi_sync_source_enabled", &calls, &err), ERR_OK);
+    CU_ASSERT_EQUAL(start_server_with("rpl_semi_sync_source_enabled", false, &calls, &err), ERR_OK);
+    check_text(&calls, "start db\nstart agent\n");
+    /* one that was serving was asked beforehand, and is never stopped */
+    CU_ASSERT_EQUAL(start_server_with("rpl_semi_sync_master_enabled", true, &calls, &err), ERR_OK);
     check_text(&calls, "start db\nstart agent\n");
 }
 
