@@ -3,10 +3,10 @@
  *
  *   events (raft, worker, vipd, reports, timers, requests)
  *     -> agent_wake: one step per turn of the loop
- *     -> gather.c: struct step_facts, from what everybody said last
+ *     -> gather.c: struct step_facts, from the latest reports
  *     -> step_gather, step_decide (agent/cluster, pure): what of that counts, the policy, and a list of
- * actions
- *     -> carry_out.c: one action after the other; what comes back is told to the step
+ *        actions
+ *     -> carry_out.c: one action after the other; what comes back goes to the step
  *
  * worker.c keeps a dbworker alive, apply.c proposes commands and applies them. Everything belongs to the one
  * thread of the loop. */
@@ -56,7 +56,7 @@ struct agent {
     unsigned worker_probe_ms, worker_standstill_ms; /* the timeouts that it goes by; 0: its file's */
 
     struct rebuild_child *rebuild;
-    char set_aside[GROUP_PATH_BYTES + 128]; /* where what this node had alone was saved last; "" */
+    char set_aside[GROUP_PATH_BYTES + 128]; /* where its errant transactions were last saved; "" */
 
     struct step step;
     struct cluster_state state;
@@ -77,7 +77,7 @@ struct agent {
     struct repeat start_said, start_failed; /* of a database that does not come up */
     char last_waiting_for[POLICY_WHY_BYTES];
 
-    /* for the status alone */
+    /* only for the status */
     struct failing failing_ops[DB_OPS], failing_start;
     uint64_t checks_made;             /* of the own server (api/server_check.h) */
     struct verdict_findings findings; /* of all members (api/regular.h) */

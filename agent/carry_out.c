@@ -1,4 +1,4 @@
-/* carry_out.c - what the step said, done; and what came of it, told to the step. */
+/* carry_out.c - carries out the step's actions, and reports their results to it. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>

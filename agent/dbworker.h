@@ -90,7 +90,7 @@ enum error_code dbworker_fence(struct dbworker *worker, const char *reason, uint
 bool dbworker_lease(struct dbworker *worker, uint64_t epoch, uint64_t deadline_us, bool paused);
 bool dbworker_watch(struct dbworker *worker, uint64_t interval_us, uint64_t duration_us);
 bool dbworker_timeouts(struct dbworker *worker, unsigned probe_ms, unsigned standstill_ms);
-/* The data nodes. Nothing is sent where the worker has been told the same. */
+/* The data nodes. Nothing is sent if the worker has the same list. */
 bool dbworker_members(struct dbworker *worker, const char *const *names, size_t count);
 /* Fence (unless paused) and exit; seen as `exited`. */
 bool dbworker_stop(struct dbworker *worker);

@@ -47,7 +47,7 @@ bool agent_settings_copies(const struct agent_settings *settings);
 void agent_settings_tell(const struct agent_settings *settings, const struct policy_settings *in_force,
                          struct text *out);
 
-/* The same, with `nodes` as the file has them now: they count at the next start, and `mhactl member save`
+/* Likewise, with `nodes` as the file has them now: they count at the next start, and `mhactl member save`
  * writes them while the agent runs. */
 void agent_settings_tell_now(const struct agent_settings *settings, const struct policy_settings *in_force,
                              const char *path, struct text *out);

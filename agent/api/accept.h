@@ -26,7 +26,7 @@ bool api_waits_for_drain(struct agent *agent, const Mha__ControlRequest *asked);
 struct member_watch {
     Mha__MemberChange change;
     char name[GROUP_NAME_BYTES];
-    uint64_t id_before; /* 0: the name was no member's */
+    uint64_t id_before; /* 0: no member had that name */
 };
 void member_watch_begin(const struct agent *agent, const Mha__MemberRequest *asked, struct member_watch *out);
 /* true: done, and `text` says what is. */

@@ -1,19 +1,19 @@
 /* api.h - operators' requests: the control socket of this agent, and what other agents forward.
  *
- *   api.c               which request goes where; commands, from their asking to their outcome
- *   accept.c            the leader's word on a command
- *   check.c             `mhactl check` and the look before a switchover: several nodes' answers, put together
+ *   api.c               which request goes where; commands, from the request to their outcome
+ *   accept.c            the leader's decision on a command
+ *   check.c             `mhactl check` and the check before a switchover: several nodes' answers, combined
  *   switchover_hooks.c  the hooks of this host, asked before a switchover
- *   local_check.c       what this node alone finds and knows of itself
+ *   local_check.c       what this node finds about itself
  *   regular.c           the check that the agent makes by itself; server_check.c is its own server's part
  *   lasting.c           which findings of that have lasted; pure
  *   compare.c           what concerns several nodes; pure
  *   outcome.c           what became of a command
  *   donor.c             two agents about one rebuild
- *   forward.c           questions to other members, with deadlines
- *   status.c            what is
- *   watch.c             the news of it
- *   listeners.c         the sockets, and who may ask what on them; role.c is the table, audit.c the notes
+ *   forward.c           requests to other members, with deadlines
+ *   status.c            the current status
+ *   watch.c             changes to it
+ *   listeners.c         the sockets, and who may ask what on them; role.c is the table, audit.c the log
  *
  * Any agent answers status, check and version itself. A command (switchover, failover, pause, resume) goes to
  * the leader, which checks it and proposes it (accept); the agent that was asked then waits until the

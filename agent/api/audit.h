@@ -10,16 +10,16 @@
 
 #define AUDIT_NAME_BYTES 48
 
-/* Pure. Who a user of this host is, in a way that no other one can claim: `known` is the name of `uid` here,
- * "" where this host's own list has none (a directory service's user). `claimed` is what mhactl says, which
- * is believed of root, who may be anybody by way of sudo. */
+/* Pure. Names a user of this host in a way that no other user can claim: `known` is the name of `uid` here,
+ * "" if the host's own list has none (a directory service's user). `claimed` is what mhactl says; it is
+ * trusted only for root, who may be anybody by way of sudo. */
 void audit_name(long uid, const char *known, const char *claimed, char name[AUDIT_NAME_BYTES]);
 /* Pure. The command in a few words, "a switchover to db2". */
 void audit_describe(const Mha__ControlRequest *asked, char *text, size_t size);
 
-/* Of a command that came from a socket of this agent's: `by` becomes user@host, or key@address for one who
- * asks from another machine, with the reason behind it. Writes the first of the two lines, and gives the
- * request the beginning of the second one as its note; `quiet`: neither. false: no memory. */
+/* Of a command that came from a socket of this agent's: `by` becomes user@host, or key@address for a remote
+ * requester, followed by the reason. Writes the first of the two lines, and gives the request the beginning
+ * of the second one as its note; `quiet`: neither. false: no memory. */
 bool audit_sign(const struct agent *agent, struct control_request *request, enum role role, bool quiet,
                 Mha__ControlRequest *asked);
 /* `by` of a request from wherever it came, cut to what a command can hold. */

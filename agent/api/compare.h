@@ -1,8 +1,8 @@
 /* compare.h - what concerns several nodes, compared: pure functions of what each node said of itself.
  *
- * `mhactl check` asks every node for its own findings and its facts (CheckFacts); here the facts are held
- * against each other: server_ids that must differ, versions and settings that must agree, wall clocks, keys,
- * the virtual IP, and room on the disks. Findings name the node that is to be mended. */
+ * `mhactl check` asks every node for its own findings and its facts (CheckFacts); here the facts are
+ * compared: server_ids that must differ, versions and settings that must agree, wall clocks, keys, the
+ * virtual IP, and room on the disks. Findings name the node that needs correcting. */
 #ifndef MHA_API_COMPARE_H
 #define MHA_API_COMPARE_H
 
@@ -14,7 +14,7 @@
 struct compare_node {
     const char *name;
     bool arbiter;
-    bool self;                      /* who was asked: the others' clocks are compared with its own */
+    bool self;                      /* the node that was asked: the others' clocks are compared with its */
     const Mha__ControlReply *reply; /* NULL: it has not answered */
     const char *trouble;            /* why not, as far as the one that was asked knows; "" */
     bool two_keys;                  /* it has a next key beside the one in force (common/net/keyring.h) */
@@ -31,7 +31,7 @@ struct compare_input {
     const char *cluster, *key_file; /* for remedies */
 };
 
-/* Wall clocks that are further apart are worth a word: a second, beyond what the way of the messages
+/* Wall clocks that are further apart are reported: a second, beyond what the messages' transit time
  * explains. */
 #define COMPARE_CLOCK_US 1000000
 

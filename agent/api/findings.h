@@ -16,7 +16,7 @@ struct findings {
 };
 
 void findings_free(struct findings *list);
-/* `node`: whom it concerns, "" several. `remedy`: a statement or a line to paste. */
+/* `node`: the node concerned, "" several. `remedy`: a statement or a line to paste. */
 void findings_add(struct findings *list, const char *node, bool fatal, enum finding what, const char *remedy,
                   const char *problem, ...) __attribute__((format(printf, 6, 7)));
 /* One that has no subject of its own. */

@@ -10,8 +10,8 @@
 
 #define FORWARDS_MAX 32
 
-/* `reply` NULL: no answer in time; else valid until this returns. Called from forward_take and forward_step
- * alone. */
+/* `reply` NULL: no answer in time; else valid until this returns. Called only from forward_take and
+ * forward_step. */
 typedef void (*forward_answered)(void *context, const Mha__ControlReply *reply);
 
 struct forward {
@@ -32,7 +32,7 @@ struct forwards {
 /* false: too many are under way, or no memory; `answered` does not come then. */
 bool forward_send(struct forwards *forwards, uint64_t to, Mha__ControlRequest *asked, uint64_t timeout_us,
                   forward_answered answered, void *context);
-/* Whoever waits with `context` does so no more. */
+/* Cancels the waits that have this `context`. */
 void forward_forget(struct forwards *forwards, const void *context);
 void forward_take(struct forwards *forwards, uint64_t from, const Mha__ForwardedReply *reply);
 /* After each step of the agent: deadlines. */

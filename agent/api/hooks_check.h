@@ -2,7 +2,7 @@
  *
  * hooks.conf is looked for beside agent.conf. mha4rdb-hooks holds a shared lock on the file that it has read
  * for as long as it runs, so one that was replaced since then counts as not read. A file that the agent may
- * not read is passed over. */
+ * not read is skipped. */
 #ifndef MHA_API_HOOKS_CHECK_H
 #define MHA_API_HOOKS_CHECK_H
 

@@ -1,13 +1,13 @@
-/* listeners.h - the agent's sockets: by which one somebody came decides what he may ask (role.h).
+/* listeners.h - the agent's sockets: the one that a client used decides what it may ask (role.h).
  *
  *   control_socket   admin: root and the group mha4rdb
  *   operate_socket   operator: a group of its own, which may read no secret of the cluster
  *   observe_socket   observer: every user of this host
  *   remote_socket    the listener for other machines, which says for whom it asks (Visitor of control.proto);
- *                    its directory lets nobody else in, and no other socket believes such a word
+ *                    its directory admits no other user, and no other socket trusts that field
  *
- * Only the first one must be there. Every command is noted with who gave it and what became of it, also one
- * that is refused (audit.h); of many refusals only the first ones, for everybody may cause them. */
+ * Only the first one is required. Every command is logged with its requester and outcome, even if refused
+ * (audit.h); of many refusals only the first ones, as any user can cause them. */
 #ifndef MHA_API_LISTENERS_H
 #define MHA_API_LISTENERS_H
 

@@ -1,4 +1,4 @@
-/* local_check.h - what this node alone finds and knows of itself: its part of `mhactl check`, and of the look
+/* local_check.h - what this node finds and knows about itself: its part of `mhactl check`, and of the check
  * before a switchover.
  *
  * The worker is asked once it has nothing else to do, and again when an operation of the agent's took the
@@ -13,7 +13,7 @@
 
 struct local_check;
 
-/* From local_check_step alone. `reply` is valid until it returns; the check is over, and the owner frees it
+/* Only from local_check_step. `reply` is valid until it returns; the check is over, and the owner frees it
  * then or later. */
 typedef void (*local_check_done)(void *context, const Mha__ControlReply *reply);
 

@@ -8,8 +8,8 @@
 
 struct reach;
 
-/* From the loop, once. `why` NULL: somebody accepted; else why not. The reach is over then, and still the
- * owner's to free, in the callback or later. */
+/* From the loop, once. `why` NULL: the connection was accepted; else why not. The reach is over then, and
+ * still the owner's to free, in the callback or later. */
 typedef void (*reach_done)(void *context, const char *why);
 
 /* `address` is numeric, v4 or v6. NULL: no memory, or no address. */

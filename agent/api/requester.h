@@ -1,4 +1,4 @@
-/* requester.h - who waits for a reply: a client of this agent's control socket, or another agent. */
+/* requester.h - the recipient of a reply: a client of this agent's control socket, or another agent. */
 #ifndef MHA_API_REQUESTER_H
 #define MHA_API_REQUESTER_H
 

@@ -1,7 +1,7 @@
 /* role.h - what a role may ask: the one table of it. Pure.
  *
- * Each role may all that the one before it may. Which role somebody has is decided by the socket that he was
- * able to open (listeners.h). */
+ * Each role may do all that the one before it may. A client's role is decided by the socket that it was able
+ * to open (listeners.h). */
 #ifndef MHA_API_ROLE_H
 #define MHA_API_ROLE_H
 
@@ -21,7 +21,8 @@ enum role role_needed(const Mha__ControlRequest *asked);
 const char *role_name(enum role role);
 /* false: there is no such role. */
 bool role_parse(const char *name, enum role *role);
-/* Why `role` may not ask for it, and what to do. `remote`: who asks came with a key from another machine. */
+/* Why `role` may not ask for it, and what to do. `remote`: the requester came with a key from another
+ * machine. */
 void role_explain(const Mha__ControlRequest *asked, enum role role, bool remote, char *text, size_t size);
 
 #endif

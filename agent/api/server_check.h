@@ -30,7 +30,7 @@ struct server_check {
 void server_check_step(struct server_check *check);
 /* An operator's check has been sent to the dbworker, which gives up the regular one for it. */
 void server_check_yield(struct server_check *check);
-/* The result of a whole check, as a dbworker_reply gets it. The other members are told that there is news. */
+/* The result of a whole check, as a dbworker_reply gets it. The other members are notified of the change. */
 void server_check_keep(struct server_check *check, enum error_code code, const char *why,
                        const Mha__DbReply *reply);
 void server_check_forget(struct server_check *check);

@@ -1,4 +1,4 @@
-/* server_places.h - `mhactl check`, and the look before a switchover: does each node name its own server? */
+/* server_places.h - `mhactl check`, and the check before a switchover: does each node name its own server? */
 #ifndef MHA_API_SERVER_PLACES_H
 #define MHA_API_SERVER_PLACES_H
 

@@ -1,15 +1,15 @@
 /* switchover_hooks.h - the hooks of this host are asked before a planned switchover.
  *
- * On the leader, which is the primary and still takes writes: after the look at both sides (check.h), before
- * anything is proposed. mha4rdb-hooks listens at `hooks_socket` while it runs and has a hook for this; where
- * nobody listens, nobody is asked. It says first how long it may take, and once that is over the switchover
- * is refused, like after a refusal. Failovers, and an agent that is being stopped, ask nobody. */
+ * On the leader, which is the primary and still takes writes: after the check of both sides (check.h), before
+ * anything is proposed. mha4rdb-hooks listens at `hooks_socket` while it runs and has a hook for this; if
+ * nothing listens, this is skipped. It says first how long it may take, and once that is over the switchover
+ * is refused, like after a refusal. Failovers, and an agent that is being stopped, run no such hook. */
 #ifndef MHA_API_SWITCHOVER_HOOKS_H
 #define MHA_API_SWITCHOVER_HOOKS_H
 
 #include "agent/api/requester.h"
 
-/* For the first answer, by a program that has nothing to do but to look at its settings. */
+/* For the first answer, by a program that has nothing to do but read its settings. */
 #define SWITCHOVER_HOOKS_BEGIN_US 2000000u
 /* No hooks may take longer. */
 #define SWITCHOVER_HOOKS_US 30000000u

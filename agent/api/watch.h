@@ -1,10 +1,10 @@
-/* watch.h - the status as a stream of snapshots, for many who ask.
+/* watch.h - the status as a stream of snapshots, for many watchers.
  *
- * The agent makes a snapshot of its status when somebody asks, and packs it once for all who do: however many
- * ask however often, it costs the agent one packing in WATCH_FRESH_US. A watcher is answered when the number
- * of the snapshot is not the one that it has. News is what clients are sent by (role, right to be the
- * primary, database open, address held, anything committed), at once; and, several times in each lease, the
- * figures and the lease's new end. */
+ * The agent makes a snapshot of its status on demand, and packs it once for all watchers: however many ask
+ * however often, it costs the agent one packing in WATCH_FRESH_US. A watcher is answered when the number of
+ * the snapshot is not the one that it has. A new snapshot follows a change in what clients are routed by
+ * (role, the primary's lease, database open, address held, anything committed), at once; and, several times
+ * in each lease, the figures and the lease's new end. */
 #ifndef MHA_API_WATCH_H
 #define MHA_API_WATCH_H
 
@@ -23,7 +23,7 @@ void watch_answer(struct watch *watch, struct control_request *request);
 void watch_ask(struct watch *watch, struct control_request *request, const Mha__WatchRequest *asked);
 /* After each step of the agent. */
 void watch_step(struct watch *watch);
-/* Answers those who wait; NULL is allowed. */
+/* Answers waiting requests; NULL is allowed. */
 void watch_free(struct watch *watch);
 
 #endif

@@ -5,7 +5,7 @@
  * by no more than lag_most. How far a replica lags behind a primary that is gone cannot be asked any more, so
  * each node keeps some marks of where the primary's log ended, and when: a replica that holds a mark lags by
  * no more than what came after it. Only marks of a primary that has the same setting are kept: a sync set of
- * one under "quorum" is a cluster that has lost its replicas, and binds whoever comes back. */
+ * one under "quorum" is a cluster that has lost its replicas, and binds any node that comes back. */
 #include <stdio.h>
 #include <string.h>
 

@@ -2,8 +2,8 @@
  * SYSTEM RESET ALL, say, or switched semi-synchronous replication off. Or it was seen to
  * answer a commit without an acknowledgement, as MariaDB does after a KILL.
  *
- * Putting the rule back is not enough. What was acknowledged meanwhile may be on the primary alone, so no
- * member may be promoted on the strength of its membership. k goes down to 0, which leaves the primary alone
+ * Putting the rule back is not enough. What was acknowledged meanwhile may be only on the primary, so no
+ * member may be promoted on the strength of its membership. k goes down to 0, which leaves only the primary
  * in the sync set; from there replicas join as always, once they hold the end of the log (sync_set.c). */
 #include "agent/cluster/policy_internal.h"
 

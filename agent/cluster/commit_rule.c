@@ -3,8 +3,8 @@
  *
  * Two things keep every acknowledged write where the committed rule (M, k) says:
  *   - the server never waits for fewer than k;
- *   - with k >= 1 nobody outside M may acknowledge there: who joins is allowed after it was committed, who
- *     leaves is withdrawn before.
+ *   - with k >= 1 nobody outside M may acknowledge there: a joiner is allowed after it was committed, a
+ *     leaver is withdrawn before.
  * Any order of operations keeps both as long as `acks` is at least k and `who` a part of M. With k = 0 both
  * ask for nothing. */
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* demote.c - how the primary is demoted: the database closed, the address let go, the leadership handed
+/* demote.c - how the primary is demoted: the database closed, the VIP released, the leadership handed
  * over. */
 #include <stdio.h>
 

@@ -1,8 +1,8 @@
 /* failback.c - the node that served last takes the primary back from one that cannot be opened.
  *
- * A primary that stands alone and cannot be opened lets a replica join, and hands over to it (sync_set.c,
- * policy_join_closed). One with an unacknowledged tail cannot follow, so it cannot join; and a rebuild would
- * destroy the only data that are known to open.
+ * A primary that is the sync set's only member and cannot be opened lets a replica join, and hands over to it
+ * (sync_set.c, policy_join_closed). One with an unacknowledged tail cannot follow, so it cannot join; and a
+ * rebuild would destroy the only data that are known to open.
  *
  * No session is admitted before the record of an epoch is committed. So nothing was acknowledged after the
  * last epoch whose record stands in the history, and the timelines that later promotions have begun bind

@@ -7,7 +7,8 @@
  * record written and committed while clients go on; then the others follow neither contains the other nobody,
  * until an operator chooses
  *
- * A server that has no epoch record was never ours and is closed by nobody before the cluster has a primary.
+ * A server without an epoch record was never managed by us, and is not closed before the cluster has a
+ * primary.
  */
 #include <stdio.h>
 #include <string.h>

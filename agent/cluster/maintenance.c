@@ -1,5 +1,4 @@
-/* maintenance.c - a node that is kept out while somebody works on its host: drained, without an end of its
- * own. */
+/* maintenance.c - a node that is kept out during work on its host: drained, without a time limit. */
 #include <stdio.h>
 
 #include "agent/cluster/level.h"

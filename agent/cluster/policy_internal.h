@@ -7,11 +7,11 @@
 /* A replica that had, a moment ago, what was then the end of the log may be counted on; and so long it may.
  */
 #define POLICY_NEAR_US 1000000u
-/* Who has just come in stands by until the server of the primary lets it acknowledge, and then connects anew
- * by its own account. */
+/* A node that has just joined stands by until the primary's server lets it acknowledge, then reconnects with
+ * its own account. */
 #define POLICY_CHANGE_OVER_US 2000000u
 
-/* A primary that stands alone lets the others know that often how far it has written. */
+/* How often a primary that waits for no replica reports how far it has written. */
 #define POLICY_WRITTEN_US 10000000u
 
 /* A primary whose commits have waited for so long, with none acknowledged, is given up. */
@@ -47,7 +47,7 @@ unsigned policy_data_nodes(const struct policy_input *input); /* that vote */
 unsigned policy_databases(const struct policy_input *input);  /* without a vote, too: they follow like any */
 /* What kind of server it is, as far as the policy must know: nobody else asks settings.kind for more than
  * words. */
-bool policy_rule_names(const struct policy_input *input); /* the commit rule names who may acknowledge */
+bool policy_rule_names(const struct policy_input *input);         /* the commit rule lists replicas by name */
 bool policy_one_replica_counts(const struct policy_input *input); /* no commit waits for more than one */
 /* The database is down because a switchover has stopped the writes here: this server closes by its end. */
 bool policy_stopped_to_close(const struct policy_tracker *tracker, const struct policy_input *input);
@@ -59,15 +59,15 @@ bool policy_is_leaving(const struct policy_node *node);
 bool policy_is_too_old(const struct policy_node *node);
 /* The database of a node as last reported within E, or NULL. */
 const Mha__DbObservation *policy_fresh_db(const struct policy_input *input, const struct policy_node *node);
-/* The same if it is up and its receiver was seen stopped in this term. `node` may be NULL. */
+/* Its fresh observation, if it is up and its receiver was seen stopped in this term. `node` may be NULL. */
 const Mha__DbObservation *policy_frozen_db(const struct policy_input *input, const struct policy_node *node);
-/* The same if it is a replica that follows the primary of this epoch, and acknowledges or stands by: that it
- * changes over by itself once the primary lets it. */
+/* Its fresh observation, if it is a replica that follows this epoch's primary, and acknowledges or stands by:
+ * a standby changes over by itself once the primary lets it. */
 const Mha__DbObservation *policy_eligible_replica(const struct policy_input *input,
                                                   const struct policy_node *node);
 /* It does so already. */
 bool policy_acknowledges(const struct policy_input *input, const struct policy_node *node);
-/* The server tells whose acknowledgements count there, and each node has an account of its own for them. */
+/* The server reports whose acknowledgements count there, and each node has its own account for them. */
 bool policy_tells_nodes_apart(const struct policy_input *input, const Mha__DbObservation *db);
 bool policy_counts_there(const Mha__DbObservation *db, const char *name); /* its acknowledgements */
 /* So many replicas of the cluster may be acknowledging to the own server; more: one is none of the cluster's.
@@ -75,12 +75,12 @@ bool policy_counts_there(const Mha__DbObservation *db, const char *name); /* its
 unsigned policy_acknowledgers_max(const struct policy_input *input);
 /* After its next start the own server still has all that it acknowledged, as the primary or as a replica. */
 bool policy_start_loses_nothing(const struct policy_input *input);
-/* It hangs, but was started a while ago and has not answered yet: recovery may take its time, and a kill
- * would only begin it anew. */
+/* It hangs, but was started a while ago and has not responded yet: recovery may be slow, and a kill would
+ * only restart it. */
 bool policy_is_starting(const struct policy_tracker *tracker, const struct policy_input *input);
-/* What it says that it received outlasts a power cut. Where k are counted, who stands by syncs what it
- * receives in its own time, and a power cut may take that: its server says all the same that what it received
- * is durable, after the restart. (Where one replica counts, no restarted one counts by what it received.) */
+/* What it reports as received survives a power cut. Where k acknowledgements are counted, a standby syncs
+ * lazily and a power cut may lose that, yet after the restart its server still reports it as durable. (Where
+ * one replica counts, a restarted one never counts by what it received.) */
 bool policy_holds_durably(const struct policy_input *input, const Mha__DbObservation *db);
 /* It holds all that this node holds, and more. */
 bool policy_is_ahead(const struct policy_input *input, const struct policy_node *node);
@@ -99,12 +99,12 @@ bool policy_has_all_of(const Mha__DbObservation *db, const Mha__DbObservation *o
 bool policy_holds(const char *position, const char *part);
 /* This node is the committed primary of this very term. */
 bool policy_serving_here(const struct policy_input *input);
-/* What it has received waits until somebody mends its applier. NULL: not known, so no. */
+/* What it has received waits until its applier is repaired. NULL: not known, so no. */
 bool policy_cannot_apply(const Mha__DbObservation *db);
 /* It is frozen, and its applier has ended before the end of what was received. */
 bool policy_stopped_short(const struct policy_input *input, const Mha__DbObservation *db);
-/* Its source's log does not go on from what it has. A receiver that is told again is seen to receive for a
- * moment, until the source refuses it: this stays. */
+/* Its source's log does not continue from its position. A restarted receiver appears to receive for a moment,
+ * until the source refuses it; this stays true meanwhile. */
 bool policy_cannot_go_on(const Mha__DbObservation *db);
 bool policy_dead(const Mha__DbObservation *db); /* its process is known to be gone */
 /* The own server, which is dead, can be started now. */
@@ -120,8 +120,8 @@ bool policy_closed(const Mha__DbObservation *db); /* dead, or read-only without 
 /* Having restarted a moment ago it neither votes nor campaigns before this; 0: it may. */
 uint64_t policy_held_until_us(const struct policy_input *input, const struct policy_node *node);
 bool policy_majority_votes(const struct policy_input *input);
-/* The database answers, or what it does not answer is held up by somebody who will let go: a backup's lock,
- * too many connections. */
+/* The database responds, or is blocked only by something that will pass: a backup's lock, too many
+ * connections. */
 bool policy_is_held_up(const Mha__DbObservation *db);
 /* Any trouble but housekeeping, which is shown and bars a server from nothing. */
 bool policy_has_trouble(const Mha__DbObservation *db);
@@ -133,23 +133,23 @@ const char *policy_disk_trouble(const Mha__DbObservation *db);
 /* `node` has left the sync set for maintenance, a drain or a rebuild; if so, `why` gets a sentence. */
 bool policy_kept_out(const struct policy_input *input, const struct policy_node *node, char *why,
                      size_t why_size);
-/* May `node` be promoted, as far as its own report tells? `why` gets a sentence when not. */
+/* May `node` be promoted, judging by its own report? `why` gets a sentence when not. */
 bool policy_promotable(const struct policy_input *input, const struct policy_node *node, char *why,
                        size_t why_size);
 /* The best other node to hand the leadership to; NULL: none. */
 const struct policy_node *policy_best_other(const struct policy_input *input);
-/* policy_best_other, if its disk has written without a stall for a while, or it does not tell. */
+/* policy_best_other, if its disk has written without a stall for a while, or that is unknown. */
 const struct policy_node *policy_best_writer(const struct policy_input *input);
-/* The own server hangs, and is to be ended for it. Where all that is known is that it owes an answer, its
- * disk may stall for a moment: then only if another node could take over whose disk does not, or after a much
- * longer time. */
+/* This node's server hangs, and is to be killed. If all that is known is that it does not respond, its disk
+ * may be stalling briefly: then only if a node with a healthy disk could take over, or after a much longer
+ * time. */
 bool policy_ends_hung(const struct policy_input *input);
 /* This leader may promote itself now: frozen positions of enough members, none ahead. `why` when not, and in
  * `better` a member that is to lead instead, or NULL. */
 bool policy_positions_heard(const struct policy_input *input, const struct policy_node **better, char *why,
                             size_t why_size);
-/* Who is up and heard, and has not said yet that it is frozen in this term, or that it may be promoted though
- * it is ahead and no member: its word is worth a moment. NULL: nobody. */
+/* A reachable node that is up and has not yet reported that it is frozen in this term, or that it is
+ * promotable though ahead and outside the sync set: worth a short wait. NULL: none. */
 const struct policy_node *policy_awaited(const struct policy_input *input);
 /* The old primary, whose position is known, would be promoted if it led: what it lacks is others' own doing.
  */
@@ -195,26 +195,28 @@ struct acknowledgers {
     const char *names[CLUSTER_SYNC_MAX];
 };
 
-/* Who may acknowledge under the committed rule: the members of the sync set, but for those that are found in
- * trouble while there are enough others. */
+/* The nodes that may acknowledge under the committed rule: the sync set's members, except those in trouble
+ * while there are enough others. */
 void policy_acknowledgers(const struct policy_tracker *tracker, const struct policy_input *input,
                           struct acknowledgers *out);
 /* `op` is DB_OP_SET_COMMIT_RULE or DB_OP_PROMOTE. */
 void policy_set_rule(const struct policy_input *input, struct policy_output *output, enum db_op op,
                      unsigned acks, const struct acknowledgers *who);
-/* true: `who` may acknowledge in the server, and nobody else. Otherwise the next operation that leads there.
+/* true: exactly the nodes in `who` may acknowledge in the server. Otherwise emits the next operation towards
+ * that.
  */
 bool policy_acknowledgers_are(const struct policy_input *input, struct policy_output *output,
                               const struct acknowledgers *who);
-/* Somebody who changes accounts (CREATE USER, GRANT) waits for an acknowledgement, and locks them meanwhile:
- * until that ends nobody else can be let in to give one. The same holds if a change has just failed, as under a dump's lock. */
+/* A session that changes accounts (CREATE USER, GRANT) waits for an acknowledgement while it locks them:
+ * until that ends no other replica can be allowed to give one. The same holds if a change has just failed, as
+ * under a dump's lock. */
 bool policy_accounts_are_locked(const struct policy_input *input);
-/* More replicas acknowledge to the server than are allowed to: one of them is none of ours, and a commit that
- * waits could be answered by it. */
+/* More replicas acknowledge to the server than are allowed to: one is not a cluster member, and could release
+ * a waiting commit. */
 bool policy_foreign_replicas_acknowledge(const struct policy_input *input, struct policy_output *output,
                                          const struct acknowledgers *who);
 /* true: the server waits for `acks` acknowledgements, and with acks > 0 exactly `who` may acknowledge there.
- * Otherwise the next operation that leads there. */
+ * Otherwise emits the next operation towards that. */
 bool policy_rule_is(const struct policy_input *input, struct policy_output *output, unsigned acks,
                     const struct acknowledgers *who);
 /* Begins a change, or goes on with it if it is the same. */
@@ -238,7 +240,7 @@ void policy_propose_leave(const struct policy_input *input, struct policy_output
                           const char *why);
 /* With k + 1. */
 void policy_propose_raise(const struct policy_input *input, struct policy_output *output);
-/* With k - 1; where that is 0 the primary stands alone, whatever the others were. The text says why. */
+/* With k - 1; where that is 0 only the primary stays in the sync set. The text says why. */
 void policy_propose_lower(const struct policy_input *input, struct policy_output *output, const char *format,
                           ...) __attribute__((format(printf, 3, 4)));
 
@@ -267,7 +269,7 @@ void policy_track_service(struct policy_tracker *tracker, const struct policy_in
 /* The phases of this term's promotion, which is announced, and for how long nobody served. */
 void policy_measure_change(const struct policy_tracker *tracker, const struct policy_input *input,
                            struct cluster_command *command);
-/* Whose wish such a change is. */
+/* Who requested such a change. */
 const char *policy_asked_by(const struct cluster_state *state, Mha__ChangeKind kind);
 
 /* ---- lead.c, serve.c, sync_set.c, requests.c, follow.c ---- */
@@ -297,8 +299,8 @@ void policy_track_marks(struct policy_marks *marks, const struct policy_input *i
 bool policy_lag_us(const struct policy_input *input, const Mha__DbObservation *db, uint64_t *lag_us);
 /* An operator chose that a failover may lose acknowledged writes, and that is the rule in force. */
 bool policy_may_lose(const struct policy_input *input);
-/* What `node` holds alone was acknowledged to nobody: another one was promoted in its place, and by no rule
- * that may lose something. */
+/* The errant transactions of `node` were acknowledged to no client: another node was promoted in its place,
+ * by a rule that loses nothing. */
 bool policy_others_have_all(const struct policy_input *input, uint64_t node);
 /* Its report is fresh. */
 bool policy_lags_little(const struct policy_input *input, const struct policy_node *node, char *why,
@@ -310,15 +312,15 @@ bool policy_lags_little(const struct policy_input *input, const struct policy_no
  * for a while. */
 void policy_raise_level(struct policy_tracker *tracker, const struct policy_input *input,
                         struct policy_output *output);
-/* Of a node that cannot apply what is committed: what it knows of the cluster is old, so it holds no power,
- * starts and follows nobody, and lets others lead. */
+/* For a node that cannot apply what is committed: its view of the cluster is stale, so it gives up its
+ * leases, starts and follows nothing, and lets others lead. */
 void policy_stand_back(const struct policy_tracker *tracker, const struct policy_input *input,
                        struct policy_output *output);
 
 /* ---- first_start.c ---- */
 
 void policy_first_start(const struct policy_input *input, struct policy_output *output);
-/* The first primary was open before it was ours, and stays so. */
+/* The first primary was writable before the cluster adopted it, and stays so. */
 bool policy_adopts_foreign(const struct policy_input *input);
 
 /* ---- rebuild.c ---- */
@@ -330,8 +332,8 @@ bool policy_needs_copy(const Mha__DbObservation *db, const Mha__DbObservation *p
 bool policy_is_foreign(const Mha__DbObservation *db);
 /* Both are readable, and `position` is not contained in the primary's. */
 bool policy_diverged(const char *position, const char *primary);
-/* A replica holds data that somebody wrote there, under a number that the primary gave to a transaction, too:
- * its applier has stopped at that. (In GTID sets each server has numbers of its own.) */
+/* A replica was written to directly, under a sequence number that the primary also used: its applier has
+ * stopped there. (In GTID sets each server has its own numbers.) */
 bool policy_has_errant_write(const Mha__DbObservation *db, const Mha__DbObservation *primary);
 enum policy_need policy_needs_rebuild(const struct policy_input *input, const struct policy_node *node);
 /* On every node that does not lead. true: nothing else is to be done with its database. */

@@ -5,8 +5,9 @@
  * primary itself, fenced), and none is ahead of n's or diverged from it."
  *
  * Of |M \ {old}| members k hold any acknowledged write, so at most |M \ {old}| - k lack it: of one more than
- * that at least one holds it, and who is behind none of them holds it, too. A member counts only with the
- * start of its database that is a member, unless what it receives is durable: another one may have lost it.
+ * that at least one holds it, and a node that is behind none of them holds it, too. A member counts only with
+ * the start of its database that is a member, unless what it receives is durable: another one may have lost
+ * it.
  *
  * That n is in M is needed where n's own position is one of those that are counted. A node that is not in M,
  * or that restarted, may be promoted all the same once so many others are heard, none of them ahead of it: it

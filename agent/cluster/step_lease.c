@@ -1,4 +1,4 @@
-/* step_lease.c - how long this node may hold its powers, and who is told so. */
+/* step_lease.c - how long this node's leases last, and where they are sent. */
 #include "agent/cluster/step.h"
 
 /* The lease of raft, or that of a pause which this agent proposed: from the moment before its proposal. */

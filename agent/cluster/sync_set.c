@@ -1,6 +1,6 @@
-/* sync_set.c - the leader keeps the sync set right, one member or one step of k at a time: "weaken = commit
- * first, strengthen = database first". Every step is derived anew from the committed state, the server's rule
- * and the replicas' reports; what an earlier leader or agent left half done is carried on or taken back.
+/* sync_set.c - the leader maintains the sync set, one member or one step of k at a time: "weaken = commit
+ * first, strengthen = database first". Every step is derived afresh from the committed state, the server's
+ * rule and the replicas' reports; what an earlier leader or agent left half done is carried on or taken back.
  *
  * WHICH SET IS RIGHT, by the kind of server (N = voting data nodes):
  *
@@ -19,12 +19,12 @@
  *   within one detection time need an operator, or one of them back, even if the others live. M = all would
  *   need it whenever the primary and any other one are.
  *
- * Who is counted by the server syncs each event that it receives (MySQL): so one that lags behind while
+ * A replica that the server counts syncs each event that it receives (MySQL): so one that lags behind while
  * nothing waits for it stands by until it has caught up. So does one that its source has not let connect.
  *
- * An acknowledgement is an acknowledgement to the server, whoever gives it. Where a replica that is none of
- * the cluster's gives some, and goes on to, k is 0 until it stops: a commit may have been answered by that
- * one alone, and who would be promoted then lacks it.
+ * An acknowledgement is an acknowledgement to the server, whoever gives it. Where a replica outside the
+ * cluster keeps giving them, k is 0 until it stops: a commit may have been answered by that one only, and the
+ * candidate would lack it.
  *
  * k is lowered when fewer than k members are sound and nobody can join, and raised again as soon as k + 1
  * hold everything. While k can be raised nobody else joins: at k acknowledgements each member more is one

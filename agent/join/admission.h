@@ -1,9 +1,10 @@
-/* admission.h - who may come in with a code, and as what. Pure: the caller brings the time and the members.
+/* admission.h - which host may join with a code, and as what. Pure: the caller brings the time and the
+ * members.
  *
  * A code is for one host, the first that proves to know it, and for ADMISSION_VALID_US. Within that time this
- * host may ask for the settings again and again, since what follows on it may fail at first. To be let in,
- * which tells it nothing, it may ask for as long as the code is remembered; so long everybody else who comes
- * with it hears what became of it. */
+ * host may ask for the settings again and again, since what follows on it may fail at first. It may ask for
+ * admission, which reveals nothing, for as long as the code is remembered; for that long any other host that
+ * presents it learns what became of it. */
 #ifndef MHA_JOIN_ADMISSION_H
 #define MHA_JOIN_ADMISSION_H
 

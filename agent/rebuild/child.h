@@ -1,4 +1,4 @@
-/* rebuild_child.h - the agent's side of mha4rdb-rebuild: the own database made anew from another node's, and
+/* child.h - the agent's side of mha4rdb-rebuild: rebuilding this node's database from another node's, and
  * being the donor for one.
  *
  * One object for the agent's life; at most one rebuild and one donation run at a time, each in a child
@@ -9,7 +9,7 @@
  *   1. dbworker_stop, and no other worker while rebuild_child_running() or rebuild_child_unfinished(). The
  *      child waits for the worker's lock file, so it may be started before the worker has gone.
  *   2. rebuild_child_start.
- *   3. Where the copy is a stream: `wants_donor` - what this node has alone is saved, the stream can come.
+ *   3. Where the copy is a stream: `wants_donor` - the errant transactions are saved, the stream can come.
  * The agent sends DonateRequest to the donor's agent and gives its answer to rebuild_child_offer (or why
  * there is none).
  *   4. `done`: the server runs, read-only, without a source; the agent spawns a worker again and the policy
@@ -19,8 +19,8 @@
  *
  * Nothing is destroyed before what this server has and the donor lacks lies, synced, below
  * <data_dir>/set-aside/; when that is not possible, the rebuild fails and says what to do. No member of the
- * sync set may be rebuilt: that is the policy's to see to. Logged here is what a child says on its way; its
- * end is the owner's to log.
+ * sync set may be rebuilt: the policy ensures that. Logged here is what a child says on its way; its end is
+ * the owner's to log.
  *
  * Callbacks come from the loop, never from inside a call of the owner's. rebuild_child_free is not for inside
  * one. */
@@ -59,13 +59,13 @@ struct rebuild_order {
     const char *donor; /* node name */
     const char *host;  /* where its database is reached, of its NodeReport */
     unsigned port;
-    const char *primary_host; /* the same of the primary; NULL: not known */
+    const char *primary_host; /* likewise, for the primary; NULL: not known */
     unsigned primary_port;
     const char *known;  /* another position that the cluster has, the primary's `executed` say; "" or NULL */
     unsigned rate_mb;   /* MB a second at most; 0: the configured one */
     bool discard;       /* the operator does not want the node's own data: what stands in no log goes, too */
-    bool unsaved;       /* what it has alone was acknowledged to nobody, and may go if it cannot be seen */
-    const char *reason; /* for the log and the notes that are set aside */
+    bool unsaved;       /* its errant transactions were never acknowledged, and may go if unknown */
+    const char *reason; /* for the log and the notes in the set-aside folder */
 };
 
 enum error_code rebuild_child_new(struct event_base *base, const struct rebuild_child_config *config,
@@ -83,15 +83,15 @@ void rebuild_child_offer(struct rebuild_child *child, const char *message, const
 /* Ends with `done` ("cancelled..."), as soon as the child has cleaned up. false: none runs. */
 bool rebuild_child_cancel(struct rebuild_child *child);
 bool rebuild_child_running(const struct rebuild_child *child);
-/* For NodeReport.rebuild; never NULL. phase "" and failed "": nothing to tell. Valid until the next turn of
+/* For NodeReport.rebuild; never NULL. phase "" and failed "": nothing to report. Valid until the next turn of
  * the loop. */
 const Mha__RebuildState *rebuild_child_state(const struct rebuild_child *child);
-/* A rebuild of this node, by this or an earlier agent, has begun to destroy what was there and has not come
- * to its end (<data_dir>/rebuild.unfinished): the database may hold less than it says. It must not be
- * looked at by a worker, started, followed from or counted: only another rebuild, or an operator who removes
- * that file, ends this. */
+/* A rebuild of this node, by this or an earlier agent, has begun to destroy what was there and has not
+ * finished (<data_dir>/rebuild.unfinished): the database may hold less than it says. It must not be probed by
+ * a worker, started, followed from or counted: only another rebuild, or an operator who removes that file,
+ * ends this. */
 bool rebuild_child_unfinished(const struct rebuild_child *child);
-/* One runs or came to no end: no worker may look at the database. */
+/* A rebuild is running or did not finish: no worker may probe the database. */
 bool rebuild_child_has_database(const struct rebuild_child *child);
 
 /* Called once: `message` is for the reply to DonateRequest (where to connect, and a token for one time), or
@@ -103,10 +103,10 @@ typedef void (*rebuild_donor_answer)(void *context, const char *message, const c
  * itself. */
 enum error_code rebuild_child_donate(struct rebuild_child *child, const char *to, unsigned rate_mb,
                                      rebuild_donor_answer answer, void *context, struct error *err);
-/* Whom this node is donor of; NULL: nobody. */
+/* The node that this one is the donor for; NULL: none. */
 const char *rebuild_child_donating_to(const struct rebuild_child *child);
-/* Whether that one is connected; to be said now and then. Once it has not been for some seconds the donation
- * ends: its last part holds up the server's commits, and would wait for who is gone. */
+/* Whether the recipient is connected; call it now and then. Once it has not been for some seconds the
+ * donation ends: its last part holds up the server's commits, and would wait for a node that is gone. */
 void rebuild_child_see_recipient(struct rebuild_child *child, bool connected);
 
 #endif

@@ -1,4 +1,5 @@
-/* set_aside.h - where a rebuild saved what its node had alone (mha4rdb-rebuild(8)), for the agent's report.
+/* set_aside.h - where a rebuild saved its node's errant transactions (mha4rdb-rebuild(8)), for the agent's
+ * report.
  */
 #ifndef MHA_REBUILD_SET_ASIDE_H
 #define MHA_REBUILD_SET_ASIDE_H

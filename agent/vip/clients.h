@@ -1,10 +1,10 @@
-/* clients.h - who is connected to the virtual IP, so that its next holder can tell them when a host is gone
- * that cannot (vipd/clients.h).
+/* clients.h - the clients connected to the virtual IP, so that its next holder can notify them when the old
+ * host is gone and cannot (vipd/clients.h).
  *
  * While the address is here, vipd lists its clients, and each part of the list goes on to the other agents
  * (relay.h); theirs is kept here. Once the address has come here from another host, vipd gets that list, and
- * tells them. All of it is a courtesy, on a connection to vipd of its own, and nothing that matters waits for
- * it. */
+ * notifies them. All of it is best effort, on a connection to vipd of its own, and nothing that matters waits
+ * for it. */
 #ifndef MHA_VIP_CLIENTS_H
 #define MHA_VIP_CLIENTS_H
 

@@ -1,8 +1,8 @@
 /* relay.h - which parts of the list of clients every other agent has. Pure.
  *
- * The list is cut into parts that change one by one (VipClients of vipd.proto). A part stays owed to a node
- * until a message with it has left for that node, so that one which found no room is sent as soon as there is
- * some, in its newest form; a node that comes is owed all. */
+ * The list is cut into parts that change one by one (VipClients of vipd.proto). A part stays pending for a
+ * node until a message with it has left for that node, so that one which found no room is sent as soon as
+ * there is some, in its newest form; for a new node all are pending. */
 #ifndef MHA_VIP_RELAY_H
 #define MHA_VIP_RELAY_H
 

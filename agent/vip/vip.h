@@ -2,14 +2,15 @@
  * them.
  *
  * It connects at once, and again with backoff for as long as it lives (20 ms, doubling up to 1 s). It keeps
- * one *wish*, the last of vip_lease and vip_release, and says it again after each reconnection; a lease whose
- * deadline has passed is not repeated. vipd keeps the deadline by itself, so nothing here has to happen in
- * time for the address to be gone in time: a lost connection, a vipd that was killed or hangs and a stopped
- * agent all end in a lapsed lease. A vipd that is stopped in order removes the address and says so as its
- * last word; from then on a release needs no answer, until a lease reaches the next vipd.
+ * one *desired state*, the last of vip_lease and vip_release, and sends it again after each reconnection; a
+ * lease whose deadline has passed is not repeated. vipd keeps the deadline by itself, so nothing here has to
+ * happen in time for the address to be gone in time: a lost connection, a vipd that was killed or hangs and a
+ * stopped agent all end in a lapsed lease. A vipd that is stopped cleanly removes the address and says so in
+ * its last message; from then on a release needs no answer, until a lease reaches the next vipd.
  *
- * Wishes are levels, not events: giving the same lease twice is harmless, and so is a lease after a release
- * in the same epoch. All calls belong to the thread of `base`. Instants are CLOCK_BOOTTIME microseconds. */
+ * Those requests are levels, not events: giving the same lease twice is harmless, and so is a lease after a
+ * release in the same epoch. All calls belong to the thread of `base`. Instants are CLOCK_BOOTTIME
+ * microseconds. */
 #ifndef MHA_VIP_VIP_H
 #define MHA_VIP_VIP_H
 
@@ -73,8 +74,8 @@ void vip_lease(struct vip *vip, uint64_t epoch, uint64_t deadline_us);
  * sent once. */
 void vip_release(struct vip *vip, uint64_t epoch);
 
-/* Ask for a sign of life, unless an answer is owed already. Without a lease to renew nothing else is sent,
- * and a vipd that hangs would count as connected. */
+/* Ask for a sign of life, unless an answer is outstanding. Without a lease to renew nothing else is sent, and
+ * a vipd that hangs would count as connected. */
 void vip_ask(struct vip *vip);
 
 /* Never NULL; valid until vip_free. */
