@@ -25,7 +25,7 @@ enum ctl_exit {
     CTL_UNREACHABLE = 3, /* no answer from the agent */
 };
 
-/* Beside CONTROL_SOCKET, for those who may not open it: the group mha4rdb-operator, and everybody. */
+/* Beside CONTROL_SOCKET, for users who may not open it: the group mha4rdb-operator, and everybody. */
 #define CTL_OPERATE_SOCKET "/run/mha4rdb-operate/operate.sock"
 #define CTL_OBSERVE_FOLDER "/run/mha4rdb-observe"
 #define CTL_OBSERVE_SOCKET CTL_OBSERVE_FOLDER "/observe.sock"
@@ -91,8 +91,8 @@ enum ctl_exit ctl_fail(const struct ctl *ctl, enum ctl_exit status, const char *
 
 /* Reads the options that stand after the verb: the common ones (-s, -o, --timeout) into *ctl, a verb's own
  * into its list. `value` takes a text, `number` milliseconds from 1 to 86400000, `flag` neither. The list
- * ends with name NULL, or is NULL. A verb's own option comes before a common one of the same name. false: a mistake,
- * already explained on ctl->err. */
+ * ends with name NULL, or is NULL. A verb's own option comes before a common one of the same name. false: a
+ * mistake, already explained on ctl->err. */
 struct ctl_option {
     const char *name; /* without the dashes */
     char letter;      /* 0: none */
@@ -109,11 +109,11 @@ bool ctl_read_output(struct ctl *ctl, const char *text);
 /* ---- asking (ctl.c) ---- */
 
 /* One question on a connection of its own; `body` is that of a ControlRequest. CTL_OK: *reply is the
- * caller's. CTL_REFUSED: the agent's reply had an error, which was printed. Both errors' texts go to ctl->err.
- * `default_ms` serves when --timeout was not given. */
+ * caller's. CTL_REFUSED: the agent's reply had an error, which was printed. Both errors' texts go to
+ * ctl->err. `default_ms` serves when --timeout was not given. */
 enum ctl_exit ctl_ask(struct ctl *ctl, const ProtobufCMessage *body, uint32_t default_ms,
                       Mha__ControlReply **reply);
-/* The same, but a reply with an error is the caller's, too, and nothing was printed of it: CTL_REFUSED. */
+/* As above, but a reply with an error also goes to the caller, unprinted: CTL_REFUSED. */
 enum ctl_exit ctl_ask_whole(struct ctl *ctl, const ProtobufCMessage *body, uint32_t default_ms,
                             Mha__ControlReply **reply);
 /* Of all texts in a reply: control characters but newlines become spaces. A database's error message, say,
@@ -123,7 +123,7 @@ void ctl_make_printable(ProtobufCMessage *message);
 /* `cluster` picks one of an arbiter's clusters; "": the only or first one. `confirmed`: only what a quorum
  * has confirmed, by the leader. */
 enum ctl_exit ctl_ask_status(struct ctl *ctl, const char *cluster, bool confirmed, Mha__ControlReply **reply);
-/* The same without a word where there is no answer: NULL, as while a program starts. */
+/* As above, but silent if there is no answer: NULL, as while a program starts. */
 Mha__ControlReply *ctl_look(const struct ctl *ctl, const char *cluster);
 /* Asks, prints the reply's message ({"message": ...} as JSON), frees it. */
 enum ctl_exit ctl_command(struct ctl *ctl, const ProtobufCMessage *body, uint32_t default_ms);
@@ -161,7 +161,7 @@ void failover_explain(const struct ctl *ctl, const Mha__StatusReply *status, con
  * on ctl->err. */
 bool failover_confirm(struct ctl *ctl, const char *to);                  /* ctl_failover.c */
 void check_print(const struct ctl *ctl, const Mha__ControlReply *reply); /* ctl_check.c */
-/* The findings alone, by node, in the order in which the nodes first occur. */
+/* Only the findings, by node, in the order in which the nodes first occur. */
 void check_print_findings(const struct ctl *ctl, const Mha__ControlReply *reply); /* ctl_check.c */
 enum rebuild_progress { REBUILD_GOES_ON, REBUILD_OVER, REBUILD_FAILED };
 /* How far the rebuild of node `name` is, for --watch; ctl_rebuild.c */

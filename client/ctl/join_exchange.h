@@ -9,7 +9,7 @@
 #define JOIN_PORT 7420
 #define JOIN_ANSWER_MS 10000
 
-/* Whom to ask, and by which code. */
+/* The agent to ask, and the code. */
 struct join_listener {
     char address[280]; /* host:port */
     char ip[64];       /* the first address of that name */

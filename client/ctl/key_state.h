@@ -6,7 +6,7 @@
 #include "client/ctl/ctl.h"
 #include "common/net/keyring.h"
 
-/* The member that answered; NULL: the answer is none of ours. The functions below want one that is. */
+/* The member that answered; NULL: it is missing, or names no key. The functions below need it. */
 const Mha__MemberKeys *key_state_self(const Mha__KeyState *state);
 bool key_state_member_has(const Mha__MemberKeys *member, uint64_t fingerprint);
 
@@ -18,8 +18,8 @@ const Mha__MemberKeys *key_state_behind(const Mha__KeyState *state);
 /* Which of the keys that this member runs with is not kept. */
 enum key_drop { KEY_DROP_NONE, KEY_DROP_OLD, KEY_DROP_NEXT };
 
-/* May this member go on with `kept` alone? ERR_REFUSED, with the remedy, where a member has none of them, or
- * is not connected and may have none. One that does not name its keys has the old key only. */
+/* May this member continue with only `kept`? ERR_REFUSED, with the remedy, where a member has none of them,
+ * or is not connected and may have none. One that does not name its keys has the old key only. */
 enum error_code key_state_allows(const Mha__KeyState *state, const struct keyring *kept, enum key_drop drop,
                                  struct error *err);
 /* The same for --force: ERR_REFUSED only where it reaches most members now, and would not then. */

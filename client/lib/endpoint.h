@@ -1,4 +1,4 @@
-/* endpoint.h - whom a handle asks: the list of endpoints, their addresses, and the key for them.
+/* endpoint.h - where a handle connects: the list of endpoints, their addresses, and the key for them.
  *
  * "unix:/run/mha4rdb-observe/observe.sock", "db1,db2:7422,[2001:db8::3]" */
 #ifndef MHA_CLIENT_LIB_ENDPOINT_H

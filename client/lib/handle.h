@@ -1,4 +1,4 @@
-/* handle.h - a handle of libmha4rdb: who is asked, what was heard, when to look again. */
+/* handle.h - a handle of libmha4rdb: the endpoint in use, its last reply, when to ask again. */
 #ifndef MHA_CLIENT_LIB_HANDLE_H
 #define MHA_CLIENT_LIB_HANDLE_H
 
@@ -44,7 +44,7 @@ void handle_look(struct mha4rdb *h, uint64_t now_us);
 /* `reply`, which has a status and is the handle's from now on, is the newest, and at least as new as
  * `heard_us`. */
 void handle_know(struct mha4rdb *h, Mha__ControlReply *reply, uint64_t heard_us);
-/* The view is what is so now, as far as that can be known; `since_us`: when the question arose. */
+/* The view is current, as far as that can be known; `since_us`: when the caller asked. */
 bool handle_is_current(const struct mha4rdb *h, uint64_t since_us, uint64_t now_us);
 /* Ends the connection; the next step makes another one. */
 void handle_hang_up(struct mha4rdb *h);

@@ -4,7 +4,7 @@
  * threads at once; one handle by one thread at a time. A view never changes and may be handed to other
  * threads. Functions return 0 or a negative MHA4RDB_E...
  *
- * Structures are made by the library alone; later versions add fields at their end only. */
+ * Structures are made only by the library; later versions add fields at their end only. */
 #ifndef MHA4RDB_H
 #define MHA4RDB_H
 
@@ -54,12 +54,12 @@ struct mha4rdb_view {
     size_t nodes;                       /* see mha4rdb_node_at */
 };
 
-/* `endpoints`: whom to ask, in turn, with commas between them: database hosts, as in "db1,db2:7422", or
+/* `endpoints`: where to ask, in turn, with commas between them: database hosts, as in "db1,db2:7422", or
  * "unix:" and the path of an agent's socket; NULL: MHA4RDB_LOCAL. `key_file`: for hosts a key of `mhactl key
  * derive`, else NULL. Names are resolved here, once, so that nothing waits for DNS later. No connection is
  * waited for.
  *
- * After an error *out is a handle for mha4rdb_why and mha4rdb_close alone; NULL: no memory. */
+ * After an error *out is a handle only for mha4rdb_why and mha4rdb_close; NULL: no memory. */
 int mha4rdb_open(const char *endpoints, const char *key_file, struct mha4rdb **out);
 void mha4rdb_close(struct mha4rdb *h); /* also from its own callback; NULL is allowed */
 
@@ -72,8 +72,8 @@ const char *mha4rdb_why(const struct mha4rdb *h);
 int mha4rdb_fd(const struct mha4rdb *h);
 int mha4rdb_dispatch(struct mha4rdb *h);
 
-/* For any other: waits until the view is another one than `after` (NULL: until there is one). A lag alone
- * makes no other view. `timeout_ms` -1: without an end. Calls the callback, too; not to be called from there.
+/* For any other: waits until the view differs from `after` (NULL: until there is one). A change in lag does
+ * not count. `timeout_ms` -1: no limit. Calls the callback, too; not to be called from there.
  */
 int mha4rdb_wait(struct mha4rdb *h, const struct mha4rdb_view *after, int timeout_ms);
 
@@ -94,9 +94,9 @@ const struct mha4rdb_node *mha4rdb_node_at(const struct mha4rdb_view *view, size
 const struct mha4rdb_node *mha4rdb_pick(const struct mha4rdb_view *view, const char *target,
                                         int64_t lag_most_ms);
 
-/* Asks the endpoints for their leader, and returns once a majority has confirmed what it tells, which is the
- * view then: for whoever must not act on an old one. Blocks. MHA4RDB_EIO: none of them leads, or reaches a
- * majority. */
+/* Asks the endpoints for their leader, and returns once a majority has confirmed its status, which becomes
+ * the view: for callers that must not act on an old one. Blocks. MHA4RDB_EIO: none of them leads, or reaches
+ * a majority. */
 int mha4rdb_confirm(struct mha4rdb *h, int timeout_ms);
 
 /* Whether an error of the MySQL client means that this connection must be closed and the primary looked up

@@ -1,7 +1,7 @@
-/* view.h - what an agent tells, as applications see it. Pure: no I/O, no clock.
+/* view.h - what an agent reports, as applications see it. Pure: no I/O, no clock.
  *
- * A node's right to be the primary has a deadline, which ends it though its agent hangs; an agent tells that
- * of itself alone. Everything else holds for VIEW_STALE_US after it was told, and then stays, marked as old.
+ * A node's lease as the primary has a deadline, which ends it even if its agent hangs; an agent reports only
+ * its own. Everything else holds for VIEW_STALE_US after it was reported, and then stays, marked as old.
  */
 #ifndef MHA_CLIENT_LIB_VIEW_H
 #define MHA_CLIENT_LIB_VIEW_H
@@ -33,7 +33,7 @@ struct view *view_share(struct view *view); /* one reference more */
 enum view_word {
     VIEW_TAKE,
     VIEW_TAKE_AND_GO, /* it may be wrong: see what the next endpoint says */
-    VIEW_PASS_OVER    /* another endpoint has told better */
+    VIEW_PASS_OVER    /* another endpoint's report is better */
 };
 /* `known`: what was taken last, NULL: nothing; `fresh`: not long ago. An endpoint that is behind another one,
  * or cut off from the majority, must not undo what is known. */

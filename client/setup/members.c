@@ -1,4 +1,4 @@
-/* Who is a member by now, in the file that a start without a group goes by. */
+/* Writes the current members to the file that a start without a group goes by. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 /* setup.h - everything that `mhactl setup`, `mhactl join` and `mhactl leave` do on their own host.
  *
- * In four steps, so that nothing is changed before everything was looked at:
+ * In four steps, so that nothing is changed before everything has been checked:
  *
- *     setup_find   looks at the host: its server, files and interfaces. Changes nothing.
+ *     setup_find   examines the host: its server, files and interfaces. Changes nothing.
  *     setup_plan   a list of steps, from the spec and what was found. Every reason to refuse is found
  *                  here.
  *     setup_print  --dry-run: each file, statement and command. Passwords and keys are not shown.
@@ -10,7 +10,7 @@
  *
  * A step that is done already is left out of the plan: after setup_do, the same spec makes an empty plan.
  * Files are the samples of /usr/share/mha4rdb/samples with their values replaced, comments and all, so they
- * are the same that somebody writes who follows the manual. A file that exists is not written again from its
+ * are what an operator would write by following the manual. A file that exists is not written again from its
  * sample: only the values that the spec names are changed in it, and what an operator has edited stays.
  *
  * What setup_do replaces is kept in SETUP_UNDO_LOG, for setup_undo.
@@ -67,7 +67,7 @@ struct setup_spec {
     enum setup_role role;
     char cluster[SETUP_NAME_BYTES];
     char node[SETUP_NAME_BYTES]; /* this host's name among the nodes; "": its host name up to the first dot */
-    /* As they are to stand in this host's file, this one among them. None: this host alone. */
+    /* As they are to appear in this host's file, including this one. None: only this host. */
     unsigned node_count;
     struct setup_node nodes[SETUP_NODES_MAX];
     char vip[SETUP_NAME_BYTES]; /* "192.0.2.10", or with a prefix length for vipd.conf; "/32" without one */
@@ -99,7 +99,7 @@ struct setup_host {
     unsigned port;
 };
 
-/* Looks at this host. `toward`: an IPv4 address that the cluster uses: the virtual one, or a member's; "":
+/* Examines this host. `toward`: an IPv4 address that the cluster uses: the virtual one, or a member's; "":
  * the network does not matter. ERR_INVALID, ERR_REFUSED: something is missing for this role, a package say;
  * the text names the remedy. An arbiter's host needs no server. Needs no privilege. */
 enum error_code setup_find(enum setup_role role, const char *toward, struct setup_host *host,
@@ -136,9 +136,9 @@ enum error_code setup_save_members(bool arbiter, const char *cluster, const stru
 /* The name of the cluster number `i` in arbiter.conf. false: there is none. */
 bool setup_arbiter_cluster(unsigned i, char name[SETUP_NAME_BYTES]);
 
-/* What setup_do did here, undone: the server works alone afterwards, open, started by systemd, with its data.
- * `dry_run`: printed only; with `out` NULL it only finds every reason to refuse. Otherwise the cluster has
- * let this host go before (ctl_leave.c sees to that). */
+/* What setup_do did here, undone: the server is standalone afterwards, open, started by systemd, with its
+ * data. `dry_run`: printed only; with `out` NULL it only finds every reason to refuse. Otherwise the cluster
+ * has already removed this host (ctl_leave.c sees to that). */
 enum error_code setup_undo(bool dry_run, FILE *out, struct error *err);
 
 #endif

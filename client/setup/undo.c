@@ -1,5 +1,5 @@
-/* The way back: what setup has replaced is put back, and the server works alone. The steps are those of a
- * plan, so that a dry run shows them. */
+/* The way back: what setup has replaced is put back, and the server is standalone again. The steps are those
+ * of a plan, so that a dry run shows them. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
