@@ -1,8 +1,8 @@
 /* config.h - reading libconfig files so that every mistake is named with file, line and remedy.
  *
  * A reader walks its own settings one by one; config_finish_group then reports the first setting in the group
- * that nobody asked for (a wrong key). The first problem sticks: later calls do nothing, so a reader can ask
- * for everything and look at the error once. */
+ * that was not read (a wrong key). The first problem sticks: later calls do nothing, so a reader can ask for
+ * everything and check the error once. */
 #ifndef MHA_BASE_CONFIG_H
 #define MHA_BASE_CONFIG_H
 
@@ -36,8 +36,8 @@ enum error_code config_file_close(struct config_file *file);
 
 /* For scripts: prints the value that the file gives `key` ("data_dir", "database.kind") as one line, and
  * judges no other setting. A string is also found in a file with a syntax error, where it can be made out: a
- * server must be stopped safely while somebody edits the file. Returns whether a value was printed; err->code
- * says what is wrong with the file either way. */
+ * server must be stopped safely while the file is being edited. Returns whether a value was printed;
+ * err->code says what is wrong with the file either way. */
 bool config_print_value(const char *path, const char *key, FILE *out, struct error *err);
 
 /* For config_fail: the setting `key`, or the group if it has none. */

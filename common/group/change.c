@@ -1,6 +1,6 @@
 /* The membership changed, one member at a time (raft.h). An operator asks the leader; what follows from that
  * (a replaced node's new identity comes in, one that has caught up gets its vote) every leader does by level:
- * it looks at the membership in the log, so a change survives the leader that began it. */
+ * it reads the membership in the log, so a change survives the leader that began it. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

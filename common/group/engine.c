@@ -1,6 +1,6 @@
 /* The order of raft.h, kept. All inputs of a loop turn have one output, taken at its end: what needs no write
  * leaves; the write is appended; one sync, in the next turn, covers it and what that turn has brought; then
- * what waited for it leaves, raft is told, and committed entries are applied. */
+ * what waited for it leaves, raft is notified, and committed entries are applied. */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -52,7 +52,7 @@ enum error_code control_new_shared(struct event_base *base, const char *path, co
 void control_reply(struct control_request *request, const void *data, size_t size);
 /* Without memory to pack it the reply is empty, and the client sees its connection end. */
 void control_reply_message(struct control_request *request, const ProtobufCMessage *message);
-/* The user id of the process that asks, by the kernel's word; (uid_t)-1: it has gone. */
+/* The user id of the process that asks, according to the kernel; (uid_t)-1: it has gone. */
 uid_t control_request_uid(const struct control_request *request);
 /* A text of the owner's about a request, copied and kept until the reply. false: no memory. */
 bool control_request_set_note(struct control_request *request, const char *note);
