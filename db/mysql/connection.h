@@ -1,8 +1,8 @@
 /* connection.h - how a connection to a server is made, by the dbworker and by a rebuild alike: what bounds
  * it, by which account, with or without TLS, and which server it leads to. What the two client libraries
- * (MariaDB's and MySQL's own) call differently in it differs here alone.
+ * (MariaDB's and MySQL's own) call differently in it is handled only here.
  *
- * A MYSQL is the caller's, who ends it with mysql_close, whatever became of it. */
+ * A MYSQL belongs to the caller, which ends it with mysql_close, whatever became of it. */
 #ifndef MHA_DB_MYSQL_CONNECTION_H
 #define MHA_DB_MYSQL_CONNECTION_H
 

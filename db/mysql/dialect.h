@@ -35,7 +35,7 @@ enum statement {
     STATEMENT_LIMITS_ASK, /* max_connections; and max_user_connections where it binds us, else 0 */
     STATEMENT_CONNECTED,
     STATEMENT_LIMITS_SWAP, /* each of the two from what to what, unless somebody else has changed it */
-    /* looking */
+    /* probing */
     STATEMENT_VARIABLES,
     STATEMENT_OWNED,
     STATEMENT_EXECUTED,
@@ -104,14 +104,14 @@ enum statement {
     STATEMENT_RULE_TIMEOUT,
     STATEMENT_RULE_WAIT_ALONE,
     STATEMENT_RULE_WAIT_POINT,
-    /* who may acknowledge */
+    /* which replicas may acknowledge */
     STATEMENT_REPLICATION_ACCOUNTS,
     STATEMENT_REPLICATION_ACCOUNTS_NOWAIT, /* the same, while their table is known to be locked */
     STATEMENT_LOG_OFF,
     STATEMENT_LOG_ON,
     STATEMENT_ACCOUNT_LOCK,
     STATEMENT_ACCOUNT_UNLOCK,
-    STATEMENT_ACCOUNT_MAY_MAKE, /* a row: ours may make accounts for replicas */
+    STATEMENT_ACCOUNT_MAY_MAKE, /* a row: our account may create replicas' accounts */
     STATEMENT_ACCOUNT_PASSWORD, /* MariaDB only: an account's hash and plugin, which STATEMENT_ACCOUNT_MAKE
                                    takes, so that no log has the password; MySQL itself hides it in all */
     STATEMENT_ACCOUNT_MAKE,

@@ -1,7 +1,7 @@
-/* mariadb.h - shared by the files of the MariaDB adapter, beside sql.h: mariadb.c (the table, looking),
+/* mariadb.h - shared by the files of the MariaDB adapter, beside sql.h: mariadb.c (the table, probing),
  * mariadb_words.c (names), mariadb_fence.c, mariadb_rule.c (commit rule), mariadb_replica.c, mariadb_own.c
- * and mariadb_scan.c (what was written on a replica), mariadb_number.c (its server_id), mariadb_resend_ack.c, mariadb_health.c,
- * mariadb_locks.c, mariadb_password.c, mariadb_check.c, mariadb_programs.c. */
+ * and mariadb_scan.c (what was written on a replica), mariadb_number.c (its server_id), mariadb_resend_ack.c,
+ * mariadb_health.c, mariadb_locks.c, mariadb_password.c, mariadb_check.c, mariadb_programs.c. */
 #ifndef MHA_DB_MYSQL_MARIADB_H
 #define MHA_DB_MYSQL_MARIADB_H
 
@@ -44,7 +44,7 @@ enum error_code mariadb_ask_unchanged(struct session *session, struct mariadb_un
                                       struct error *err);
 /* The probe has no connection: the next one may be to other data, whose table is to be read. */
 void mariadb_forget_unchanged(struct adapter *adapter);
-/* After a probe: puts the table right if a dump has replaced it. Fails only with ERR_IO. */
+/* After a probe: restores the table if a dump has replaced it. Fails only with ERR_IO. */
 enum error_code mariadb_restore_unchanged(struct session *session, struct mariadb_own *own,
                                           struct error *err);
 void mariadb_leave_out(const struct mariadb_unchanged *list, struct position *position);

@@ -2,8 +2,9 @@
  *
  * Tried on 10.11: FLUSH TABLES WITH READ LOCK of another session lets SET GLOBAL read_only = 1 and BACKUP
  * STAGE START pass, and holds up any ALTER TABLE; so does BACKUP STAGE from BLOCK_DDL on. BACKUP STAGE START
- * waits for the whole of another session's, and for LOCK TABLES ... WRITE and DDL, as read_only does. Nothing that is always there tells who holds them: the plugin
- * metadata_lock_info and the performance schema are off by default. */
+ * waits for the whole of another session's, and for LOCK TABLES ... WRITE and DDL, as read_only does. Nothing
+ * that is always there shows their holder: the plugin metadata_lock_info and the performance schema are off
+ * by default. */
 #include "db/mysql/mariadb.h"
 
 enum error_code mariadb_try_locks(struct session *session, bool closed, const char **lock, struct error *err)

@@ -2,9 +2,9 @@
  *
  * A receiver drops events that carry its own server's number, and its position goes on as if it had them,
  * unless it asks for acknowledgements under gtid_strict_mode (tried on 10.11: rows that were cut off by crash
- * recovery, and that another server held and had acknowledged, never came back). Who stands by asks for none,
- * so it goes by another number for as long: a new one each time, for a client's session keeps the number of
- * its beginning and may write with it once this server is the primary. */
+ * recovery, and that another server held and had acknowledged, never came back). A replica that stands by
+ * asks for none, so it uses another number meanwhile: a new one each time, for a client's session keeps the
+ * number of its beginning and may write with it once this server is the primary. */
 #include <stdio.h>
 
 #include "common/base/clock.h"

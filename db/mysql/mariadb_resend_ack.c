@@ -4,9 +4,9 @@
  * waits for its acknowledgement goes on waiting: what was received before a connection broke, or by a node
  * that stood by, is never asked for again. With two such commits waiting the second one holds the log, so
  * that no later transaction can follow and take them along. But a source takes the place in its log that a
- * replica asks to start from, without GTIDs, for that replica's word that it holds everything before it. So,
- * on a connection of our own by this node's account, that place is asked for which the receiver has read up
- * to; nothing is read. */
+ * replica asks to start from, without GTIDs, as that replica's statement that it holds everything before it.
+ * So, on a connection of our own by this node's account, that place is asked for which the receiver has read
+ * up to; nothing is read. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

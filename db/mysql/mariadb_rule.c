@@ -3,18 +3,18 @@
  *
  * What was tried on 10.11 (and is tried again by tests/db):
  * - acks = 1 is enabled=ON, wait_no_slave=ON, timeout=31.7 years. acks = 0 keeps enabled=ON, with
- * wait_no_slave=OFF and a timeout of 1 ms: without replicas no commit waits at all; a replica that follows
- * meanwhile is a semi-sync client from its start, and its IO thread need not restart when the rule is raised.
- * With enabled=OFF instead, whether such a replica counts later depends on the server's version.
+ *   wait_no_slave=OFF and a timeout of 1 ms: without replicas no commit waits at all; a replica that follows
+ *   meanwhile is a semi-sync client from its start, and its IO thread need not restart when the rule is
+ *   raised. With enabled=OFF instead, whether such a replica counts later depends on the server's version.
  * - A change of the timeout does not reach commits that wait already: each has computed its end. Switching
- * semi-sync off wakes them all, but one that wakes only after it is on again goes on waiting, for its old
- * time. So: off; seen that none waits any more; new settings; on. In that state nobody starts to wait, so
- * "none waits" stays true.
+ *   semi-sync off wakes them all, but one that wakes only after it is on again goes on waiting, for its old
+ *   time. So: off; seen that none waits any more; new settings; on. In that state nobody starts to wait, so
+ *   "none waits" stays true.
  * - Switching on sets the state ON at once, with no need for a write to be acknowledged first: from that
- * moment every commit waits. For raising that is what counts; a status that had fallen OFF by a timeout of
- * acks = 0 is thereby on again.
- * - The same sequence where acks = 1 is in force already would let go commits that wait: then nothing may be
- * touched. */
+ *   moment every commit waits. For raising that is what counts; a status that had fallen OFF by a timeout of
+ *   acks = 0 is thereby on again.
+ * - The same sequence where acks = 1 is in force already would release commits that wait: then nothing may be
+ *   touched. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

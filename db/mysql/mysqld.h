@@ -1,4 +1,4 @@
-/* mysqld.h - shared by the files of the MySQL adapter, beside sql.h: mysqld.c (the table, looking),
+/* mysqld.h - shared by the files of the MySQL adapter, beside sql.h: mysqld.c (the table, probing),
  * mysqld_words.c (names), mysqld_position.c, mysqld_fence.c, mysqld_rule.c (commit rule),
  * mysqld_heartbeat_write.c, mysqld_health.c, mysqld_locks.c, mysqld_log.c, mysqld_replica.c, mysqld_check.c.
  *
@@ -54,15 +54,15 @@ unsigned mysqld_rule_acks(const struct mysqld_rule *rule);
 enum error_code mysqld_set_rule(struct session *session, unsigned acks, struct error *err);
 /* On a closed server: what it commits from now on waits for nobody. At once, unlike mysqld_set_rule(0). */
 enum error_code mysqld_suspend_rule(struct session *session, struct error *err);
-/* On a replica: what it applies waits for nobody, and what waits already is let go. Needed only where its
- * option file switches on the source's side of semi-sync. */
+/* On a replica: what it applies waits for no acknowledgement, and waiting commits are released. Needed only
+ * where its option file switches on the source's side of semi-sync. */
 enum error_code mysqld_release_replica(struct session *session, struct error *err);
 
-/* Others leave the rule as it is, until it is given free again. ERR_TIMEOUT: somebody keeps it. */
+/* Locks the rule against other threads until it is released. ERR_TIMEOUT: another one holds it. */
 enum error_code mysqld_keep_rule(bool kept, struct error *err);
 
 /* mysqld_heartbeat_write.c */
-/* After each probe: `committed` is gtid_executed alone. */
+/* After each probe: `committed` is only gtid_executed. */
 void mysqld_heartbeat_write(struct adapter *adapter, const struct probe_result *probed,
                             const struct position *committed);
 

@@ -1,4 +1,4 @@
-/* What the preflight looks at on MySQL, beside what sql_check.c looks at everywhere. */
+/* What the preflight checks on MySQL, beside what sql_check.c checks everywhere. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -2,14 +2,14 @@
  *
  * Tried on 9.7:
  * - SET GLOBAL super_read_only = 1 waits for statements that write, for LOCK TABLES ... WRITE and for commits
- * that wait for an acknowledgement. It does not wait for open transactions that are idle (their COMMIT is
- * refused with 1290 then), for FLUSH TABLES WITH READ LOCK, or for LOCK INSTANCE FOR BACKUP. While it waits
- * nobody begins to write: new statements queue behind it.
+ *   that wait for an acknowledgement. It does not wait for open transactions that are idle (their COMMIT is
+ *   refused with 1290 then), for FLUSH TABLES WITH READ LOCK, or for LOCK INSTANCE FOR BACKUP. While it waits
+ *   nobody begins to write: new statements queue behind it.
  * - KILL closes the client's connection at once, so that it is told nothing more, and rolls a running
- * statement back. It does not let go a commit that waits for its acknowledgement: that goes on waiting, as
- * "Killed". So here, unlike on MariaDB, sessions may be ended while read-only is still on its way.
- * - offline_mode would end the sessions too, but also the replicas' dump threads, who may just be about to
- * acknowledge; and nobody needs it: killing reaches all alike.
+ *   statement back. It does not release a commit that waits for its acknowledgement: that goes on waiting, as
+ *   "Killed". So here, unlike on MariaDB, sessions may be ended while read-only is still on its way.
+ * - offline_mode would end the sessions too, but also the replicas' dump threads, which may just be about to
+ *   acknowledge; and nobody needs it: killing reaches all alike.
  *
  * What is left are commits that nobody acknowledges. Switching semi-sync off lets them go. Then the server
  * would commit and show what the cluster may never hold, with acknowledgements not demanded in between; a

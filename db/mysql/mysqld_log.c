@@ -1,19 +1,20 @@
 /* The files of the binary log, as replicas get them.
  *
- * Somebody removes them with rm, the one in use with them. Tried on 9.7:
- * - The server writes on to the file that has no name any more. Who replicates already goes on; who connects
- * is refused (1236), and a copy of the data changes nothing. All that the server tells of its log looks well.
- * So the file in use is read as a replica would read it.
+ * An operator removes them with rm, including the one in use. Tried on 9.7:
+ * - The server writes on to the file that has no name any more. Connected replicas go on; new ones are
+ *   refused (1236), and a copy of the data changes nothing. All that the server reports of its log looks
+ *   well. So the file in use is read as a replica would read it.
  * - FLUSH BINARY LOGS begins a file that can be read. But it is numbered after those that are there: from 1
- * again, if none is. Semi-sync takes a commit at a lower place than the last that was acknowledged for
- * acknowledged: clients are told "committed" of what no replica has, until semi-sync is switched on anew. And
- * the index has names twice, so that a dump thread that comes to the last of them begins again with the
- * first, for ever.
+ *   again, if none is. Semi-sync takes a commit at a lower place than the last that was acknowledged for
+ *   acknowledged: clients are told "committed" of what no replica has, until semi-sync is switched on again.
+ *   And the index has names twice, so that a dump thread that comes to the last of them begins again with the
+ *   first, for ever.
  * - So files are begun until their number is a new one, while no commit waits for a replica. Replicas that
- * are connected then have read the few there are, and connect anew.
+ *   are connected then have read the few there are, and reconnect.
  *
  * While commits do wait for a replica, which then receives them, the file in use is left alone: that replica
- * has everything. Numbers that have gone back are set right at once, for then nothing is waited for any more.
+ * has everything. File numbers that have gone back are corrected at once, for then nothing is waited for any
+ * more.
  */
 #include <stdio.h>
 #include <stdlib.h>

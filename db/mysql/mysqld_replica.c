@@ -2,20 +2,20 @@
  *
  * Tried on 9.7:
  * - STOP REPLICA IO_THREAD takes 5 ms though the source is silently gone, as long as the receiver has not
- * noticed it itself. Once it dials again (replica_net_timeout later), the stop waits for the end of that
- * attempt, at most replica_net_timeout; KILL of the receiver does not shorten that. Hence NET_TIMEOUT_S.
+ *   noticed it itself. Once it dials again (replica_net_timeout later), the stop waits for the end of that
+ *   attempt, at most replica_net_timeout; KILL of the receiver does not shorten that. Hence NET_TIMEOUT_S.
  * - CHANGE REPLICATION SOURCE with both threads stopped throws away what was received. With the applier
- * running it keeps it: so the applier runs, and goes on with the rest of the relay log while the receiver
- * already has its new source.
+ *   running it keeps it: so the applier runs, and goes on with the rest of the relay log while the receiver
+ *   already has its new source.
  * - STOP REPLICA waits a minute for the rest of a transaction of which a part was received, as it is when the
- * source dies while it sends one. Killed, the applier's threads end at once, and roll that part back; but
- * not once they have been asked to stop (sql_slave_killed of sql/rpl_replica.cc): so all of them are killed,
- * whatever they wait for, and STOP REPLICA comes when they have ended.
+ *   source dies while it sends one. Killed, the applier's threads end at once, and roll that part back; but
+ *   not once they have been asked to stop (sql_slave_killed of sql/rpl_replica.cc): so all of them are
+ *   killed, whatever they wait for, and STOP REPLICA comes when they have ended.
  * - Whether a receiver acknowledges is settled when it starts.
  * - With sync_relay_log = 1 each *event* is synced, five for a transaction of one row: a disk with 500 of
- * that a second receives 100 transactions, and never catches up with a primary that does not wait for it. So
- * only who acknowledges syncs that often. A receiver that stops syncs and closes its file: with its restart
- * under sync_relay_log = 1 all that was received before is on disk, too. */
+ *   that a second receives 100 transactions, and never catches up with a primary that does not wait for it.
+ *   So only a replica that acknowledges syncs that often. A receiver that stops syncs and closes its file:
+ *   with its restart under sync_relay_log = 1 all that was received before is on disk, too. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

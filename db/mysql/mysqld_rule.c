@@ -2,23 +2,24 @@
  *
  * Tried on 9.7 (and again by tests/db):
  * - acks = k is enabled=ON, wait_for_replica_count=k, wait_no_replica=ON, timeout=31.7 years. acks = 0 is
- * enabled=OFF; a replica that connects meanwhile counts all the same once semi-sync is on (unlike MariaDB's).
+ *   enabled=OFF; a replica that connects meanwhile counts all the same once semi-sync is on (unlike
+ *   MariaDB's).
  * - Switching on sets the state ON at once: from that moment every commit waits. Those that were on their way
- * are told "committed" without: whoever raises the rule waits until k members hold the end of the log of
- * after that (gtid_owned is in it).
- * - wait_for_replica_count takes effect at once, for those that wait too: lowered, they are let go by what
- * was acknowledged before.
- * - Switching off lets all that wait go at once, though the statement itself takes up to a second, until the
- * thread that receives acknowledgements has ended; meanwhile sessions write on, but nobody can connect or
- * read a global variable (150 ms and more in each of four trials): a probe is late then. That thread sleeps a
- * second at a time as long as a dump thread is there, or was at the beginning of that second; with none it
- * ends at once. The timeout and wait_no_replica do not reach those that wait. So nothing is ever switched off
- * and on again to change a rule: from one k to another the count alone is set.
+ *   are told "committed" without: whoever raises the rule waits until k members hold the end of the log of
+ *   after that (gtid_owned is in it).
+ * - wait_for_replica_count takes effect at once, for those that wait too: lowered, they are released by what
+ *   was acknowledged before.
+ * - Switching off releases all that wait at once, though the statement itself takes up to a second, until the
+ *   thread that receives acknowledgements has ended; meanwhile sessions write on, but nobody can connect or
+ *   read a global variable (150 ms and more in each of four trials): a probe is late then. That thread sleeps
+ *   a second at a time as long as a dump thread is there, or was at the beginning of that second; with none
+ *   it ends at once. The timeout and wait_no_replica do not reach those that wait. So nothing is ever
+ *   switched off and on again to change a rule: from one k to another only the count is set.
  * - A server that is closed, and waits for nobody in what it applies, needs no switching off: with
- * wait_no_replica=OFF and a timeout of 1 ms a commit waits that long at most. From there wait_no_replica=ON
- * alone switches the state on at once, with the second that it takes to switch off spared in both directions:
- * a primary that is to follow follows at once. Not so on an open server: a commit that waits out its
- * millisecond would switch the state off again after that. */
+ *   wait_no_replica=OFF and a timeout of 1 ms a commit waits that long at most. From there wait_no_replica=ON
+ *   alone switches the state on at once, with the second that it takes to switch off spared in both
+ *   directions: a primary that is to follow follows at once. Not so on an open server: a commit that waits
+ *   out its millisecond would switch the state off again after that. */
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,8 +2,8 @@
  *
  * The calls of the client library block. What bounds them: the library's timeouts (whole seconds, a
  * backstop), limits inside the statements, and session_interrupt, with which the main thread shuts a
- * session's socket down so that its thread returns at once. The statement may go on at the server: whoever
- * opens the next session ends it there first (sessions of our own account that are not in the list are
+ * session's socket down so that its thread returns at once. The statement may go on at the server: the next
+ * session that is opened ends it there first (sessions of our own account that are not in the list are
  * foreign; adapter.h: "no late statements").
  *
  * The list (struct sessions) is shared by the threads and locked; a struct session belongs to its thread. */
@@ -73,8 +73,8 @@ bool session_open_library(void);
 void sessions_init(struct sessions *list);
 /* From any thread: the thread that waits on this session's socket returns at once, with an error. */
 void sessions_interrupt(struct sessions *list, enum adapter_connection conn);
-/* The account has been mended, and global rights count from the next login on: each session_connect from now
- * on makes a new connection once. */
+/* The account has been repaired, and global privileges take effect at the next login: each session_connect
+ * from now on reconnects once. */
 void sessions_renew(struct sessions *list);
 /* While refused, session_connect of that connection fails. */
 void sessions_refuse(struct sessions *list, enum adapter_connection conn, bool refused);
@@ -85,11 +85,11 @@ bool sessions_ids(struct sessions *list, unsigned long ids[CONN_COUNT]);
 void session_init(struct session *session, const struct db_settings *settings, struct sessions *list,
                   enum adapter_connection conn);
 /* What a login that failed with error `number` means. ERR_REFUSED: the server refuses the account, whatever
- * the reason (a password, an expiry, a lock, a plugin, TLS); ERR_BUSY: it lives, and has no connection free;
+ * the reason (a password, an expiry, a lock, a plugin, TLS); ERR_BUSY: it is up, but has no connection free;
  * ERR_IO: anything else. */
 enum error_code session_answer_to_login(unsigned number);
 /* Connects unless it is connected. ERR_IO: nothing listens or it broke; ERR_REFUSED: the account is refused,
- * or the server is too old; ERR_BUSY: too many connections (the server lives); ERR_TIMEOUT. */
+ * or the server is too old; ERR_BUSY: too many connections (the server is up); ERR_TIMEOUT. */
 enum error_code session_connect(struct session *session, struct error *err);
 /* The same, but it gives up where the server has no connection free (session_reserve.c). */
 enum error_code session_try_connect(struct session *session, struct error *err);

@@ -5,9 +5,9 @@
  * The files, each of which uses those above it: sql.c (the adapter itself, what all use), sql_space.c
  * (folders without room, removed files), sql_probe.c (parts of a probe), sql_gtid_reset.c (notes of the
  * GTIDs), sql_sessions.c (ending sessions), sql_replica.c (status), sql_relay_log.c and sql_drain.c (applying
- * what was received), sql_accounts.c (who may acknowledge), sql_check_accounts.c (rights), sql_login.c
- * (trial logins), sql_locks.c (locks of a backup), sql_primary.c (promote, open, close), sql_check.c (the
- * preflight). */
+ * what was received), sql_accounts.c (which replicas acknowledge), sql_check_accounts.c (privileges),
+ * sql_login.c (trial logins), sql_locks.c (locks of a backup), sql_primary.c (promote, open, close),
+ * sql_check.c (the preflight). */
 #ifndef MHA_DB_MYSQL_SQL_H
 #define MHA_DB_MYSQL_SQL_H
 
@@ -30,14 +30,14 @@ enum sql_right_for {
     FOR_REBUILDS,       /* and to name what they lose; everything else goes well without it */
 };
 
-/* A right that the agent's account needs. */
+/* A privilege that the agent's account needs. */
 struct sql_right {
     const char *names[2]; /* in SHOW GRANTS, of whatever version; names[0] NULL: the table's end */
     const char *what_for;
     enum sql_right_for needed;
 };
 
-/* A right that a rebuild needs at its donor. */
+/* A privilege that a rebuild needs on its donor. */
 struct sql_donor_right {
     const char *name; /* NULL: the table's end */
     const char *problem;
@@ -64,8 +64,8 @@ struct sql_check {
     const char *unblock_hosts; /* a host that failed to connect too often is let in again */
     const char *offer_tls;     /* what a server that offers none needs */
     const struct sql_right *rights;
-    /* What a replica's account needs; and that of those who stand by, by which a rebuild comes to its donor
-     * (query_other_user of agent/rebuild), besides. */
+    /* What a replica's account needs; and what the standby account needs besides, as a rebuild logs in to its
+     * donor with it. */
     const char *replica_right;
     const struct sql_donor_right *donor_rights;
     const char *replica_grants; /* all of them, for a GRANT */
@@ -102,7 +102,7 @@ struct sql_kind {
     /* On a closed server: what it commits from now on waits for nobody. NULL: rule(0) does that as quickly.
      */
     enum error_code (*suspend_rule)(struct session *session, struct error *err);
-    /* Read-only, confirmed; no commit that waits is let go. ERR_TIMEOUT: given up at `deadline_us`, the
+    /* Read-only, confirmed; no waiting commit is released. ERR_TIMEOUT: given up at `deadline_us`, the
      * statement too. */
     enum error_code (*read_only)(struct adapter *adapter, struct session *session, uint64_t deadline_us,
                                  struct error *err);
@@ -115,8 +115,8 @@ struct sql_kind {
     enum error_code (*writable)(struct session *session, struct error *err);
     /* NULL: not needed. What this session writes is not logged, or is again. */
     enum error_code (*unlogged)(struct session *session, bool unlogged, struct error *err);
-    /* The lock of a backup that somebody holds, found by trying what it would hold up: its name as a
-     * statement, NULL: none. `closed`: read-only is on already. The session is as before. */
+    /* A backup's lock that is held, found by trying what it would block: its name as a statement, NULL: none.
+     * `closed`: read-only is on already. The session is as before. */
     enum error_code (*try_locks)(struct session *session, bool closed, const char **lock, struct error *err);
     /* NULL: not needed. Before and after the agent writes something itself on a server that may be closed. */
     enum error_code (*admit)(struct adapter *adapter, struct session *session, bool admitted,
@@ -182,7 +182,7 @@ struct adapter {
     struct sessions list;
     struct session sessions[CONN_COUNT];
     struct round probe;        /* the probe connection's */
-    char log_end[512];         /* what the log connection was told last */
+    char log_end[512];         /* the log connection's last result */
     unsigned log_end_missing;  /* so many answers in a row named a place that the log's file does not have */
     const void *swept_session; /* the ops connection's session that has seen the foreign sessions gone; only
                                   compared */
@@ -193,7 +193,7 @@ struct adapter {
     bool probe_writing;                            /* MySQL: CONN_PROBE_WRITE has a write under way */
     char probe_waits[128];              /* MySQL: its state, when it was last seen to wait for a lock */
     uint64_t probe_locked_us;           /* since when its table is locked; 0: it is not */
-    uint64_t accounts_locked_us;        /* the same of the table of accounts */
+    uint64_t accounts_locked_us;        /* likewise, for the table of accounts */
     struct sql_tables tables;           /* the probe's thread */
     atomic_uint_fast64_t probe_rows_us; /* when the probe's table was last seen with rows */
     bool probe_reloads;                 /* the probe's thread: see sql_probe_may_be_written */
@@ -202,7 +202,7 @@ struct adapter {
     struct mariadb_start start;                      /* the probe's thread */
     atomic_uint admissions;                          /* changes of `admit`: odd while the agent may write */
     atomic_uint_fast64_t numbers_since_us, noted_logged; /* see note_gtid_reset */
-    atomic_uint_fast64_t log_file;  /* the number of its current file, as the log connection was told last */
+    atomic_uint_fast64_t log_file;  /* the number of its current file, as the log connection last saw it */
     atomic_bool gtid_reset_unnoted; /* and the table does not have it yet */
 };
 
@@ -284,8 +284,8 @@ void sql_finding_about(struct db_findings *out, bool fatal, enum finding what, c
 
 /* sql_gtid_reset.c */
 
-/* What its table notes of its own numbers, and how often somebody began a RESET. After the position: one that
- * changed that is counted by then. */
+/* What its table has recorded about its own GTIDs, and how many RESETs have begun. Call it after reading the
+ * position: a RESET that changed that is counted by then. */
 enum error_code sql_probe_gtid_reset(struct adapter *adapter, struct session *session,
                                      struct probe_result *probed, struct error *err);
 /* false: the probe's table has just lost its rows, as it does while a dump is loaded, whose INSERT would fail
@@ -302,15 +302,15 @@ enum error_code sql_write_notes(struct adapter *adapter, struct error *err);
 
 /* sql_probe.c */
 
-/* Semi-synchronous replication as it is, rather than as it is set; and what the same question tells. */
+/* Semi-synchronous replication as it is, rather than as it is set; and what else that query returns. */
 struct semi_sync_status {
     bool source_on, replica_on;
-    unsigned waiting; /* sessions that wait for an acknowledgement */
-    unsigned clients; /* replicas that may acknowledge */
-    uint64_t sent;    /* acknowledgements, since the receiver has connected last; 0 where it is not told */
-    uint64_t unacked_commits; /* commits that were not acknowledged; 0 where it is not told */
+    unsigned waiting;         /* sessions that wait for an acknowledgement */
+    unsigned clients;         /* replicas that may acknowledge */
+    uint64_t sent;            /* acknowledgements, since the receiver has connected last; 0 if not reported */
+    uint64_t unacked_commits; /* commits that were not acknowledged; 0 if not reported */
     uint64_t acknowledged;    /* those that were */
-    uint64_t resets;          /* RESET statements; 0 where it is not told */
+    uint64_t resets;          /* RESET statements; 0 if not reported */
     bool redo_off; /* InnoDB's redo log: after a crash the server never starts again (tried on 9.7) */
 };
 enum error_code sql_semi_sync_status(const struct sql_status_names *names, struct session *session,
@@ -320,26 +320,26 @@ enum error_code sql_probe_for_schemas(struct session *session, struct probe_resu
                                       struct error *err);
 /* Connects the probe connection, and the reserve beside it. */
 enum error_code sql_connect_probe(struct adapter *adapter, struct error *err);
-/* session_ask_rows, of a question that does not wait for a lock on our tables. ERR_TIMEOUT: one is held.
- * MySQL says the same when it was only slow, so it is asked again; more often where there is no `known`
- * answer. */
+/* session_ask_rows, for a query that does not wait for a lock on our tables. ERR_TIMEOUT: one is held. MySQL
+ * says the same when it was only slow, so it is asked again; more often where there is no `known` answer. */
 enum error_code sql_ask_table(struct session *session, enum statement statement, bool known,
                               session_visit visit, void *context, struct error *err);
 /* A probe has found one of our tables locked (`err`), and has never seen it otherwise: ERR_BUSY. */
 enum error_code sql_table_unseen(const char *table, struct probe_result *probed, struct error *err);
-/* The newest epoch record, and whether there is one; as it was before, while somebody has locked the table.
+/* The newest epoch record, and whether there is one; the previous result while the table is locked.
  */
 enum error_code sql_probe_epoch(struct adapter *adapter, struct session *session, struct probe_result *probed,
                                 struct error *err);
-/* Writes the probe's row. ERR_TIMEOUT: somebody holds a lock. */
+/* Writes the probe's row. ERR_TIMEOUT: a lock is held. */
 enum error_code sql_send_probe(struct adapter *adapter, struct session *session, struct error *err);
 enum error_code sql_finish_probe(struct adapter *adapter, struct session *session,
                                  struct probe_result *probed, struct error *err);
-/* That, into the view, with the server's `words`. `server_wide`: it is no lock on the probe's table alone. */
+/* Records that in the probe result, with the server's `words`. `server_wide`: the lock is not just on the
+ * probe's table. */
 void sql_judge_held_write(struct adapter *adapter, bool server_wide, const char *words,
                           struct probe_result *probed);
-/* What the server refused for want of room, or of a file system that can be written, is told in the view;
- * false: it is about something else. */
+/* What the server refused for want of room, or of a file system that can be written, goes into the probe
+ * result; false: it is about something else. */
 bool sql_judge_refused_write(const struct session *session, struct probe_result *probed,
                              const struct error *err);
 
@@ -403,20 +403,20 @@ void sql_judge_replica(const struct replica_status *replica, const struct sql_wo
 /* ERR_REFUSED, and how the other connection is ended. */
 enum error_code sql_refuse_other(const struct replica_status *replica, const struct sql_words *words,
                                  struct error *err);
-/* Received by this node's own account and acknowledged, or by the account of those who give none: its
- * receiver `acknowledges`, or `gives_none` and will not. */
+/* Received by this node's own account and acknowledged, or by the standby account, without: its receiver
+ * `acknowledges`, or `gives_none` and will not. */
 void sql_judge_account(const struct db_settings *settings, const struct replica_status *replica,
                        bool acknowledges, bool gives_none, struct probe_result *probed);
 
 /* sql_relay_log.c */
 
 /* With the receiver stopped: what was received is applied from where the applier is, or was stopped, without
- * any delay; nothing of it is lost. ERR_REFUSED: that place cannot be told. */
+ * any delay; nothing of it is lost. ERR_REFUSED: that place cannot be determined. */
 enum error_code sql_apply_relay_log(struct adapter *adapter, struct session *session, struct error *err);
 
 /* sql_drain.c */
 
-/* All that it received is applied, as the places in the source's log tell it: a MySQL server whose GTIDs were
+/* All that it received is applied, judging by positions in the source's log: a MySQL server whose GTIDs were
  * reset by hand does not know any more which ones it has applied. */
 bool sql_applied_to_the_end(struct adapter *adapter, const struct replica_status *status);
 /* All that it received is applied. */
@@ -424,14 +424,13 @@ enum error_code sql_is_drained(struct adapter *adapter, struct session *session,
                                const struct replica_status *status, bool *out, struct error *err);
 enum error_code sql_drain_until(struct adapter *adapter, struct session *session, struct adapter_call *call,
                                 uint64_t deadline_us, struct error *err);
-/* An applier that was told to stay behind does so no more, where something is left to apply. Only with the
- * receiver stopped. */
+/* Ends a delayed replica's delay, if something is left to apply. Only with the receiver stopped. */
 enum error_code sql_end_delay(struct adapter *adapter, struct session *session, struct error *err);
 adapter_operation sql_drain;
 
 /* sql_accounts.c */
 
-/* Who may acknowledge here, into the view. */
+/* Puts the replicas that may acknowledge here into the probe result. */
 enum error_code sql_acknowledgers(struct adapter *adapter, struct session *session,
                                   struct probe_result *probed, struct error *err);
 adapter_operation sql_set_acknowledging;
@@ -448,7 +447,7 @@ enum error_code sql_restore_record(struct adapter *adapter, uint64_t epoch, cons
 
 /* sql_locks.c */
 
-/* FLUSH TABLES WITH READ LOCK, BACKUP STAGE, LOCK INSTANCE FOR BACKUP: who holds such a lock, as fatal
+/* FLUSH TABLES WITH READ LOCK, BACKUP STAGE, LOCK INSTANCE FOR BACKUP: the holders of such a lock, as fatal
  * findings. `closed`: read-only is on already. */
 enum error_code sql_find_backups(struct adapter *adapter, struct session *session, bool closed,
                                  struct db_findings *out, struct error *err);
@@ -460,7 +459,8 @@ enum error_code sql_check(struct adapter *adapter, struct adapter_call *call,
 
 /* sql_login.c */
 
-/* Connects `session` anew with `password`; not connected after ERR_OK: it was refused, and `out` says so. */
+/* Connects `session` afresh with `password`; not connected after ERR_OK: it was refused, and `out` says
+ * so. */
 enum error_code sql_fresh_login(struct adapter *adapter, struct session *session, const char *password,
                                 struct db_findings *out, struct error *err);
 enum error_code sql_login(struct adapter *adapter, const char *password, struct error *err);
@@ -469,8 +469,7 @@ enum error_code sql_login_as_replica(struct adapter *adapter, const char *host, 
 
 /* sql_check_tables.c */
 
-/* Tables whose rows a crash can take; and, on an open server, those that hold up whoever applies their
- * changes. */
+/* Tables whose rows a crash can take; and, on an open server, those that slow down a replica's applier. */
 enum error_code sql_check_tables(struct adapter *adapter, struct session *session, struct db_findings *out,
                                  struct error *err);
 
@@ -478,15 +477,15 @@ enum error_code sql_check_tables(struct adapter *adapter, struct session *sessio
 
 /* The server has just refused the agent's own account on that session. */
 void sql_check_refused(struct adapter *adapter, const struct session *session, struct db_findings *out);
-/* Whether the agent's own account has its rights; `all`: those for a rebuild, too. */
+/* Whether the agent's own account has its privileges; `all`: those for a rebuild, too. */
 enum error_code sql_check_grants(struct adapter *adapter, struct session *session, bool all,
                                  struct db_findings *out, struct error *err);
 /* The accounts by which this node replicates; `all`: what a rebuild from here needs of them, and those that
  * can write on a closed server, too. */
 enum error_code sql_check_accounts(struct adapter *adapter, struct session *session, bool all,
                                    struct db_findings *out, struct error *err);
-/* As a replica comes, over TCP: to the address that the others are told, and to the source that is asked for,
- * by this node's own account and by that of those who stand by. One that is locked is no finding. */
+/* Logs in as a replica would, over TCP: to the address that the other nodes are given, and to the requested
+ * source, by this node's own account and by the standby account. One that is locked is no finding. */
 void sql_check_replication_login(struct adapter *adapter, const struct check_request *request,
                                  struct db_findings *out);
 

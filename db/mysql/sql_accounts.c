@@ -1,4 +1,4 @@
-/* Who may acknowledge: the nodes whose own replication account is not locked.
+/* The nodes that may acknowledge: those whose replication account is not locked.
  *
  * Tried on MySQL 9.7: the lock takes 1 ms and uses no GTID, the dump thread is gone 5 ms after its KILL, and
  * the replica is refused with 3118. Under super_read_only ALTER USER is refused even to the agent (1290).

@@ -1,5 +1,5 @@
-/* The preflight's look at accounts: the rights of the agent's own, those by which replicas come, and those
- * that can write on a closed server. */
+/* The preflight's check of accounts: the agent's privileges, the replicas' accounts, and those that can write
+ * on a closed server. */
 #include <mysqld_error.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-/* The preflight's look at tables. Each question is one statement that opens no table, and is given up after
- * some seconds: there may be ten thousands. */
+/* The preflight's check of tables. Each query is one statement that opens no table, and is given up after
+ * some seconds: there may be tens of thousands. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,6 @@
-/* Who holds the lock of a backup: a planned switchover gives way to it, for ending its session would break
- * the backup. So it does to LOCK TABLES ... WRITE, for which read_only would wait with all writes behind it. */
+/* Finds the holder of a backup's lock: a planned switchover gives way to it, for ending its session would
+ * break the backup. So it does to LOCK TABLES ... WRITE, for which read_only would wait with all writes
+ * behind it. */
 #include <stdio.h>
 
 #include "db/mysql/sql.h"

@@ -1,9 +1,9 @@
-/* What a replica has received is applied though its applier was stopped, or told to stay behind.
+/* What a replica has received is applied though its applier was stopped, or is delayed.
  *
  * Where the source is gone it may be the only copy of what clients were told is committed. Tried on MariaDB
  * 10.11 and MySQL 9.7: with both threads stopped a change of any setting of the replication throws it away,
  * and so does MariaDB's START SLAVE. Not so if the place in the relay log is named, and replication is not by
- * GTID: then the applier goes on there. Told to follow, the replica is by GTID again. */
+ * GTID: then the applier goes on there. Once it follows, the replica uses GTIDs again. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -37,7 +37,8 @@
 #define GAUSS_WRITE "INSERT INTO mha4rdb.probe VALUES (now())"
 #define GAUSS_WAIT "SET synchronous_commit = on"
 
-/* Whom a standby's receiver may connect to, of those in its replconninfo (postmaster.cpp, disable_conn). */
+/* Which servers a standby's receiver may connect to, of those in its replconninfo (postmaster.cpp,
+ * disable_conn). */
 enum gauss_connects { CONNECTS_TO_ANY, CONNECTS_TO_ONE, CONNECTS_TO_NONE };
 
 struct gauss_sender {

@@ -45,7 +45,7 @@ bool errant_take_newer(struct position *at, const struct position *other);
 
 /* MariaDB: the state (the newest number of each domain and server) at `at`, a position with one item for each
  * domain: of what `before` and `after`, states read before and after that moment, say. What is known for
- * certain is exact; where one server wrote before and after it, what is told is not too much. */
+ * certain is exact; where one server wrote before and after it, the result does not overstate. */
 bool errant_state_at(const struct position *before, const struct position *after, const struct position *at,
                      struct position *out);
 

@@ -1,4 +1,4 @@
-/* The preflight's order, what it looks for in the server's contents and sessions, and the look before a
+/* The preflight's order, what it looks for in the server's contents and sessions, and the check before a
  * switchover. */
 #include <stdio.h>
 #include <stdlib.h>

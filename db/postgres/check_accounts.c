@@ -1,5 +1,5 @@
-/* The preflight: the two roles, their logins and their rights, and the schema mha4rdb. What is wanted here is
- * what packaging/samples/accounts-postgresql.sql makes. */
+/* The preflight: the two roles, their logins and their privileges, and the schema mha4rdb. What is wanted
+ * here is what packaging/samples/accounts-postgresql.sql makes. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>

@@ -9,7 +9,7 @@
 #include "db/postgres/session.h"
 
 void pg_conns_end(struct pg_session conns[CONN_COUNT]);
-/* From any thread, as adapter_kind's members of the same names. */
+/* From any thread, like adapter_kind's members of the same names. */
 void pg_conns_interrupt(struct pg_session conns[CONN_COUNT], enum adapter_connection conn);
 void pg_conns_renew(struct pg_session conns[CONN_COUNT]);
 

@@ -3,8 +3,8 @@
  * PostgreSQL numbers a new timeline one above the newest that it knows. Two standbys that are promoted
  * without hearing of each other take the same number; pg_rewind then finds nothing to do, and a standby that
  * changes over has its WAL overwritten. So the number comes from the epoch instead, which no two primaries
- * share: it is epoch + base, and the base stands in every epoch record. Numbers in between are skipped by a
- * history file that has only a comment. */
+ * share: it is epoch + base, and the base is stored in every epoch record. Numbers in between are skipped by
+ * a history file that has only a comment. */
 #ifndef MHA_DB_POSTGRES_TIMELINE_H
 #define MHA_DB_POSTGRES_TIMELINE_H
 
@@ -37,15 +37,15 @@ bool timeline_leave_last(struct timeline_history *history);
 uint64_t timeline_begin(const struct timeline_history *history);
 /* The timeline that the byte before `lsn` is on. */
 uint32_t timeline_at(const struct timeline_history *history, uint64_t lsn);
-/* A server that has come to `lsn` on that way, as db/position/position.h reads it. */
+/* A server that has reached `lsn` by that history, as db/position/position.h reads it. */
 void timeline_position(const struct timeline_history *history, uint64_t lsn, char *text, size_t size);
 
 /* The timeline that a promotion for `epoch` is to begin. `newest`: the highest that the server has a history
  * of; `base`: of the newest epoch record, NULL where there is none: `newest` stands in for it then,
  * which is the same on all copies of a server. */
 uint32_t timeline_for_epoch(uint64_t epoch, const int64_t *base, uint32_t newest);
-/* For the record of `epoch`, written on `timeline`. It never shrinks, and grows where somebody has promoted a
- * server by hand. */
+/* For the record of `epoch`, written on `timeline`. It never shrinks, and grows if a server was promoted by
+ * hand. */
 int64_t timeline_base(uint64_t epoch, const int64_t *base, uint32_t timeline);
 
 /* The name of the WAL file with the byte at `lsn`. */
