@@ -3,24 +3,25 @@
  * The main thread runs the loop and never blocks: the agent's socket, the deadlines, the pidfd of the server,
  * the `kill` command. What blocks runs in threads (task.h), one per connection of the adapter.
  *
- * Who may write is decided in one place, write_permit.c, which is pure; worker_fence.c carries it out.
+ * Whether writes are allowed is decided in one place, write_permit.c, which is pure; worker_fence.c carries
+ * it out.
  *
  * The files, each of which calls only those above it:
  *   worker_state.c         what they know of each other
- *   worker_login.c         whether the agent would be let in now, and how open a server is that lets nobody
- *                          in
+ *   worker_login.c         whether the agent could log in now; whether a server that refuses it is
+ *                          open
  *   worker_disk.c          whether a closed server's disk writes
  *   worker_commits.c       how long writes wait for an acknowledgement
- *   worker_report.c        what the agent is told
+ *   worker_report.c        reports to the agent
  *   worker_check.c         the agent's checks
- *   worker_late.c          until when an answer is waited for
+ *   worker_late.c          how long to wait for a response
  *   worker_health.c        dead, hung or full
- *   worker_housekeeping.c  what is looked after now and then
+ *   worker_housekeeping.c  periodic upkeep
  *   worker_gtid_reset.c    GTIDs that were reset
  *   worker_records.c       epoch records that a dump has replaced
- *   worker_upkeep.c        what is put right without an order
+ *   worker_upkeep.c        repairs that need no request
  *   worker_server.c        the server's process
- *   worker_fence.c         the lease's end and the ladder
+ *   worker_fence.c         the lease's end, the fence's steps
  *   worker_request.c       the agent's operations
  *   worker_observe.c       probes the server
  *   worker.c               start, the agent's socket, what follows an event, the end
@@ -47,7 +48,7 @@
 /* How often a server that is down is asked whether it listens again: one connect(2), refused by the kernel.
  */
 #define WORKER_DOWN_INTERVAL_US 20000
-/* Who has written to a closed server is ended, with all who could, for so long after. */
+/* After a write to a closed server, all sessions that could write are killed for this long. */
 #define INTRUDED_US 10000000
 
 /* An order of the agent's, and the number under which it is answered. */
@@ -56,7 +57,7 @@ struct operation {
     struct db_order order;
 };
 
-/* The same of a check. */
+/* A check request and its id. */
 struct check_order {
     uint64_t id;
     bool switchover, copies, regular;
@@ -75,14 +76,14 @@ struct earlier_probe {
     uint64_t began_us; /* 0: there was none of this incarnation */
 };
 
-/* A login that is made anew, again and again: connections that are there outlive the account's password, its
- * rights and itself. */
+/* A login that is repeated regularly, because existing connections outlive the account's password, its
+ * privileges and the account itself. */
 struct fresh_login {
     struct task task;
     struct timer *timer;
     unsigned refused_in_a_row;
     char text[PROBE_TEXT_BYTES];          /* why, and the way out; "": nobody is refused */
-    char replicas_text[PROBE_TEXT_BYTES]; /* the same of the accounts by which this node replicates */
+    char replicas_text[PROBE_TEXT_BYTES]; /* likewise, for this node's replication accounts */
     uint64_t as_replica_us;               /* when those were tried last */
     /* the job's arguments and results */
     bool logs_in;             /* else it only saves the note */
@@ -131,11 +132,11 @@ struct worker_gtid_reset {
     unsigned empty_probes;      /* so many in a row, the first ones */
     uint64_t steady, steady_us; /* `logged` at that time */
     uint64_t noted;             /* some seconds before that */
-    uint64_t diagnosed_us;      /* somebody may have reset it then; 0: not that is known */
+    uint64_t diagnosed_us;      /* it may have been reset then; 0: no reset is known */
     uint64_t since_us;          /* the mark of a reset that its table does not have yet; 0: none */
     uint64_t mark;              /* the one that counts */
     bool overwritten;           /* its table has notes that this server's workers did not write */
-    bool inherited; /* they came with another cluster's epoch records, before the server was ours */
+    bool inherited; /* they came with another cluster's epoch records, before the server was adopted */
 };
 
 /* Of the table of epochs, in this start of the server: worker_records.c. */
@@ -181,13 +182,13 @@ struct worker {
     struct event *agent_event;
     struct event *terminate_event;
 
-    /* what the database looked like last */
+    /* as last observed */
     Mha__DbState state;
     char state_text[PROBE_TEXT_BYTES]; /* why it is not up */
     struct probe_result probed;
     char *acknowledgers[ACKNOWLEDGERS_MAX]; /* into `probed`, for an observation */
     bool has_probed;                        /* of this incarnation */
-    bool not_ready;   /* it is down though its process lives: it starts, or shuts down */
+    bool not_ready;   /* it is down though its process runs: starting or shutting down */
     bool view_is_old; /* the last probe found it alive, but could not probe it */
     uint64_t view_us; /* when that probe began */
     struct worker_gtid_reset gtid_reset;
@@ -196,7 +197,7 @@ struct worker {
     struct worker_upkeep upkeep;
     struct server_process server;
     struct event *server_event;
-    void (*server_gone)(struct worker *worker); /* told at once */
+    void (*server_gone)(struct worker *worker); /* reported at once */
     struct server_process remains; /* what is left of a server that is dead, while another cannot start */
     uint64_t kill_remains_us;      /* it was stopped: when it is killed if it is still there; 0: never */
     struct timer *death_timer;
@@ -209,12 +210,12 @@ struct worker {
     struct task probe_task;
     struct timer *probe_timer;
     uint64_t probe_began_us;            /* of the probe under way, or the last */
-    uint64_t unanswered_us;             /* since when the server owes an answer; 0: it does not */
+    uint64_t unanswered_us;             /* since when a query has gone unanswered; 0: none has */
     struct standstill still;            /* while it does */
-    enum standstill_cause stands_still; /* the same: for standstill_timeout_ms */
+    enum standstill_cause stands_still; /* why it has stalled for standstill_timeout_ms */
     uint64_t wrote_us;                  /* when the last write probe began */
     bool probe_again;                   /* in the next turn, or as soon as no probe is under way */
-    uint64_t refused_until_us;          /* it lets nobody in: not looked at before */
+    uint64_t refused_until_us;          /* it refuses logins: not probed until then */
     unsigned lost_in_a_row;
     bool probe_write; /* the job's argument and results */
     enum error_code probe_code;
@@ -225,17 +226,17 @@ struct worker {
     /* health */
     struct trouble trouble;
     Mha__DbTrouble hung_kind;         /* while it hangs */
-    uint64_t silent_us;               /* the same: how long it has owed an answer, if that is all */
+    uint64_t silent_us;               /* how long it has not responded, if that is the only symptom */
     bool answers_again;               /* the same */
     char hung_text[PROBE_TEXT_BYTES]; /* what it hung in last */
     uint64_t hung_us;                 /* when it was seen to hang last; 0: never */
-    Mha__DbTrouble write_kind;        /* what the last probe that wrote was told */
+    Mha__DbTrouble write_kind;        /* the result of the last probe that wrote */
     char write_text[PROBE_TEXT_BYTES];
     unsigned writes_refused_in_a_row;
     struct task log_task;
     uint64_t log_began_us; /* when the log was asked last */
-    uint64_t log_asked_us; /* since when the log owes an answer; 0: it does not */
-    bool log_resends_ack;  /* what is under way there is no question: it tells its source what it holds */
+    uint64_t log_asked_us; /* since when the log query has gone unanswered; 0: it has not */
+    bool log_resends_ack;  /* that task is not a query now: it acknowledges again to its source */
     uint64_t waited_us;    /* commits were last seen to wait for an acknowledgement; 0: never */
     bool ack_resent;       /* since the receiver began */
     uint64_t last_acknowledgements_sent; /* as the last probe has shown them */
@@ -249,25 +250,25 @@ struct worker {
     uint64_t diagnosis_began_us;
     uint64_t diagnosed_us; /* when the last answer of the diagnosis connection was asked for; 0: none */
     struct diagnosis diagnosis;
-    uint64_t log_grew_us;          /* when its disk was last seen at work while the log owed an answer */
+    uint64_t log_grew_us;          /* when its disk last completed I/O while the log query was unanswered */
     enum error_code diagnose_code; /* the job's results */
     struct diagnosis diagnosis_found;
-    uint64_t unacked_commit_us; /* a client was told of a commit that no replica had acknowledged; 0: none */
-    uint64_t intruded_us;       /* somebody has written to the closed server; 0: nobody */
+    uint64_t unacked_commit_us; /* when a commit completed that no replica had acknowledged; 0: never */
+    uint64_t intruded_us;       /* when the closed server was written to; 0: never */
     char intruder[PROBE_TEXT_BYTES];
     char expelled[PROBE_TEXT_BYTES]; /* the job's result */
 
     struct fresh_login login;
     struct disk_probe disk;
     struct commit_watch commits;
-    /* what is looked after now and then */
+    /* periodic upkeep */
     struct task housekeeping_task;
     struct timer *housekeeping_timer;
     bool housekeep_down;     /* the job's argument: the server is down */
     bool housekeeping_again; /* as soon as the running one has ended */
     struct error housekeeping_error;
     char lost_log[256];     /* the job's result: why it cannot start; "" */
-    char cannot_start[320]; /* the same, for an operator */
+    char cannot_start[320]; /* likewise, in words for an operator */
 
     /* remembered of commands, and reported as such */
     uint64_t source_epoch;
@@ -301,7 +302,7 @@ struct worker {
     struct db_findings findings;
     bool would_not_start; /* by the last check that was completed */
 
-    /* who may write, and the fence */
+    /* the write permit and the fence */
     struct write_permit permit;
     uint64_t listened_us; /* all that the agent had sent by then is known */
     struct pause_note note;
@@ -395,7 +396,7 @@ void worker_check(struct worker *worker, uint64_t id, const Mha__DbCheck *check)
 
 /* A probe or a question to the log has begun, or was answered: sets worker->diagnose_timer. */
 void worker_expect_answer(struct worker *worker);
-/* Every 10 ms while the server owes an answer: is it at work? */
+/* Every 10 ms while the server does not respond: is it busy or stalled? */
 void worker_see_standstill(struct worker *worker);
 
 /* ---- worker_health.c ---- */
@@ -409,16 +410,16 @@ void worker_prepare_diagnosis(struct worker *worker);
 bool worker_diagnose(struct worker *worker);
 /* After a probe: ask the log, or let a transaction follow those that wait, where that is due. */
 void worker_ask_log(struct worker *worker);
-/* After a probe of a server that was closed before: has somebody written all the same? true: worker_expel. */
+/* After a probe of a server that was closed before: was it written to anyway? true: worker_expel. */
 bool worker_see_intruder(struct worker *worker, const struct earlier_probe *before);
-/* After a probe of a primary whose commits wait: has one been let go without an acknowledgement? */
+/* After a probe of a primary whose commits wait: has one completed without an acknowledgement? */
 void worker_see_unacked_commits(struct worker *worker, const struct earlier_probe *before);
 /* The server has ended. */
 void worker_forget_health(struct worker *worker);
 
 /* ---- worker_gtid_reset.c ---- */
 
-/* After every probe: has somebody reset the server's GTIDs? The mark of that goes into the view. */
+/* After every probe: were the server's GTIDs reset? That is marked in the probe result. */
 void worker_see_gtid_reset(struct worker *worker);
 
 /* ---- worker_records.c ---- */
@@ -440,13 +441,13 @@ bool worker_reclaim_ops_conn(struct worker *worker);
 
 /* `gone` is called, and calls worker_forget_server, as soon as the server's process is seen to have ended. */
 bool worker_server_start(struct worker *worker, void (*gone)(struct worker *worker));
-/* Finds out who listens on the socket; false: nobody, and no process of it is known to live. */
+/* Finds the process that listens on the socket; false: there is none, and no server process is known. */
 bool worker_locate(struct worker *worker);
 /* `pid` listens there. */
 void worker_attach(struct worker *worker, pid_t pid);
 /* It listens, and nobody can connect. */
 void worker_seen_unreachable(struct worker *worker);
-/* It may die any moment: that is looked for until it is, or has answered. */
+/* It may die at any moment: watches for that until it does, or responds. */
 void worker_expect_death(struct worker *worker);
 void worker_forget_server(struct worker *worker);
 
@@ -467,7 +468,7 @@ void worker_hasten_end(struct worker *worker, uint64_t now_us);
 /* The lease of a pause, if one is in force, is written down for the next worker. */
 void worker_keep_pause_note(struct worker *worker);
 void worker_prepare_fence(struct worker *worker);
-/* Ends the sessions of those who can write to a closed server, unless a fence is under way. */
+/* Ends the sessions that can write to a closed server, unless a fence is under way. */
 void worker_expel(struct worker *worker);
 
 /* ---- worker_request.c ---- */

@@ -1,9 +1,9 @@
 /* Whether the disk of a closed server writes.
  *
  * A disk that stalls hangs a primary, and where two hosts share it (a SAN, a hypervisor) another server is no
- * better, though it answers all questions: a replica that receives nothing writes nothing. Who decides
- * whether to end a primary that hangs needs to know that. So a closed server is made to write as an open one
- * is by its probe: by default four syncs of nearly nothing a second. */
+ * better, though it answers all queries: a replica that receives nothing writes nothing. The decision to kill
+ * a hung primary needs to know that. So a closed server is made to write as an open one is by its probe: by
+ * default four syncs of nearly nothing a second. */
 #include "common/base/clock.h"
 #include "dbworker/worker.h"
 

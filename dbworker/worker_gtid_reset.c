@@ -16,7 +16,7 @@
  * ago, or none. (What a crash cuts off the end of a log is younger than that.)
  *
  * A replica of MariaDB goes on from where it was: its position is kept elsewhere. It holds what it says, so
- * that is no reset here, unless the log alone knew of other servers' transactions. */
+ * that is no reset here, unless only the log knew of other servers' transactions. */
 #include <string.h>
 #include <time.h>
 

@@ -1,4 +1,4 @@
-/* Dead, hung or full: what the probes, the log's answers and the diagnoses come to.
+/* Dead, hung or full: the conclusion from the probes, the log's answers and the diagnoses.
  *
  * A server that accepts commits but cannot carry them out is hung, whatever else it answers. Tried on
  * MariaDB 10.11:

@@ -1,4 +1,4 @@
-/* What is looked after now and then, on a thread of its own: nothing else waits for it.
+/* Periodic upkeep, on a thread of its own: nothing else waits for it.
  *
  * While the server is up, whether replicas can read its log (adapter.h: housekeeping). While it is down,
  * whether it is known why it cannot start. */

@@ -1,4 +1,4 @@
-/* Until when an answer that the server owes is waited for, and whether the server is at work meanwhile. */
+/* How long a late response is waited for, and whether the server is busy meanwhile. */
 #include "common/base/clock.h"
 #include "dbworker/timeouts.h"
 #include "dbworker/worker.h"

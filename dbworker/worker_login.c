@@ -1,11 +1,11 @@
 /* Whether the agent would be let in now, and what a server is that does not let it in.
  *
- * All connections keep their connections for as long as the server runs, so that a password that was changed,
- * an account that expired, was locked or lost its rights, or one that went with a dump that was loaded shows
- * only at the server's next start: and then a server that is closed and one that is open look alike. So a
- * login is made anew every few seconds, with the password that stands in its file by then, and what it finds
- * is a trouble while there is time. How open a server is that lets nobody of ours in tells the note of its
- * starts: a closed one is left running, for its account can be mended nowhere else. */
+ * Connections stay open for as long as the server runs, so a changed password, or an account that expired,
+ * was locked, lost its privileges or was dropped by loading a dump, shows only at the server's next start:
+ * and then a closed server and an open one look alike. So a fresh login is made every few seconds, with the
+ * password then in its file, and a failure is reported while there is time. Whether a server that refuses our
+ * login is open is known from the note of its starts: a closed one is left running, as its account can be
+ * repaired nowhere else. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -7,7 +7,7 @@
  * is beyond its epoch.
  *
  * A server that was restored from such a dump before any agent of ours saw it is foreign, like one without
- * records, provided that they name another cluster. In doubt it is ours, and is fenced. */
+ * records, provided that they name another cluster. If in doubt it counts as the cluster's, and is fenced. */
 #include <stdio.h>
 
 #include "common/base/clock.h"

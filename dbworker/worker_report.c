@@ -1,4 +1,4 @@
-/* What the agent is told: one observation for each probe, operation and fence. */
+/* What is reported to the agent: one observation for each probe, operation and fence. */
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>

@@ -1,4 +1,4 @@
-/* What the cluster keeps in a server, put right without an order: the epoch record and the notes on its GTIDs
+/* What the cluster keeps in a server, repaired without a request: the epoch record and the notes on its GTIDs
  * after a dump has replaced them, and each member's replication account, long before a failure calls for it.
  *
  * The record is logged, so it has a connection of its own, and nobody waits for it. The other two are not
