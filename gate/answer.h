@@ -4,9 +4,9 @@
  * here does I/O, reads a clock or remembers anything, so that each answer can be tested against a situation
  * made by hand. man/mha4rdb-gate.8 lists the routes.
  *
- * A health route says 200 only for what is known to be so now. The right to be the primary has a deadline of
- * its own, which ends it though the agent hangs. Everything else a node says of itself holds for
- * STATUS_STALE_US after the agent said it. */
+ * A health route says 200 only for what is known to be so now. The primary's lease has its own deadline,
+ * which ends it even if the agent hangs. Everything else a node says of itself holds for STATUS_STALE_US
+ * after the agent said it. */
 #ifndef MHA_GATE_ANSWER_H
 #define MHA_GATE_ANSWER_H
 

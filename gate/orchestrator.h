@@ -1,4 +1,4 @@
-/* orchestrator.h - the part of orchestrator's API that only reads: who is primary, who replicates from whom.
+/* orchestrator.h - the part of orchestrator's API that only reads: the primary, and each replica's source.
  *
  * orchestrator-client and scripts written for it find the primary with these. Its commands are refused, in
  * its own form. */

@@ -1,8 +1,7 @@
 /* query.h - the path and the parameters of a request, decoded.
  *
- * What stands here came from anybody: each part is checked before it is used, and what is odd is refused with
- * a sentence for the one who typed it. Unknown parameters are ignored: balancers
- * and browsers add some of their own. */
+ * All of this is untrusted input: each part is checked before it is used, and what is odd is refused with a
+ * sentence for the user. Unknown parameters are ignored: balancers and browsers add some of their own. */
 #ifndef MHA_GATE_QUERY_H
 #define MHA_GATE_QUERY_H
 
@@ -12,7 +11,7 @@
 
 struct query {
     char text[GATE_TARGET_BYTES_MAX + 1]; /* what the others point into */
-    const char *path;                     /* begins with "/", and ends with it only if it is that alone */
+    const char *path;                     /* begins with "/", and ends with it only if that is all */
     unsigned count;
     struct {
         const char *name;

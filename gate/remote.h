@@ -1,9 +1,9 @@
 /* remote.h - mhactl and libmha4rdb on other machines: `mha4rdb-gate -r`.
  *
- * Whoever has a personal key (common/net/client_key.h) speaks the control protocol here, one request at a
- * time, and gets what the agent of this host answers at its remote_socket. This program says who asks; what
- * he may, decides the agent (agent/api/listeners.h). So nothing here can do more than the agent lets it:
- * where unauthenticated clients arrive there is no secret but the client key, and no power of an admin's. */
+ * A client with a personal key (common/net/client_key.h) speaks the control protocol here, one request at a
+ * time, and gets what this host's agent answers at its remote_socket. This program names the requester; the
+ * agent decides what it may do (agent/api/listeners.h). So nothing here can do more than the agent allows:
+ * where unauthenticated clients arrive there is no secret but the client key, and no admin authority. */
 #ifndef MHA_GATE_REMOTE_H
 #define MHA_GATE_REMOTE_H
 
@@ -12,7 +12,7 @@
 #include "gate/settings.h"
 
 #define REMOTE_SESSIONS_MAX 60
-/* So that programs, which only look, keep no operator out. */
+/* So that programs, which only read, cannot lock an operator out. */
 #define REMOTE_OBSERVERS_MAX 48
 #define REMOTE_SESSIONS_OF_KEY_MAX 16
 

@@ -1,4 +1,4 @@
-/* server.h - the listeners for HTTP and for agent checks; clients.h has those who come to them. */
+/* server.h - the listeners for HTTP and for agent checks; clients.h has their clients. */
 #ifndef MHA_GATE_SERVER_H
 #define MHA_GATE_SERVER_H
 

@@ -1,4 +1,4 @@
-/* streams.h - those who watch the status page: each gets the events of page.h as they come.
+/* streams.h - the viewers of the status page: each gets the events of page.h as they come.
  *
  * What changed for clients is sent at once, other figures every two seconds, and a comment every five, so
  * that proxies on the way keep the connection. A stream that has not taken the last event gets no other one,
