@@ -1,4 +1,4 @@
-/* event.h - one event as a program is told of it: its facts, and the forms in which they are passed on. Pure.
+/* event.h - one event as a hook receives it: its facts, and the forms in which they are passed on. Pure.
  *
  * Names, arguments and variables are those that scripts for other tools read: Patroni's callbacks,
  * keepalived's notify, MHA's master_ip_failover and report_script, orchestrator's ORC_ variables. Passwords

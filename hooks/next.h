@@ -1,10 +1,10 @@
-/* next.h - what the hooks of this node are to be told next: pure, from what they were told last and what is
- * now.
+/* next.h - the next event for this node's hooks: pure, from the last event that they got and the current
+ * state.
  *
  * There is no queue of events. Each time that no hook runs, the two are compared, and the answer is one event
  * or none. So whatever happens while a slow hook runs, or while the program is away, is reported afterwards
- * if it is still so; a role that is over already is not told any more; and an event whose end was not written
- * down comes again, the same. man/mha4rdb-hooks.8 says when each event comes. */
+ * if it is still so; a role that is over already is not reported any more; and an event whose end was not
+ * written down comes again, the same. man/mha4rdb-hooks.8 says when each event comes. */
 #ifndef MHA_HOOKS_NEXT_H
 #define MHA_HOOKS_NEXT_H
 
@@ -13,10 +13,10 @@
 
 /* A new primary is reported once its address is announced and the outage is known, or after this. */
 #define NEXT_ANNOUNCED_US 1000000u
-/* For so long nobody has taken over from this node before it is told to be fenced: in most failovers somebody
- * has by then. */
+/* How long no node has taken over from this one before the hooks get `fenced`: in most failovers one has by
+ * then. */
 #define NEXT_FENCED_US 500000u
-/* ... and before the leader tells that the failover has failed. */
+/* ... and before the leader reports that the failover has failed. */
 #define NEXT_FAILED_US 10000000u
 
 /* When a condition began that is reported only if it lasts; zeroed at first. */
@@ -28,17 +28,18 @@ struct next_wait {
 struct next {
     enum hook_kind kind; /* HOOK_NONE: nothing; never HOOK_BEFORE_SWITCHOVER, which is asked for */
     uint64_t epoch;      /* promoted, demoted: of the new primary; else of the one that is lost */
-    uint64_t again_us;   /* look again then, though nothing new is heard; 0: no need */
+    uint64_t again_us;   /* run again then, though nothing new is heard; 0: no need */
 };
 
-/* The very first look, or the node is another member now: what is counts as told. true: `told` has changed.
+/* At the very first call, or if the node is now another member: the current state counts as reported. true:
+ * `told` has changed.
  */
 bool next_begin(struct hook_told *told, const struct status_view *view);
 struct next next_look(const struct hook_told *told, struct next_wait *wait, const struct status_view *view);
-/* The hooks are about to be told. Until next_done it is open what they believe, so whichever role the node
- * has after an interruption is reported. true: `told` has changed. */
+/* The hooks are about to run. Until next_done it is unknown what they believe, so whichever role the node has
+ * after an interruption is reported. true: `told` has changed. */
 bool next_begun(struct hook_told *told, const struct next *next);
-/* The hooks were told. */
+/* The hooks have run. */
 void next_done(struct hook_told *told, const struct next *next);
 
 #endif

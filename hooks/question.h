@@ -17,7 +17,7 @@ struct question;
 enum error_code question_open(struct event_base *base, const struct hooks_settings *settings,
                               void (*asked)(void *context), void *context, struct question **out,
                               struct error *err);
-void question_close(struct question *question); /* who waits is refused; NULL is allowed */
+void question_close(struct question *question); /* a waiting request is refused; NULL is allowed */
 
 struct question_facts {
     unsigned number; /* another one for each question */

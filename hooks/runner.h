@@ -1,4 +1,5 @@
-/* runner.h - runs the hooks, one at a time: takes what next.h says is to be told, and remembers that it was.
+/* runner.h - runs the hooks, one at a time: takes the next event from next.h, and records that it was
+ * delivered.
  */
 #ifndef MHA_HOOKS_RUNNER_H
 #define MHA_HOOKS_RUNNER_H
