@@ -8,7 +8,7 @@
 
 #define CONNECT_END "\nmha4rdb: done\n"
 
-/* The exit status: 0, or 1 with a word on standard error. */
+/* The exit status: 0, or 1 with a message on standard error. */
 int connect_run(const char *path);
 
 #endif

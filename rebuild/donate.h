@@ -5,8 +5,8 @@
 
 #include "rebuild/run.h"
 
-/* Listens on rebuild.port of this node's own address, says the offer, and serves whoever knows the token;
- * others are refused, and waited on. ERR_TIMEOUT: nobody came. */
+/* Listens on rebuild.port of this node's own address, sends the offer, and serves the peer that knows the
+ * token; others are refused, and it keeps waiting. ERR_TIMEOUT: nobody came. */
 enum error_code donate_run(struct rebuild_run *run, struct error *err);
 
 #endif

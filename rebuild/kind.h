@@ -40,7 +40,7 @@ struct rebuild_kind {
      * long a statement may take; 0: without limit. */
     enum error_code (*connect_own)(struct query *own, const struct db_settings *settings, unsigned read_s,
                                    struct error *err);
-    /* host:port by the replication account of those who stand by; `who` is for errors. */
+    /* host:port by the standby replication account; `who` is for errors. */
     enum error_code (*connect_other)(struct query *other, const struct db_settings *settings,
                                      const char *host, unsigned port, const char *who, struct error *err);
     bool (*is_connected)(const struct query *session);
@@ -58,18 +58,19 @@ struct rebuild_kind {
     /* Read-only, no other session of the agent's account, and no replication; what was received is applied if
      * that can be had soon. */
     enum error_code (*quiet)(struct rebuild_run *run, struct query *own, struct error *err);
-    /* Takes out of `theirs` what only has the same numbers as this server's. NULL: numbers are unique. */
+    /* Removes from `theirs` what only shares its GTIDs with this server's transactions. NULL: GTIDs are
+     * unique. */
     enum error_code (*narrow)(struct receive *receive, struct position *theirs, struct error *err);
     /* ERR_REFUSED: from this donor no copy can be made for this server. */
     enum error_code (*check_donor)(struct receive *receive, struct error *err);
-    /* ERR_REFUSED: the extent of the errant transactions is not known for certain. NULL: its position
-     * tells. */
+    /* ERR_REFUSED: the extent of the errant transactions is not known for certain. NULL: its position shows
+     * it. */
     enum error_code (*check_errant)(struct receive *receive, const struct errant *errant, struct error *err);
     /* Of a server that shares nothing with the cluster. ERR_REFUSED: it has data that its log may not have.
      */
     enum error_code (*check_foreign)(struct receive *receive, struct error *err);
 
-    /* ---- the errant transactions, set aside (save.h) ---- */
+    /* ---- the errant transactions, saved (save.h) ---- */
 
     /* Where in the own log that lies. ERR_REFUSED: not all of it is there any more. parts->list is freed by
      * the caller in every case. */

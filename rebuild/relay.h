@@ -3,7 +3,7 @@
  *
  * The server copies from 127.0.0.1, where the relay listens, and each connection that it makes is carried to
  * the donor and back. What comes from the donor shares one limit over all connections; what goes to it has
- * none. The bytes are not looked at: TLS stays between the two servers.
+ * none. The bytes are not inspected: TLS stays between the two servers.
  *
  * A thread of its own does this, with an event base of its own, until relay_stop. The end of one side of a
  * connection ends the other one once that has what was read; a donor that cannot be reached ends the

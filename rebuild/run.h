@@ -1,12 +1,12 @@
 /* run.h - what every step of mha4rdb-rebuild shares: the agent's lines, the order to cancel, the deadline.
  *
  * One thread, but for relay.c and copies that a server makes by itself. Whatever waits, waits in run_wait or
- * run_pause, which also look at standard input: its end is the agent's order to cancel, seen at once. A run
+ * run_pause, which also watch standard input: its end is the agent's order to cancel, seen at once. A run
  * that makes no progress for rebuild.timeout_s has failed.
  *
  * The files: program.c (options), run.c, process.c (children), server.c (start and stop of the own server),
- * save.c (the errant transactions, set aside), receive.c (the recipient's course), stream_copy.c and donate.c
- * (a copy that comes as a stream), chunks.c (what donor and recipient say to each other then), relay.c (no
+ * save.c (the errant transactions, saved), receive.c (the recipient's course), stream_copy.c and donate.c (a
+ * copy that comes as a stream), chunks.c (what donor and recipient say to each other then), relay.c (no
  * faster than the order says), connect.c (a command of agent.conf behind a socket of the service manager's).
  * All that is one kind of server's lies behind kind.h. */
 #ifndef MHA_REBUILD_RUN_H
@@ -42,7 +42,7 @@ void run_end(struct rebuild_run *run);
 /* Waits until `fd` (-1: none) is ready for `events`. ERR_BUSY: cancelled; ERR_TIMEOUT: no progress for too
  * long. The first has its text too. */
 enum error_code run_wait(struct rebuild_run *run, int fd, short events, struct error *err);
-/* The same until `until_us` at most; *ready says whether the descriptor is. */
+/* Like run_wait, until `until_us` at most; *ready says whether the descriptor is. */
 enum error_code run_wait_until(struct rebuild_run *run, int fd, short events, uint64_t until_us, bool *ready,
                                struct error *err);
 /* For so long, unless cancelled. */
@@ -58,7 +58,7 @@ void run_clean_up(struct rebuild_run *run);
 
 void run_say(const struct rebuild_line *line);
 void run_phase(struct rebuild_run *run, const char *name);
-/* Counts as progress if `done_bytes` differs from before; told a few times a second at most. */
+/* Counts as progress if `done_bytes` differs from before; reported a few times a second at most. */
 void run_progress(struct rebuild_run *run, uint64_t done_bytes, uint64_t total_bytes);
 /* Something else went on. */
 void run_lives(struct rebuild_run *run);

@@ -1,4 +1,4 @@
-/* save.h - the errant transactions, set aside where an operator finds it, before it is given up.
+/* save.h - saves the errant transactions where an operator finds them, before they are discarded.
  *
  * <data_dir>/set-aside/<UTC time>-<node>/ holds transactions.sql, statements that can be run again, with the
  * changed rows; whatever else the kind of server keeps; and README, which says what it is and how to look at
@@ -31,7 +31,7 @@ struct save_place {
 struct save_part {
     char file[128];
     uint64_t first, end;
-    bool torn; /* what follows `end` is no whole event; whoever reads on gets an error */
+    bool torn; /* what follows `end` is no whole event; reading on gives an error */
 };
 
 struct save_parts {

@@ -1,4 +1,4 @@
-/* What this server, its donor and the cluster are to each other, as far as positions do not tell. */
+/* How this server, its donor and the cluster relate, as far as positions do not show it. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

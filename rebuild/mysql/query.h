@@ -32,7 +32,7 @@ bool query_is_connected(const struct query *sql);
  * may take; 0: without limit. */
 enum error_code query_connect_own(struct query *sql, const struct db_settings *settings, unsigned read_s,
                                   struct error *err);
-/* host:port by the replication account (of those who stand by, where each node has its own), with TLS where
+/* host:port by the replication account (the standby one, where each node has its own), with TLS where
  * replication_tls demands it. */
 enum error_code query_connect_other(struct query *sql, const struct db_settings *settings, const char *host,
                                     unsigned port, const char *who, struct error *err);

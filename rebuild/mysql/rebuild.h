@@ -1,7 +1,6 @@
-/* rebuild.h - a rebuild's part for MariaDB and MySQL (rebuild/kind.h): kinds.c (the tables),
- * query.c (sessions), replica.c (the own server made quiet), compare.c (what positions do not tell),
- * save_log.c (where in the binary log something lies), binlog.c (that read from it), copy_mariadb.c,
- * copy_mysql.c. */
+/* rebuild.h - a rebuild's part for MariaDB and MySQL (rebuild/kind.h): kinds.c (the tables), query.c
+ * (sessions), replica.c (the own server made quiet), compare.c (what positions do not show), save_log.c
+ * (where in the binary log something lies), binlog.c (that read from it), copy_mariadb.c, copy_mysql.c. */
 #ifndef MHA_REBUILD_MYSQL_REBUILD_H
 #define MHA_REBUILD_MYSQL_REBUILD_H
 
@@ -14,7 +13,7 @@
 enum error_code replica_quiet(struct rebuild_run *run, struct query *own, struct error *err);
 enum error_code replica_received(struct query *own, struct position *out, struct error *err);
 /* MariaDB: the transaction of this server's that its source lacks though it has later ones of the same
- * writer, as its receiver was told last; an empty position otherwise. */
+ * writer, from its receiver's last error; an empty position otherwise. */
 enum error_code replica_branched(struct query *own, struct position *out, struct error *err);
 /* "RESET MASTER" or what later versions say. */
 const char *replica_reset_text(const struct query *sql);

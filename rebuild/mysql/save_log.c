@@ -1,4 +1,4 @@
-/* Where in the own binary log the transactions lie that are to be set aside. */
+/* Where this node's binary log has the transactions that are to be saved. */
 #include <inttypes.h>
 #include <mysqld_error.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* command.h - rebuild.receive, which does all that needs the rights of the server's own user:
+/* command.h - rebuild.receive, which does all that needs the privileges of the server's own user:
  * packaging/libexec/postgresql-receive.
  *
  * It is run once for each request. A request is lines of `key value` on its standard input, the last one

@@ -45,7 +45,7 @@ enum error_code pg_query_with_timeout(struct rebuild_run *run, struct query *que
 enum error_code pg_query_look(struct query *query, struct error *err);
 /* All that is on its disk, replayed or not. */
 enum error_code pg_query_position(struct query *query, struct position *out, struct error *err);
-/* The file in which it has the byte at `lsn`, as of its last look. */
+/* The file in which it has the byte at `lsn`, as of its last probe. */
 void pg_query_wal_file(const struct query *query, uint64_t lsn, char name[TIMELINE_FILE_BYTES]);
 
 /* ---- compare.c ---- */
