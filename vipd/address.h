@@ -15,7 +15,7 @@
 
 #define ADDRESS_TROUBLE_BYTES 200
 
-/* What the agent is told (VipState of vipd.proto). */
+/* What is reported to the agent (VipState of vipd.proto). */
 struct address_state {
     bool held;
     bool link_up;
@@ -25,7 +25,7 @@ struct address_state {
     char trouble[ADDRESS_TROUBLE_BYTES];
     char interface[IFNAMSIZ]; /* as configured, and the prefix length, too */
     unsigned prefix_length;
-    bool last; /* vipd's last word: it is gone, and no request is read any more */
+    bool last; /* vipd's last message: it is gone, and no request is read any more */
 };
 
 struct address {
@@ -38,8 +38,8 @@ struct address {
     unsigned number;                 /* its place in the configuration */
     int index;                       /* of its interface; 0: not there */
     int stray_index;                 /* another interface of this host that has the address; 0: none */
-    bool by_hand;                    /* it came by another hand than ours: see own.h before it is removed */
-    bool own;                        /* the host lives by it: it is left alone, and no lease is taken */
+    bool by_hand;                    /* vipd did not add it: see own.h before it is removed */
+    bool own;                        /* the host depends on it: it is left alone, and no lease is taken */
     enum lease_action failed_action; /* with `failed_errno` != 0: what the kernel refused last, and why */
     int failed_errno;
     uint8_t other_mac[MAC_BYTES];  /* of the conflict */
@@ -67,7 +67,7 @@ void address_lease(struct address *address, uint64_t now_us, uint64_t epoch, uin
 void address_release(struct address *address, uint64_t epoch, char trouble[ADDRESS_TROUBLE_BYTES]);
 /* The program ends. */
 void address_stop(struct address *address);
-/* After that and address_run: by the kernel's own word, asked for now, it is not on its interface. */
+/* After that and address_run: the kernel, asked just now, confirms that it is not on its interface. */
 bool address_is_gone(const struct address *address);
 
 /* Reads the packet socket, does what is due, reading the clock itself, and returns when it wants to run again
@@ -77,7 +77,7 @@ uint64_t address_run(struct address *address, uint64_t remove_by_us);
 /* For that: when the first of all addresses that are held has to go at the latest. */
 uint64_t address_first_removal_us(const struct address *addresses, unsigned count);
 
-/* Somebody wants to hear of its clients: they are listed while it is here. `afresh`: begin with all of them.
+/* The agent subscribes to its clients: they are listed while it is here. `afresh`: begin with all of them.
  */
 void address_list_clients(struct address *address, bool wanted, bool afresh);
 /* They were connected to it on another host. Nothing if it is not here. */

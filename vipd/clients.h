@@ -1,5 +1,5 @@
-/* clients.h - what the clients of an address are told once it is elsewhere. A courtesy, never part of the
- * promise: the address and the right to write end with their leases, whatever becomes of this.
+/* clients.h - how the clients of an address are notified once it has moved. Best effort, never part of the
+ * guarantee: the address and the permission to write end with their leases, whatever becomes of this.
  *
  * A connection that is opened while the address is on its way would be dropped, and a client's kernel tries
  * again only after a second; one that waits for an answer has nothing in flight and hears nothing for ever.
@@ -7,13 +7,13 @@
  *
  *   - for CLIENTS_REFUSE_US from its removal on, what still arrives here for the address is answered with a
  * reset, as by a host where nobody listens: the client tries again at once, until the next holder has
- * announced itself;
- *   - who was let in at the last moment, and waits, gets a segment that makes its kernel answer (segment.h),
- * and that answer is refused.
+ *     announced itself;
+ *   - a waiting client, accepted at the last moment, gets a segment that makes its kernel answer (segment.h),
+ *     and that answer is refused.
  *
- * Where the old holder is gone with its host, nobody there can tell them. So the holder lists its clients
- * while it can, the agents pass that on (VipClients of vipd.proto), and the next holder makes them speak: to
- * a host that knows nothing of their connection, and says so.
+ * Where the old holder is gone with its host, it cannot notify them. So the holder lists its clients while it
+ * can, the agents pass that on (VipClients of vipd.proto), and the next holder makes them speak: to a host
+ * that knows nothing of their connection, and says so.
  *
  * A process of its own does it, with packet sockets for each address: one hears nothing while the address is
  * here, the other the first segment of each connection then. vipd waits for none of it. Best effort: where it
@@ -55,7 +55,7 @@ void clients_close(struct clients *clients);
 
 /* Address number `address` is about to leave interface number `interface`: refuses from now on. */
 void clients_refuse(struct clients *clients, unsigned address, int interface);
-/* It has left: whoever waits there for an answer is told. */
+/* It has left: clients that wait there for an answer are notified. */
 void clients_left(struct clients *clients, unsigned address);
 /* It is about to be here: the kernel answers. */
 void clients_accept(struct clients *clients, unsigned address);

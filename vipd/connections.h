@@ -20,7 +20,7 @@
 
 struct connections {
     int helper;               /* the socket to it; -1: there is none */
-    uint64_t asked, answered; /* numbers of questions: while they differ it is busy */
+    uint64_t asked, answered; /* request counters: while they differ it is busy */
 };
 
 /* Starts the helper, which ends with vipd. Call it first, as root: it inherits what is open, and drops its

@@ -29,7 +29,7 @@ void hearing_close(struct hearing *hearing);
 /* On an interface, by its number; 0: on all. */
 void hearing_start(const struct hearing *hearing, int interface);
 void hearing_stop(const struct hearing *hearing);
-/* Who has connected, as HEARING_NEW heard it: the client, as in VipClientsPart. false: nobody else. */
+/* The next client that HEARING_NEW saw connect, as in VipClientsPart. false: there is none. */
 bool hearing_next(const struct hearing *hearing, uint64_t *client);
 
 #endif

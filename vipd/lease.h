@@ -1,27 +1,27 @@
 /* lease.h - the lease on one address: when it is taken, refreshed, announced and given up.
  *
  * Pure: no I/O, no clock, no allocation. Inputs are what the agent asked for and what the kernel and the
- * network told; lease_next answers with the next thing to do. The caller does it, says how it went with
+ * network reported; lease_next answers with the next thing to do. The caller does it, says how it went with
  * lease_done, and asks again until the answer is LEASE_WAIT, which comes with the instant to ask again. The
  * same object code runs in vipd and in the simulator.
  *
  * Rules
  * - The epoch (the Raft term of a leadership) only grows: a request with a lower one than seen is refused. A
- * higher one ends the lease of a lower one, whatever becomes of the request itself.
+ *   higher one ends the lease of a lower one, whatever becomes of the request itself.
  * - The newest request's deadline holds, an earlier one too: so a pause ends before its time. A deadline in
- * the past, or further off than LEASE_LENGTH_MAX_US, is refused and changes nothing.
+ *   the past, or further off than LEASE_LENGTH_MAX_US, is refused and changes nothing.
  * - The address is removed early enough to be gone by the deadline: at deadline - F, F made from the measured
- * cost of removals and capped at a third of the lease's length, so that a slow machine cannot starve itself
- * of the address.
+ *   cost of removals and capped at a third of the lease's length, so that a slow machine cannot starve itself
+ *   of the address.
  * - Before that it may be put off for the ends of the clients' connections (connections.h), and begins as
- * much earlier where the lease runs out. That is bounded by itself and no part of the measured cost.
- * - No lease, no address: an address that appears without a lease, by whoever's hand, is removed.
+ *   much earlier where the lease runs out. That is bounded by itself and no part of the measured cost.
+ * - No lease, no address: an address that appears without a lease, however it was added, is removed.
  * - Before the address is taken, one ARP probe (RFC 5227 2.1.1 asks for three and for seconds, which would be
- * the outage) gets LEASE_PROBE_US for an answer. An answer refuses the lease: a conflict is reported, not
- * fought over. Only the first taking is probed, not the putting back of what was taken away while the lease
- * lasts, nor while the link is down.
+ *   the outage) gets LEASE_PROBE_US for an answer. An answer refuses the lease: a conflict is reported, not
+ *   fought over. Only the first taking is probed, not the putting back of what was taken away while the lease
+ *   lasts, nor while the link is down.
  * - Answers seen later, while the address is held, are reported as a conflict too, and nothing else is done
- * about them.
+ *   about them.
  *
  * Instants are microseconds of one clock, never going back. */
 #ifndef MHA_VIPD_LEASE_H
@@ -66,7 +66,7 @@ struct lease_step {
     uint64_t wake_us;    /* LEASE_WAIT: ask again then; LEASE_NEVER */
 };
 
-/* Readable by everyone, written by lease.c alone. */
+/* Readable by everyone, written only by lease.c. */
 struct vip_lease {
     uint64_t epoch;           /* the highest seen */
     uint64_t deadline_us;     /* 0: no lease */
@@ -99,9 +99,9 @@ enum lease_verdict lease_release(struct vip_lease *lease, uint64_t epoch);
 /* The program ends: no lease any more. */
 void lease_end(struct vip_lease *lease);
 
-/* What the kernel told: somebody else (its own timer, too) removed or added the address. */
+/* From the kernel: something else (its own timer, too) removed or added the address. */
 void lease_set_held(struct vip_lease *lease, uint64_t now_us, bool held);
-/* What the kernel told about the interface. !there means that the address is gone, too. */
+/* What the kernel reported about the interface. !there means that the address is gone, too. */
 void lease_set_link(struct vip_lease *lease, uint64_t now_us, bool there, bool up);
 /* Another host used the address as its own. Normal while there is no lease, or none any more: it is the
  * holder then. */

@@ -1,8 +1,8 @@
-/* listing.h - who the clients of an address are, as changes (VipClients of vipd.proto).
+/* listing.h - the clients of an address, as changes (VipClients of vipd.proto).
  *
  * The list is cut into parts by client, so that one that comes or goes changes one part. listing_next says
- * what is to be sent: parts that have changed, a packet at a time; and now and then some that have not, for
- * whoever has missed them. Pure: no clock, no I/O. */
+ * what is to be sent: parts that have changed, a packet at a time; and now and then some that have not, in
+ * case they were missed. Pure: no clock, no I/O. */
 #ifndef MHA_VIPD_LISTING_H
 #define MHA_VIPD_LISTING_H
 

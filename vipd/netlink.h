@@ -37,20 +37,20 @@ struct netlink_ip {
     struct in_addr address;
     unsigned prefix_length;
     bool there;     /* false: it was just removed */
-    bool leased;    /* by us or an earlier run, as its mark or its lifetime tells */
+    bool leased;    /* by us or an earlier run, as its mark or its lifetime shows */
     bool secondary; /* there is an earlier one of the same subnet */
-    bool loopback;  /* for this host alone, or on an interface that is */
+    bool loopback;  /* only for this host, or on such an interface */
 };
 
 /* Callbacks take note and return; they must not call netlink functions, whose answers would overwrite the
  * packet being read. */
 struct netlink_callbacks {
     void (*link)(void *context, const struct netlink_link *link);
-    /* An IPv4 address came (again) or went, by another hand than ours: the kernel's lifetime timer is such a
-     * hand. */
+    /* An IPv4 address was added (again) or removed by something other than vipd, such as the kernel's
+     * lifetime timer. */
     void (*address)(void *context, const struct netlink_ip *ip);
-    /* Events were lost: what is known may be wrong. netlink_discard until it is done, then netlink_dump, tell
-     * what is. */
+    /* Events were lost: what is known may be wrong. Call netlink_discard until it is done, then
+     * netlink_dump. */
     void (*overrun)(void *context);
 };
 

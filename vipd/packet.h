@@ -23,7 +23,7 @@ struct packet_request {
     uint64_t epoch;
     uint64_t deadline_us;
     bool wants_clients;    /* query */
-    unsigned client_count; /* tell */
+    unsigned client_count; /* of a VipTell */
     uint64_t clients[CLIENTS_TELL_MAX];
 };
 

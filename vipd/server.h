@@ -1,9 +1,9 @@
 /* server.h - the unix socket on which the agent asks (SOCK_SEQPACKET, one request a packet).
  *
- * Whoever connects must be the peer user (SO_PEERCRED); others are closed unheard. What is said is checked
- * again with every packet; a packet that is no request ends its connection. A connection that ends changes
- * nothing: leases have their deadlines. A client that does not read is not waited for: it gets the newest
- * state once there is room. */
+ * A client must run as the peer user (SO_PEERCRED); others are closed unread. What is said is checked again
+ * with every packet; a packet that is no request ends its connection. A connection that ends changes nothing:
+ * leases have their deadlines. A client that does not read is not waited for: it gets the newest state once
+ * there is room. */
 #ifndef MHA_VIPD_SERVER_H
 #define MHA_VIPD_SERVER_H
 
@@ -41,8 +41,8 @@ struct server {
  * run is replaced; ERR_BUSY: another vipd listens there; ERR_IO with the remedy. */
 enum error_code server_open(struct server *server, const struct vipd_settings *settings,
                             struct address *addresses, struct error *err);
-/* In order: no request is read any more, and every agent is told, as the last thing, which addresses are
- * gone. Whoever has no room for that is not waited for: its leases run out. */
+/* A clean exit: no more requests are read, and every agent is sent, last of all, which addresses are gone.
+ * One with a full socket is not waited for: its leases run out. */
 void server_end(struct server *server, const bool gone[VIPD_ADDRESSES_MAX]);
 void server_close(struct server *server);
 
@@ -55,7 +55,7 @@ void server_serve(struct server *server, const struct pollfd *polls, unsigned co
 void server_list_clients(struct server *server);
 /* An encoded part of the list, to those. */
 void server_pass_clients(const struct server *server, unsigned address, const uint8_t *clients, size_t size);
-/* Tells everyone the state of this address. */
+/* Sends every client the state of this address. */
 void server_tell(struct server *server, unsigned address);
 
 #endif
