@@ -144,24 +144,26 @@ def restored(make_server, author, *options):
 
 
 @pytest.mark.full
-def test_a_server_with_another_clusters_rows_is_left_alone_and_then_taken_over(make_server, watch):
+@pytest.mark.parametrize("epoch", [3, 12])
+def test_a_server_with_another_clusters_rows_is_left_alone_and_then_taken_over(make_server, watch, epoch):
+    """Whether our epoch is below or above theirs, those rows have no say in our timelines."""
     server = restored(make_server, "db1@staging")
     first = watch(server)
     assert first.up()["foreign"]
     with pytest.raises(Refused, match="never belonged to this cluster"):
         first.ask("fence")
     server.query("INSERT INTO orders VALUES (1)", "app")
-    assert first.open(3)["open"] and is_ours(first, 3)
-    assert server.query("SELECT epoch, node FROM mha4rdb.epoch") == [{"epoch": 3, "node": "test@shop"}]
+    assert first.open(epoch)["open"] and is_ours(first, epoch)
+    assert server.query("SELECT epoch, node FROM mha4rdb.epoch") == [{"epoch": epoch, "node": "test@shop"}]
     second = watch(make_server(2))
     second.up()
-    second.follow(server, 3)
-    rule(first, 3, 1, "n2")
+    second.follow(server, epoch)
+    rule(first, epoch, 1, "n2")
     server.query("INSERT INTO orders VALUES (2)", "app")
     second.wait(lambda o: o["drained"] and second.server.value("to_regclass('orders') IS NOT NULL") and second.server.orders() == {1, 2})
     server.kill()
-    take_over(second, 4)
-    assert is_ours(second, 4) and second.server.orders() == {1, 2} and timeline(second.server) < 40
+    take_over(second, epoch + 1)
+    assert is_ours(second, epoch + 1) and second.server.orders() == {1, 2} and timeline(second.server) == 2
 
 
 @pytest.mark.full
