@@ -1,5 +1,6 @@
 #include "db/server_process.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -8,10 +9,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/un.h>
 #include <unistd.h>
 
+#define CHILDREN_MAX 1000
 #define GREETING_MS 20 /* the worker's main thread waits for it, and asks again */
 
 void server_process_init(struct server_process *process)
@@ -239,6 +242,40 @@ pid_t server_process_parent(pid_t pid)
     snprintf(path, sizeof path, "/proc/%d/status", (int)pid);
     line = read_small_file(path, status, sizeof status) ? strstr(status, "\nPPid:") : NULL;
     return line ? atoi(line + strlen("\nPPid:")) : 0;
+}
+
+/* They are looked for among its owner's processes, as not every kernel lists them. */
+bool server_process_has_child(pid_t pid, bool (*matches)(pid_t child, const void *wanted), const void *wanted)
+{
+    char name[16];
+    struct stat parent, its;
+    const struct dirent *entry;
+    bool found = false;
+    unsigned count = 0;
+    DIR *all = opendir("/proc");
+
+    if (!all)
+        return false;
+    snprintf(name, sizeof name, "%d", (int)pid);
+    if (fstatat(dirfd(all), name, &parent, 0) == 0)
+        while (!found && count < CHILDREN_MAX && (entry = readdir(all))) {
+            pid_t other = atoi(entry->d_name);
+            if (other <= 0 || fstatat(dirfd(all), entry->d_name, &its, 0) != 0 || its.st_uid != parent.st_uid)
+                continue;
+            count++;
+            found = matches(other, wanted) && server_process_parent(other) == pid;
+        }
+    closedir(all);
+    return found;
+}
+
+void server_process_command(pid_t pid, char *out, size_t size)
+{
+    char path[64];
+
+    snprintf(path, sizeof path, "/proc/%d/cmdline", (int)pid);
+    memset(out, 0, size);
+    read_small_file(path, out, size - 1);
 }
 
 bool server_process_is_stopped(pid_t pid)

@@ -50,6 +50,11 @@ bool server_process_lives(const struct server_process *process);
 char server_process_state(pid_t pid, const char *thread, uint64_t *faults);
 /* 0: the process is gone. */
 pid_t server_process_parent(pid_t pid);
+/* Among the first thousand processes of its owner. PostgreSQL works in its first process's children. */
+bool server_process_has_child(pid_t pid, bool (*matches)(pid_t child, const void *wanted),
+                              const void *wanted);
+/* Its arguments, or the title that ps shows: strings one behind the other, then an empty one. Cut to fit. */
+void server_process_command(pid_t pid, char *out, size_t size);
 /* By a signal or a debugger. false with pid 0. */
 bool server_process_is_stopped(pid_t pid);
 /* It runs no code any more: all its threads have been killed. It may still be there, and its sockets open,

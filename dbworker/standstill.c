@@ -4,8 +4,6 @@
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <sys/stat.h>
 #include <sys/sysmacros.h>
 
 #include "db/server_process.h"
@@ -53,31 +51,12 @@ static bool waits_for_disk(pid_t pid)
     return waits;
 }
 
-/* PostgreSQL works in its first process's children. They are looked for among its owner's processes, as not
- * every kernel lists them. */
-static bool child_waits_for_disk(pid_t pid)
+static bool is_in_disk_wait(pid_t pid, const void *unused)
 {
-    char name[16];
-    struct stat parent, its;
-    const struct dirent *entry;
-    bool waits = false;
-    unsigned count = 0;
-    DIR *all = opendir("/proc");
+    uint64_t faults;
 
-    if (!all)
-        return false;
-    snprintf(name, sizeof name, "%d", (int)pid);
-    if (fstatat(dirfd(all), name, &parent, 0) == 0)
-        while (!waits && count < THREADS_MAX && (entry = readdir(all))) {
-            pid_t other = atoi(entry->d_name);
-            uint64_t faults;
-            if (other <= 0 || fstatat(dirfd(all), entry->d_name, &its, 0) != 0 || its.st_uid != parent.st_uid)
-                continue;
-            count++;
-            waits = server_process_state(other, NULL, &faults) == 'D' && server_process_parent(other) == pid;
-        }
-    closedir(all);
-    return waits;
+    (void)unused;
+    return server_process_state(pid, NULL, &faults) == 'D';
 }
 
 /* Requests of all kinds (kernel: Documentation/block/stat.rst; flushes since 5.5). false: a file system
@@ -151,7 +130,7 @@ enum standstill_cause standstill_sample(struct standstill *still, pid_t pid, boo
         return STANDSTILL_NONE;
     if (stopped)
         return STANDSTILL_STOPPED;
-    if (waits_for_disk(pid) || (has_children && child_waits_for_disk(pid)))
+    if (waits_for_disk(pid) || (has_children && server_process_has_child(pid, is_in_disk_wait, NULL)))
         return STANDSTILL_DISK;
     still->still_us = 0;
     return STANDSTILL_NONE;

@@ -12,6 +12,7 @@
 
 #define LOGIN_US 5000000
 #define STOPPED_PAUSE_US 10000
+#define REHEARSE_US 5000000
 
 /* application_name: operators see it, and pg_begin tells the ops connection of an earlier worker by it. */
 static const char *conn_name(enum adapter_connection conn)
@@ -46,6 +47,7 @@ static struct adapter *create(const struct db_settings *settings)
     }
     pg_session_limit_lock_waits(&adapter->conns[CONN_PROBE], true);
     pg_session_limit_lock_waits(&adapter->conns[CONN_OPS], false);
+    pg_session_limit_lock_waits(&adapter->conns[CONN_HOUSEKEEPING], true);
     adapter->settings = settings;
     pthread_mutex_init(&adapter->lock, NULL);
     pthread_mutex_init(&adapter->operating, NULL);
@@ -236,6 +238,10 @@ static enum error_code observe(struct adapter *adapter, bool write, struct probe
         return error_set(err, ERR_TIMEOUT, "it is replaying its own WAL%s%s",
                          probe.startup_waits[0] ? ", and waits for " : "", probe.startup_waits);
     make_view(adapter, &probe, probed);
+    if (probe.streams && clock_now_us() >= adapter->rehearsed_us + REHEARSE_US) {
+        adapter->rehearsed_us = clock_now_us();
+        pg_rehearse(session);
+    }
     return write && !probed->read_only ? write_probe(adapter, probed, err) : ERR_OK;
 }
 
@@ -250,7 +256,11 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
     else
         probed->trouble_kind = pg_met_lock(session, code) ? MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD
                                                           : MHA__DB_TROUBLE__DB_TROUBLE_NONE;
-    return pg_explain_lock(session, code, err);
+    if (!pg_met_lock(session, code))
+        return code;
+    code = pg_explain_lock(session, code, err);
+    pg_mention_way_out(adapter, err->text, sizeof err->text);
+    return code;
 }
 
 static enum error_code run_on(struct adapter *adapter, enum adapter_connection conn, const char *statement,
@@ -317,7 +327,7 @@ static enum error_code login(struct adapter *adapter, const char *password, stru
     } else if (code == ERR_OK) {
         code = pg_probe(session, &adapter->known[CONN_LOGIN], &probe, err);
     }
-    atomic_store(&adapter->login_hangs, code == ERR_TIMEOUT);
+    pg_note_login(adapter, code == ERR_TIMEOUT);
     pg_session_close(session);
     return code;
 }

@@ -45,6 +45,12 @@ struct pg_memory {
     bool trouble_while_streaming; /* its receiver streams for a moment at each attempt */
 };
 
+/* What the server's processes showed when a login was last not answered. */
+struct pg_lock_signs {
+    bool logins_wait;               /* for a lock */
+    char way_out[PROBE_TEXT_BYTES]; /* "; if ...", of a standby that receives nothing; else "" */
+};
+
 struct adapter {
     const struct db_settings *settings;
     struct pg_session conns[CONN_COUNT]; /* sweep and heartbeat write are the ops thread's here */
@@ -63,11 +69,13 @@ struct adapter {
     /* the probe's: when it last asked for the cause of that, and what it found */
     uint64_t lock_asked_us;
     char lock_text[PROBE_TEXT_BYTES];
+    uint64_t rehearsed_us; /* the probe's, too */
     pthread_mutex_t lock;
     struct pg_memory memory;             /* under `lock` */
     dev_t disks[DB_DISKS_MAX];           /* the same */
     Mha__DbTrouble housekeeping_trouble; /* the same */
     char housekeeping_text[PROBE_TEXT_BYTES];
+    struct pg_lock_signs lock_signs; /* the same */
 };
 
 /* ---- postgres_server.c ---- */
@@ -108,11 +116,17 @@ bool pg_mention_full_disk(const struct pg_known *known, char *text, size_t size)
 /* After a probe on the housekeeping connection; asks the server once in a long while, and may wait for its
  * disk. */
 void pg_learn_disks(struct adapter *adapter);
-/* Only the disks, as they were learnt last. */
+/* The disks, and a lock that logins wait for, as they were seen last. */
 enum error_code pg_diagnose(struct adapter *adapter, struct diagnosis *out, struct error *err);
 
 /* ---- postgres_locks.c ---- */
 
+/* On a standby, now and then: the session caches what a failover needs of the catalogues. Changes nothing. */
+void pg_rehearse(struct pg_session *session);
+/* After each login. */
+void pg_note_login(struct adapter *adapter, bool hangs);
+/* Adds to `text` how to end the lock, if only an operator can. */
+void pg_mention_way_out(struct adapter *adapter, char *text, size_t size);
 /* ERR_BUSY, with the cause, if the session's last statement gave up on a lock; else `code`. */
 enum error_code pg_explain_lock(const struct pg_session *session, enum error_code code, struct error *err);
 /* On the probe connection: names the lock that logins wait for in `probed`, unless that has worse trouble. */

@@ -53,6 +53,9 @@ enum error_code pg_diagnose(struct adapter *adapter, struct diagnosis *out, stru
     (void)err;
     pthread_mutex_lock(&adapter->lock);
     memcpy(out->disks, adapter->disks, sizeof out->disks);
+    if (adapter->lock_signs.logins_wait)
+        snprintf(out->text, sizeof out->text, "logins wait for a lock on a system catalogue%.400s",
+                 adapter->lock_signs.way_out);
     pthread_mutex_unlock(&adapter->lock);
     return ERR_OK;
 }

@@ -31,7 +31,7 @@ static bool borrow_ops_conns(struct adapter *adapter)
 }
 
 /* The agent's role is no superuser: once clients have taken every connection, it gets none either. */
-static void keep_connected(struct adapter *adapter, struct report *report)
+static void keep_connected(struct adapter *adapter, bool streams, struct report *report)
 {
     static const enum adapter_connection needed[] = {CONN_OPS, CONN_HEARTBEAT_WRITE};
     enum error_code code = ERR_OK;
@@ -45,6 +45,9 @@ static void keep_connected(struct adapter *adapter, struct report *report)
     /* What a session learns at its first probe, a restore may have taken away by the time of an operation. */
     if (code == ERR_OK && adapter->known[CONN_OPS].connection != adapter->conns[CONN_OPS].connections)
         pg_probe(&adapter->conns[CONN_OPS], &adapter->known[CONN_OPS], &(struct pg_probe){0}, &err);
+    /* Looking for earlier sessions reads catalogues, which may be locked by then. */
+    if (code == ERR_OK && streams && pg_connect_alone(adapter, &err) == ERR_OK)
+        pg_rehearse(&adapter->conns[CONN_OPS]);
     pthread_mutex_unlock(&adapter->operating);
     if (code != ERR_BUSY)
         return;
@@ -163,6 +166,8 @@ static void keep_house(struct adapter *adapter, const struct pg_probe *probe, st
         log_debug("slots: %s", err.text);
     if (!pg_is_closed(probe))
         restore_record(adapter, probe);
+    if (probe->streams)
+        pg_rehearse(session);
     if (probe->standby) {
         archive_owed(adapter, report);
         report_slots(session, report);
@@ -174,7 +179,7 @@ void pg_housekeeping(struct adapter *adapter, enum error_code probe_code, const 
     struct report report = {0};
 
     if (probe_code == ERR_OK || probe_code == ERR_BUSY)
-        keep_connected(adapter, &report);
+        keep_connected(adapter, probe_code == ERR_OK && probe->streams, &report);
     if (probe_code == ERR_OK && !probe->starting)
         keep_house(adapter, probe, &report);
     pthread_mutex_lock(&adapter->lock);

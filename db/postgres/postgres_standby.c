@@ -13,6 +13,7 @@
 /* Replay that stands still for so long is held up by a reader, for max_standby_streaming_delay. */
 #define HELD_UP_US 50000
 #define SOURCE_US 1000000
+#define PASSWORD_US 4000000
 /* A walsender that is ended while its standby's host is gone blocks in sending its last message, beyond
  * wal_sender_timeout. The checkpointer, which ends it when its slot is lost, waits for it meanwhile. */
 #define WALSENDER_OPTIONS "-c tcp_user_timeout=10s"
@@ -162,7 +163,8 @@ bool pg_source_of(const char *conninfo, char host[DB_TEXT_BYTES], unsigned *port
 }
 
 /* The server may log every statement with its parameters, but not the options of a login: so the password
- * travels as one of those, in a session of its own. `spare` is not connected, before and after. */
+ * travels as one of those, in a session of its own. `spare` is not connected, before and after.
+ * ERR_BUSY: no connection is free, or logins wait for a lock, which may only end once the standby receives. */
 static enum error_code store_password(struct pg_session *spare, struct error *err)
 {
     char password[DB_TEXT_BYTES], options[PG_SETTING_BYTES + 2 * DB_TEXT_BYTES];
@@ -177,6 +179,7 @@ static enum error_code store_password(struct pg_session *spare, struct error *er
     }
     options[used] = '\0';
     spare->options = options;
+    spare->deadline_us = clock_now_us() + PASSWORD_US;
     code = pg_connect(spare, NULL, err);
     spare->options = usual;
     explicit_bzero(password, sizeof password);
@@ -184,7 +187,7 @@ static enum error_code store_password(struct pg_session *spare, struct error *er
     if (code == ERR_OK)
         code = pg_run(spare, "SELECT mha4rdb.store_password(current_setting('mha4rdb.password'))", NULL, err);
     pg_session_close(spare);
-    return code;
+    return code == ERR_TIMEOUT ? ERR_BUSY : code;
 }
 
 /* Slots are not replicated, so each standby sees to its own. One that has lost its WAL is of no use any more.
@@ -285,8 +288,7 @@ enum error_code pg_follow(struct adapter *adapter, struct adapter_call *call, st
     if (adapter->password_started_us != adapter->known[CONN_OPS].started_us &&
         (code = store_password(&adapter->conns[CONN_SWEEP], err)) == ERR_OK)
         adapter->password_started_us = adapter->known[CONN_OPS].started_us;
-    if (code ==
-        ERR_BUSY) /* no connection is free: its file is usually there, or pg_maintain_receiver writes it */
+    if (code == ERR_BUSY) /* its file is usually there, or pg_maintain_receiver writes it */
         code = ERR_OK;
     if (code == ERR_OK && !pg_rule_is_closed(probe.standby_names))
         code = pg_alter(session, "synchronous_standby_names", RULE_CLOSED, err);
@@ -376,7 +378,6 @@ enum error_code pg_maintain_receiver(struct adapter *adapter, const struct pg_pr
         adapter->stuck_in_a_row = 0;
         return ERR_OK;
     }
-    source->deadline_us = 0;
     if ((code = store_password(source, err)) != ERR_OK &&
         code != ERR_BUSY) /* its file may have another one now */
         return code;

@@ -15,6 +15,8 @@ from test_postgresql import node, pair, primary, take_over, timeline  # noqa: F4
 
 pytestmark = [pytest.mark.kinds("postgresql"), pytest.mark.full]
 each_catalogue = pytest.mark.parametrize("catalogue", ["pg_authid", "pg_class"])
+EVERY_TABLE = """(SELECT string_agg(oid::regclass::text, ', ') FROM pg_class
+                  WHERE relkind = 'r' AND relnamespace::regnamespace::text IN ('pg_catalog', 'mha4rdb'))"""
 
 
 @pytest.fixture(autouse=True)
@@ -93,6 +95,57 @@ def test_a_standby_takes_over_though_its_receiver_is_slow_to_end(pair, catalogue
     second.answer(freeze)
     take_over(second, 6)
     assert second.server.orders() == {1}
+
+
+def has_rehearsed(server):
+    return server.query("SELECT pid FROM pg_stat_activity WHERE application_name = 'mha4rdb operations' AND state = 'idle' AND query ~ '^EXPLAIN'")
+
+
+@pytest.mark.parametrize("worker", ["has followed", "is new"])
+def test_a_standby_takes_over_with_every_catalogue_locked(pair, worker):  # noqa: F811
+    first, second = pair
+    first.server.query("INSERT INTO orders VALUES (1)", "app")
+    if worker == "is new":
+        second.end()
+        second.server.query("SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE usename = 'mha4rdb'")
+        second.start().up()
+    wait_for(lambda: has_rehearsed(second.server), 20)
+    with locked(first, first.server.value(EVERY_TABLE), second):
+        first.server.kill()
+    take_over(second, 6)
+    assert second.server.orders() == {1}
+
+
+def test_a_standby_without_a_session_shows_a_command_that_loses_nothing(pair):  # noqa: F811
+    first, second = pair
+    first.server.query("INSERT INTO orders VALUES (1)", "app")
+    with locked(first, "pg_class", second):
+        second.end()
+        second.start()
+        assert "pg_ctl" not in second.wait(lambda o: "catalogue" in o["trouble"], 30)["trouble"]
+        first.server.kill()
+    promote_as_shown(second)
+
+
+def test_a_standby_whose_sessions_have_lost_their_caches_shows_it_too(pair):  # noqa: F811
+    first, second = pair
+    first.server.query("INSERT INTO orders VALUES (1)", "app")
+    with second.asleep():
+        first.server.query("VACUUM FULL pg_proc")
+        with contextlib.closing(first.server.connect()) as writer:
+            writer.cursor().execute(acknowledged := "SELECT pg_logical_emit_message(true, 'test', '')")
+            with locked(first, "pg_proc"):
+                writer.cursor().execute(acknowledged)
+                first.server.kill()
+    promote_as_shown(second)
+
+
+def promote_as_shown(worker):
+    command = worker.wait(lambda o: "pg_ctl" in o["trouble"], 30)["trouble"].rpartition(": ")[2]
+    subprocess.run(worker.server.as_user + command.split(), check=True, cwd="/")
+    wait_for(lambda: not worker.server.alive(), 30)  # it is fenced
+    worker.server.start()
+    assert worker.open(6)["open"] and worker.server.orders() == {1}
 
 
 @each_catalogue
