@@ -78,7 +78,7 @@ static enum ctl_exit ask_group(const struct ctl *ctl, bool arbiter, bool dry_run
     Mha__ControlReply *reply;
     enum ctl_exit result;
 
-    if (arbiter && (strcmp(ctl->socket, CONTROL_SOCKET) == 0 || access(FILES_AGENT, F_OK) == 0))
+    if (arbiter && strcmp(ctl->socket, CONTROL_SOCKET) == 0)
         asked.socket = CONTROL_ARBITER_SOCKET;
     result = ctl_ask_status(&asked, "", false, &reply);
     if (result != CTL_OK) {
@@ -122,6 +122,7 @@ static void name_what_runs_on(FILE *out)
 enum ctl_exit ctl_leave(struct ctl *ctl, int argc, char **argv)
 {
     bool removed = false, dry_run = false;
+    bool arbiter = access(FILES_ARBITER, F_OK) == 0, agent = access(FILES_AGENT, F_OK) == 0;
     const struct ctl_option options[] = {
         {.name = "removed", .flag = &removed}, {.name = "dry-run", .flag = &dry_run}, {0}};
     struct error err;
@@ -137,13 +138,21 @@ enum ctl_exit ctl_leave(struct ctl *ctl, int argc, char **argv)
             "the arbiter here votes for several clusters, and all of them would lose it. To leave one, run "
             "`mhactl member remove` on one of its database hosts, delete it from `clusters` in " FILES_ARBITER
             ", and run `systemctl restart mha4rdb-arbiter`");
+    /* setup_undo removes both, but the request may be about only the arbiter's cluster. */
+    if (arbiter && agent)
+        return refuse(
+            ctl,
+            "this host has both an arbiter and an agent: leaving would also make its database writable, "
+            "which "
+            "could give you two writable servers. To remove the arbiter, run `mhactl member remove` in its "
+            "cluster, then "
+            "`systemctl disable --now mha4rdb-arbiter` here; empty its data_dir, and delete " FILES_ARBITER
+            ". After that, `mhactl leave` concerns only the database");
     /* A host that is removed and cannot undo its setup is left with a closed server. */
     if (setup_undo(true, NULL, &err) != ERR_OK)
         return refuse(ctl, err.text);
-    if (!removed && access(FILES_ARBITER, F_OK) == 0)
-        result = ask_group(ctl, true, dry_run);
-    if (!removed && result == CTL_OK && access(FILES_AGENT, F_OK) == 0)
-        result = ask_group(ctl, false, dry_run);
+    if (!removed && (arbiter || agent))
+        result = ask_group(ctl, arbiter, dry_run);
     if (result != CTL_OK)
         return result;
     if (setup_undo(dry_run, ctl->out, &err) != ERR_OK) {

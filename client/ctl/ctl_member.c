@@ -80,28 +80,32 @@ enum ctl_exit ctl_list(struct ctl *ctl, int argc, char **argv)
 
 /* ---- save ---- */
 
-/* true: all of them vote, and a file may name so many. */
-static bool read_members(const Mha__StatusReply *status, struct setup_node nodes[SETUP_NODES_MAX])
+/* NULL, or why a configuration file cannot list these members. */
+static const char *read_members(const Mha__StatusReply *status, struct setup_node nodes[SETUP_NODES_MAX])
 {
     memset(nodes, 0, SETUP_NODES_MAX * sizeof nodes[0]);
-    if (!status->formed || status->removed[0] || status->n_nodes % 2 == 0 ||
-        status->n_nodes > SETUP_NODES_MAX)
-        return false;
+    if (!status->formed || status->removed[0])
+        return "this host is not a member; see mhactl status";
+    if (status->n_nodes % 2 == 0 || status->n_nodes > SETUP_NODES_MAX)
+        return "the number of members is even or too high for a configuration file; add or remove one first";
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
         nodes[i].arbiter = node->kind == MHA__MEMBER_KIND__MEMBER_ARBITER;
         snprintf(nodes[i].name, sizeof nodes[i].name, "%s", node->name);
         snprintf(nodes[i].address, sizeof nodes[i].address, "%s", node->address);
-        if (!node->voter || strpbrk(node->name, "\"\\\n") || strpbrk(node->address, "\"\\\n"))
-            return false;
+        if (!node->voter)
+            return "a member has no vote yet; try again once `mhactl member list` shows that all vote";
+        if (strpbrk(node->name, "\"\\\n") || strpbrk(node->address, "\"\\\n"))
+            return "a name or address contains a quote, backslash or newline; edit `nodes` by hand";
     }
-    return true;
+    return NULL;
 }
 
 static enum ctl_exit save_one(struct ctl *ctl, const char *socket, bool arbiter, const char *cluster)
 {
     struct ctl other = *ctl;
     struct setup_node nodes[SETUP_NODES_MAX];
+    const char *obstacle;
     Mha__ControlReply *reply;
     struct error err;
     enum ctl_exit result;
@@ -111,9 +115,12 @@ static enum ctl_exit save_one(struct ctl *ctl, const char *socket, bool arbiter,
     result = ctl_ask_status(&other, cluster, false, &reply);
     if (result != CTL_OK)
         return result;
-    if (read_members(reply->status, nodes) &&
-        setup_save_members(arbiter, reply->status->cluster, nodes, (unsigned)reply->status->n_nodes, &err) !=
-            ERR_OK) {
+    if ((obstacle = read_members(reply->status, nodes))) {
+        fprintf(ctl->err, "mhactl member save: nothing was written for \"%s\": %s\n", reply->status->cluster,
+                obstacle);
+        result = CTL_REFUSED;
+    } else if (setup_save_members(arbiter, reply->status->cluster, nodes, (unsigned)reply->status->n_nodes,
+                                  &err) != ERR_OK) {
         fprintf(ctl->err, "mhactl member save: %s\n", err.text);
         result = CTL_USAGE;
     }
@@ -129,8 +136,13 @@ static enum ctl_exit save(struct ctl *ctl, int argc, char **argv)
 
     if (!ctl_read_options(ctl, argc, argv, NULL))
         return CTL_USAGE;
-    if (access(SETUP_AGENT_FILE, F_OK) == 0)
+    if (access(SETUP_AGENT_FILE, F_OK) == 0) {
         result = save_one(ctl, ctl->socket, false, "");
+    } else if (!setup_arbiter_cluster(0, cluster)) {
+        fprintf(ctl->err, "mhactl member save: nothing was written: /etc/mha4rdb has no readable agent.conf "
+                          "or arbiter.conf\n");
+        return CTL_REFUSED;
+    }
     for (unsigned i = 0; setup_arbiter_cluster(i, cluster); i++) {
         one = save_one(ctl, CONTROL_ARBITER_SOCKET, true, cluster);
         result = one > result ? one : result;

@@ -1,0 +1,162 @@
+/* The commands of mhactl that change this host's configuration, in a mount namespace with its own /etc. */
+#include <arpa/inet.h>
+#include <pthread.h>
+#include <sched.h>
+#include <sys/mount.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "client/setup/files.h"
+#include "client_situation.h"
+
+#define AGENT_SOCKET "/etc/agent.sock"
+#define OLD_FILE "cluster = \"shop\";\nnodes = (\n    { name = \"old\"; address = \"192.0.2.1:7420\"; }\n);\n"
+
+static struct situation it;
+static char complaint[1024];
+
+static void write_file(const char *path, const char *text)
+{
+    FILE *file = fopen(path, "w");
+
+    if (file) {
+        fputs(text, file);
+        fclose(file);
+    }
+}
+
+static bool mount_own_etc(void)
+{
+    unsigned user = geteuid(), group = getegid();
+    char map[32];
+
+    if (unshare(user == 0 ? CLONE_NEWNS : CLONE_NEWNS | CLONE_NEWUSER) != 0)
+        return false;
+    if (user != 0) {
+        snprintf(map, sizeof map, "0 %u 1", user);
+        write_file("/proc/self/uid_map", map);
+        write_file("/proc/self/setgroups", "deny");
+        snprintf(map, sizeof map, "0 %u 1", group);
+        write_file("/proc/self/gid_map", map);
+    }
+    return mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
+           mount("etc", "/etc", "tmpfs", 0, NULL) == 0 && mkdir(FILES_CONFIGURATION, 0755) == 0;
+}
+
+/* Returns the exit status; what went to standard error is in `complaint`. */
+static enum ctl_exit mhactl(enum ctl_exit (*verb)(struct ctl *, int, char **), int argc, char **argv)
+{
+    struct ctl ctl = {.socket = AGENT_SOCKET, .timeout_ms = 60000, .out = stdout};
+    enum ctl_exit result;
+
+    memset(complaint, 0, sizeof complaint);
+    ctl.err = fmemopen(complaint, sizeof complaint - 1, "w");
+    result = verb(&ctl, argc, argv);
+    fclose(ctl.err);
+    return result;
+}
+
+/* ---- leave ---- */
+
+/* Only dry runs: the services of the machine that runs the test are real. */
+static void leave_removed_beside_an_agent(void)
+{
+    write_file(FILES_AGENT, OLD_FILE);
+    write_file(FILES_ARBITER, "clusters = ( { cluster = \"other\"; } );\n");
+    CU_ASSERT_EQUAL(mhactl(ctl_leave, 3, (char *[]){s("leave"), s("--removed"), s("--dry-run")}),
+                    CTL_REFUSED);
+    CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "two writable servers"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "systemctl disable --now mha4rdb-arbiter"));
+    CU_ASSERT_EQUAL(mhactl(ctl_leave, 2, (char *[]){s("leave"), s("--dry-run")}), CTL_REFUSED);
+    CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "two writable servers"));
+    unlink(FILES_AGENT);
+    CU_ASSERT_EQUAL(mhactl(ctl_leave, 3, (char *[]){s("leave"), s("--removed"), s("--dry-run")}), CTL_OK);
+    unlink(FILES_ARBITER);
+}
+
+/* ---- member save ---- */
+
+/* An agent that responds to one request with the status of `it`. */
+static void *serve_status(void *listener)
+{
+    static uint8_t data[16384];
+    Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
+    int fd = accept(*(int *)listener, NULL, NULL);
+    uint32_t length;
+
+    reply.status = &it.status;
+    if (recv(fd, &length, sizeof length, MSG_WAITALL) == sizeof length &&
+        recv(fd, data, ntohl(length), MSG_WAITALL) >= 0) {
+        length = htonl((uint32_t)mha__control_reply__pack(&reply, data));
+        send(fd, &length, sizeof length, MSG_NOSIGNAL);
+        send(fd, data, ntohl(length), MSG_NOSIGNAL);
+    }
+    close(fd);
+    return NULL;
+}
+
+static enum ctl_exit save(void)
+{
+    return mhactl(ctl_member, 2, (char *[]){s("member"), s("save")});
+}
+
+/* `refusal`: part of the reason why the file stays as it is; NULL: the members are written. */
+static void check_save(const char *refusal)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = AGENT_SOCKET};
+    int listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    struct text file = {0};
+    pthread_t agent;
+
+    write_file(FILES_AGENT, OLD_FILE);
+    CU_ASSERT_EQUAL_FATAL(bind(listener, (struct sockaddr *)&address, sizeof address), 0);
+    CU_ASSERT_EQUAL_FATAL(listen(listener, 1), 0);
+    CU_ASSERT_EQUAL_FATAL(pthread_create(&agent, NULL, serve_status, &listener), 0);
+    CU_ASSERT_EQUAL(save(), refusal ? CTL_REFUSED : CTL_OK);
+    pthread_join(agent, NULL);
+    close(listener);
+    CU_ASSERT_EQUAL_FATAL(file_read(FILES_AGENT, &file, NULL), ERR_OK);
+    if (refusal) {
+        CU_ASSERT_PTR_NOT_NULL(strstr(complaint, refusal));
+        CU_ASSERT_STRING_EQUAL(file.data, OLD_FILE);
+    } else {
+        CU_ASSERT(strstr(file.data, "\"db2\"") && !strstr(file.data, "\"old\""));
+    }
+    text_free(&file);
+    unlink(AGENT_SOCKET);
+    unlink(FILES_AGENT);
+}
+
+static void save_fails_unless_it_writes(void)
+{
+    make_healthy(&it);
+    check_save(NULL);
+    it.status.n_nodes = 2;
+    check_save("even");
+    make_healthy(&it);
+    it.node[1].voter = false;
+    check_save("vote");
+    make_healthy(&it);
+    it.status.formed = false;
+    check_save("not a member");
+    CU_ASSERT_EQUAL(save(), CTL_REFUSED); /* there is no file */
+}
+
+int main(void)
+{
+    CU_pSuite suite;
+
+    if (!mount_own_etc()) {
+        puts("skipped: no /etc of its own; it needs root, or user namespaces");
+        return 0;
+    }
+    CU_initialize_registry();
+    suite = CU_add_suite("host files", NULL, NULL);
+    CU_add_test(suite, "leave --removed beside an agent", leave_removed_beside_an_agent);
+    CU_add_test(suite, "member save fails unless it writes", save_fails_unless_it_writes);
+    CU_basic_set_mode(CU_BRM_VERBOSE);
+    CU_basic_run_tests();
+    return CU_get_number_of_failures() ? 1 : 0;
+}
