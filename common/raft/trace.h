@@ -1,5 +1,5 @@
 /* trace.h - raft.h with a record of every input and output, one line of text each, complete enough to be
- * replayed: the same inputs, given to the same code, bring the same outputs (raft_trace_replay).
+ * replayed: the same inputs, given to the same code, bring the same outputs (tests/sim/raft_replay.h).
  *
  * The owner of a struct raft may call the functions below instead of those of raft.h of the same name. With
  * no `line` in the tracer they only forward. The lines (common/base/text.h says how values are written):
@@ -57,18 +57,11 @@ void raft_trace_status(struct raft_tracer *tracer, struct raft *raft, uint64_t n
                        struct raft_status *out);
 const struct raft_output *raft_trace_take(struct raft_tracer *tracer, struct raft *raft);
 
-/* ---- replay ---- */
-
+/* What a replay needs to know of the `codec` that a trace names. */
 struct raft_trace_codec {
     const char *name;
     bool (*decode_membership)(const void *data, size_t size, struct raft_membership *out);
     bool (*decode_snapshot)(const void *data, size_t size, struct raft_membership *out);
 };
-
-/* Gives the input of a line (its words after "raft") to `*raft`, which "new" makes (and frees an earlier
- * one). The tracer's lines are then what the trace should say: the input itself first. An output's line: what
- * raft_take returns now. `codecs` ends with a NULL name. false: no such line. */
-bool raft_trace_replay(struct raft_tracer *tracer, struct raft **raft, uint64_t now_us,
-                       const struct words *words, const struct raft_trace_codec *codecs);
 
 #endif

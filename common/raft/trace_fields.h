@@ -1,4 +1,4 @@
-/* trace_fields.h - the names in a trace (trace.h): between trace.c and trace_replay.c. */
+/* trace_fields.h - the names in a trace (trace.h): for trace.c and for whoever replays one. */
 #ifndef MHA_RAFT_TRACE_FIELDS_H
 #define MHA_RAFT_TRACE_FIELDS_H
 

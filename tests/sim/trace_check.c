@@ -13,6 +13,7 @@
 #include "common/raft/trace.h"
 #include "tests/sim/machine.h"
 #include "tests/sim/policy_replay.h"
+#include "tests/sim/raft_replay.h"
 
 /* What the code says should come next. */
 struct expected {
