@@ -1,7 +1,6 @@
 #include "agent/agent.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/clock.h"

@@ -1,11 +1,10 @@
 /* apply.c - commands are proposed; committed, they change the state, and every node's log tells why;
  * snapshots of it. */
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/agent.h"
 #include "common/base/clock.h"
+#include "common/base/message.h"
 #include "common/base/text.h"
 
 static const char *name_of(const struct agent *agent, uint64_t id)
@@ -202,10 +201,7 @@ bool agent_pack_state(struct agent *agent, uint8_t **out, size_t *size)
 
     if (!message)
         return false;
-    *size = mha__cluster_state__get_packed_size(message);
-    *out = malloc(*size ? *size : 1);
-    if (*out)
-        mha__cluster_state__pack(message, *out);
+    *out = message_pack(&message->base, size);
     mha__cluster_state__free_unpacked(message, NULL);
     return *out != NULL;
 }

@@ -1,6 +1,5 @@
 #include "agent/command.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
 #include <stdio.h>

@@ -1,7 +1,6 @@
 #include "agent/dbworker.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>

@@ -5,7 +5,7 @@
 
 #include "agent.pb-c.h"
 #include "arbiter/arbiter.h"
-#include "common/base/log.h"
+#include "common/base/message.h"
 #include "common/base/text.h"
 #include "common/group/facts.h"
 
@@ -21,11 +21,9 @@ static void send_answer(const struct arbiter_cluster *cluster, uint64_t to, uint
     back.reply = reply;
     message.body_case = MHA__AGENT_MESSAGE__BODY_REPLY;
     message.reply = &back;
-    size = mha__agent_message__get_packed_size(&message);
-    bytes = malloc(size);
+    bytes = message_pack(&message.base, &size);
     if (!bytes)
         return; /* it asks again, or takes this arbiter for silent */
-    mha__agent_message__pack(&message, bytes);
     group_send(cluster->group, to, bytes, size);
     free(bytes);
 }

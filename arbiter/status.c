@@ -7,6 +7,7 @@
 
 #include "arbiter/arbiter.h"
 #include "common/base/clock.h"
+#include "common/group/facts.h"
 #include "common/group/keys.h"
 #include "control.pb-c.h"
 
@@ -15,9 +16,7 @@
 struct status_memory {
     Mha__NodeStatus nodes[GROUP_TOLD_MAX];
     Mha__NodeStatus *node_pointers[GROUP_TOLD_MAX];
-    struct group_non_member non_members[GROUP_NON_MEMBERS_MAX];
-    Mha__Stranger non_member_messages[GROUP_NON_MEMBERS_MAX];
-    Mha__Stranger *non_member_pointers[GROUP_NON_MEMBERS_MAX];
+    struct group_strangers strangers;
     char changing[SENTENCE_BYTES];
     char summary[SENTENCE_BYTES];
     char if_one_fails[SENTENCE_BYTES];
@@ -52,27 +51,6 @@ static void describe_member(const struct arbiter_cluster *cluster, const struct 
     node->health = member.trouble[0] ? (char *)member.trouble : (char *)"ok";
     if (member.self)
         node->program_version = (char *)MHA_VERSION;
-}
-
-static void describe_non_members(const struct arbiter_cluster *cluster, Mha__StatusReply *status,
-                                 struct status_memory *memory)
-{
-    uint64_t now_us = clock_now_us();
-
-    status->n_strangers = group_non_members(cluster->group, memory->non_members, GROUP_NON_MEMBERS_MAX);
-    status->strangers = memory->non_member_pointers;
-    for (size_t i = 0; i < status->n_strangers; i++) {
-        const struct group_non_member *non_member = &memory->non_members[i];
-        Mha__Stranger *out = &memory->non_member_messages[i];
-        mha__stranger__init(out);
-        out->id = non_member->id;
-        out->name = (char *)non_member->name;
-        out->address = (char *)non_member->address;
-        out->kind = non_member->arbiter ? MHA__MEMBER_KIND__MEMBER_ARBITER : MHA__MEMBER_KIND__MEMBER_DATA;
-        out->seen_ms_ago = (now_us - non_member->seen_us) / 1000;
-        out->replaces = non_member->replaces;
-        memory->non_member_pointers[i] = out;
-    }
 }
 
 static void summarize(const struct arbiter_cluster *cluster, Mha__StatusReply *status,
@@ -135,7 +113,7 @@ static void reply_status(struct control_request *request, const struct arbiter_c
     }
     status.removed = (char *)group_removed(cluster->group);
     status.changing = (char *)group_changing(cluster->group, memory->changing, sizeof memory->changing);
-    describe_non_members(cluster, &status, memory);
+    group_tell_strangers(cluster->group, clock_now_us(), &memory->strangers, &status);
     summarize(cluster, &status, memory);
     answer.status = &status;
     control_reply_message(request, &answer.base);

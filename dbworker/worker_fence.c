@@ -1,5 +1,4 @@
 /* The lease's end and the fence: read-only and the clients gone in time, or SIGKILL. */
-#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <spawn.h>

@@ -1,6 +1,4 @@
 /* Probes the server, and what follows from what they show. */
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/clock.h"

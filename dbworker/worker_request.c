@@ -1,7 +1,5 @@
 /* The agent's operations: one runs, one waits, a newer one takes the place of the one that waits. */
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/eventfd.h>
 
 #include "common/base/clock.h"

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "common/status/json.h"
-#include "common/status/status.h"
 #include "gate/health.h"
 #include "gate/metrics.h"
 #include "gate/orchestrator.h"

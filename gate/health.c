@@ -4,7 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-const char *health_tag(const struct status_view *view, const char *name)
+/* The value of a tag; NULL: there is none. */
+static const char *health_tag(const struct status_view *view, const char *name)
 {
     size_t length = strlen(name);
 

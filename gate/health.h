@@ -7,9 +7,6 @@
 
 #include "gate/query.h"
 
-/* The value of a tag; NULL: there is none. */
-const char *health_tag(const struct status_view *view, const char *name);
-
 struct health {
     int code;        /* 200, 503; 400 for a parameter that cannot be answered; 404: no route of health */
     const char *why; /* "" with 200 */

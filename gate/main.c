@@ -4,10 +4,8 @@
  * A process and a user of its own: whatever comes from the network, the agent is not where it arrives. */
 #include <event2/event.h>
 #include <signal.h>
-#include <stdio.h>
 #include <string.h>
 
-#include "common/base/config.h"
 #include "common/base/notify.h"
 #include "common/base/program.h"
 #include "gate/certificate.h"

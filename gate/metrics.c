@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "common/status/status.h"
-#include "gate/health.h"
 
 struct writer {
     FILE *out;

@@ -5,7 +5,6 @@
 #include "common/status/json.h"
 #include "common/status/place.h"
 #include "common/status/status.h"
-#include "gate/health.h"
 #include "gate/query.h"
 
 #define PLACE_BYTES (PLACE_HOST_BYTES + 16) /* a mark, host and port */

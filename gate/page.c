@@ -10,7 +10,6 @@
 #include "common/status/json.h"
 #include "common/status/since.h"
 #include "common/status/status.h"
-#include "gate/health.h"
 #include "gate/page_text.h" /* made from page/ */
 
 /* ---- the page ---- */

@@ -5,7 +5,6 @@
 #include "common/status/json.h"
 #include "common/status/place.h"
 #include "common/status/status.h"
-#include "gate/health.h"
 
 static bool is_replica(const Mha__NodeStatus *node)
 {

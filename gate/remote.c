@@ -7,13 +7,12 @@
 #include <string.h>
 #include <sys/queue.h>
 #include <sys/socket.h>
-#include <sys/un.h>
-#include <unistd.h>
 
 #include "common/base/clock.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
+#include "common/base/message.h"
 #include "common/base/repeat.h"
 #include "common/net/client_key.h"
 #include "common/net/control.h"
@@ -191,12 +190,10 @@ static void on_spoken(evutil_socket_t fd, short what, void *context)
 static bool dial(struct session *session)
 {
     const char *path = session->remote->settings->remote_socket;
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    int fd = io_connect(path);
     char why[512];
 
-    memcpy(address.sun_path, path, strlen(path) + 1);
-    if (fd >= 0 && connect(fd, (const struct sockaddr *)&address, sizeof address) == 0)
+    if (fd >= 0)
         session->spoken = event_new(session->remote->base, fd, EV_READ, on_spoken, session);
     if (session->spoken)
         session->agent = bufferevent_socket_new(session->remote->base, fd,
@@ -241,10 +238,7 @@ static void pass_on(struct session *session, Mha__ControlRequest *request)
     visitor.revoked = is_revoked(session->remote->settings, session->who.name);
     request->visitor = &visitor;
     session->may_repeat = request_is_read_only(request);
-    size = mha__control_request__get_packed_size(request);
-    bytes = malloc(size);
-    if (bytes)
-        mha__control_request__pack(request, bytes);
+    bytes = message_pack(&request->base, &size);
     request->visitor = claimed;
     session->busy = bytes && frames_send(session->agent, bytes, size, CONTROL_REQUEST_BYTES_MAX * 2);
     free(bytes);

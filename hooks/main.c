@@ -10,7 +10,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/base/config.h"
 #include "common/base/notify.h"
 #include "common/base/program.h"
 #include "hooks/runner.h"

@@ -1,6 +1,5 @@
 #include "hooks/settings.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <sys/un.h>
 

@@ -37,8 +37,7 @@ struct list {
     bool failed;
 };
 
-static void add(struct list *list, const char *format, ...) __attribute__((format(printf, 2, 3)));
-static void add(struct list *list, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void add(struct list *list, const char *format, ...)
 {
     va_list arguments;
     int length;

@@ -1,6 +1,5 @@
 #include "rebuild/program.h"
 
-#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,10 +1,8 @@
 #include "vipd/settings.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
 #include <pwd.h>
 #include <stdint.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>

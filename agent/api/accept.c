@@ -7,17 +7,9 @@
 
 #include "common/base/clock.h"
 
-static const struct policy_node *node_named(const struct policy_input *input, const char *name)
-{
-    for (unsigned i = 0; i < input->node_count; i++)
-        if (strcmp(input->nodes[i].name, name) == 0)
-            return &input->nodes[i];
-    return NULL;
-}
-
 static bool accept_to(struct agent *agent, const char *name, uint64_t *id, char *error, size_t size)
 {
-    const struct policy_node *node = name[0] ? node_named(&agent->step.input, name) : NULL;
+    const struct policy_node *node = name[0] ? agent_node_named(agent, name) : NULL;
 
     *id = node ? node->id : 0;
     if (name[0] && !node)
@@ -29,7 +21,7 @@ static bool accept_to(struct agent *agent, const char *name, uint64_t *id, char 
 static bool may_leave(const struct agent *agent, const char *name, Mha__MemberChange change, char *error,
                       size_t size)
 {
-    const struct policy_node *node = node_named(&agent->step.input, name);
+    const struct policy_node *node = agent_node_named(agent, name);
 
     if (!node) /* of a name that nobody has the group itself tells */
         return true;
@@ -88,7 +80,7 @@ static bool accept_member(struct agent *agent, const Mha__MemberRequest *asked,
                           struct policy_request *request, struct cluster_command *command, char *error,
                           size_t size)
 {
-    const struct policy_node *node = node_named(&agent->step.input, asked->name);
+    const struct policy_node *node = agent_node_named(agent, asked->name);
     char stays[ERROR_TEXT_BYTES];
     enum group_change change;
     struct error err;

@@ -94,14 +94,6 @@ static struct pending *new_pending(struct api *api, struct control_request *requ
 
 /* ---- the outcome ---- */
 
-static const char *name_of(const struct agent *agent, uint64_t id)
-{
-    for (unsigned i = 0; i < agent->step.input.node_count; i++)
-        if (agent->step.input.nodes[i].id == id)
-            return agent->step.input.nodes[i].name;
-    return "an unknown node";
-}
-
 static void finish(struct pending *pending, const char *error, const char *message)
 {
     struct control_request *request = pending->request;
@@ -270,7 +262,7 @@ static void ask_hooks(struct api *api, const struct requester *requester, const 
     uint64_t target;
 
     if (api_switchover_target(api->agent, asked->switchover, &target, error, sizeof error))
-        switchover_hooks_ask(api->switchover_hooks, requester, asked, name_of(api->agent, target));
+        switchover_hooks_ask(api->switchover_hooks, requester, asked, agent_node_name(api->agent, target));
     else
         requester_reply_text(api->agent, requester, error, "");
 }
@@ -471,7 +463,7 @@ static void confirm_status(struct api *api, struct control_request *request, enu
         if (agent->raft.leader)
             snprintf(text, sizeof text,
                      "%s is the leader, and only the leader can confirm the status; ask there",
-                     name_of(agent, agent->raft.leader));
+                     agent_node_name(agent, agent->raft.leader));
         else
             snprintf(text, sizeof text, "no leader is known here, so nothing is confirmed");
         answer_text(api, request, text, "");
@@ -570,12 +562,7 @@ enum error_code api_start(struct agent *agent, struct api **out, struct error *e
     else
         code = error_set(err, ERR_NO_MEMORY, "no memory for the control socket");
     if (code != ERR_OK) {
-        checks_free(api->checks);
-        switchover_hooks_free(api->switchover_hooks);
-        donor_free(api->donor);
-        join_free(api->join);
-        watch_free(api->watch);
-        free(api);
+        api_free(api);
         return code;
     }
     agent->stepped = on_step;

@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 /* The donor's child starts, listens and says where: a matter of a moment, but its host may be busy. */
 #define DONATE_US 20000000u

@@ -5,20 +5,11 @@
 
 #include "common/base/clock.h"
 
-static const char *name_of(const struct agent *agent, uint64_t id)
+static uint64_t id_of(const struct agent *agent, const char *name)
 {
-    for (unsigned i = 0; i < agent->step.input.node_count; i++)
-        if (agent->step.input.nodes[i].id == id)
-            return agent->step.input.nodes[i].name;
-    return "an unknown node";
-}
+    const struct policy_node *node = agent_node_named(agent, name);
 
-static uint64_t node_named(const struct agent *agent, const char *name)
-{
-    for (unsigned i = 0; i < agent->step.input.node_count; i++)
-        if (strcmp(agent->step.input.nodes[i].name, name) == 0)
-            return agent->step.input.nodes[i].id;
-    return 0;
+    return node ? node->id : 0;
 }
 
 void outcome_begin(const struct agent *agent, const Mha__ControlRequest *asked, struct outcome *out)
@@ -34,11 +25,11 @@ void outcome_begin(const struct agent *agent, const Mha__ControlRequest *asked, 
     if (asked->body_case == MHA__CONTROL_REQUEST__BODY_CONFIG)
         config_watch_begin(asked->config, &out->config);
     if (asked->body_case == MHA__CONTROL_REQUEST__BODY_MAINTENANCE) {
-        out->node = node_named(agent, asked->maintenance->node);
+        out->node = id_of(agent, asked->maintenance->node);
         out->cancels = asked->maintenance->over;
     }
     if (asked->body_case == MHA__CONTROL_REQUEST__BODY_REBUILD) {
-        out->node = node_named(agent, asked->rebuild->node);
+        out->node = id_of(agent, asked->rebuild->node);
         out->cancels = asked->rebuild->action == MHA__REBUILD_ACTION__REBUILD_CANCEL;
     }
 }
@@ -79,7 +70,7 @@ static bool new_primary(const struct agent *agent, const struct outcome *outcome
 
     if (!primary->opened || primary->epoch == outcome->epoch_before || !serves(agent))
         return false;
-    snprintf(message, size, "%s is the primary (epoch %llu)%s", name_of(agent, primary->node),
+    snprintf(message, size, "%s is the primary (epoch %llu)%s", agent_node_name(agent, primary->node),
              (unsigned long long)primary->epoch, and);
     return true;
 }
@@ -121,7 +112,7 @@ static bool rebuild_seen(const struct agent *agent, const struct outcome *outcom
 {
     const struct cluster_state *state = &agent->state;
     const struct cluster_exclusion *exclusion = cluster_exclusion_find(state, outcome->node);
-    const char *name = name_of(agent, outcome->node);
+    const char *name = agent_node_name(agent, outcome->node);
 
     if (outcome->cancels && (!exclusion || exclusion->cancelled))
         snprintf(message, size, "the rebuild of %s is %s", name,
@@ -138,7 +129,7 @@ static bool maintenance_seen(const struct agent *agent, const struct outcome *ou
                              size_t size)
 {
     const struct cluster_exclusion *exclusion = cluster_exclusion_find(&agent->state, outcome->node);
-    const char *name = name_of(agent, outcome->node);
+    const char *name = agent_node_name(agent, outcome->node);
 
     if (outcome->cancels && !exclusion)
         snprintf(message, size, "the maintenance of %s is over; mhactl status shows when it is in sync again",
@@ -157,7 +148,7 @@ static bool pause_seen(const struct agent *agent, const struct outcome *outcome,
     snprintf(message, size,
              "paused for %llu s: until then %s stays the primary even if its agent or database restarts; the "
              "agents stay active, and start a stopped database again",
-             (unsigned long long)(pause->length_us / 1000000), name_of(agent, pause->holder));
+             (unsigned long long)(pause->length_us / 1000000), agent_node_name(agent, pause->holder));
     return true;
 }
 

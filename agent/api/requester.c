@@ -1,7 +1,5 @@
 #include "agent/api/requester.h"
 
-#include <stdlib.h>
-
 #include "agent/api/forward.h"
 #include "common/base/log.h"
 

@@ -1,7 +1,6 @@
 #include "agent/api/server_check.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/api/lasting.h"

@@ -1,5 +1,4 @@
 #include <stdlib.h>
-#include <string.h>
 
 #include "agent/api/api.h"
 #include "agent/api/config.h"
@@ -13,9 +12,7 @@ struct status_storage {
     Mha__StatusReply reply; /* first: api_status_free casts back */
     Mha__NodeStatus nodes[POLICY_NODES_MAX];
     Mha__NodeStatus *pointers[POLICY_NODES_MAX];
-    struct group_non_member non_members[GROUP_NON_MEMBERS_MAX];
-    Mha__Stranger non_member_messages[GROUP_NON_MEMBERS_MAX];
-    Mha__Stranger *non_member_pointers[GROUP_NON_MEMBERS_MAX];
+    struct group_strangers strangers;
     struct config_status config;
     char changing[256];
     char summary[512];
@@ -82,23 +79,7 @@ static void fill_verdict(const struct agent *agent, struct status_storage *stora
 
 static void fill_members(struct agent *agent, struct status_storage *storage)
 {
-    uint64_t now_us = agent->step.input.now_us;
-    unsigned count = group_non_members(agent->group, storage->non_members, GROUP_NON_MEMBERS_MAX);
-
-    for (unsigned i = 0; i < count; i++) {
-        const struct group_non_member *non_member = &storage->non_members[i];
-        Mha__Stranger *out = &storage->non_member_messages[i];
-        mha__stranger__init(out);
-        out->id = non_member->id;
-        out->name = (char *)non_member->name;
-        out->address = (char *)non_member->address;
-        out->kind = non_member->arbiter ? MHA__MEMBER_KIND__MEMBER_ARBITER : MHA__MEMBER_KIND__MEMBER_DATA;
-        out->seen_ms_ago = now_us > non_member->seen_us ? (now_us - non_member->seen_us) / 1000 : 0;
-        out->replaces = non_member->replaces;
-        storage->non_member_pointers[i] = out;
-    }
-    storage->reply.n_strangers = count;
-    storage->reply.strangers = storage->non_member_pointers;
+    group_tell_strangers(agent->group, agent->step.input.now_us, &storage->strangers, &storage->reply);
     storage->reply.changing =
         (char *)group_changing(agent->group, storage->changing, sizeof storage->changing);
     storage->reply.removed = (char *)group_removed(agent->group);

@@ -5,11 +5,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
 #include "common/base/message.h"
@@ -117,20 +117,16 @@ static void on_event(struct bufferevent *bev, short what, void *context)
 static struct bufferevent *dial(const struct switchover_hooks *hooks, const char **why)
 {
     const char *path = hooks->agent->settings->hooks_socket;
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
     struct bufferevent *bev;
     int fd;
 
     *why = "";
-    if (!path[0] || strlen(path) >= sizeof address.sun_path)
+    if (!path[0] || strlen(path) >= sizeof((struct sockaddr_un){0}).sun_path)
         return NULL;
-    memcpy(address.sun_path, path, strlen(path) + 1);
-    fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd < 0 || connect(fd, (const struct sockaddr *)&address, sizeof address) != 0) {
+    fd = io_connect(path);
+    if (fd < 0) {
         if (errno != ENOENT && errno != ECONNREFUSED)
             *why = strerror(errno);
-        if (fd >= 0)
-            close(fd);
         return NULL;
     }
     bev = bufferevent_socket_new(hooks->agent->base, fd, BEV_OPT_CLOSE_ON_FREE | BEV_OPT_DEFER_CALLBACKS);

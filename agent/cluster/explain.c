@@ -2,7 +2,6 @@
  */
 #include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "agent/cluster/policy_internal.h"
 
@@ -11,9 +10,7 @@ struct text_room {
     size_t size, used;
 };
 
-static void add(struct text_room *room, const char *format, ...) __attribute__((format(printf, 2, 3)));
-
-static void add(struct text_room *room, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void add(struct text_room *room, const char *format, ...)
 {
     va_list args;
     int length;

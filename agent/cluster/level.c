@@ -1,5 +1,4 @@
 /* level.c - raising the feature level, and what a program does that is too old for the cluster's. */
-#include <stdio.h>
 
 #include "agent/cluster/policy_internal.h"
 #include "common/base/text.h"

@@ -1,6 +1,5 @@
 /* requests.c - what operators ask for: switchover, pause, forced failover. */
 #include <stdio.h>
-#include <string.h>
 
 #include "agent/cluster/policy_internal.h"
 

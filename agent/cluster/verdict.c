@@ -17,9 +17,7 @@ struct assessment {
     const char *obstacle[POLICY_NODES_MAX]; /* why it could not take over; NULL: it could, or need not */
 };
 
-static void append(char *text, size_t size, const char *format, ...) __attribute__((format(printf, 3, 4)));
-
-static void append(char *text, size_t size, const char *format, ...)
+__attribute__((format(printf, 3, 4))) static void append(char *text, size_t size, const char *format, ...)
 {
     size_t used = strlen(text);
     va_list args;

@@ -10,6 +10,7 @@
 #include "agent/join/admission.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/message.h"
 #include "common/base/timer.h"
 #include "common/net/invitation.h"
 
@@ -95,11 +96,10 @@ static struct invited *find_slot(struct join *join)
 
 static void answer(struct net_conn *conn, Mha__JoinReply *reply)
 {
-    size_t size = mha__join_reply__get_packed_size(reply);
-    uint8_t *bytes = malloc(size ? size : 1);
+    size_t size;
+    uint8_t *bytes = message_pack(&reply->base, &size);
 
     if (bytes) {
-        mha__join_reply__pack(reply, bytes);
         net_conn_send(conn, bytes, size);
         OPENSSL_cleanse(bytes, size);
     }

@@ -10,7 +10,6 @@
 #include "agent/vip/relay.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
-#include "common/base/log.h"
 #include "common/base/loop.h"
 #include "common/base/timer.h"
 

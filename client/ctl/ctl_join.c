@@ -1,6 +1,5 @@
 /* `mhactl join`: the settings from the host that invited this one, this host set up with them, let in, and
  * waited for until it is what it was to become. */
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -5,7 +5,6 @@
  * the program here read them, and refuses what would leave a member without a key in common with this one. */
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/message.h"
 #include "common/base/text.h"
 #include "common/net/client_key.h"
 #include "common/net/stream.h"
@@ -104,14 +105,13 @@ static enum error_code receive(struct net_stream *stream, Mha__ControlReply **re
 static enum error_code exchange(struct host *host, const Mha__ControlRequest *request,
                                 Mha__ControlReply **reply, bool *unheard, struct error *err)
 {
-    size_t size = mha__control_request__get_packed_size(request);
-    uint8_t *data = malloc(size ? size : 1);
+    size_t size;
+    uint8_t *data = message_pack(&request->base, &size);
     enum error_code code;
 
     *unheard = !data;
     if (!data)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
-    mha__control_request__pack(request, data);
     code = net_stream_send_frame(host->stream, data, size, err);
     free(data);
     if (code == ERR_OK)

@@ -11,6 +11,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/config.h"
+#include "common/base/message.h"
 #include "common/net/stream.h"
 
 struct timeout {
@@ -86,13 +87,12 @@ static enum error_code wait_until(void *context, int fd, short events, struct er
 static enum error_code send_request(struct net_stream *stream, const Mha__JoinRequest *request,
                                     struct error *err)
 {
-    size_t size = mha__join_request__get_packed_size(request);
-    uint8_t *data = malloc(size ? size : 1);
+    size_t size;
+    uint8_t *data = message_pack(&request->base, &size);
     enum error_code failed;
 
     if (!data)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
-    mha__join_request__pack(request, data);
     failed = net_stream_send_frame(stream, data, size, err);
     free(data);
     return failed;

@@ -1,6 +1,5 @@
 #include "client/lib/handle.h"
 
-#include <string.h>
 #include <sys/epoll.h>
 #include <sys/timerfd.h>
 

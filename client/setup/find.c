@@ -9,7 +9,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/setup/edit.h"
 #include "client/setup/files.h"
 #include "client/setup/run.h"
 
@@ -383,7 +382,6 @@ enum error_code setup_find(enum setup_role role, const char *toward, struct setu
     if (gethostname(host->node, sizeof host->node - 1) == 0)
         host->node[strcspn(host->node, ".")] = '\0';
     host->agent_configured = access(FILES_AGENT, F_OK) == 0;
-    host->arbiter_configured = access(FILES_ARBITER, F_OK) == 0;
     code = toward[0] ? find_package(role, err) : ERR_OK;
     if (code == ERR_OK && toward[0])
         code = find_address(toward, host, err);

@@ -251,7 +251,8 @@ static uint32_t number_of(const char *address)
     return inet_pton(AF_INET, host, &binary) == 1 ? ntohl(binary.s_addr) : 0;
 }
 
-void render_host_part(const struct rendering *rendering, char *out, size_t size)
+/* "192.0.2.%": where the replicas' accounts may come from. */
+static void render_host_part(const struct rendering *rendering, char *out, size_t size)
 {
     const struct setup_spec *spec = rendering->spec;
     unsigned prefix = rendering->host->prefix;

@@ -23,7 +23,4 @@ void render_options(const struct rendering *rendering, struct text *text);
 /* From accounts.sql or accounts-mysql.sql. Accounts that are there get the spec's passwords. */
 void render_accounts(const struct rendering *rendering, struct text *text);
 
-/* "192.0.2.%": where the replicas' accounts may come from. */
-void render_host_part(const struct rendering *rendering, char *out, size_t size);
-
 #endif

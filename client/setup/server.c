@@ -2,7 +2,6 @@
 
 #include <netinet/tcp.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "client/setup/run.h"

@@ -84,11 +84,11 @@ struct setup_spec {
 
 /* What is there. */
 struct setup_host {
-    char node[SETUP_NAME_BYTES];               /* the host's name up to the first dot */
-    char address[SETUP_NAME_BYTES];            /* its own address on the way to `toward` */
-    char interface[SETUP_NAME_BYTES];          /* and the interface */
-    unsigned prefix;                           /* the length of that subnet */
-    bool agent_configured, arbiter_configured; /* agent.conf, arbiter.conf exist */
+    char node[SETUP_NAME_BYTES];      /* the host's name up to the first dot */
+    char address[SETUP_NAME_BYTES];   /* its own address on the way to `toward` */
+    char interface[SETUP_NAME_BYTES]; /* and the interface */
+    unsigned prefix;                  /* the length of that subnet */
+    bool agent_configured;            /* agent.conf exists */
     enum setup_server server;
     char version[SETUP_NAME_BYTES]; /* "10.11.6", as the program says; "": no server */
     char unit[SETUP_NAME_BYTES];    /* "mariadb.service" */

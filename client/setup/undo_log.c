@@ -1,7 +1,6 @@
 /* What setup has replaced, below SETUP_UNDO_LOG: a list with one line for each thing, and the old files. */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>

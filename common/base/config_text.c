@@ -150,10 +150,8 @@ static bool is_mark(const struct token *token, const char *marks)
     return token->kind == TOKEN_MARK && strchr(marks, *token->start);
 }
 
-static void set_mistake(struct config_mistake *out, int line, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-
-static void set_mistake(struct config_mistake *out, int line, const char *format, ...)
+__attribute__((format(printf, 3, 4))) static void set_mistake(struct config_mistake *out, int line,
+                                                              const char *format, ...)
 {
     va_list args;
 

@@ -1,4 +1,4 @@
-/* facts.h - what both agent and arbiter report about themselves, for `mhactl check`. */
+/* facts.h - what both agent and arbiter report about themselves, for `mhactl check` and `status`. */
 #ifndef MHA_GROUP_FACTS_H
 #define MHA_GROUP_FACTS_H
 
@@ -17,5 +17,14 @@ void group_tell_facts(const struct raft_group *group, const char *data_dir, stru
 
 /* The room on the disk of `data_dir`. false: its file system could not be asked. */
 bool group_disk_free(const char *data_dir, uint64_t *mb);
+
+/* What the strangers of a filled-in StatusReply point to. */
+struct group_strangers {
+    struct group_non_member seen[GROUP_NON_MEMBERS_MAX];
+    Mha__Stranger messages[GROUP_NON_MEMBERS_MAX], *pointers[GROUP_NON_MEMBERS_MAX];
+};
+
+void group_tell_strangers(const struct raft_group *group, uint64_t now_us, struct group_strangers *storage,
+                          Mha__StatusReply *out);
 
 #endif

@@ -1,6 +1,5 @@
 #include "common/group/settings.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

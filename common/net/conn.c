@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
-#include "common/base/log.h"
 #include "common/net/frames.h"
 #include "common/net/hello.h"
 #include "common/net/internal.h"

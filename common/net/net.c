@@ -14,7 +14,6 @@
 
 #include "common/base/clock.h"
 #include "common/base/config.h"
-#include "common/base/log.h"
 #include "common/net/frames.h"
 #include "common/net/internal.h"
 

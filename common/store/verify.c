@@ -4,8 +4,6 @@
 #include <fcntl.h>
 #include <string.h>
 
-#include "common/store/wal.h"
-
 /* A process that uses the directory holds this lock; taking it makes no file and changes none. */
 static enum error_code take_lock(const struct folder *folder, int *lock, struct error *err)
 {

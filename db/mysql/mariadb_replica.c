@@ -1,6 +1,5 @@
 /* The replica's side: freeze, drain, follow. The order of the statements was paid for; see the comments. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/clock.h"

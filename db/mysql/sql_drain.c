@@ -1,5 +1,4 @@
 /* Applying what was received. */
-#include <stdio.h>
 #include <string.h>
 
 #include "common/base/clock.h"

@@ -1,5 +1,4 @@
 /* What the server's own tables note of its GTIDs; what for: worker_gtid_reset.c. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -2,7 +2,6 @@
  * The agent does everything by reloads and restarts, and a running server keeps quiet about a mistake in its
  * files. Nothing is reloaded here: the server parses them on trial, in mha4rdb.file_errors(). */
 #include <stdio.h>
-#include <string.h>
 
 #include "db/postgres/check_parts.h"
 

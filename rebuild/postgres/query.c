@@ -1,7 +1,6 @@
 /* Sessions with the own server and with others, and how far each is. */
 #include <poll.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "common/base/clock.h"
 #include "rebuild/postgres/rebuild.h"
