@@ -104,7 +104,7 @@ const struct catalogue_group catalogue_mysql[] = {
      .names = "binlog_alter_two_phase gtid_domain_id log_bin_compress",
      .why = "readers of the binary log would get different events depending on which node is the primary"},
     {MYSQL, EQUAL,
-     .names = "binlog_checksum binlog_row_value_options",
+     .names = "binlog_checksum binlog_row_value_options log_bin_use_v1_row_events",
      .why = "readers of the binary log would get different events depending on which node is the primary"},
     {MARIADB, EQUAL,
      .names = "aria_encrypt_tables encrypt_binlog innodb_encrypt_log innodb_encrypt_tables",
@@ -121,7 +121,7 @@ const struct catalogue_group catalogue_mysql[] = {
      .why = "a client that can log in now might be refused after a change of the primary"},
     {MYSQL, EQUAL,
      .names = "activate_all_roles_on_login activate_mandatory_roles authentication_policy check_proxy_users "
-              "mandatory_roles",
+              "default_authentication_plugin mandatory_roles mysql_native_password_proxy_users",
      .why = "a client that can log in now might be refused after a change of the primary"},
     {BOTH, EQUAL,
      .names = "auto_increment_increment character_set_server collation_server completion_type "
@@ -167,14 +167,14 @@ const struct catalogue_group catalogue_mysql[] = {
     {MARIADB, IRRELEVANT,
      .names = "expire_logs_days storage_engine transaction_isolation transaction_read_only"},
     {MYSQL, IRRELEVANT,
-     .names = "init_slave log_slave_updates master_verify_checksum rpl_stop_slave_timeout skip_slave_start "
-              "slave_* sql_slave_skip_counter"},
+     .names = "expire_logs_days init_slave log_slave_updates master_verify_checksum rpl_stop_slave_timeout "
+              "skip_slave_start slave_* sql_slave_skip_counter"},
     /* Replicas go by GTIDs, so nothing relies on these files or counters. */
     {BOTH, IRRELEVANT,
      .names = "sync_master_info sync_relay_log_info"},
     {MYSQL, IRRELEVANT,
      .names = "binlog_gtid_simple_recovery gtid_executed_compression_period replica_checkpoint_* "
-              "sql_replica_skip_counter sync_source_info"},
+              "master_info_repository relay_log_info_* sql_replica_skip_counter sync_source_info"},
     /* A replica of MariaDB counts only with what it has applied after a restart. */
     {MARIADB, IRRELEVANT,
      .names = "relay_log_info_file relay_log_recovery rpl_semi_sync_slave_delay_master sync_relay_log"},
@@ -202,7 +202,7 @@ const struct catalogue_group catalogue_mysql[] = {
               "replica_parallel_workers replica_pending_jobs_size_max replica_sql_verify_checksum "
               "replication_optimize_for_static_plugin_config replication_sender_observe_commit_only "
               "rpl_read_size rpl_semi_sync_replica_trace_level rpl_semi_sync_source_trace_level "
-              "source_verify_checksum"},
+              "replica_parallel_type source_verify_checksum transaction_write_set_extraction"},
     /* How a copy is made. One that fails says so in the server's words. */
     {MYSQL, IRRELEVANT,
      .names = "clone_autotune_concurrency clone_block_ddl clone_buffer_size clone_ddl_timeout "
@@ -241,7 +241,8 @@ const struct catalogue_group catalogue_mysql[] = {
               "innodb_idle_flush_pct innodb_io_capacity* innodb_linux_aio innodb_log_buffer_size "
               "innodb_log_checkpoint_now innodb_log_checksums innodb_log_compressed_pages "
               "innodb_log_file_buffering innodb_log_file_mmap innodb_log_file_size "
-              "innodb_log_file_write_through innodb_log_spin_* innodb_log_wait_for_flush_spin_hwm "
+              "innodb_log_file_write_through innodb_log_files_in_group innodb_log_spin_* "
+              "innodb_log_wait_for_flush_spin_hwm "
               "innodb_log_write_ahead_size innodb_log_writer_threads innodb_max_dirty_pages_* "
               "innodb_redo_log_capacity innodb_use_atomic_writes innodb_use_fdatasync innodb_use_native_aio"},
     /* The rest of InnoDB's tuning. */
@@ -309,7 +310,7 @@ const struct catalogue_group catalogue_mysql[] = {
               "show_gipk_in_create_table_and_information_schema sql_auto_is_null sql_buffer_result "
               "sql_if_exists sql_log_bin sql_log_off sql_notes sql_quote_show_create sql_warnings "
               "standard_compliant_cte system_versioning_* table_encryption_privilege_check time_format "
-              "windowing_use_high_precision"},
+              "avoid_temporal_upgrade new show_old_temporals windowing_use_high_precision"},
     {0},
 };
 /* clang-format on */

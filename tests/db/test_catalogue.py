@@ -19,7 +19,7 @@ from test_check_postgresql import Node, node, primary, standby  # noqa: F401
 KINDS = ("mariadb", "mysql", "postgresql")
 
 # The newest release of each series whose settings have been gone through.
-CLASSED = {"mariadb": ("10.11.19", "11.8.9"), "mysql": ("9.7.4",), "postgresql": ("15.20", "16.14", "17.10", "18.6")}
+CLASSED = {"mariadb": ("10.11.19", "11.8.9"), "mysql": ("8.0.33", "8.4.2", "9.7.4"), "postgresql": ("15.20", "16.14", "17.10", "18.6")}
 
 
 class Group(ctypes.Structure):
