@@ -129,6 +129,10 @@ static void summarise(const struct policy_input *input, char *text, size_t size)
     else if (!open)
         snprintf(text, size, "No primary accepts writes; the last one was %s (epoch %llu).",
                  policy_node_name(input, state->primary.node), (unsigned long long)state->primary.epoch);
+    else if (policy_fresh_db(input, primary)->state != MHA__DB_STATE__DB_UP)
+        snprintf(text, size,
+                 "%s is the primary, but its agent cannot confirm that it accepts writes: %.300s.",
+                 primary->name, policy_node_health(input, primary));
     else if (writes_wait(input, primary, text, size))
         return;
     else if (state->sync.acks == 0 && input->settings.durability_available)

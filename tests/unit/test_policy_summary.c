@@ -56,6 +56,11 @@ static void test_summary_of_several(void)
 static void test_writes_wait(void)
 {
     all_well();
+    w.db[A].state = MHA__DB_STATE__DB_HUNG; /* `open` is still that of its last answer */
+    describe();
+    CU_ASSERT_STRING_EQUAL(
+        summary, "a is the primary, but its agent cannot confirm that it accepts writes: database hangs.");
+    all_well();
     w.db[A].acknowledgement_wait_ms = 900;
     describe();
     CU_ASSERT_STRING_EQUAL(summary, "a serves; every commit waits for 1 acknowledgement.");
