@@ -95,3 +95,27 @@ def test_commits_wait_in_vain(cluster):
     standby.power_on()
     cluster.wait_in_sync()
     assert cluster.harm() == []
+
+
+@scenario("V5", "commits wait for a lost replica, and the agent may not change the commit rule",
+          without={"postgresql": "has V4", **TWO_NODES})
+def test_the_commit_rule_cannot_be_lowered(cluster):
+    primary = cluster.begin()
+    replica = cluster.other(primary)
+    privilege = {"mariadb": "REPLICATION MASTER ADMIN", "mysql": "SYSTEM_VARIABLES_ADMIN"}[cluster.kind]
+    start = primary.host.status("database")
+    primary.server.unlogged("REVOKE %s ON *.* FROM mha4rdb@localhost" % privilege)
+    if cluster.kind == "mariadb":  # there a session keeps the privileges that it began with
+        primary.server.query("KILL USER mha4rdb")
+    lost = wire.now_ns()
+    replica.power_off()
+    wait_for("the status exits with 1", lambda: cluster.mhactl("status", node=primary).returncode == 1 and told(
+        cluster, None, ["waited for an acknowledgement"], primary), 15)
+    assert primary.server.waiting_commits()
+    wait_for("the server is restarted", lambda: primary.host.status("database") != start and primary.server.answers(), 60)
+    primary.server.unlogged("GRANT %s ON *.* TO mha4rdb@localhost" % privilege)
+    cluster.wait_acknowledged(wire.now_ns(), 60)
+    assert gap_ms(cluster, lost) > 20000, "commits did not hang"
+    replica.power_on()
+    cluster.wait_in_sync(90)
+    assert cluster.harm() == []
