@@ -21,16 +21,19 @@ static uint64_t progress_of_members(const struct policy_input *input)
 bool policy_commits_are_stuck(struct policy_tracker *tracker, const struct policy_input *input)
 {
     const Mha__DbObservation *db = input->db;
-    uint64_t progress = progress_of_members(input);
+    uint64_t progress = progress_of_members(input), bound_us = 4 * input->settings.election_us;
 
+    /* A replica that has fallen silent is dropped only after an election timeout. */
+    if (bound_us < POLICY_COMMITS_STUCK_US)
+        bound_us = POLICY_COMMITS_STUCK_US;
     if (progress != tracker->progress) {
         tracker->progress = progress;
         tracker->progress_us = input->now_us;
     }
     /* It stays so: the fence ends the wait before it has ended the server's powers. A server that would not
      * start again is ended only for a successor: its clients can at least read. */
-    if (db && db->open && db->acknowledgement_wait_ms * 1000 >= POLICY_COMMITS_STUCK_US &&
-        input->now_us - tracker->progress_us >= POLICY_COMMITS_STUCK_US &&
+    if (db && db->open && db->acknowledgement_wait_ms * 1000 >= bound_us &&
+        input->now_us - tracker->progress_us >= bound_us &&
         (!db->would_not_start || policy_best_other(input)))
         tracker->commits_stuck = true;
     return tracker->commits_stuck;

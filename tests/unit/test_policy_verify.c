@@ -223,6 +223,19 @@ static void test_stuck_commits_and_no_way_back(void)
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FENCE);
 }
 
+static void test_stuck_commits_and_a_long_election_timeout(void)
+{
+    all_well();
+    w.input.settings.election_us = 60000000;
+    w.db[A].acknowledgement_wait_ms = 61000;
+    decide();
+    CU_ASSERT_NOT_EQUAL(w.out.order.op, DB_OP_FENCE);
+    w.db[A].acknowledgement_wait_ms = 240000;
+    later(240000000);
+    decide();
+    CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FENCE);
+}
+
 static void test_stuck_commits(void)
 {
     all_well();
@@ -253,6 +266,7 @@ int main(void)
         {"a breach by a KILL", test_breach_by_a_kill},
         {"a replica whose GTIDs were reset", test_reset_before_the_promotion},
         {"stuck commits, and a server that would not start", test_stuck_commits_and_no_way_back},
+        {"stuck commits, and a long election timeout", test_stuck_commits_and_a_long_election_timeout},
         {"stuck commits", test_stuck_commits},
     };
 
