@@ -390,8 +390,7 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
         policy_freeze(input, output);
         return;
     }
-    if (policy_has_skipped(input, db) && !cluster_sync_find(&input->state->sync, input->self->id) &&
-        !policy_freeze(input, output))
+    if (policy_has_skipped(input, db) && !policy_freeze(input, output))
         return;
     if (told && db->frozen_term == input->raft->term)
         told = false; /* it was drained where the nodes are not told apart */

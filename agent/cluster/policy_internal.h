@@ -95,6 +95,10 @@ const Mha__DbObservation *policy_last_of_primary(const struct policy_input *inpu
 bool policy_is_other_history(const Mha__DbObservation *one, const Mha__DbObservation *other);
 /* `db` has all that `of` has logged or received. */
 bool policy_has_all_of(const Mha__DbObservation *db, const Mha__DbObservation *of, const char *position);
+/* MariaDB: of one of `gtids`, `position` has reached the number but lacks the transaction. */
+bool policy_has_other_of_number(const char *position, const char *gtids);
+/* The primary has given a number of db->own_passed to another transaction. `db` may be NULL. */
+bool policy_has_skipped(const struct policy_input *input, const Mha__DbObservation *db);
 /* Two positions in text; an unreadable one is contained by nothing and contains nothing. */
 bool policy_holds(const char *position, const char *part);
 /* This node is the committed primary of this very term. */
@@ -164,8 +168,6 @@ void policy_sync_after_promotion(const struct policy_input *input, struct sync_s
 /* The position that its promotion counted on, if its server has not applied all of that; NULL: no such thing.
  */
 const char *policy_shortfall(const struct policy_node *node);
-/* The primary has given the number of db->own_passed to another transaction. */
-bool policy_has_skipped(const struct policy_input *input, const Mha__DbObservation *db);
 /* Its server has a shortfall, may have skipped a transaction, or is on a timeline that no agent began: it may
  * lack acknowledged writes, and its position stands for nobody. If so, `why` gets what was seen. */
 bool policy_is_suspect(const struct policy_input *input, const struct policy_node *node, char *why,

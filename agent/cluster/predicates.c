@@ -121,6 +121,36 @@ bool policy_gtid_resets_differ(const struct policy_input *input, const Mha__DbOb
     return db && theirs && policy_is_other_history(db, theirs);
 }
 
+bool policy_has_other_of_number(const char *position, const char *gtids)
+{
+    struct position list, some;
+
+    if (!gtids[0] || !position_parse(gtids, &some) || some.kind != POSITION_GTID_LIST ||
+        !position_parse(position, &list) || list.kind != POSITION_GTID_LIST)
+        return false;
+    for (unsigned i = 0; i < some.count; i++) {
+        bool reached = false, held = false;
+        for (unsigned j = 0; j < list.count; j++) {
+            if (list.items[j].domain != some.items[i].domain ||
+                list.items[j].sequence < some.items[i].sequence)
+                continue;
+            reached = true;
+            held = held || list.items[j].server == some.items[i].server;
+        }
+        if (reached && !held)
+            return true;
+    }
+    return false;
+}
+
+bool policy_has_skipped(const struct policy_input *input, const Mha__DbObservation *db)
+{
+    const Mha__DbObservation *primary = policy_last_of_primary(input);
+
+    return db && primary && !policy_is_other_history(db, primary) &&
+           policy_has_other_of_number(primary->executed, db->own_passed);
+}
+
 bool policy_has_all_of(const Mha__DbObservation *db, const Mha__DbObservation *of, const char *position)
 {
     return !policy_is_other_history(db, of) && policy_holds(db->received, position);

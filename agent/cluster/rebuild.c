@@ -114,7 +114,19 @@ static bool follows_primary(const struct policy_input *input, const struct polic
     return db && !node->self && policy_node_reachable(input, node) && db->state == MHA__DB_STATE__DB_UP &&
            db->receiving && db->applying && db->source_epoch == input->state->primary.epoch &&
            !policy_has_trouble(db) && db->lag_ms <= DONOR_LAG_MS && !policy_other_history(input, db) &&
-           !policy_gtid_resets_differ(input, db) && !cluster_exclusion_find(input->state, node->id);
+           !policy_gtid_resets_differ(input, db) && !policy_has_skipped(input, db) &&
+           !cluster_exclusion_find(input->state, node->id);
+}
+
+/* The copy would lack the same row, and its position need not show that. */
+static bool donor_has_skipped(const struct policy_input *input)
+{
+    const Mha__RebuildState *rebuild = input->self->report ? input->self->report->rebuild : NULL;
+
+    for (unsigned i = 0; rebuild && i < input->node_count; i++)
+        if (strcmp(input->nodes[i].name, rebuild->donor) == 0)
+            return policy_has_skipped(input, policy_fresh_db(input, &input->nodes[i]));
+    return false;
 }
 
 /* "a replica when there is one": the primary has enough to do. NULL: there is none now. */
@@ -242,7 +254,7 @@ static bool keep_own(const struct policy_input *input, struct policy_output *out
     bool wanted = exclusion && exclusion->kind == MHA__ASIDE_KIND__ASIDE_REBUILD && !exclusion->cancelled;
 
     if (input->rebuilding) {
-        output->rebuild_cancel = !wanted || exclusion->id != input->rebuild_id;
+        output->rebuild_cancel = !wanted || exclusion->id != input->rebuild_id || donor_has_skipped(input);
     } else if (exclusion && is_over(input, exclusion)) {
         output->aside_over = exclusion->id;
         return false;

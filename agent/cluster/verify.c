@@ -87,35 +87,13 @@ void verify_read(const char *text, struct verify_note *note)
 
 /* ---- a skipped transaction ---- */
 
-/* `position` has come as far as the number of `gtid`, in its domain. */
-static bool has_reached(const char *position, const char *gtid)
-{
-    struct position list, one;
-
-    if (!position_parse(gtid, &one) || one.kind != POSITION_GTID_LIST || one.count != 1 ||
-        !position_parse(position, &list) || list.kind != POSITION_GTID_LIST)
-        return false;
-    for (unsigned i = 0; i < list.count; i++)
-        if (list.items[i].domain == one.items[0].domain && list.items[i].sequence >= one.items[0].sequence)
-            return true;
-    return false;
-}
-
-bool policy_has_skipped(const struct policy_input *input, const Mha__DbObservation *db)
-{
-    const Mha__DbObservation *primary = policy_last_of_primary(input);
-
-    return primary && db->own_passed[0] && !policy_is_other_history(db, primary) &&
-           has_reached(primary->executed, db->own_passed) && !policy_holds(primary->executed, db->own_passed);
-}
-
 /* Since the newest epoch record only the node that wrote it has had reason to write. */
-static bool follows_record_of_another(const struct policy_input *input, const char *gtid)
+static bool follows_record_of_another(const struct policy_input *input, const char *gtids)
 {
     for (unsigned i = input->state->history_count; i-- > 0;) {
         const struct cluster_change *change = &input->state->history[i];
         if (change->position[0])
-            return change->to != input->self->id && has_reached(gtid, change->position);
+            return change->to != input->self->id && policy_has_other_of_number(gtids, change->position);
     }
     return false;
 }
@@ -126,22 +104,22 @@ void verify_skip_update(struct verify_skip *skip, const struct policy_input *inp
 
     if (!db || db->state != MHA__DB_STATE__DB_UP || !db->version[0])
         return;
-    if (strcmp(skip->gtid, db->own_passed) != 0) {
-        snprintf(skip->gtid, sizeof skip->gtid, "%s", db->own_passed);
+    if (strcmp(skip->gtids, db->own_passed) != 0) {
+        snprintf(skip->gtids, sizeof skip->gtids, "%s", db->own_passed);
         skip->verdict = SKIP_UNKNOWN;
     }
-    if (!skip->gtid[0] || policy_gtid_resets_differ(input, db))
+    if (!skip->gtids[0] || policy_gtid_resets_differ(input, db))
         skip->verdict = SKIP_UNKNOWN;
-    else if (primary && policy_holds(primary->executed, skip->gtid))
+    else if (primary && policy_holds(primary->executed, skip->gtids))
         skip->verdict = SKIP_CLEARED;
     else if (skip->verdict == SKIP_UNKNOWN &&
-             (policy_has_skipped(input, db) || follows_record_of_another(input, skip->gtid)))
+             (policy_has_skipped(input, db) || follows_record_of_another(input, skip->gtids)))
         skip->verdict = SKIP_SUSPECTED;
 }
 
 const char *verify_skipped(const struct verify_skip *skip)
 {
-    return skip->verdict == SKIP_SUSPECTED ? skip->gtid : "";
+    return skip->verdict == SKIP_SUSPECTED ? skip->gtids : "";
 }
 
 /* ---- what the policy makes of it ---- */

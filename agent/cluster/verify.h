@@ -34,10 +34,10 @@ void verify_write(const struct verify_note *note, char text[VERIFY_TEXT_BYTES]);
 /* Any other text leaves an empty note. */
 void verify_read(const char *text, struct verify_note *note);
 
-/* A MariaDB replica may have skipped a transaction (DbObservation.own_passed) unless the primary has that
- * GTID too. The answer is remembered, as a primary that has died reports no position. */
+/* A MariaDB replica may have skipped a transaction (DbObservation.own_passed) unless the primary has those
+ * GTIDs too. The answer is remembered, as a primary that has died reports no position. */
 struct verify_skip {
-    char gtid[48];
+    char gtids[VERIFY_POSITION_BYTES];
     enum { SKIP_UNKNOWN, SKIP_CLEARED, SKIP_SUSPECTED } verdict;
 };
 

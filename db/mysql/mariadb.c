@@ -14,7 +14,6 @@ struct probe {
     struct position executed;
     struct position applied;
     struct mariadb_log_place place;
-    char binlog_state[PROBE_POSITION_BYTES];
     bool log_bin;
     uint32_t server_id;
     bool master_enabled, wait_alone, after_sync, slave_enabled;
@@ -234,9 +233,8 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
         code = sql_probe_gtid_reset(adapter, session, probed, err);
     if (code != ERR_OK)
         return code;
-    if (adapter->own.passed.sequence)
-        snprintf(probed->own_passed, sizeof probed->own_passed, "%u-%u-%llu", adapter->own.passed.domain,
-                 adapter->own.passed.server, (unsigned long long)adapter->own.passed.sequence);
+    /* a part of `executed`, so it fits if that does */
+    position_format(&adapter->own.passed, probed->own_passed, sizeof probed->own_passed);
     probed->waiting_commits = probe.status.waiting;
     probed->acknowledging_clients = probe.status.clients;
     probed->acknowledgements_sent = probe.status.sent;

@@ -24,10 +24,12 @@ enum error_code mariadb_executed(struct session *session, struct position *out, 
 bool mariadb_changes_no_data(const char *statement);
 /* Where the log ends; before the probe that it is for. */
 enum error_code mariadb_log_place(struct session *session, struct mariadb_log_place *out, struct error *err);
-/* The transactions of one server in one domain, after `before` and up to `last`. The rest is the result. */
+/* The transactions of one server in one domain, after `before` and up to `last`; and what was found. */
 struct mariadb_scan {
     struct position_item last;
     uint64_t before;
+    unsigned events_max;
+
     bool changes;   /* one of them is more than such a statement, or was not found */
     bool gap;       /* another server's transaction with a higher number follows one of them */
     uint64_t taken; /* the first of them that no other server's transaction follows; 0: none */

@@ -15,6 +15,7 @@
  *
  * A dump of all databases replaces that table. So it is read once, and what is in memory counts from then on.
  */
+#include <limits.h>
 #include <mysqld_error.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -24,9 +25,12 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "db/mysql/mariadb.h"
+#include "db/position/errant.h"
 
 #define PASS_US 2000000
 #define COMPARE_US 1000000
+/* Own transactions that come by replication can be many and large: reading them all would look like a hang. */
+#define PASSED_EVENTS_MAX 200000u
 /* A dump that is being loaded is through with the table by then; its CREATE TABLE would fail over ours. */
 #define SETTLE_US 3000000
 
@@ -211,19 +215,29 @@ static enum error_code load_table(struct session *session, struct mariadb_own *o
     return ERR_OK;
 }
 
-/* `passed`: the applier has gone beyond its number. A failure is that of noting it, or ERR_IO. */
+/* Keeps the newest of each domain. */
+static void suspect(struct mariadb_own *own, const struct position_item *item)
+{
+    const struct position one = {.count = 1, .items = {*item}};
+
+    errant_take_newer(&own->passed, &one);
+}
+
+/* `passed`: the applier has gone beyond its number. After a failure the next probe tries again. */
 static enum error_code sort(struct session *session, struct mariadb_own *own,
                             const struct position_item *item, const struct mariadb_log_place *now,
                             bool passed, struct error *err)
 {
-    struct mariadb_scan scan = {.last = *item, .before = sequence_of(&own->seen, item)};
+    struct mariadb_scan scan = {.last = *item,
+                                .before = sequence_of(&own->seen, item),
+                                .events_max = passed ? PASSED_EVENTS_MAX : UINT_MAX};
     enum error_code code = mariadb_scan_log(session, &own->place, now, &scan, err);
 
     if (code == ERR_IO)
         return code;
     if (code != ERR_OK || scan.gap || (passed && (scan.changes || scan.taken))) {
-        own->passed = *item;
-        return ERR_OK;
+        suspect(own, item);
+        return passed ? ERR_OK : code;
     }
     if (scan.changes)
         return ERR_OK;
@@ -274,31 +288,39 @@ bool mariadb_may_pass(const struct replica_status *status, const struct mariadb_
 
 enum origin { WRITTEN_HERE, PASSED, NOT_KNOWN_YET };
 
-/* After a crash that had cut them off, a server's own come back by replication. One that is written while the
- * applier lags has a number that was received, too: the applier stops at it. */
-static enum origin origin_of(const struct mariadb_own_probe *probe, const struct position_item *item)
-{
-    struct position received;
-
-    if (has_number(probe->applied, item))
-        return PASSED;
-    if (!position_parse(probe->replica->received, &received) || !has_number(&received, item))
-        return WRITTEN_HERE;
-    return stopped_at_a_number(probe->replica) ? WRITTEN_HERE : NOT_KNOWN_YET;
-}
-
 static bool is_own(const struct mariadb_own_probe *probe, const struct position_item *item)
 {
     return mariadb_own_number(item->server) == mariadb_own_number(probe->server_id);
 }
 
-/* Nobody has watched this replica's log until now: any transaction of its own may have taken a number. */
-static void suspect_newest(struct mariadb_own *own, const struct mariadb_own_probe *probe,
-                           const struct position *executed)
+/* After a crash that had cut them off, a server's own come back by replication. One that is written while the
+ * applier lags has a number that was received, too: the applier stops at it. */
+static enum origin origin_of(const struct mariadb_own_probe *probe, const struct position *executed,
+                             const struct position_item *item)
 {
-    for (unsigned i = 0; i < executed->count; i++)
-        if (is_own(probe, &executed->items[i]) && executed->items[i].sequence > own->passed.sequence)
-            own->passed = executed->items[i];
+    struct position received;
+
+    if (has_number(probe->applied, item))
+        return PASSED;
+    /* A transaction is in the log, and counts as held, a moment before gtid_slave_pos names it. */
+    for (const struct position_item *other = executed->items; other < executed->items + executed->count;
+         other++)
+        if (other->domain == item->domain && other->sequence > item->sequence && !is_own(probe, other))
+            return PASSED;
+    if (!position_parse(probe->replica->received, &received) || !has_number(&received, item))
+        return WRITTEN_HERE;
+    return stopped_at_a_number(probe->replica) ? WRITTEN_HERE : NOT_KNOWN_YET;
+}
+
+/* Without what has been noted since, or is not in these data. */
+static void keep_suspects(struct position *passed, const struct position *executed)
+{
+    unsigned kept = 0;
+
+    for (unsigned i = 0; i < passed->count; i++)
+        if (passed->items[i].sequence <= sequence_of(executed, &passed->items[i]))
+            passed->items[kept++] = passed->items[i];
+    passed->count = kept;
 }
 
 enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *own,
@@ -313,7 +335,7 @@ enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *ow
         enum origin origin;
         if (!is_own(probe, item) || item->sequence <= sequence_of(&own->seen, item))
             continue;
-        origin = origin_of(probe, item);
+        origin = origin_of(probe, executed, item);
         all = all && origin != NOT_KNOWN_YET;
         /* what cannot be noted now counts as data until the next probe */
         if (origin != NOT_KNOWN_YET &&
@@ -329,10 +351,11 @@ enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *ow
         own->place = probe->closed ? probe->place : (struct mariadb_log_place){.position = 0};
     }
     mariadb_leave_out(&own->unchanged, executed);
-    if (!watched && probe->closed && probe->replica->configured)
-        suspect_newest(own, probe, executed);
-    if (own->passed.sequence > sequence_of(executed, &own->passed))
-        own->passed.sequence = 0; /* these are other data */
+    /* Nobody has watched this replica's log until now: any transaction of its own may have taken a number. */
+    for (unsigned i = 0; i < executed->count && !watched && probe->closed && probe->replica->configured; i++)
+        if (is_own(probe, &executed->items[i]))
+            suspect(own, &executed->items[i]);
+    keep_suspects(&own->passed, executed);
     return ERR_OK;
 }
 

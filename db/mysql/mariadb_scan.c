@@ -6,9 +6,6 @@
 
 #include "db/mysql/mariadb.h"
 
-/* More would hold the probe up for so long that the server counts as hung. */
-#define EVENTS_MAX 50000u
-
 /* ---- statements ---- */
 
 static const char *after_word(const char *text, const char *word)
@@ -128,13 +125,13 @@ enum error_code mariadb_scan_log(struct session *session, const struct mariadb_l
         enum error_code code;
 
         snprintf(position, sizeof position, "%llu", (unsigned long long)at.position);
-        snprintf(limit, sizeof limit, "%u", EVENTS_MAX - reader.events);
+        snprintf(limit, sizeof limit, "%u", scan->events_max - reader.events);
         code = session_ask_rows(session, STATEMENT_LOG_EVENTS, ARGUMENTS(at.file, position, limit),
                                 read_event, &reader, err);
         if (code != ERR_OK)
             return code;
-        if (reader.events >= EVENTS_MAX)
-            return error_set(err, ERR_REFUSED, "more than %u events since the last probe", EVENTS_MAX);
+        if (reader.events >= scan->events_max)
+            return error_set(err, ERR_REFUSED, "more than %u events since the last probe", scan->events_max);
         if (strcmp(at.file, now->file) == 0)
             break;
     }

@@ -155,7 +155,7 @@ struct mariadb_own {
     uint64_t compared_us, differs_since_us; /* its table with `unchanged`; 0: it does not differ */
     struct mariadb_log_place place;         /* before the last probe of a closed server, which has ... */
     struct position seen;                   /* ... shown this */
-    struct position_item passed;            /* for probe_result.own_passed; sequence 0: none */
+    struct position passed;                 /* for probe_result.own_passed */
 };
 
 /* How a MariaDB was started. */

@@ -136,6 +136,25 @@ def test_a_transaction_that_the_applier_skipped_is_not_hidden(reader):
 
 
 @pytest.mark.full
+def test_a_gap_shows_before_the_applied_position_has_moved(reader):
+    """The transaction after it is in the log, so the replica counts as drained; gtid_slave_pos follows a moment later."""
+    first, second = reader
+    domain, server, sequence = first.server.position().split("-")
+    second.fresh()
+    with second.asleep(), second.server.root() as c:
+        c.execute("STOP SLAVE SQL_THREAD")
+        for i in range(2):
+            Writer(first.server, i).join(10)
+        wait_for(lambda: second.server.query("SHOW SLAVE STATUS")[0]["Gtid_IO_Pos"] == first.server.position())
+        c.execute("FLUSH STATUS")
+        c.execute(f"SET SESSION server_id = {server}, gtid_seq_no = {int(sequence) + 2}")
+        c.execute("INSERT INTO shop.orders (v) VALUES (1)")
+    second.fresh()
+    seen = second.fresh()
+    assert seen["drained"] and seen["own_passed"] == f"{domain}-2-{int(sequence) + 1}"
+
+
+@pytest.mark.full
 def test_a_statement_that_the_applier_has_passed_without_a_gap_is_ignored(reader):
     """Several files of the log lie between two probes, and the source's transaction of that number is applied."""
     first, second = reader

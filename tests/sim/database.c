@@ -325,6 +325,7 @@ void server_rebuild(struct cluster *cluster, unsigned host, unsigned from)
     log_cut(&server->log, 0);
     log_cut(&server->relay, 0);
     server->configured = false;
+    server->passed = 0;
     for (unsigned i = 0; i < count; i++) {
         struct txn txn = source->txns[i];
         txn.committed = true;

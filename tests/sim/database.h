@@ -100,7 +100,9 @@ struct server {
     struct log relay; /* received, not applied */
     bool applying;    /* an apply is under way */
     uint64_t applier_held_until_us;
-    bool delayed; /* its owner told the applier to stay behind, for longer than any story takes */
+    bool skips;      /* one-wait: a statement here takes the number of the next transaction, which is lost */
+    uint64_t passed; /* that number; 0: none */
+    bool delayed;    /* its owner told the applier to stay behind, for longer than any story takes */
 
     struct postgres postgres; /* named-wait */
 };

@@ -40,7 +40,7 @@ struct worker_view {
     unsigned acknowledging_clients;
     unsigned source;
     bool not_in_log;
-    char executed[512], received[512], trouble[96];
+    char executed[512], received[512], own_passed[48], trouble[96];
     uint64_t received_log;
 };
 

@@ -57,6 +57,7 @@ static void fill_observation(struct cluster *cluster, unsigned host, uint64_t ob
         out->receiving = view->receiving;
         out->applying = view->applying;
         out->applier_failed = view->applier_failed;
+        out->own_passed = view->own_passed;
         out->applier_delay_s = view->applies_late ? 3600 : 0;
         out->receiver_thread = view->receiver_thread;
         out->applier_thread = view->applier_thread;

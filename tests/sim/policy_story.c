@@ -355,6 +355,16 @@ static bool do_errant(struct policy_story *story, unsigned count, char **words)
     return true;
 }
 
+static bool do_skips(struct policy_story *story, unsigned count, char **words)
+{
+    unsigned host;
+
+    if (count != 2 || !policy_story_host(story, words[1], &host))
+        return false;
+    story->cluster->hosts[host].server->skips = true;
+    return true;
+}
+
 static bool do_goes_back(struct policy_story *story, unsigned count, char **words)
 {
     unsigned host, lost;
@@ -640,6 +650,7 @@ static const struct {
     {"account", 3, do_switch},
     {"start", 3, do_switch},
     {"errant", 2, do_errant},
+    {"skips", 2, do_skips},
     {"goes-back", 3, do_goes_back},
     {"promotion-loses", 3, do_loses},
     {"promotes-itself", 3, do_loses},

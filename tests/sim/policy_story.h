@@ -23,6 +23,7 @@
  *   disk A hangs | works          the server's: every write hangs
  *   log A lost | works            its binary log was removed: no replica that connects gets anything
  *   errant A [60]                 a transaction of the server's own, or so many
+ *   skips A                       MariaDB: a statement there takes the place of the next one that it applies
  *   goes-back A 20                a backup is restored while it is off: so many transactions are gone
  *   promotion-loses A 5           its next promotion drops its last transactions
  *   promotes-itself A 5           PostgreSQL ends its recovery so many transactions early, on a new timeline

@@ -95,6 +95,11 @@ static void applied(struct cluster *cluster, unsigned host, const void *data)
         cluster_trace(cluster, host, "applier: 0-%u-%" PRIu64 ": %s", txn.server, txn.sequence, error);
         return;
     }
+    if (server->skips) {
+        txn = (struct txn){.server = host + 1, .sequence = txn.sequence, .uid = ++cluster->next_uid};
+        server->passed = txn.sequence;
+        server->skips = false;
+    }
     txn.committed = true;
     txn.client = false;
     log_append(&server->log, &txn);

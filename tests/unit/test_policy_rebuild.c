@@ -175,6 +175,10 @@ static void test_never_a_member(void)
     w.db[B].trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING; /* its data are as good as any */
     decide();
     CU_ASSERT_EQUAL(w.out.rebuild_from, B);
+    w.db[B].own_passed = (char *)"0-2-9"; /* it may have skipped a transaction */
+    decide();
+    CU_ASSERT_EQUAL(w.out.rebuild_from, A);
+    w.db[B].own_passed = (char *)"";
     w.db[B].lag_ms = 60000;
     decide();
     CU_ASSERT_EQUAL(w.out.rebuild_from, A);
@@ -188,6 +192,8 @@ static void test_never_a_member(void)
 
 static void test_while_it_runs(void)
 {
+    static Mha__RebuildState copying = MHA__REBUILD_STATE__INIT;
+
     c_has_diverged();
     exclude(C, MHA__ASIDE_KIND__ASIDE_REBUILD, false);
     w.raft.role = RAFT_FOLLOWER;
@@ -198,6 +204,15 @@ static void test_while_it_runs(void)
     decide();
     CU_ASSERT_FALSE(w.out.rebuild_cancel || w.out.rebuild_from || w.out.aside_over);
     CU_ASSERT_FALSE(w.out.promotable);
+    w.report[C].rebuild = &copying;
+    w.db[B].own_passed = (char *)"0-2-9"; /* it may have skipped a transaction */
+    copying.donor = (char *)"a";
+    decide();
+    CU_ASSERT_FALSE(w.out.rebuild_cancel);
+    copying.donor = (char *)"b";
+    decide();
+    CU_ASSERT_TRUE(w.out.rebuild_cancel);
+    w.db[B].own_passed = (char *)"";
     w.state.exclusions[0].cancelled = true;
     decide();
     CU_ASSERT_TRUE(w.out.rebuild_cancel);

@@ -114,7 +114,7 @@ static void b_has_passed(const char *gtid, const char *executed)
 
 static void test_skipped_and_not_promoted(void)
 {
-    struct verify_skip skip = {.gtid = ""};
+    struct verify_skip skip = {.gtids = ""};
 
     b_has_passed("0-2-9", "0-1-10,0-2-9");
     CU_ASSERT_STRING_EQUAL(skipped(&skip), "0-2-9");
@@ -129,7 +129,7 @@ static void test_skipped_and_not_promoted(void)
 
 static void test_own_transaction_that_the_primary_has(void)
 {
-    struct verify_skip skip = {.gtid = ""};
+    struct verify_skip skip = {.gtids = ""};
 
     b_has_passed("0-2-4", "0-1-10,0-2-4"); /* of its own time as the primary */
     CU_ASSERT_STRING_EQUAL(skipped(&skip), "");
@@ -155,7 +155,8 @@ static void test_skipped_and_dropped(void)
     later(10000);
     decide();
     CU_ASSERT_FALSE(lowers());
-    w.db[B].own_passed = (char *)"0-2-9";
+    w.db[A].executed = (char *)"0-1-10,1-1-3";
+    w.db[B].own_passed = (char *)"0-2-11,1-2-3";
     decide();
     later(10000);
     decide();
