@@ -33,7 +33,7 @@ struct gathering;
 struct part {
     struct gathering *gathering;
     char name[GROUP_NAME_BYTES];
-    bool arbiter, self;
+    bool arbiter, self, other_key;
     bool over;
     Mha__ControlReply *reply; /* its own copy; NULL: none */
     char trouble[TROUBLE_BYTES];
@@ -139,6 +139,7 @@ static void ask_other(struct gathering *gathering, struct part *part, const stru
     check.regular = gathering->purpose == PURPOSE_REGULAR;
     request.body_case = MHA__CONTROL_REQUEST__BODY_CHECK;
     request.check = &check;
+    part->other_key = member->other_key;
     if (!member->connected)
         snprintf(part->trouble, sizeof part->trouble, "%s", member->trouble);
     else if (!group_formed(agent->group))
@@ -217,6 +218,7 @@ static void compare(const struct gathering *gathering, struct findings *out)
                                          .self = part->self,
                                          .reply = part->reply,
                                          .trouble = part->trouble,
+                                         .other_key = part->other_key,
                                          .two_keys = has_two_keys(agent, part->name),
                                          .asked_us = part->asked_us,
                                          .answered_us = part->answered_us};

@@ -17,6 +17,7 @@ struct compare_node {
     bool self;                      /* the node that was asked: the others' clocks are compared with its */
     const Mha__ControlReply *reply; /* NULL: it has not answered */
     const char *trouble;            /* why not, as far as the one that was asked knows; "" */
+    bool other_key;                 /* `trouble` is that it has another key */
     bool two_keys;                  /* it has a next key beside the one in force (common/net/keyring.h) */
     uint64_t asked_us, answered_us; /* CLOCK_REALTIME here when it was asked, and when the answer came */
 };

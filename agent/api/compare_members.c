@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "agent/api/compare_parts.h"
-#include "common/net/net.h"
 
 static const char *program_of(const struct compare_node *node)
 {
@@ -26,7 +25,7 @@ static struct keys count_keys(const struct compare_input *input)
         if (node->self)
             keys.self = node;
         keys.same += node->reply != NULL;
-        if (node->reply || !strstr(node->trouble, NET_OTHER_KEY))
+        if (node->reply || !node->other_key)
             continue;
         keys.others++;
         if (!keys.other || keys.other->arbiter)
@@ -95,7 +94,7 @@ static void compare_presence(const struct compare_input *input, struct findings 
                 out, node->name, true, FINDING_MEMBER_NOT_CHECKED,
                 "mhactl check   (once more; if it persists, journalctl -n 50 -u mha4rdb-agent there)",
                 "it could not be checked: %s", node->reply->error);
-        else if (!node->reply && !strstr(node->trouble, NET_OTHER_KEY))
+        else if (!node->reply && !node->other_key)
             tell_silence(node, out);
         else if (!node->reply && !odd)
             tell_other_key(input, &keys, node, out);

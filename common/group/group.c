@@ -227,6 +227,7 @@ void group_member_at(const struct raft_group *group, unsigned i, struct group_me
     out->connected = peers_connected(peer);
     out->heard_us = peer->heard_us;
     out->trouble = peers_trouble(peer);
+    out->other_key = !peer->trouble[0] && net_link_other_key(peer->link);
 }
 
 bool group_member_keys(const struct raft_group *group, const char *name,

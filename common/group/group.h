@@ -95,6 +95,7 @@ struct group_member {
     bool connected;      /* our connection to it is up */
     uint64_t heard_us;   /* the last frame from it; 0: never */
     const char *trouble; /* why it is not connected, for a person; "" */
+    bool other_key;      /* `trouble` is that it has another key */
 };
 
 /* A non-member that connected recently; `replaces` says which command would admit it. */

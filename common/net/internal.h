@@ -97,6 +97,7 @@ struct net_link {
     bool busy;      /* inside a callback of the owner */
     bool freed;     /* by the owner, inside that callback */
     char trouble[TLS_WHY_BYTES];
+    bool other_key;             /* `trouble` is that the peer rejected all our keys */
     char logged[TLS_WHY_BYTES]; /* the trouble that was logged last since it was up */
     uint64_t logged_us;
     void *user;
@@ -108,8 +109,8 @@ struct net_link {
 struct bufferevent *net_bufferevent_new(struct net *net, int fd, struct tls_peer *peer, bool dialled,
                                         bufferevent_data_cb readable, bufferevent_event_cb event,
                                         void *context);
-/* Why a bufferevent's event callback was called with `what`, in words. */
-void net_explain(struct bufferevent *bev, short what, const struct tls_peer *peer, bool handshake,
+/* Why a bufferevent's event callback was called with `what`, in words. true: the peer rejected our key. */
+bool net_explain(struct bufferevent *bev, short what, const struct tls_peer *peer, bool handshake,
                  char why[TLS_WHY_BYTES]);
 
 /* conn.c */

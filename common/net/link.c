@@ -82,6 +82,12 @@ static void note_failed_dial(struct net_link *link)
         text_append(link->trouble, sizeof link->trouble, "; %s", link->unresolved);
 }
 
+static void set_trouble(struct net_link *link, const char *why)
+{
+    snprintf(link->trouble, sizeof link->trouble, "%s", why);
+    link->other_key = false;
+}
+
 static void fail(struct net_link *link, const char *why)
 {
     const struct net_group *group = link->group;
@@ -89,10 +95,10 @@ static void fail(struct net_link *link, const char *why)
     bool silence = link->state == LINK_CONNECTING && strcmp(why, strerror(ETIMEDOUT)) == 0;
 
     if (why != link->trouble)
-        snprintf(link->trouble, sizeof link->trouble, "%s", why);
+        set_trouble(link, why);
     if (link->state == LINK_HANDSHAKE && link->peer.key + 1 < group->keys.count) {
         link->peer.key++; /* the peer may have dropped the old key already */
-        snprintf(link->trouble, sizeof link->trouble, "the next key is being tried");
+        set_trouble(link, "the next key is being tried");
         drop_connection(link);
         wait_and_dial(link, 0);
         return;
@@ -169,7 +175,7 @@ static void on_event(struct bufferevent *bev, short what, void *context)
     const struct net_group *group = link->group;
 
     if (!(what & BEV_EVENT_CONNECTED)) {
-        net_explain(bev, what, &link->peer, link->state == LINK_HANDSHAKE, link->trouble);
+        link->other_key = net_explain(bev, what, &link->peer, link->state == LINK_HANDSHAKE, link->trouble);
         fail(link, link->trouble);
         return;
     }
@@ -180,7 +186,7 @@ static void on_event(struct bufferevent *bev, short what, void *context)
     event_del(link->timer);
     link->state = LINK_UP;
     link->up_us = clock_now_us();
-    link->trouble[0] = '\0';
+    set_trouble(link, "");
     link->logged[0] = '\0';
     link->logged_us = 0;
     link->busy = true;
@@ -345,7 +351,7 @@ enum error_code net_link_new(struct net_group *group, const char *address, void 
     link->fd = -1;
     link->backoff_us = BACKOFF_MIN_US;
     link->user = user;
-    snprintf(link->trouble, sizeof link->trouble, "no connection attempted yet");
+    set_trouble(link, "no connection attempted yet");
     link->timer = evtimer_new(group->net->base, on_timer, link);
     if (!set_address(link, address)) {
         net_link_free(link);
@@ -406,7 +412,7 @@ void net_link_reset(struct net_link *link)
 {
     if (link->state != LINK_UP)
         return;
-    snprintf(link->trouble, sizeof link->trouble, "reset by us");
+    set_trouble(link, "reset by us");
     link->turn++; /* another one of the name's addresses may be the right one */
     link->peer.key = 0;
     back_off(link);
@@ -418,7 +424,7 @@ void net_link_redial(struct net_link *link)
     if (link->state == LINK_RESOLVING)
         return;
     if (link->state == LINK_UP)
-        snprintf(link->trouble, sizeof link->trouble, "reconnecting, as the keys have changed");
+        set_trouble(link, "reconnecting, as the keys have changed");
     drop_connection(link);
     wait_and_dial(link, 0);
 }
@@ -427,6 +433,11 @@ void net_link_hurry(struct net_link *link)
 {
     if (link->state == LINK_WAITING)
         loop_add_after(link->timer, BACKOFF_MIN_US);
+}
+
+bool net_link_other_key(const struct net_link *link)
+{
+    return link->other_key;
 }
 
 const char *net_link_trouble(const struct net_link *link)

@@ -88,7 +88,7 @@ struct bufferevent *net_bufferevent_new(struct net *net, int fd, struct tls_peer
     return bev;
 }
 
-void net_explain(struct bufferevent *bev, short what, const struct tls_peer *peer, bool handshake,
+bool net_explain(struct bufferevent *bev, short what, const struct tls_peer *peer, bool handshake,
                  char why[TLS_WHY_BYTES])
 {
     int os_error = EVUTIL_SOCKET_ERROR();
@@ -113,6 +113,7 @@ void net_explain(struct bufferevent *bev, short what, const struct tls_peer *pee
                              : "it closed the connection");
     else
         snprintf(why, TLS_WHY_BYTES, "%s", strerror(os_error));
+    return handshake && tls_key_rejected(ERR_GET_REASON(tls_error));
 }
 
 /* ---- the listener ---- */

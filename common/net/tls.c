@@ -223,8 +223,19 @@ static void explain_client(int reason, char why[TLS_WHY_BYTES])
                  reason, CLIENT_KEY_PORT);
 }
 
+bool tls_key_rejected(int reason)
+{
+    return reason == TLS_ALERT_REASON + SSL_AD_ILLEGAL_PARAMETER ||
+           reason == TLS_ALERT_REASON + SSL_AD_DECRYPT_ERROR;
+}
+
 static void explain_dialled(int reason, bool invited, char why[TLS_WHY_BYTES])
 {
+    if (tls_key_rejected(reason)) {
+        snprintf(why, TLS_WHY_BYTES,
+                 "it has another key for our cluster; mhactl check says which one to replace");
+        return;
+    }
     switch (reason) {
     case TLS_ALERT_REASON + SSL_AD_HANDSHAKE_FAILURE:
     case TLS_ALERT_REASON + SSL_AD_UNKNOWN_PSK_IDENTITY:
@@ -236,10 +247,6 @@ static void explain_dialled(int reason, bool invited, char why[TLS_WHY_BYTES])
         }
         snprintf(why, TLS_WHY_BYTES,
                  "it does not serve our cluster; make `cluster` the same in both files, and look at its log");
-        return;
-    case TLS_ALERT_REASON + SSL_AD_ILLEGAL_PARAMETER:
-    case TLS_ALERT_REASON + SSL_AD_DECRYPT_ERROR:
-        snprintf(why, TLS_WHY_BYTES, NET_OTHER_KEY " our cluster; mhactl check says which one to replace");
         return;
     case SSL_R_CERTIFICATE_VERIFY_FAILED:
         snprintf(why, TLS_WHY_BYTES,
@@ -274,7 +281,8 @@ void tls_explain(const struct tls_peer *peer, unsigned long error, char why[TLS_
                  "its key is not that of \"%s\" here: it was derived from another client key",
                  peer->identity);
     } else if (reason == SSL_R_BINDER_DOES_NOT_VERIFY) {
-        snprintf(why, TLS_WHY_BYTES, NET_OTHER_KEY " cluster \"%s\"; mhactl check says which one to replace",
+        snprintf(why, TLS_WHY_BYTES,
+                 "it has another key for cluster \"%s\"; mhactl check says which one to replace",
                  peer->identity);
     } else {
         const char *text = ERR_reason_error_string(error);

@@ -57,6 +57,8 @@ int tls_keys_find(const struct tls_keys *keys, uint64_t fingerprint);
 SSL *tls_ssl_new(SSL_CTX *context, struct tls_peer *peer);
 /* After the handshake: the peer has proved that it knows the key of peer->group. */
 bool tls_authenticated(const SSL *ssl, const struct tls_peer *peer);
+/* Whether the dialled side has another key, by OpenSSL's reason code for the failed handshake. */
+bool tls_key_rejected(int reason);
 /* Why a handshake failed, with the remedy. `error` is OpenSSL's code. */
 void tls_explain(const struct tls_peer *peer, unsigned long error, char why[TLS_WHY_BYTES]);
 

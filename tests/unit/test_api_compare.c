@@ -162,7 +162,7 @@ static void test_not_heard(void)
     nodes[DB2].reply = NULL;
     nodes[DB2].trouble = "no answer from 192.0.2.12:7420";
     EXPECT("db2", true, "agent", "no answer from 192.0.2.12:7420");
-    nodes[DB2].trouble = "it has another key for our cluster";
+    nodes[DB2].other_key = true;
     EXPECT("db2", true, "key",
            "scp /etc/mha4rdb/shop.key db2:/etc/mha4rdb/shop.key && ssh db2 systemctl restart mha4rdb-agent");
     make_healthy();
@@ -178,16 +178,14 @@ static void test_not_heard(void)
 /* Who copies its key to whom: the one that differs from most never gives its own away. */
 static void test_keys(void)
 {
-    static const char other[] = "it has another key for our cluster";
-
     make_healthy();
     nodes[DB2].reply = nodes[ARB].reply = NULL;
-    nodes[DB2].trouble = nodes[ARB].trouble = other;
+    nodes[DB2].other_key = nodes[ARB].other_key = true;
     EXPECT("db1", true, "key",
            "scp db2:/etc/mha4rdb/shop.key /etc/mha4rdb/shop.key && systemctl restart mha4rdb-agent");
     make_healthy();
     nodes[DB2].reply = nodes[ARB].reply = NULL; /* one against one: nobody knows whose is right */
-    nodes[DB2].trouble = other;
+    nodes[DB2].other_key = true;
     nodes[ARB].trouble = "connection refused";
     compare_nodes(&input, &found);
     CU_ASSERT_EQUAL(found.count, 2);

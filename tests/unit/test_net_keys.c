@@ -28,7 +28,7 @@ static void give(struct side *side, const char *letters)
 
 static bool is_refused(const struct side *client)
 {
-    return strncmp(net_link_trouble(client->link), NET_OTHER_KEY, strlen(NET_OTHER_KEY)) == 0;
+    return net_link_other_key(client->link);
 }
 
 static void wait_until_decided(const struct side *client, unsigned ups)
