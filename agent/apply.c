@@ -1,5 +1,4 @@
-/* apply.c - commands are proposed; committed, they change the state, and every node's log tells why;
- * snapshots of it. */
+/* apply.c - proposes commands, applies committed ones to the state and logs why; snapshots of the state. */
 #include <string.h>
 
 #include "agent/agent.h"

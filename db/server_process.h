@@ -1,5 +1,5 @@
-/* server_process.h - the server's process: who listens on its socket, whether it lives, which start of it
- * this is. */
+/* server_process.h - the server's process: which one listens on its socket, whether it is alive, and which
+ * start it is. */
 #ifndef MHA_DB_SERVER_PROCESS_H
 #define MHA_DB_SERVER_PROCESS_H
 
@@ -32,11 +32,11 @@ bool server_process_lost_log(const char *socket_path, char *out, size_t size);
 
 void server_process_init(struct server_process *process);
 /* Connects to the unix socket and hangs up: SERVER_SILENT if nothing listens. `pid` is the listener's
- * (SO_PEERCRED), or, where systemd has opened the socket, that of who answers on it, for which this waits
- * some milliseconds; 0 if not to be had. A listener whose file is gone is found in /proc/net/unix under the
- * path that it has bound, which must be written alike. */
+ * (SO_PEERCRED), or, where systemd has opened the socket, that of the accepting process, for which this waits
+ * some milliseconds; 0 if unknown. A listener whose file is gone is found in /proc/net/unix under the path
+ * that it has bound, which must be spelt the same. */
 enum server_listening server_process_locate(const char *socket_path, pid_t *pid);
-/* What to tell an operator of an unreachable one. */
+/* Explains an unreachable server to the operator. */
 void server_process_explain_unreachable(const char *socket_path, char *out, size_t size);
 /* Watches `pid`; false: it is gone already, or is not known. */
 bool server_process_attach(struct server_process *process, pid_t pid);

@@ -1,4 +1,4 @@
-/* What has to be done on this host. All that can be found out is looked at here, and nothing is changed. */
+/* What has to be done on this host. All that can be found out is checked here, and nothing is changed. */
 #include "client/setup/plan.h"
 
 #include <stdlib.h>

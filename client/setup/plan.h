@@ -11,7 +11,7 @@ enum step_kind {
     STEP_REMOVE,     /* the file `path` */
     STEP_STATEMENTS, /* `text` to the server */
     STEP_COMMAND,    /* `text`: words with single blanks between them */
-    STEP_RESTART,    /* the same, of the server; if it does not start, its option file is put back first */
+    STEP_RESTART,    /* likewise, for the server; if it does not start, its option file is put back first */
     STEP_DISABLE,    /* of the unit `path`: its start at boot, which is kept for setup_undo */
 };
 

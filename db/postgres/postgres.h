@@ -56,9 +56,9 @@ struct adapter {
     struct pg_session conns[CONN_COUNT]; /* sweep and heartbeat write are the ops thread's here */
     struct pg_known known[CONN_COUNT];
     struct pg_records records;
-    pthread_mutex_t operating; /* held by whoever uses the ops thread's connections: the housekeeping thread
+    pthread_mutex_t operating;    /* held while using the ops thread's connections: the housekeeping thread
                                   keeps them connected */
-    uint64_t swept;            /* the generation of the ops connection that is the only one */
+    uint64_t swept;               /* the generation of the ops connection that is the only one */
     uint64_t password_started_us; /* the start of the server that has been given the replication password */
     unsigned stuck_in_a_row;      /* the housekeeping connection's */
     uint64_t stalled_at;          /* the same: what it had received when only its receiver last failed */
@@ -80,7 +80,7 @@ struct adapter {
 
 /* ---- postgres_server.c ---- */
 
-/* Locked until pg_memory_leave, and empty if it was of another start than `conn` has looked at last. */
+/* Locked until pg_memory_leave, and empty if it was of another start than `conn` last probed. */
 struct pg_memory *pg_memory_enter(struct adapter *adapter, enum adapter_connection conn);
 void pg_memory_leave(struct adapter *adapter);
 

@@ -1,5 +1,5 @@
-/* What the housekeeping thread looks after besides the receiver: the sessions of operations, the epoch
- * record's row, slots, and WAL that a former primary has not archived. */
+/* What the housekeeping thread maintains besides the receiver: the sessions of operations, the epoch record's
+ * row, slots, and WAL that a former primary has not archived. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

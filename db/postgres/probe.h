@@ -1,5 +1,5 @@
-/* probe.h - what a PostgreSQL server is and holds, by one question and, where that leaves a doubt, a few
- * more. For the dbworker and for rebuilds. */
+/* probe.h - what a PostgreSQL server is and holds, by one query and, if that is inconclusive, a few more. For
+ * the dbworker and for rebuilds. */
 #ifndef MHA_DB_POSTGRES_PROBE_H
 #define MHA_DB_POSTGRES_PROBE_H
 
@@ -54,8 +54,8 @@ struct pg_probe {
     bool empty;                         /* no record, and no database or table of anybody's */
 };
 
-/* Connects if need be. ERR_REFUSED also where the schema mha4rdb or a right is missing, with the remedy,
- * unless this session has looked at the same start of the server before. */
+/* Connects if need be. ERR_REFUSED also where the schema mha4rdb or a privilege is missing, with the remedy,
+ * unless this session has probed the same start of the server before. */
 enum error_code pg_probe(struct pg_session *session, struct pg_known *known, struct pg_probe *out,
                          struct error *err);
 /* The base for the timeline of `epoch`; NULL: there is no record, or only another cluster's. */
