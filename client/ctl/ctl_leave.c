@@ -78,7 +78,7 @@ static enum ctl_exit ask_group(const struct ctl *ctl, bool arbiter, bool dry_run
     Mha__ControlReply *reply;
     enum ctl_exit result;
 
-    if (arbiter && strcmp(ctl->socket, CONTROL_SOCKET) == 0)
+    if (arbiter && (strcmp(ctl->socket, CONTROL_SOCKET) == 0 || access(FILES_AGENT, F_OK) == 0))
         asked.socket = CONTROL_ARBITER_SOCKET;
     result = ctl_ask_status(&asked, "", false, &reply);
     if (result != CTL_OK) {
@@ -90,6 +90,19 @@ static enum ctl_exit ask_group(const struct ctl *ctl, bool arbiter, bool dry_run
     result = arbiter ? leave_as_arbiter(&asked, reply->status) : leave_group(&asked, reply->status, dry_run);
     control_client_reply_free(reply);
     return result;
+}
+
+/* It says itself that it was removed, or that the others are gone. */
+static bool agent_is_out(struct ctl *ctl)
+{
+    Mha__ControlReply *reply;
+    bool out;
+
+    if (ctl_ask_status(ctl, "", false, &reply) != CTL_OK)
+        return false;
+    out = reply->status->removed[0] || !reply->status->has_quorum;
+    control_client_reply_free(reply);
+    return out;
 }
 
 /* What setup_undo does to an arbiter it does to all of its clusters. */
@@ -139,20 +152,18 @@ enum ctl_exit ctl_leave(struct ctl *ctl, int argc, char **argv)
             "`mhactl member remove` on one of its database hosts, delete it from `clusters` in " FILES_ARBITER
             ", and run `systemctl restart mha4rdb-arbiter`");
     /* setup_undo removes both, but the request may be about only the arbiter's cluster. */
-    if (arbiter && agent)
-        return refuse(
-            ctl,
-            "this host has both an arbiter and an agent: leaving would also make its database writable, "
-            "which "
-            "could give you two writable servers. To remove the arbiter, run `mhactl member remove` in its "
-            "cluster, then "
-            "`systemctl disable --now mha4rdb-arbiter` here; empty its data_dir, and delete " FILES_ARBITER
-            ". After that, `mhactl leave` concerns only the database");
+    if (removed && arbiter && agent && !agent_is_out(ctl))
+        return refuse(ctl, "this host also has an agent that may still be a member: leaving would make its "
+                           "database writable, which could give you two writable servers. To remove only the "
+                           "arbiter, run `systemctl disable --now mha4rdb-arbiter`, empty its data_dir, and "
+                           "delete " FILES_ARBITER);
     /* A host that is removed and cannot undo its setup is left with a closed server. */
     if (setup_undo(true, NULL, &err) != ERR_OK)
         return refuse(ctl, err.text);
-    if (!removed && (arbiter || agent))
-        result = ask_group(ctl, arbiter, dry_run);
+    if (!removed && arbiter)
+        result = ask_group(ctl, true, dry_run);
+    if (!removed && result == CTL_OK && agent)
+        result = ask_group(ctl, false, dry_run);
     if (result != CTL_OK)
         return result;
     if (setup_undo(dry_run, ctl->out, &err) != ERR_OK) {

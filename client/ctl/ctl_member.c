@@ -117,8 +117,7 @@ static enum ctl_exit save_one(struct ctl *ctl, const char *socket, bool arbiter,
         return result;
     if ((obstacle = read_members(reply->status, nodes))) {
         fprintf(ctl->err, "mhactl member save: nothing was written for \"%s\": %s\n", reply->status->cluster,
-                obstacle);
-        result = CTL_REFUSED;
+                obstacle); /* no failure: it is usual while hosts join */
     } else if (setup_save_members(arbiter, reply->status->cluster, nodes, (unsigned)reply->status->n_nodes,
                                   &err) != ERR_OK) {
         fprintf(ctl->err, "mhactl member save: %s\n", err.text);
@@ -141,7 +140,6 @@ static enum ctl_exit save(struct ctl *ctl, int argc, char **argv)
     } else if (!setup_arbiter_cluster(0, cluster)) {
         fprintf(ctl->err, "mhactl member save: nothing was written: /etc/mha4rdb has no readable agent.conf "
                           "or arbiter.conf\n");
-        return CTL_REFUSED;
     }
     for (unsigned i = 0; setup_arbiter_cluster(i, cluster); i++) {
         one = save_one(ctl, CONTROL_ARBITER_SOCKET, true, cluster);

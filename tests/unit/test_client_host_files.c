@@ -58,26 +58,6 @@ static enum ctl_exit mhactl(enum ctl_exit (*verb)(struct ctl *, int, char **), i
     return result;
 }
 
-/* ---- leave ---- */
-
-/* Only dry runs: the services of the machine that runs the test are real. */
-static void leave_removed_beside_an_agent(void)
-{
-    write_file(FILES_AGENT, OLD_FILE);
-    write_file(FILES_ARBITER, "clusters = ( { cluster = \"other\"; } );\n");
-    CU_ASSERT_EQUAL(mhactl(ctl_leave, 3, (char *[]){s("leave"), s("--removed"), s("--dry-run")}),
-                    CTL_REFUSED);
-    CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "two writable servers"));
-    CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "systemctl disable --now mha4rdb-arbiter"));
-    CU_ASSERT_EQUAL(mhactl(ctl_leave, 2, (char *[]){s("leave"), s("--dry-run")}), CTL_REFUSED);
-    CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "two writable servers"));
-    unlink(FILES_AGENT);
-    CU_ASSERT_EQUAL(mhactl(ctl_leave, 3, (char *[]){s("leave"), s("--removed"), s("--dry-run")}), CTL_OK);
-    unlink(FILES_ARBITER);
-}
-
-/* ---- member save ---- */
-
 /* An agent that responds to one request with the status of `it`. */
 static void *serve_status(void *listener)
 {
@@ -97,39 +77,63 @@ static void *serve_status(void *listener)
     return NULL;
 }
 
-static enum ctl_exit save(void)
-{
-    return mhactl(ctl_member, 2, (char *[]){s("member"), s("save")});
-}
-
-/* `refusal`: part of the reason why the file stays as it is; NULL: the members are written. */
-static void check_save(const char *refusal)
+/* The same, while that agent runs. */
+static enum ctl_exit with_agent(enum ctl_exit (*verb)(struct ctl *, int, char **), int argc, char **argv)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = AGENT_SOCKET};
     int listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    struct text file = {0};
+    enum ctl_exit result;
     pthread_t agent;
 
-    write_file(FILES_AGENT, OLD_FILE);
     CU_ASSERT_EQUAL_FATAL(bind(listener, (struct sockaddr *)&address, sizeof address), 0);
     CU_ASSERT_EQUAL_FATAL(listen(listener, 1), 0);
     CU_ASSERT_EQUAL_FATAL(pthread_create(&agent, NULL, serve_status, &listener), 0);
-    CU_ASSERT_EQUAL(save(), refusal ? CTL_REFUSED : CTL_OK);
+    result = mhactl(verb, argc, argv);
     pthread_join(agent, NULL);
     close(listener);
+    unlink(AGENT_SOCKET);
+    return result;
+}
+
+/* Only dry runs: the services of the machine that runs the test are real. */
+static void leave_removed_beside_an_agent(void)
+{
+    char *arguments[] = {s("leave"), s("--removed"), s("--dry-run")};
+
+    write_file(FILES_AGENT, OLD_FILE);
+    write_file(FILES_ARBITER, "clusters = ( { cluster = \"other\"; } );\n");
+    CU_ASSERT_EQUAL(mhactl(ctl_leave, 3, arguments), CTL_REFUSED);
+    make_healthy(&it);
+    CU_ASSERT_EQUAL(with_agent(ctl_leave, 3, arguments), CTL_REFUSED);
+    CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "two writable servers"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "systemctl disable --now mha4rdb-arbiter"));
+    it.status.removed = s("removed");
+    with_agent(ctl_leave, 3, arguments); /* it goes on to look for the server, and there may be none */
+    CU_ASSERT_PTR_NULL(strstr(complaint, "two writable servers"));
+    unlink(FILES_AGENT);
+    CU_ASSERT_EQUAL(mhactl(ctl_leave, 3, arguments), CTL_OK);
+    unlink(FILES_ARBITER);
+}
+
+/* `reason`: part of the reason why the file stays as it is; NULL: the members are written. */
+static void check_save(const char *reason)
+{
+    struct text file = {0};
+
+    write_file(FILES_AGENT, OLD_FILE);
+    CU_ASSERT_EQUAL(with_agent(ctl_member, 2, (char *[]){s("member"), s("save")}), CTL_OK);
     CU_ASSERT_EQUAL_FATAL(file_read(FILES_AGENT, &file, NULL), ERR_OK);
-    if (refusal) {
-        CU_ASSERT_PTR_NOT_NULL(strstr(complaint, refusal));
+    if (reason) {
+        CU_ASSERT_PTR_NOT_NULL(strstr(complaint, reason));
         CU_ASSERT_STRING_EQUAL(file.data, OLD_FILE);
     } else {
         CU_ASSERT(strstr(file.data, "\"db2\"") && !strstr(file.data, "\"old\""));
     }
     text_free(&file);
-    unlink(AGENT_SOCKET);
     unlink(FILES_AGENT);
 }
 
-static void save_fails_unless_it_writes(void)
+static void save_says_why_it_writes_nothing(void)
 {
     make_healthy(&it);
     check_save(NULL);
@@ -141,7 +145,8 @@ static void save_fails_unless_it_writes(void)
     make_healthy(&it);
     it.status.formed = false;
     check_save("not a member");
-    CU_ASSERT_EQUAL(save(), CTL_REFUSED); /* there is no file */
+    mhactl(ctl_member, 2, (char *[]){s("member"), s("save")});
+    CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "no readable agent.conf"));
 }
 
 int main(void)
@@ -155,7 +160,7 @@ int main(void)
     CU_initialize_registry();
     suite = CU_add_suite("host files", NULL, NULL);
     CU_add_test(suite, "leave --removed beside an agent", leave_removed_beside_an_agent);
-    CU_add_test(suite, "member save fails unless it writes", save_fails_unless_it_writes);
+    CU_add_test(suite, "member save says why it writes nothing", save_says_why_it_writes_nothing);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     return CU_get_number_of_failures() ? 1 : 0;
