@@ -22,6 +22,8 @@ QUESTIONS = (
     "key generate -o {key}", "key generate", "", "nothing", "status --nothing", "pause --length never", "switchover --to",
     "-V", "--help")
 DOCUMENTED = {"status": 0, "switchover --to {primary}": 1, "failover --to {replica}": 1, "key generate -o {key}": 2, "nothing": 2}
+# Wrong results that a later release corrected: the exit status on a database host then, and since.
+CORRECTED = {("e9840e4", "status --cluster other"): (0, 1)}
 
 
 def names(value, path="", found=None):
@@ -77,6 +79,8 @@ def test_both_versions_answer_alike(cluster_of, release):
 
     def differences(node, question):
         (old_status, old), (new_status, new) = (ask(version, node, question, **words) for version in (packages(release), TODAY))
+        if node in cluster.data and (release, question) in CORRECTED:
+            return [] if (old_status, new_status) == CORRECTED[release, question] else ["exit status %d, and now %d" % (old_status, new_status)]
         if old_status != new_status or node in cluster.data and old_status != DOCUMENTED.get(question, old_status):
             return ["exit status %d, and now %d" % (old_status, new_status)]
         return missing(old, new)
