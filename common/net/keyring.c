@@ -15,7 +15,6 @@
 
 #define KEY_TEXT_BYTES (2 * NET_KEY_BYTES)
 #define AROUND_BYTES 16 /* a byte-order mark, blanks, line ends: what editors leave */
-#define BLANKS " \t\r\n"
 
 #define FINGERPRINT_PURPOSE "mha4rdb key: fingerprint"
 
@@ -45,7 +44,7 @@ bool key_parse(const char *text, size_t size, uint8_t key[NET_KEY_BYTES])
         text += mark;
         size -= mark;
     }
-    while (size > KEY_TEXT_BYTES && text[size - 1] != '\0' && strchr(BLANKS, text[size - 1]))
+    while (size > KEY_TEXT_BYTES && text[size - 1] != '\0' && strchr(" \t\r\n", text[size - 1]))
         size--;
     if (size != KEY_TEXT_BYTES)
         return false;
@@ -87,12 +86,8 @@ enum error_code net_key_read(const char *path, uint8_t key[NET_KEY_BYTES], struc
             path, (unsigned)facts.st_mode & 07777u, path);
     }
     got = read(fd, text, sizeof text);
-    sound = got >= 0 && key_parse(text, (size_t)got, key);
-    while (sound && (got = read(fd, text, sizeof text - 1)) != 0) {
-        text[got > 0 ? got : 0] = '\0';
-        sound = (ssize_t)strspn(text, BLANKS) == got;
-    }
     close(fd);
+    sound = got >= 0 && key_parse(text, (size_t)got, key);
     OPENSSL_cleanse(text, sizeof text);
     if (!sound)
         return error_set(

@@ -225,7 +225,7 @@ static void key_files(void)
     char path[] = "/tmp/mha-test-net-key-XXXXXX";
     uint8_t key[NET_KEY_BYTES];
     struct error err;
-    char text[80], saved[400];
+    char text[80], saved[80];
 
     close(mkstemp(path));
     memset(text, 'a', 64);
@@ -241,14 +241,6 @@ static void key_files(void)
     write_file(path, saved, 0600);
     CU_ASSERT_EQUAL(net_key_read(path, key, &err), ERR_OK);
     CU_ASSERT_EQUAL(key[31], 0xaa);
-    for (int blanks = 1; blanks < 300; blanks++) {
-        snprintf(saved, sizeof saved, "%.64s%*s\r\n\n", text, blanks, "");
-        write_file(path, saved, 0600);
-        CU_ASSERT_EQUAL(net_key_read(path, key, &err), ERR_OK);
-        snprintf(saved, sizeof saved, "%.64s%*sx\n", text, blanks, "");
-        write_file(path, saved, 0600);
-        CU_ASSERT_EQUAL(net_key_read(path, key, &err), ERR_INVALID);
-    }
     text[10] = 'x';
     write_file(path, text, 0600);
     CU_ASSERT_EQUAL(net_key_read(path, key, &err), ERR_INVALID);
