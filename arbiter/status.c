@@ -16,7 +16,7 @@
 struct status_memory {
     Mha__NodeStatus nodes[GROUP_TOLD_MAX];
     Mha__NodeStatus *node_pointers[GROUP_TOLD_MAX];
-    struct group_strangers strangers;
+    struct group_non_member_list non_members;
     char changing[SENTENCE_BYTES];
     char summary[SENTENCE_BYTES];
     char if_one_fails[SENTENCE_BYTES];
@@ -113,7 +113,7 @@ static void reply_status(struct control_request *request, const struct arbiter_c
     }
     status.removed = (char *)group_removed(cluster->group);
     status.changing = (char *)group_changing(cluster->group, memory->changing, sizeof memory->changing);
-    group_tell_strangers(cluster->group, clock_now_us(), &memory->strangers, &status);
+    group_fill_non_members(cluster->group, clock_now_us(), &memory->non_members, &status);
     summarize(cluster, &status, memory);
     answer.status = &status;
     control_reply_message(request, &answer.base);

@@ -12,7 +12,7 @@ struct status_storage {
     Mha__StatusReply reply; /* first: api_status_free casts back */
     Mha__NodeStatus nodes[POLICY_NODES_MAX];
     Mha__NodeStatus *pointers[POLICY_NODES_MAX];
-    struct group_strangers strangers;
+    struct group_non_member_list non_members;
     struct config_status config;
     char changing[256];
     char summary[512];
@@ -79,7 +79,7 @@ static void fill_verdict(const struct agent *agent, struct status_storage *stora
 
 static void fill_members(struct agent *agent, struct status_storage *storage)
 {
-    group_tell_strangers(agent->group, agent->step.input.now_us, &storage->strangers, &storage->reply);
+    group_fill_non_members(agent->group, agent->step.input.now_us, &storage->non_members, &storage->reply);
     storage->reply.changing =
         (char *)group_changing(agent->group, storage->changing, sizeof storage->changing);
     storage->reply.removed = (char *)group_removed(agent->group);

@@ -36,21 +36,21 @@ void group_tell_facts(const struct raft_group *group, const char *data_dir, stru
     }
 }
 
-void group_tell_strangers(const struct raft_group *group, uint64_t now_us, struct group_strangers *storage,
-                          Mha__StatusReply *out)
+void group_fill_non_members(const struct raft_group *group, uint64_t now_us,
+                            struct group_non_member_list *storage, Mha__StatusReply *out)
 {
     out->n_strangers = group_non_members(group, storage->seen, GROUP_NON_MEMBERS_MAX);
     out->strangers = storage->pointers;
     for (size_t i = 0; i < out->n_strangers; i++) {
         const struct group_non_member *seen = &storage->seen[i];
-        Mha__Stranger *stranger = &storage->messages[i];
-        mha__stranger__init(stranger);
-        stranger->id = seen->id;
-        stranger->name = (char *)seen->name;
-        stranger->address = (char *)seen->address;
-        stranger->kind = seen->arbiter ? MHA__MEMBER_KIND__MEMBER_ARBITER : MHA__MEMBER_KIND__MEMBER_DATA;
-        stranger->seen_ms_ago = now_us > seen->seen_us ? (now_us - seen->seen_us) / 1000 : 0;
-        stranger->replaces = seen->replaces;
-        storage->pointers[i] = stranger;
+        Mha__Stranger *message = &storage->messages[i];
+        mha__stranger__init(message);
+        message->id = seen->id;
+        message->name = (char *)seen->name;
+        message->address = (char *)seen->address;
+        message->kind = seen->arbiter ? MHA__MEMBER_KIND__MEMBER_ARBITER : MHA__MEMBER_KIND__MEMBER_DATA;
+        message->seen_ms_ago = now_us > seen->seen_us ? (now_us - seen->seen_us) / 1000 : 0;
+        message->replaces = seen->replaces;
+        storage->pointers[i] = message;
     }
 }

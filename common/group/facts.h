@@ -18,13 +18,13 @@ void group_tell_facts(const struct raft_group *group, const char *data_dir, stru
 /* The room on the disk of `data_dir`. false: its file system could not be asked. */
 bool group_disk_free(const char *data_dir, uint64_t *mb);
 
-/* What the strangers of a filled-in StatusReply point to. */
-struct group_strangers {
+/* What the non-members of a filled-in StatusReply point to. */
+struct group_non_member_list {
     struct group_non_member seen[GROUP_NON_MEMBERS_MAX];
     Mha__Stranger messages[GROUP_NON_MEMBERS_MAX], *pointers[GROUP_NON_MEMBERS_MAX];
 };
 
-void group_tell_strangers(const struct raft_group *group, uint64_t now_us, struct group_strangers *storage,
-                          Mha__StatusReply *out);
+void group_fill_non_members(const struct raft_group *group, uint64_t now_us,
+                            struct group_non_member_list *storage, Mha__StatusReply *out);
 
 #endif
