@@ -113,8 +113,7 @@ void agent_take_report(struct agent *agent, uint64_t from,
 void agent_send_report(struct agent *agent);
 /* The member of that name; false: there is none. */
 bool agent_member_named(const struct agent *agent, const char *name, struct group_member *out);
-/* As of the last step. NULL: there is none. */
-const struct policy_node *agent_node_named(const struct agent *agent, const char *name);
+/* As of the last step. */
 const char *agent_node_name(const struct agent *agent, uint64_t id);
 
 /* ---- carry_out.c ---- */

@@ -189,14 +189,6 @@ bool agent_member_named(const struct agent *agent, const char *name, struct grou
     return false;
 }
 
-const struct policy_node *agent_node_named(const struct agent *agent, const char *name)
-{
-    for (unsigned i = 0; i < agent->step.input.node_count; i++)
-        if (strcmp(agent->step.input.nodes[i].name, name) == 0)
-            return &agent->step.input.nodes[i];
-    return NULL;
-}
-
 const char *agent_node_name(const struct agent *agent, uint64_t id)
 {
     for (unsigned i = 0; i < agent->step.input.node_count; i++)

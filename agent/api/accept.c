@@ -9,7 +9,7 @@
 
 static bool accept_to(struct agent *agent, const char *name, uint64_t *id, char *error, size_t size)
 {
-    const struct policy_node *node = name[0] ? agent_node_named(agent, name) : NULL;
+    const struct policy_node *node = name[0] ? policy_find_named(&agent->step.input, name) : NULL;
 
     *id = node ? node->id : 0;
     if (name[0] && !node)
@@ -21,7 +21,7 @@ static bool accept_to(struct agent *agent, const char *name, uint64_t *id, char 
 static bool may_leave(const struct agent *agent, const char *name, Mha__MemberChange change, char *error,
                       size_t size)
 {
-    const struct policy_node *node = agent_node_named(agent, name);
+    const struct policy_node *node = policy_find_named(&agent->step.input, name);
 
     if (!node) /* of a name that nobody has the group itself tells */
         return true;
@@ -80,7 +80,7 @@ static bool accept_member(struct agent *agent, const Mha__MemberRequest *asked,
                           struct policy_request *request, struct cluster_command *command, char *error,
                           size_t size)
 {
-    const struct policy_node *node = agent_node_named(agent, asked->name);
+    const struct policy_node *node = policy_find_named(&agent->step.input, asked->name);
     char stays[ERROR_TEXT_BYTES];
     enum group_change change;
     struct error err;

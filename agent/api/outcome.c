@@ -7,7 +7,7 @@
 
 static uint64_t id_of(const struct agent *agent, const char *name)
 {
-    const struct policy_node *node = agent_node_named(agent, name);
+    const struct policy_node *node = policy_find_named(&agent->step.input, name);
 
     return node ? node->id : 0;
 }

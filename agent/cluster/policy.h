@@ -370,6 +370,7 @@ bool policy_has_successor(const struct policy_input *input);
 /* While an upgrade is not complete: which members keep the feature level down; else "". */
 void policy_explain_level(const struct policy_input *input, char *text, size_t size);
 
+const struct policy_node *policy_find_named(const struct policy_input *input, const char *name); /* or NULL */
 const char *policy_node_role(const struct policy_input *input, const struct policy_node *node);
 /* "ok" or what is wrong, in a few words; may point into the input or to static text. */
 const char *policy_node_health(const struct policy_input *input, const struct policy_node *node);

@@ -14,6 +14,14 @@ const struct policy_node *policy_find_node(const struct policy_input *input, uin
     return NULL;
 }
 
+const struct policy_node *policy_find_named(const struct policy_input *input, const char *name)
+{
+    for (unsigned i = 0; i < input->node_count; i++)
+        if (strcmp(input->nodes[i].name, name) == 0)
+            return &input->nodes[i];
+    return NULL;
+}
+
 const char *policy_node_name(const struct policy_input *input, uint64_t id)
 {
     const struct policy_node *node = policy_find_node(input, id);

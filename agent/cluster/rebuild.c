@@ -122,11 +122,9 @@ static bool follows_primary(const struct policy_input *input, const struct polic
 static bool donor_has_skipped(const struct policy_input *input)
 {
     const Mha__RebuildState *rebuild = input->self->report ? input->self->report->rebuild : NULL;
+    const struct policy_node *donor = rebuild ? policy_find_named(input, rebuild->donor) : NULL;
 
-    for (unsigned i = 0; rebuild && i < input->node_count; i++)
-        if (strcmp(input->nodes[i].name, rebuild->donor) == 0)
-            return policy_has_skipped(input, policy_fresh_db(input, &input->nodes[i]));
-    return false;
+    return donor && policy_has_skipped(input, policy_fresh_db(input, donor));
 }
 
 /* "a replica when there is one": the primary has enough to do. NULL: there is none now. */

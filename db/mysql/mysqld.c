@@ -201,7 +201,7 @@ static enum error_code held_by_lock(struct adapter *adapter, struct session *ses
 
     snprintf(text, sizeof text, "%lu", id);
     code = session_ask_text(session, STATEMENT_STATE_OF, ARGUMENTS(text), state, sizeof state, err);
-    *out = code == ERR_OK && strncmp(state, "Waiting for ", 12) == 0 && strstr(state, " lock") != NULL;
+    *out = code == ERR_OK && session_state_is_lock_wait(state);
     if (*out)
         strcpy(adapter->probe_waits, state);
     return code == ERR_INVALID ? ERR_OK : code;

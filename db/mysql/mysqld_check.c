@@ -244,7 +244,7 @@ static const struct sql_donor_right donor_rights[] = {
 
 static void name_lock(void *context, MYSQL_ROW row)
 {
-    if (row[0] && row[1] && strncmp(row[0], "Waiting for ", 12) == 0 && strstr(row[0], " lock"))
+    if (row[0] && row[1] && session_state_is_lock_wait(row[0]))
         sql_finding(context, false, FINDING_SESSIONS_HELD_UP,
                     "SELECT DISTINCT sql_kill_blocking_connection FROM sys.schema_table_lock_waits WHERE "
                     "blocking_pid <> waiting_pid;   (what it prints ends who holds it; or wait)",

@@ -470,3 +470,8 @@ enum error_code session_ask_number(struct session *session, enum statement state
     *out = code == ERR_OK ? strtoull(text, NULL, 10) : 0;
     return code;
 }
+
+bool session_state_is_lock_wait(const char *state)
+{
+    return strncmp(state, "Waiting for ", 12) == 0 && strstr(state, " lock") != NULL;
+}

@@ -130,9 +130,11 @@ enum error_code session_send(struct session *session, enum statement statement, 
 bool session_answered(struct session *session, uint64_t until_us);
 enum error_code session_finish(struct session *session, enum statement statement, struct error *err);
 
+/* Whether a STATE of the process list is a wait for a lock. */
+bool session_state_is_lock_wait(const char *state);
 /* session_run, of a statement whose own limit on lock waits is a second or more. The reserve watches it and
  * cancels it once it waits for a lock while commits wait, or on a closed server: ERR_TIMEOUT, with its state.
- * So it does one that is interrupted. One that is merely slow is left alone (session_reserve.c). */
+ * An interrupted one is cancelled too. One that is merely slow is left alone (session_reserve.c). */
 enum error_code session_run_giving_way(struct session *session, enum statement statement,
                                        const char *const *arguments, struct error *err);
 

@@ -144,7 +144,7 @@ static void ask_holdup(struct session *helper, const char *id, char *state, size
         session_ask_number(helper, STATEMENT_WAITING_ASK, NO_ARGUMENTS, &urgent, &ignored);
     if (urgent)
         session_ask_text(helper, STATEMENT_STATE_OF, ARGUMENTS(id), state, size, &ignored);
-    if (strncmp(state, "Waiting for ", 12) != 0 || !strstr(state, " lock"))
+    if (!session_state_is_lock_wait(state))
         state[0] = '\0';
 }
 

@@ -317,7 +317,7 @@ static void describe_obstacle(struct adapter *adapter, struct session *session, 
         (!row || strstr(row[4], "semi-sync") || strcmp(row[4], "Commit") == 0 || strtod(row[3], NULL) < 1))
         error_set(err, ERR_TIMEOUT,
                   "commits are waiting for a replica's acknowledgement; nothing was changed");
-    else if (!row || (strncmp(row[4], "Waiting for ", 12) == 0 && strstr(row[4], " lock")))
+    else if (!row || session_state_is_lock_wait(row[4]))
         error_set(
             err, ERR_TIMEOUT,
             "no running statement explains it; an idle session may hold LOCK TABLES; nothing was changed");

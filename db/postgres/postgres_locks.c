@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/text.h"
 #include "db/postgres/postgres.h"
 #include "db/server_process.h"
 
@@ -91,10 +92,8 @@ void pg_note_login(struct adapter *adapter, bool hangs)
 
 void pg_mention_way_out(struct adapter *adapter, char *text, size_t size)
 {
-    size_t used = strlen(text);
-
     pthread_mutex_lock(&adapter->lock);
-    snprintf(text + used, size - used, "%s", adapter->lock_signs.way_out);
+    text_append(text, size, "%s", adapter->lock_signs.way_out);
     pthread_mutex_unlock(&adapter->lock);
 }
 

@@ -63,10 +63,14 @@ def disk_mb(kind):
     return KINDS[kind].DISK_MB
 
 
-def errant(node, name="errant"):
-    """A transaction of its own, as an administrator can make it on a replica whose agent is down."""
+def stop_agent(node):
     node.host.stop("agent")
     wait_for("its dbworker is gone", lambda: not node.host.processes("mha4rdb-dbworker"), 20)
+
+
+def errant(node, name="errant"):
+    """A transaction of its own, as an administrator can make it on a replica whose agent is down."""
+    stop_agent(node)
     if not node.host.running("database"):
         node.server.start()
     node.server.make_errant(name)

@@ -9,7 +9,7 @@ from bed import wire
 from bed.host import wait_for
 from bed.postgresql import NOBODY, lsn, not_as_root, tool
 from scenario import POSTGRESQL_ONLY, scenario
-from steps import force, hand_over, kill_database, told, words
+from steps import force, hand_over, kill_database, stop_agent, told, words
 
 TITLE = "a system catalogue is locked"
 EVERY_TABLE = """SELECT string_agg(oid::regclass::text, ', ') FROM pg_class
@@ -68,11 +68,6 @@ def test_the_primary_dies_with_the_lock(cluster):
     cluster.wait_acknowledged(wire.now_ns(), 60)
     cluster.wait_in_sync(120)
     assert cluster.judge() == []
-
-
-def stop_agent(node):
-    node.host.stop("agent")
-    wait_for("its dbworker is gone", lambda: not node.host.processes("mha4rdb-dbworker"), 20)
 
 
 def has_rehearsed(node):
