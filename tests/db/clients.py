@@ -93,9 +93,14 @@ def values(server):
     return {row["v"] for row in server.query("SELECT v FROM shop.orders")}
 
 
-def end_receivers(cursor, user="mha4rdb_n2"):
-    """The sessions at a primary by which a replica receives; one may be gone by itself by then."""
-    cursor.execute(f"SELECT ID FROM information_schema.PROCESSLIST WHERE USER = '{user}' AND COMMAND LIKE 'Binlog Dump%'")
+def end_sessions(cursor, user, command="%"):
+    """One may be gone by itself by the time it is killed."""
+    cursor.execute(f"SELECT ID FROM information_schema.PROCESSLIST WHERE USER = '{user}' AND COMMAND LIKE '{command}'")
     for row in cursor.fetchall():
         with contextlib.suppress(pymysql.err.OperationalError):
             cursor.execute(f"KILL {row['ID']}")
+
+
+def end_receivers(cursor, user="mha4rdb_n2"):
+    """The sessions at a primary by which a replica receives."""
+    end_sessions(cursor, user, "Binlog Dump%")

@@ -8,7 +8,7 @@ import time
 import pymysql
 import pytest
 
-from clients import stalls
+from clients import end_sessions, stalls
 from dbworker import BUILD, Worker, now_us
 
 
@@ -70,9 +70,7 @@ def test_a_server_whose_socket_was_removed_is_not_down(server, make_worker):
     worker.open(3)
     with server.root() as c:
         os.unlink(server.socket)
-        c.execute("SELECT ID AS id FROM information_schema.PROCESSLIST WHERE USER = 'mha4rdb'")
-        for row in c.fetchall():
-            c.execute("KILL %s", (row["id"],))
+        end_sessions(c, "mha4rdb")
     seen = worker.wait(lambda o: o["state"] == "DB_REFUSED")
     assert server.socket in seen["trouble"] and "restart the server" in seen["trouble"] and not seen["fenced"]
     worker.end()
