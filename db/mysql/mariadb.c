@@ -65,15 +65,6 @@ static void judge_rule(const struct probe *probe, struct probe_result *probed)
         probed->acks == 0 || (probe->status.source_on && probe->wait_alone && probe->after_sync);
 }
 
-/* The receiver's position has one number for each domain, the highest. */
-static bool was_received(const struct position *received, const struct position_item *item)
-{
-    for (unsigned i = 0; i < received->count; i++)
-        if (received->items[i].domain == item->domain && received->items[i].sequence >= item->sequence)
-            return true;
-    return false;
-}
-
 /* After a crash that cut off what a replica had held, its own come back by replication. One that somebody
  * writes now has a number beyond all that was received; where more is received than applied, its number is
  * taken, and the applier fails over it (gtid_strict_mode). */
@@ -87,10 +78,10 @@ static void count_own_writes(const struct probe *probe, const struct position *r
         if (item->server != mariadb_own_number(probe->server_id))
             continue;
         probed->own_writes += item->sequence;
-        if (!was_received(received, item))
+        if (!mariadb_has_number(received, item))
             snprintf(probed->own_last, sizeof probed->own_last, "%u-%u-%llu", item->domain, item->server,
                      (unsigned long long)item->sequence);
-        probed->own_writes_received = probed->own_writes_received && was_received(received, item);
+        probed->own_writes_received = probed->own_writes_received && mariadb_has_number(received, item);
     }
     for (unsigned i = 0; i < probe->executed.count; i++)
         if (probe->executed.items[i].sequence > probed->logged)

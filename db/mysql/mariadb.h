@@ -28,10 +28,9 @@ enum error_code mariadb_log_place(struct session *session, struct mariadb_log_pl
 struct mariadb_scan {
     struct position_item last;
     uint64_t before;
-    unsigned events_max;
 
     bool changes;   /* one of them is more than such a statement, or was not found */
-    bool gap;       /* another server's transaction with a higher number follows one of them */
+    uint64_t gap;   /* the first of them that another server's with a higher number follows; 0: none */
     uint64_t taken; /* the first of them that no other server's transaction follows; 0: none */
 };
 /* From `from` to the end of the file of `now`. ERR_REFUSED: that is purged, or too long. */
@@ -41,6 +40,8 @@ enum error_code mariadb_scan_log(struct session *session, const struct mariadb_l
 
 /* mariadb_own.c */
 
+/* Whether any server's transaction in the item's domain has reached its number. */
+bool mariadb_has_number(const struct position *position, const struct position_item *item);
 /* What is noted on this server so far, whatever a dump has made of the table. */
 enum error_code mariadb_ask_unchanged(struct session *session, struct mariadb_unchanged *out,
                                       struct error *err);

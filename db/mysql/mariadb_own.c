@@ -15,7 +15,6 @@
  *
  * A dump of all databases replaces that table. So it is read once, and what is in memory counts from then on.
  */
-#include <limits.h>
 #include <mysqld_error.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -29,8 +28,6 @@
 
 #define PASS_US 2000000
 #define COMPARE_US 1000000
-/* Own transactions that come by replication can be many and large: reading them all would look like a hang. */
-#define PASSED_EVENTS_MAX 200000u
 /* A dump that is being loaded is through with the table by then; its CREATE TABLE would fail over ours. */
 #define SETTLE_US 3000000
 
@@ -215,31 +212,55 @@ static enum error_code load_table(struct session *session, struct mariadb_own *o
     return ERR_OK;
 }
 
-/* Keeps the newest of each domain. */
-static void suspect(struct mariadb_own *own, const struct position_item *item)
+/* The highest number in the item's domain; with `foreign`, only of other servers than the item's. */
+static uint64_t highest(const struct position *position, const struct position_item *item, bool foreign)
 {
-    const struct position one = {.count = 1, .items = {*item}};
+    uint64_t found = 0;
 
+    for (const struct position_item *each = position->items; each < position->items + position->count; each++)
+        if (each->domain == item->domain && each->sequence > found &&
+            !(foreign && mariadb_own_number(each->server) == mariadb_own_number(item->server)))
+            found = each->sequence;
+    return found;
+}
+
+bool mariadb_has_number(const struct position *position, const struct position_item *item)
+{
+    return highest(position, item, false) >= item->sequence;
+}
+
+/* Keeps the newest of each domain. A number beyond the item's is the next probe's to find. */
+static void suspect(struct mariadb_own *own, const struct position_item *item, uint64_t sequence)
+{
+    struct position one = {.count = 1, .items = {*item}};
+
+    if (sequence < item->sequence)
+        one.items[0].sequence = sequence;
     errant_take_newer(&own->passed, &one);
 }
 
-/* `passed`: the applier has gone beyond its number. After a failure the next probe tries again. */
-static enum error_code sort(struct session *session, struct mariadb_own *own,
+/* `passed`: the applier has gone beyond its number. What cannot be read counts as data for good, and so does
+ * what was once suspected: a note would erase the suspicion. */
+static enum error_code sort(struct session *session, struct mariadb_own *own, const struct position *executed,
                             const struct position_item *item, const struct mariadb_log_place *now,
                             bool passed, struct error *err)
 {
-    struct mariadb_scan scan = {.last = *item,
-                                .before = sequence_of(&own->seen, item),
-                                .events_max = passed ? PASSED_EVENTS_MAX : UINT_MAX};
+    struct mariadb_scan scan = {.last = *item, .before = sequence_of(&own->seen, item)};
     enum error_code code = mariadb_scan_log(session, &own->place, now, &scan, err);
+    uint64_t first = scan.taken ? scan.taken : highest(&own->seen, item, false) + 1;
 
     if (code == ERR_IO)
         return code;
-    if (code != ERR_OK || scan.gap || (passed && (scan.changes || scan.taken))) {
-        suspect(own, item);
-        return passed ? ERR_OK : code;
-    }
-    if (scan.changes)
+    if (code != ERR_OK && !passed)
+        log_warning(
+            "%u-%u-%llu was written on this server, and counts as errant: cannot read it in the binary "
+            "log: %s",
+            item->domain, item->server, (unsigned long long)item->sequence, err->text);
+    if (passed && (code != ERR_OK || scan.gap || scan.changes || scan.taken))
+        suspect(own, item, item->sequence);
+    else if (scan.gap || (code != ERR_OK && highest(executed, item, true) > first))
+        suspect(own, item, scan.gap ? scan.gap : first);
+    if (code != ERR_OK || scan.changes || sequence_of(&own->passed, item) > scan.before)
         return ERR_OK;
     code = note(session, &own->unchanged, item, scan.before, err);
     if (code == ERR_OK)
@@ -247,15 +268,6 @@ static enum error_code sort(struct session *session, struct mariadb_own *own,
                    "and is ignored",
                    item->domain, item->server, (unsigned long long)item->sequence);
     return code;
-}
-
-/* A replica's positions have one number for each domain, the highest. */
-static bool has_number(const struct position *position, const struct position_item *item)
-{
-    for (unsigned i = 0; i < position->count; i++)
-        if (position->items[i].domain == item->domain && position->items[i].sequence >= item->sequence)
-            return true;
-    return false;
 }
 
 /* ---- the applier ---- */
@@ -273,12 +285,12 @@ bool mariadb_may_pass(const struct replica_status *status, const struct mariadb_
     if (!stopped_at_a_number(status))
         return false;
     for (unsigned i = 0; i < executed->count; i++)
-        if (!has_number(applied, &executed->items[i]))
+        if (!mariadb_has_number(applied, &executed->items[i]))
             return false; /* data that was written here */
     for (unsigned i = 0; i < unchanged->count; i++) {
         const struct mariadb_unchanged_row *row = &unchanged->rows[i];
         struct position_item item = {row->domain, row->server, row->last};
-        if (!has_number(applied, &item))
+        if (!mariadb_has_number(applied, &item))
             return true;
     }
     return false;
@@ -300,14 +312,10 @@ static enum origin origin_of(const struct mariadb_own_probe *probe, const struct
 {
     struct position received;
 
-    if (has_number(probe->applied, item))
-        return PASSED;
     /* A transaction is in the log, and counts as held, a moment before gtid_slave_pos names it. */
-    for (const struct position_item *other = executed->items; other < executed->items + executed->count;
-         other++)
-        if (other->domain == item->domain && other->sequence > item->sequence && !is_own(probe, other))
-            return PASSED;
-    if (!position_parse(probe->replica->received, &received) || !has_number(&received, item))
+    if (mariadb_has_number(probe->applied, item) || highest(executed, item, true) > item->sequence)
+        return PASSED;
+    if (!position_parse(probe->replica->received, &received) || !mariadb_has_number(&received, item))
         return WRITTEN_HERE;
     return stopped_at_a_number(probe->replica) ? WRITTEN_HERE : NOT_KNOWN_YET;
 }
@@ -339,7 +347,7 @@ enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *ow
         all = all && origin != NOT_KNOWN_YET;
         /* what cannot be noted now counts as data until the next probe */
         if (origin != NOT_KNOWN_YET &&
-            sort(session, own, item, &probe->place, origin == PASSED, err) != ERR_OK) {
+            sort(session, own, executed, item, &probe->place, origin == PASSED, err) != ERR_OK) {
             code = err->code == ERR_IO ? ERR_IO : ERR_OK;
             all = false;
         }
@@ -354,7 +362,7 @@ enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *ow
     /* Nobody has watched this replica's log until now: any transaction of its own may have taken a number. */
     for (unsigned i = 0; i < executed->count && !watched && probe->closed && probe->replica->configured; i++)
         if (is_own(probe, &executed->items[i]))
-            suspect(own, &executed->items[i]);
+            suspect(own, &executed->items[i], executed->items[i].sequence);
     keep_suspects(&own->passed, executed);
     return ERR_OK;
 }

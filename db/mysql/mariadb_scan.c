@@ -62,6 +62,9 @@ bool mariadb_changes_no_data(const char *statement)
 
 /* ---- the log ---- */
 
+/* Reading more in one probe would look like a hang. */
+#define EVENTS_MAX 200000u
+
 struct reader {
     struct mariadb_scan *scan;
     unsigned events;
@@ -72,7 +75,8 @@ struct reader {
 static void watch_for_gap(struct mariadb_scan *scan, uint32_t server, uint64_t sequence)
 {
     if (mariadb_own_number(server) != mariadb_own_number(scan->last.server)) {
-        scan->gap = scan->gap || (scan->taken && sequence > scan->taken);
+        if (!scan->gap && sequence > scan->taken)
+            scan->gap = scan->taken;
         scan->taken = 0;
     } else if (server == scan->last.server && sequence > scan->before && !scan->taken) {
         scan->taken = sequence;
@@ -125,13 +129,13 @@ enum error_code mariadb_scan_log(struct session *session, const struct mariadb_l
         enum error_code code;
 
         snprintf(position, sizeof position, "%llu", (unsigned long long)at.position);
-        snprintf(limit, sizeof limit, "%u", scan->events_max - reader.events);
+        snprintf(limit, sizeof limit, "%u", EVENTS_MAX - reader.events);
         code = session_ask_rows(session, STATEMENT_LOG_EVENTS, ARGUMENTS(at.file, position, limit),
                                 read_event, &reader, err);
         if (code != ERR_OK)
             return code;
-        if (reader.events >= scan->events_max)
-            return error_set(err, ERR_REFUSED, "more than %u events since the last probe", scan->events_max);
+        if (reader.events >= EVENTS_MAX)
+            return error_set(err, ERR_REFUSED, "more than %u events since the last probe", EVENTS_MAX);
         if (strcmp(at.file, now->file) == 0)
             break;
     }

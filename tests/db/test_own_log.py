@@ -1,5 +1,8 @@
 """What a client that may only read makes a closed server write to its own log."""
 
+import os
+import pathlib
+
 import pytest
 
 from clients import Writer, values, wait_for
@@ -115,24 +118,79 @@ def test_a_table_of_notes_that_does_not_exist_is_not_read(pair):
         assert any("mha4rdb.epoch" in text for text in asked) and not any("FROM mha4rdb.unchanged" in text for text in asked)
 
 
-@pytest.mark.full
-def test_a_transaction_that_the_applier_skipped_is_not_hidden(reader):
-    """Parallel appliers leave this log when such a statement takes a number while they commit: that transaction fails, the next one does not."""
-    first, second = reader
+def skip_one(first, second, cursor):
+    """Parallel appliers leave this log when such a statement takes a number while they commit: that transaction fails, the next one does not.
+    Returns the statement's GTID."""
     domain, server, sequence = first.server.position().split("-")
     after_the_gap = int(sequence) + 2
+    cursor.execute("STOP SLAVE")
+    read_only_work(second.server, ("ANALYZE TABLE shop.t",))
+    cursor.execute(f"SET SESSION server_id = {server}, gtid_seq_no = {after_the_gap}")
+    cursor.execute("INSERT INTO shop.orders (v) VALUES (2)")
+    cursor.execute(f"SET GLOBAL gtid_slave_pos = '{domain}-{server}-{after_the_gap}'")
+    return f"{domain}-2-{after_the_gap - 1}"
+
+
+def purge_log(server):
+    def purged():
+        server.query("PURGE BINARY LOGS TO '%s'" % server.query("SHOW MASTER STATUS")[0]["File"])
+        return len(server.query("SHOW BINARY LOGS")) == 1
+
+    server.query("FLUSH BINARY LOGS")
+    wait_for(purged)
+
+
+def settled(worker):
+    worker.fresh()
+    return worker.fresh()
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("log", ["kept", "purged"])
+def test_a_transaction_that_the_applier_skipped_is_not_hidden(reader, log):
+    """The suspicion names the number that is missing: the primary may never reach that of the later statement."""
+    first, second = reader
     second.fresh()
     with second.asleep(), second.server.root() as c:
-        c.execute("STOP SLAVE")
-        read_only_work(second.server, ("ANALYZE TABLE shop.t",))
-        c.execute(f"SET SESSION server_id = {server}, gtid_seq_no = {after_the_gap}")
-        c.execute("INSERT INTO shop.orders (v) VALUES (2)")
-        c.execute(f"SET GLOBAL gtid_slave_pos = '{domain}-{server}-{after_the_gap}'")
+        taken = skip_one(first, second, c)
         read_only_work(second.server, ("OPTIMIZE TABLE shop.t",))
+        if log == "purged":
+            purge_log(second.server)
+    seen = settled(second)
+    assert seen["executed"] == second.server.position(), "it must count as diverged"
+    assert seen["own_passed"] == taken
+
+
+@pytest.mark.full
+def test_a_suspicion_outlasts_a_log_that_could_not_be_read(reader):
+    first, second = reader
     second.fresh()
-    seen = second.fresh()
-    assert f"{domain}-2-{after_the_gap + 1}" in seen["executed"], "it must count as diverged"
-    assert seen["own_passed"] == f"{domain}-2-{after_the_gap + 1}"
+    with second.asleep(), second.server.root() as c:
+        taken = skip_one(first, second, c)
+    assert settled(second)["own_passed"] == taken
+    file = os.path.join(os.path.dirname(second.server.value("@@log_bin_basename")), second.server.query("SHOW MASTER STATUS")[0]["File"])
+    os.rename(file, file + ".away")
+    second.server.query("FLUSH STATUS")
+    assert settled(second)["own_passed"] == taken
+    os.rename(file + ".away", file)
+    second.server.query("FLUSH STATUS")
+    assert settled(second)["own_passed"] == taken
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("why", ["purged", "too long"])
+def test_an_unread_transaction_is_errant_but_no_skip_where_nothing_was_applied(reader, why):
+    first, second = reader
+    second.fresh()
+    with second.asleep(), second.server.root() as c:
+        c.execute("FLUSH STATUS")
+        if why == "purged":
+            purge_log(second.server)
+        else:  # three events for each statement
+            c.execute("BEGIN NOT ATOMIC START TRANSACTION; FOR i IN 1..70000 DO INSERT INTO shop.orders (v) VALUES (i); END FOR; COMMIT; END")
+    seen = second.wait(lambda o: o["executed"] == second.server.position(), 30)
+    assert not seen["own_passed"] and not settled(second)["own_passed"]
+    assert pathlib.Path(second.log).read_text().count("counts as errant") == 1
 
 
 @pytest.mark.full
