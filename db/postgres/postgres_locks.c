@@ -80,7 +80,8 @@ void pg_note_login(struct adapter *adapter, bool hangs)
     if (hangs && server_process_locate(adapter->settings->socket, &pid) == SERVER_LISTENS && pid) {
         signs.logins_wait = server_process_has_child(pid, has_title, "] authentication waiting") ||
                             server_process_has_child(pid, has_title, "] startup waiting");
-        if (server_process_has_child(pid, has_title, ": startup ") &&
+        /* With update_process_title = off no login is seen to wait, and no receiver to stream. */
+        if (signs.logins_wait && server_process_has_child(pid, has_title, ": startup ") &&
             !server_process_has_child(pid, has_title, ": walreceiver streaming"))
             describe_way_out(pid, signs.way_out, sizeof signs.way_out);
     }

@@ -60,6 +60,20 @@ def test_nothing_moves_and_the_status_says_why(cluster):
 
 
 @scenario("P25", TITLE, without=POSTGRESQL_ONLY, profile="wan")
+def test_a_standby_without_process_titles_is_not_told_to_promote(cluster):
+    primary, standby = begin(cluster)
+    standby.server.query("ALTER SYSTEM SET update_process_title = off", "SELECT pg_reload_conf()")
+    streamed = standby.host.log("database").count("started streaming WAL")
+    kill_database(standby)
+    wait_for("it is back", lambda: standby.host.log("database").count("started streaming WAL") > streamed, 60)
+    cluster.wait_in_sync(90)
+    with locked(cluster, primary, "pg_authid"):
+        wait_for("the status names the lock", lambda: told(cluster, standby, ["catalogue"]), 30)
+        assert "pg_ctl" not in words(cluster, standby, standby)
+    assert cluster.judge() == []
+
+
+@scenario("P25", TITLE, without=POSTGRESQL_ONLY, profile="wan")
 def test_the_primary_dies_with_the_lock(cluster):
     allow_single_user_mode(cluster)
     primary, _standby = begin(cluster)
