@@ -186,8 +186,8 @@ def test_an_unread_transaction_is_errant_but_no_skip_where_nothing_was_applied(r
         c.execute("FLUSH STATUS")
         if why == "purged":
             purge_log(second.server)
-        else:  # three events for each statement
-            c.execute("BEGIN NOT ATOMIC START TRANSACTION; FOR i IN 1..70000 DO INSERT INTO shop.orders (v) VALUES (i); END FOR; COMMIT; END")
+        else:  # at least two events for each statement
+            c.execute("BEGIN NOT ATOMIC START TRANSACTION; FOR i IN 1..110000 DO INSERT INTO shop.orders (v) VALUES (i); END FOR; COMMIT; END")
     seen = second.wait(lambda o: o["executed"] == second.server.position(), 30)
     assert not seen["own_passed"] and not settled(second)["own_passed"]
     assert pathlib.Path(second.log).read_text().count("counts as errant") == 1
