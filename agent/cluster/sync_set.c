@@ -95,11 +95,14 @@ static const struct policy_node *next_to_join(const struct policy_tracker *track
 
 /* ---- who is gone ---- */
 
-/* A member whose account is locked, and cannot be unlocked now: commits would wait for it in vain. */
-static bool is_shut_out(const struct policy_input *input, uint64_t node)
+/* A member whose account is locked, and cannot be unlocked now: commits would wait for it in vain. While the
+ * accounts cannot even be read, that is any member in trouble. */
+static bool is_shut_out(const struct policy_input *input, const struct policy_member *member)
 {
-    return policy_accounts_are_locked(input) && input->db->acknowledgers_known &&
-           !policy_counts_there(input->db, policy_node_name(input, node));
+    return policy_accounts_are_locked(input) &&
+           (input->db->acknowledgers_known
+                ? !policy_counts_there(input->db, policy_node_name(input, member->id))
+                : member->trouble_since_us != 0);
 }
 
 /* The first member to be dropped, as an index into tracker->nodes; node_count: none. A member that is in
@@ -118,7 +121,7 @@ static unsigned first_gone(const struct policy_tracker *tracker, const struct po
         if (since_us)
             output->db_watch = true;
         if (!since_us || input->now_us < due_us) {
-            *sound += !is_shut_out(input, tracker->nodes[i].id);
+            *sound += !is_shut_out(input, &tracker->nodes[i]);
             if (since_us)
                 policy_wake_at(output, due_us);
         } else if (input->raft->round_sent_us > since_us && gone == tracker->node_count) {

@@ -169,6 +169,24 @@ static void test_standby_whose_account_cannot_be_changed(void)
     CU_ASSERT_EQUAL(w.out.order.acks, 0);
 }
 
+/* The lock shows only after the standby has joined. It does not acknowledge, and nobody can let it. */
+static void test_accounts_become_unreadable_after_the_standby_has_joined(void)
+{
+    group_is_well(3, DB_WAITS_ONE);
+    sync_is(2, 1);
+    acknowledgers_at_a("b");
+    w.db[C].acknowledging = false;
+    w.db[C].standing_by = true;
+    dies(B);
+    CU_ASSERT_EQUAL(w.out.command.sync.count, 3);
+    applied();
+    w.db[A].acknowledgers_known = false;
+    w.db[A].waiting_commits = 1;
+    decide();
+    CU_ASSERT_TRUE_FATAL(w.out.propose && w.out.command.kind == COMMAND_SYNC);
+    CU_ASSERT_EQUAL(w.out.command.sync.acks, 0);
+}
+
 /* One acknowledgement covers two members: who came last goes. */
 static void test_surplus_member(void)
 {
@@ -609,6 +627,8 @@ int main(void)
         {"one-wait: one whose applier has failed gives its place", test_broken_applier},
         {"one-wait: a standby that cannot be let in", test_standby_that_cannot_be_let_in},
         {"one-wait: its account cannot be changed", test_standby_whose_account_cannot_be_changed},
+        {"one-wait: the accounts become unreadable after it has joined",
+         test_accounts_become_unreadable_after_the_standby_has_joined},
         {"one-wait: a member too many", test_surplus_member},
         {"k-wait: a member is dropped at the same k", test_member_is_dropped_at_the_same_acks},
         {"who stands by yet holds nothing for certain", test_who_stands_by_yet_holds_nothing_for_certain},
