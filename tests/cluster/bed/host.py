@@ -380,7 +380,7 @@ class Switch(Host):
 
     def _apply_blocks(self):
         rules = "".join('iifname "%s" oifname "%s" drop\n' % b for b in sorted(self.blocked))
-        rules += "".join('iifname "%s" tcp dport %d drop\n' % b for b in sorted(self.blocked_ports))
+        rules += "".join('iifname "%s" tcp dport %d drop\noifname "%s" tcp sport %d drop\n' % (b + b) for b in sorted(self.blocked_ports))
         table = ("table bridge cuts {}\nflush table bridge cuts\ntable bridge cuts {\nchain forward {\n"
                  "type filter hook forward priority 0; policy accept;\n%s}\n}\n" % rules)
         result = subprocess.run(self.enter("nft", "-f", "-"), input=table, text=True, capture_output=True)
