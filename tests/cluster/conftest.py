@@ -14,6 +14,7 @@ from bed import cluster as clusters  # noqa: E402
 from bed import host as hosts  # noqa: E402
 
 VARIANT = os.environ.get("MHA_VARIANT", "san")
+CLUSTERS = pytest.StashKey()
 
 
 @pytest.fixture
@@ -28,7 +29,7 @@ def run(request):
 @pytest.fixture
 def make_cluster(request, run):
     """A function that makes the cluster; a sanitizer's report fails the test, whatever else it looked at."""
-    made = []
+    made = request.node.stash[CLUSTERS] = []
 
     def make(**options):
         made.append(clusters.Cluster(run, **options))
@@ -59,8 +60,7 @@ def pytest_runtest_makereport(item, call):
     outcome = yield
     report = outcome.get_result()
     if report.when == "call" and report.failed:
-        cluster = item.funcargs.get("cluster")
-        if cluster is not None:
+        for cluster in item.stash.get(CLUSTERS, []):
             try:
                 report.sections.append(("cluster", cluster.describe()))
             except Exception as e:  # the description is a help, never a second failure
