@@ -195,7 +195,7 @@ class PostgreSQL(Day):
         return len(acknowledged), len(acknowledged - rows)
 
     def take_apart(self):
-        """mha4rdb-postgresql(7), "Going back to a server alone". Either server can: one was left running, the other stopped."""
+        """mha4rdb-postgresql(7), "Going back to a standalone server". Either server can: one was left running, the other stopped."""
         primary = self.in_sync()
         rows = psql(primary, "SELECT count(*) FROM writes", "shop")
         order = sorted(self.data, key=lambda machine: machine is primary)
