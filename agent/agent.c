@@ -36,7 +36,7 @@ static void on_read_done(void *context, uint64_t read, bool done)
         agent->read_done(agent->stepped_context, read, done);
 }
 
-/* Who may be told of the address's clients. */
+/* The nodes that get the list of the VIP's clients. */
 static void reach_others(struct agent *agent)
 {
     uint64_t nodes[GROUP_TOLD_MAX];

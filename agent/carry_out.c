@@ -60,8 +60,7 @@ static void on_op_done(void *context, enum error_code code, const char *why, con
     agent_wake(agent);
 }
 
-/* A fence has the right of way: the operation under way is given up by the worker and answered by its own
- * callback. */
+/* A fence has priority: the worker abandons the running operation, whose own callback gets the answer. */
 static void on_fence_done(void *context, enum error_code code, const char *why, const Mha__DbReply *reply)
 {
     struct agent *agent = context;

@@ -75,7 +75,7 @@ static void look_here(struct agent *agent)
     facts->set_aside = agent->set_aside;
 }
 
-/* Reports of those who are no members any more make room for those of new ones. */
+/* Reports of former members make room for those of new ones. */
 static void forget_former(struct agent *agent)
 {
     unsigned members = group_member_count(agent->group);
@@ -136,7 +136,7 @@ static const char *failing_operation(struct agent *agent)
     return text;
 }
 
-/* What the report has for the status alone. */
+/* The parts of the report that only the status uses. */
 static void complete_report(struct agent *agent)
 {
     const char *failing = failing_operation(agent);

@@ -159,7 +159,7 @@ static void check_rebuild(struct config_file *file, const config_setting_t *root
                     rebuild->port);
 }
 
-/* Of the file alone: where the other nodes say that their servers are is compared by mhactl check. */
+/* Only the file: mhactl check compares the server addresses that the other nodes report. */
 static void check_server_place(struct config_file *file, const config_setting_t *root,
                                struct agent_settings *out)
 {

@@ -17,7 +17,7 @@ static bool accept_to(struct agent *agent, const char *name, uint64_t *id, char 
     return !name[0] || node;
 }
 
-/* Who holds something that the cluster needs stays. */
+/* A node that holds something the cluster needs must stay. */
 static bool may_leave(const struct agent *agent, const char *name, Mha__MemberChange change, char *error,
                       size_t size)
 {

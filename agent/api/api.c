@@ -18,10 +18,10 @@
 #include "common/group/keys.h"
 
 #define FORWARD_TIMEOUT_US 3000000u
-/* The leader looks at itself and the target first, and asks the hooks of its host. */
+/* The leader checks itself and the target first, and asks the hooks of its host. */
 #define FORWARD_CHECKED_TIMEOUT_US (LOCAL_CHECK_US + SWITCHOVER_HOOKS_US + 5000000u)
 #define PENDING_MAX 16
-/* Of them may wait for observers, who are many and must be in no operator's way. */
+/* The observers' share of those: they are many, and must not block an operator. */
 #define PENDING_OBSERVERS_MAX 8
 
 /* A connection through the virtual IP, after a change of primary: one try, and for how long it is tried

@@ -30,7 +30,7 @@ void audit_name(long uid, const char *known, const char *claimed, char name[AUDI
     make_printable(name);
 }
 
-/* Of this host's own list: a directory service may take its time, and the agent has none. */
+/* From the local list only: a directory service may take its time, and the agent has none. */
 static void find_user(long uid, char name[AUDIT_NAME_BYTES])
 {
     FILE *users = fopen("/etc/passwd", "re");

@@ -50,7 +50,7 @@ struct gathering {
     struct part parts[GROUP_TOLD_MAX];
 };
 
-/* One more who waits for the look that is under way for observers. */
+/* One more waiter for the observers' running check. */
 struct observer {
     TAILQ_ENTRY(observer) entry;
     struct requester requester;
@@ -66,7 +66,7 @@ struct checks {
     struct gathering round; /* of the regular check: it takes no operator's place */
     struct regular regular;
     struct server_check server;
-    bool observed; /* a look for observers is under way */
+    bool observed; /* a check for observers is under way */
     struct observer_list observers;
     Mha__ControlReply *told; /* to them, the last time; NULL: nothing */
     uint64_t told_us;

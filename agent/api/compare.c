@@ -107,7 +107,7 @@ static uint64_t free_server_id(const struct compare_input *input)
     return free;
 }
 
-/* Of two the one that can be restarted at less cost: not the primary. */
+/* Of two, the one that is cheaper to restart: not the primary. */
 static void tell_server_id(const struct compare_input *input, const struct compare_node *node,
                            const struct compare_node *other, struct findings *out)
 {
@@ -200,7 +200,7 @@ static bool value_of(const char *text, const char *name, char value[VALUE_BYTES]
     return false;
 }
 
-/* Of two values as frequent as each other the one to go by: the durability that loses nothing; else what the
+/* Breaks a tie between two values: the durability that loses nothing; else what the
  * primary has, for clients and replicas use that now. */
 static bool goes_before(const struct compare_input *input, const char *name, const struct compare_node *node,
                         const char *value)

@@ -82,7 +82,7 @@ static void compare_prefixes(const struct compare_input *input, struct findings 
 }
 
 /* `holder`: the other one that has it, and is to keep it; NULL: the primary lacks it. Nodes answer at
- * different moments, so during a switchover this can be the new primary: hence the second look. */
+ * different moments, so during a switchover this can be the new primary: hence the second check. */
 static void tell_wrong_holder(const struct compare_input *input, const struct compare_node *node,
                               const struct compare_node *holder, struct findings *out)
 {

@@ -139,7 +139,7 @@ bool policy_rule_is(const struct policy_input *input, struct policy_output *outp
         policy_set_rule(input, output, DB_OP_SET_COMMIT_RULE, acks, who);
         return false;
     }
-    /* A weaker rule than the committed one is mended first of all; a stronger one is lowered before anybody
+    /* A weaker rule than the committed one is corrected first; a stronger one is lowered before anybody
      * is withdrawn, and set only once there is somebody to answer. */
     if (db->acks > acks || db->acks < input->state->sync.acks) {
         policy_set_rule(input, output, DB_OP_SET_COMMIT_RULE, acks, who);

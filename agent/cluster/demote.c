@@ -27,8 +27,7 @@ static bool address_given_up(const struct policy_input *input)
            (input->now_us >= vip_leased_until_us(input) && !(input->vip && input->vip->held));
 }
 
-/* Of a server that is not this cluster's nobody's permit to write is ours to end
- * (dbworker/write_permit.h). */
+/* A server that is not this cluster's is not ours to fence (dbworker/write_permit.h). */
 static bool is_ours_to_fence(const Mha__DbObservation *db)
 {
     return !db || db->opened_here || !(db->left_alone || db->foreign);
@@ -63,8 +62,8 @@ bool policy_demote(const struct policy_tracker *tracker, const struct policy_inp
         return true;
     }
     policy_set_reason(output, "giving up the primary's role (%s)", reason);
-    /* Who enforces may hang, as it may be dead with its agent: all leases of this term are over then, and the
-     * commit rule does the rest. */
+    /* The dbworker or vipd may hang, or be dead with its agent: all leases of this term are over then, and
+     * the commit rule does the rest. */
     if (tracker->lease_ended_since_us) {
         policy_wake_at(output, tracker->lease_ended_since_us + input->settings.election_us);
         return input->now_us - tracker->lease_ended_since_us >= input->settings.election_us;
@@ -79,7 +78,7 @@ void policy_hand_over(const struct policy_input *input, struct policy_output *ou
 }
 
 /* That nobody else is promoted meanwhile is known only to a leader that a quorum has answered since: one that
- * is cut off would make its unacknowledged tail stay, and be set aside with it later. */
+ * is cut off would keep its unacknowledged tail, and be excluded for it later. */
 void policy_start_in_place(const struct policy_tracker *tracker, const struct policy_input *input,
                            struct policy_output *output)
 {
@@ -139,7 +138,7 @@ void policy_lose_primary(struct policy_tracker *tracker, const struct policy_inp
     } else if (input->stopping) {
         policy_set_reason(output, "%s; no other node may be promoted", reason);
     } else if (input->db && (input->db->left_alone || input->db->state == MHA__DB_STATE__DB_REFUSED)) {
-        /* It runs, closed, so that its account can be mended there: then it is opened by itself. */
+        /* It runs, closed, so that its account can be repaired; then it is opened automatically. */
         policy_set_reason(output, "%s; no other node may be promoted: %s", reason, input->db->trouble);
     } else if (policy_dead(input->db)) {
         policy_start_in_place(tracker, input, output);

@@ -38,7 +38,7 @@ static void add_missing(const struct position *target, const struct position *th
         add(room, ": something is missing: %s.\n", missing.ranges);
 }
 
-/* It was alone, and this agent has heard nothing of it since its own start. */
+/* The primary had no replica, and this agent has not heard it since starting. */
 static void compare_written(const struct policy_input *input, const struct policy_node *node,
                             const struct position *target, const char *role, struct text_room *room)
 {

@@ -48,8 +48,7 @@ static bool contains(const Mha__DbObservation *db, const Mha__DbObservation *oth
     return !position_missing(&whole, &part, missing) && !policy_is_other_history(db, other);
 }
 
-/* Of the others, the first whose data this one does not contain; NULL: none. `needed`: all are to be heard.
- */
+/* The first other node whose data this one does not contain; NULL: none. `needed`: all are to be heard. */
 static const struct policy_node *not_contained(const struct policy_input *input,
                                                const struct policy_node *node,
                                                struct position_missing *missing)
@@ -74,7 +73,7 @@ static const struct policy_node *awaited_node(const struct policy_input *input)
     return NULL;
 }
 
-/* Why nobody is chosen: who has what alone. */
+/* Why none is chosen: what only each node has. */
 static void tell_both_sides(const struct policy_input *input, struct policy_output *output)
 {
     for (unsigned i = 0; i < input->node_count; i++) {

@@ -21,7 +21,7 @@ static bool primary_of_this_term(const struct policy_input *input)
 
 /* A tail with a change of tables cannot be cut off: a MariaDB that is to do so ends at once ("Cannot truncate
  * the binary log", tried on 10.11). After some tries it is started with all that it has, which is then
- * compared and set aside like anything else that a node has alone. What fails for another reason, a full disk
+ * compared and saved like any other errant transaction. What fails for another reason, a full disk
  * say, goes on being tried in both ways. */
 static void start_to_follow(struct policy_tracker *tracker, const struct policy_input *input,
                             struct policy_output *output)
@@ -157,8 +157,8 @@ static void wait_longer(struct policy_tracker *tracker, const struct policy_inpu
 }
 
 /* Whether it is to be told to follow once more: at growing intervals, until it receives and applies. So is
- * one whose applier stopped over what may be over by now: told to follow whom it follows it starts the
- * applier alone, and loses nothing. */
+ * one whose applier stopped on a passing error: told to follow the same source, it starts only the applier,
+ * and loses nothing. */
 static bool follows_again(struct policy_tracker *tracker, const struct policy_input *input,
                           struct policy_output *output)
 {
@@ -176,8 +176,8 @@ static void was_told_again(struct policy_tracker *tracker, const struct policy_i
         wait_longer(tracker, input);
 }
 
-/* It stopped over a row that stood in the way, say, and without a primary somebody mends that: it goes on by
- * itself then. Who starts it by hand would throw away what is left, on MariaDB. */
+/* The applier stopped on a conflicting row, say, and somebody removes that while there is no primary: it is
+ * then restarted. On MariaDB a manual start would discard the relay log. */
 void policy_apply_again(struct policy_tracker *tracker, const struct policy_input *input,
                         struct policy_output *output)
 {
@@ -252,7 +252,7 @@ static void wait_for_rebuild(const struct policy_input *input, struct policy_out
 }
 
 /* true: it is to receive nothing: with the primary's newest record it could not be told from one that has
- * all. What it has alone cannot be told either, and so not be saved: an operator decides. */
+ * all. Its errant transactions cannot be identified or saved: an operator decides. */
 static bool has_other_history(struct policy_tracker *tracker, const struct policy_input *input,
                               struct policy_output *output, const struct policy_node *primary)
 {
@@ -333,7 +333,7 @@ static bool still_follows(const struct policy_input *input, const struct policy_
 }
 
 /* Somebody may have written on it while its agent was away. Commits would wait if it were frozen for the
- * comparison, so what it held at the first look is compared with the primary's next reports. false: they
+ * comparison, so what it held at the first probe is compared with the primary's next reports. false: they
  * lack some of it, or it does not follow any more. */
 static bool goes_on(struct policy_tracker *tracker, const struct policy_input *input,
                     struct policy_output *output, const struct policy_node *primary,

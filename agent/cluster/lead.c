@@ -4,8 +4,7 @@
 
 #include "agent/cluster/policy_internal.h"
 
-/* Who has taken so long to stop receiving, or to apply what it received, lets the old primary go before it,
- * if that can be opened. */
+/* A candidate that takes this long to freeze or drain yields to the old primary, if that can be opened. */
 #define APPLY_TIMEOUT_US 10000000u
 
 /* ---- taking over ---- */
@@ -64,7 +63,7 @@ static void promotion_reason(const struct policy_input *input, struct cluster_co
 }
 
 /* A later leader promotes another node only P after its own start: the holder of the pause may still hold its
- * powers. Not once an operator has said that it is off: nobody else could end the pause. */
+ * leases. Not once an operator has said that it is off: nobody else could end the pause. */
 static bool pause_forbids(const struct policy_input *input, struct policy_output *output)
 {
     const struct cluster_pause *pause = &input->state->pause;
@@ -207,8 +206,8 @@ static bool positions_suffice(const struct policy_input *input, struct policy_ou
 }
 
 /* The old primary has applied all that it holds, and may serve long before this node does: while a change of
- * a large table is applied here, say, or while its receiver hangs. Not at once: what is written there then is
- * there alone until this node has applied its part, and can receive again. */
+ * a large table is applied here, say, or while its receiver hangs. Not at once: new writes would exist only
+ * there until this node has applied its part, and can receive again. */
 static void let_old_primary_go_before(const struct policy_input *input, struct policy_output *output)
 {
     uint64_t until_us = input->raft->leader_since_us + APPLY_TIMEOUT_US;

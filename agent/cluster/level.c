@@ -70,7 +70,7 @@ void policy_explain_level(const struct policy_input *input, char *text, size_t s
     }
 }
 
-/* Who can apply what is committed, and so lead; the one that may be promoted first. NULL: nobody. */
+/* A node that can apply what is committed, and so lead; a promotable one first. NULL: none. */
 static const struct policy_node *able_other(const struct policy_input *input)
 {
     const struct policy_node *able = NULL;

@@ -186,7 +186,7 @@ struct policy_tracker {
     struct policy_service service; /* over terms */
     uint64_t started_us; /* the own server was being started then, and has not answered since; 0: it has. Over
                             terms */
-    /* Of the own server, one after the other, without an answer of it. Over terms. */
+    /* Consecutive starts of the own server with no answer from it. Kept across terms. */
     unsigned starts_to_follow;
     /* The own server is down, and the leader cannot be promoted: it starts in place then; 0: not so. */
     uint64_t needed_from_us;
@@ -331,7 +331,7 @@ void policy_explain_force(const struct policy_input *input, uint64_t to, char *t
  * then the node stands in cluster_state.exclusions. */
 bool policy_request_rebuild(const struct policy_input *input, uint64_t node, uint64_t donor, uint32_t rate_mb,
                             struct cluster_command *command, char *error, size_t error_size);
-/* Of a rebuild, or of a drain. */
+/* Cancels a rebuild or a drain. */
 bool policy_request_cancel(const struct policy_input *input, uint64_t node, struct cluster_command *command,
                            char *error, size_t error_size);
 /* Takes a node out of the sync set and ends its acknowledgements, so that it may leave the group; its server

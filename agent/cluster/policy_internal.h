@@ -285,8 +285,8 @@ void policy_keep_sync_set(struct policy_tracker *tracker, const struct policy_in
 /* It may join the sync set at the same k. */
 bool policy_is_near(const struct policy_tracker *tracker, const struct policy_input *input,
                     const struct policy_node *node);
-/* Of a primary that cannot be opened: takes a replica that has all of it into the sync set, so that it can be
- * promoted instead. true: proposed. */
+/* For a primary that cannot be opened: takes a replica that has all of it into the sync set, so that it can
+ * be promoted instead. true: proposed. */
 bool policy_join_closed(const struct policy_tracker *tracker, const struct policy_input *input,
                         struct policy_output *output);
 /* true: a switchover has taken the next step, or waits for something. */

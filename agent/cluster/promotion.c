@@ -58,7 +58,7 @@ static const Mha__DbObservation *old_primary_fenced(const struct policy_input *i
     return db;
 }
 
-/* The same where nothing shows that it has lost something: it holds every write that it ever acknowledged. */
+/* The fenced old primary, unless it is suspect: it holds every write that it ever acknowledged. */
 static const Mha__DbObservation *old_primary_whole(const struct policy_input *input)
 {
     const Mha__DbObservation *db = old_primary_fenced(input);
@@ -79,8 +79,8 @@ static bool counts_as(const struct sync_member *member, const Mha__DbObservation
 
 /* Whether `theirs` has writes that the node lacks and that bind it. The old primary itself lacks nothing that
  * it acknowledged, unless its data went back (a backup restored): then the others have more of its own
- * server's transactions, the one that wrote the epoch's record. All else that they have alone is their own
- * doing. */
+ * server's transactions, the one that wrote the epoch's record. Anything else that only they have is
+ * errant. */
 static bool has_more(const struct policy_input *input, const struct policy_node *node,
                      const Mha__DbObservation *theirs)
 {
@@ -236,7 +236,8 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
         (db->empty || (node->id != state->primary.node && policy_gtid_resets_differ(input, db))) &&
         state->primary.opened)
         return policy_refuse_to_lose(input, node, why, why_size, "its data is not a copy of the cluster's");
-    /* Who was reset itself has all that it acknowledged; the other way round it lacks what came after. */
+    /* A node that was reset itself has all that it acknowledged; if the primary was, it lacks later
+     * writes. */
     if (node->id != state->primary.node && policy_gtid_resets_differ(input, db) &&
         db->numbers_since_us < policy_last_of_primary(input)->numbers_since_us) {
         char missing[160];
@@ -273,7 +274,7 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
     return false;
 }
 
-/* Who may vote and campaign now goes before who has just restarted; then who holds more. */
+/* Prefers a node that may campaign now to one just restarted; then the one that holds more. */
 static bool is_better(const struct policy_input *input, const struct policy_node *node,
                       const struct policy_node *best)
 {
@@ -384,8 +385,8 @@ const struct policy_node *policy_ahead_outside(const struct policy_input *input)
 }
 
 /* With two data nodes nothing that the other one could say is needed for a promotion. But in a switchover the
- * old primary keeps its place in the sync set if it is heard in time: the new one then acknowledges nothing
- * alone. */
+ * old primary keeps its place in the sync set if it is heard in time: the new one then never commits without
+ * a replica. */
 static bool is_worth_a_moment(const struct policy_input *input, const struct policy_node *node)
 {
     return policy_data_nodes(input) > 2 || (input->state->switchover.id && input->state->sync.acks > 0 &&

@@ -1,4 +1,4 @@
-/* rebuild.c - databases that are made anew, and nodes that are drained.
+/* rebuild.c - rebuilding databases and draining nodes.
  *
  * "Nothing is cut, rewound, cloned or rebuilt on a member of M: its removal is committed first." Who is to be
  * rebuilt stands in the replicated state (cluster_exclusion). While it stands there no command takes the node
@@ -6,7 +6,7 @@
  * may begin: whatever its copy lacks, it is no member before the end is committed. And that is proposed only
  * once the node itself has said that nothing of it is under way any more.
  *
- * Without a primary nothing is set aside or copied, and any leader ends what is over: whose data an operator
+ * Without a primary nothing is saved or copied, and any leader ends what is over: whose data an operator
  * wants to go on with is cancelled first, and must not wait for a primary.
  *
  * The leader whose database is the open primary excludes a node that has errant transactions, one whose
@@ -29,7 +29,7 @@
 #define HELPED_US 60000000u
 /* The receiver may come back by itself. */
 #define RECEIVER_FAILS_US 5000000u
-/* Of a donor that is a replica. */
+/* The lag limit for a donor replica. */
 #define DONOR_LAG_MS 10000u
 /* Drained for a removal that does not come. */
 #define DRAINED_US 120000000u
@@ -101,7 +101,7 @@ enum policy_need policy_needs_rebuild(const struct policy_input *input, const st
                                                       : NEED_NONE;
     if (policy_is_foreign(db)) /* nothing could save them */
         return input->state->init.id && input->state->init.discard_others ? NEED_DIVERGED : NEED_NONE;
-    /* what is still received is newer than any look at the primary */
+    /* what is still received is newer than any probe of the primary */
     return !db->receiving && policy_diverged(db->received, primary->executed) ? NEED_DIVERGED : NEED_NONE;
 }
 
@@ -158,7 +158,7 @@ static bool is_over(const struct policy_input *input, const struct cluster_exclu
         return false;
     if (input->rebuild_id == exclusion->id && (input->rebuild_failed_us == 0 || exclusion->by_operator))
         return true;
-    /* An earlier agent has done it, or it has mended itself: after a try that failed, it receives again. */
+    /* An earlier agent has done it, or it has recovered: after a failed try, it receives again. */
     return !exclusion->by_operator && open_primary(input) && policy_fresh_db(input, input->self) &&
            input->db->state == MHA__DB_STATE__DB_UP && input->db->version[0] && !input->db->open &&
            (input->rebuild_id != exclusion->id || input->db->receiving) &&
@@ -174,7 +174,7 @@ static uint64_t growing_us(uint64_t least_us, unsigned times)
     return least_us << (doublings < AGAIN_DOUBLINGS ? doublings : AGAIN_DOUBLINGS);
 }
 
-/* What an operator asks for anew begins at once. */
+/* An operator's new request begins at once. */
 static uint64_t again_at_us(const struct policy_input *input, const struct cluster_exclusion *exclusion)
 {
     if (input->rebuild_failed_us == 0 || input->rebuild_id != exclusion->id)
@@ -419,7 +419,7 @@ static void exclude(struct policy_tracker *tracker, const struct policy_input *i
             !by_itself(input, node, need))
             continue;
         if (need == NEED_DIVERGED && input->db->observed_us <= since_us)
-            continue; /* this look is older than what the node received last */
+            continue; /* this probe is older than what the node received last */
         if (input->now_us - since_us < least_us && !awaits_first_copy(input, node)) {
             policy_wake_at(output, since_us + least_us);
             continue;

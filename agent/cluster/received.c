@@ -1,7 +1,7 @@
 #include "agent/cluster/received.h"
 
-/* Replication was started while neither of its threads ran. Between two looks both were replaced, or the last
- * ones showed neither; with its own operations the agent has applied first what counts. */
+/* Replication was started while neither of its threads ran. Between two probes both were replaced, or the
+ * last ones showed neither; with its own operations the agent has applied first what counts. */
 static bool began_anew(struct received_note *note, enum db_op op, const Mha__DbObservation *db)
 {
     bool own = op == DB_OP_FOLLOW || op == DB_OP_PROMOTE, stopped = note->stopped;

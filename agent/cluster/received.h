@@ -15,7 +15,7 @@
 #include "agent/cluster/policy.h"
 #include "db/received_note.h"
 
-/* Of each observation, before anybody else has it: corrects `incarnation` and `received_is_durable`. `op` is
+/* Called first for each observation: corrects `incarnation` and `received_is_durable`. `op` is
  * the agent's own operation that is under way: it may stop both threads, but drops nothing that counts.
  * `member`: this node in the committed sync set, NULL if it is not there. true: the note has changed, and is
  * to be written before anybody hears of this observation. */

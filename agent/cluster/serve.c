@@ -9,8 +9,9 @@
 #define OPEN_AGAIN_US 200000u
 
 /* "its position is committed in the replicated state, and no session is admitted until k members of M hold
- * it", and all that clients can read after it: a fence may have let go what waited for acknowledgements,
- * before the same epoch is opened again. What a fence reports itself still shows the log as it was before. */
+ * it", and all that clients can read after it: a fence may have released commits waiting for
+ * acknowledgements, before the same epoch is opened again. What a fence reports itself still shows the log as
+ * it was before. */
 static bool epoch_record_held(const struct policy_tracker *tracker, const struct policy_input *input)
 {
     const struct cluster_state *state = input->state;
@@ -38,7 +39,7 @@ static void write_epoch_record(const struct policy_tracker *tracker, const struc
 
     output->vip_leave = policy_paused_here(input);
     if (db->open && !policy_adopts_foreign(input)) {
-        /* Taken over open in a pause: the record is written with the door shut, as at every opening. */
+        /* Taken over open in a pause: the record is written while it is closed, as at every opening. */
         policy_db_op(input, output, DB_OP_CLOSE);
         output->order.timeout_us = input->settings.election_us;
         return;
@@ -79,7 +80,7 @@ static void report_phases(const struct policy_tracker *tracker, const struct pol
     policy_measure_change(tracker, input, &output->command);
 }
 
-/* Of another data node it is not known that the same GTIDs mean the same transactions there. */
+/* The same GTIDs may name different transactions on another data node. */
 static bool gtids_mislead(const struct policy_input *input)
 {
     for (unsigned i = 0; i < input->node_count; i++) {
@@ -111,7 +112,7 @@ static void tell_written(struct policy_tracker *tracker, const struct policy_inp
 {
     char text[CLUSTER_POSITION_BYTES];
 
-    if (!tracker->written_told_us) /* most are not alone for long after the opening */
+    if (!tracker->written_told_us) /* a replica usually joins soon after the opening */
         tracker->written_told_us = input->now_us - POLICY_WRITTEN_US + 2 * input->settings.election_us;
     if (input->state->sync.acks > 0 || policy_databases(input) < 2 || output->propose ||
         input->proposal_pending ||

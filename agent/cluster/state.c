@@ -27,7 +27,7 @@ const struct cluster_exclusion *cluster_exclusion_find(const struct cluster_stat
 }
 
 /* What must hold for any rule: the primary is a member, nobody is named twice, and there are enough others to
- * acknowledge; k = 0 means that the primary stands alone, for nobody else is then sure to hold what it
+ * acknowledge; k = 0 means that the primary is the only member, for nobody else is then sure to hold what it
  * acknowledged. */
 static const char *sync_unsound(const struct sync_set *sync, uint64_t primary)
 {
@@ -354,7 +354,7 @@ const char *cluster_state_apply(struct cluster_state *state, const struct cluste
     case COMMAND_FORCE:
         if (command->epoch != state->primary.epoch)
             return "another promotion came first";
-        /* The same may be said again with more: that the old primary is off. */
+        /* The request may be repeated to add that the old primary is off. */
         if (state->force.id && (state->force.node != command->node || !command->old_primary_is_off ||
                                 state->force.old_primary_is_off))
             return "another forced failover is under way";

@@ -29,7 +29,7 @@ void step_init(struct step *step)
 
 /* ---- the database ---- */
 
-/* A worker says something at least as often as it looks, of a database that hangs too. One that does not
+/* A worker reports at least as often as it probes, even if the database hangs. One that does not
  * hangs itself; the next one takes over the database as it is. */
 static void end_hung_worker(struct step *step)
 {

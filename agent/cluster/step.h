@@ -163,7 +163,7 @@ void step_gather(struct step *step);
 void step_report(struct step *step);
 /* After step_gather: `output` and `actions`. */
 void step_decide(struct step *step, struct policy_tracer *tracer);
-/* Of each action, right after it was tried: `done` false, it could not even be begun. */
+/* Called after each action: `done` false, it could not even be begun. */
 void step_took(struct step *step, const struct step_action *action, bool done);
 /* When the next turn is due, whatever happens. */
 uint64_t step_again_us(const struct step *step, uint64_t now_us);

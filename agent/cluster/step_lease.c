@@ -35,8 +35,8 @@ static void lease_address(struct step *step, uint64_t until_us)
 }
 
 /* A database's lease is not taken back: what was given runs out by itself, and the dbworker fences in time
- * (worker_judge), as vipd removes the address (lease_next). To end the powers earlier the policy fences and
- * lets the address go. */
+ * (worker_judge), as vipd removes the address (lease_next). To end both earlier the policy fences and
+ * releases the address. */
 void step_give_leases(struct step *step)
 {
     const struct policy_output *output = &step->output;

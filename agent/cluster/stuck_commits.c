@@ -30,8 +30,8 @@ bool policy_commits_are_stuck(struct policy_tracker *tracker, const struct polic
         tracker->progress = progress;
         tracker->progress_us = input->now_us;
     }
-    /* It stays so: the fence ends the wait before it has ended the server's powers. A server that would not
-     * start again is ended only for a successor: its clients can at least read. */
+    /* It stays so: the fence ends the wait before the server is closed. A server that would not
+     * start again is killed only for a successor: its clients can at least read. */
     if (db && db->open && db->acknowledgement_wait_ms * 1000 >= bound_us &&
         input->now_us - tracker->progress_us >= bound_us &&
         (!db->would_not_start || policy_best_other(input)))

@@ -39,7 +39,7 @@
 #define LAGGARD_US 3000000u
 /* And what keeps who acknowledges from connecting comes again meanwhile. */
 #define LOCKED_OUT_US 30000000u
-/* A replica that connects anew is counted twice for a moment. */
+/* A replica that reconnects is counted twice for a moment. */
 #define FOREIGN_ACKS_US 10000000u
 /* While nothing waits for it yet, who is allowed to acknowledge has so long to change over. */
 #define PREPARE_TIMEOUT_US 10000000u
@@ -79,7 +79,7 @@ static bool delays_less(const struct policy_input *input, const struct policy_no
     return db && theirs && db->applier_delay_s && !theirs->applier_delay_s;
 }
 
-/* Who may join next: one that is near, and rather not the one with which it failed, nor one that would have
+/* The next node to join: one that is near, preferably not the last that failed, nor one that would have
  * much to apply before it could take over. NULL: nobody. */
 static const struct policy_node *next_to_join(const struct policy_tracker *tracker,
                                               const struct policy_input *input)
@@ -134,8 +134,7 @@ static bool fetches(const struct policy_input *input, const struct policy_member
     return member->lacks_since_us && input->now_us < member->joined_us + 2 * POLICY_CHANGE_OVER_US;
 }
 
-/* Who is to leave acknowledges still, and too few others do yet: commits would wait for who has just come in.
- */
+/* The leaving node is needed while too few others acknowledge: commits would wait for the newcomer. */
 static bool is_needed_yet(const struct policy_tracker *tracker, const struct policy_input *input,
                           uint64_t node)
 {
@@ -181,8 +180,8 @@ static void drop(struct policy_tracker *tracker, const struct policy_input *inpu
 }
 
 /* Too few are sound for k acknowledgements. Commit first: a standby joins at the same k, or k goes down by
- * one; with k = 0 the primary stands alone, whatever the others were. So it does where no standby can be let
- * in before k is lower. */
+ * one; with k = 0 the primary is the only member, whatever the others were. So it is where no standby can
+ * be let in before k is lower. */
 static void weaken(struct policy_tracker *tracker, const struct policy_input *input,
                    struct policy_output *output, uint64_t node, const char *why)
 {
@@ -487,7 +486,7 @@ bool policy_join_closed(const struct policy_tracker *tracker, const struct polic
         if (!replica || !policy_holds(replica->received, input->db->executed))
             continue;
         if (!policy_holds_durably(input, replica)) {
-            /* Alone it would hold what nobody else does: first it is to sync it, as who acknowledges does. */
+            /* It would hold the only copy: first it must sync that to disk, as acknowledgers do. */
             struct acknowledgers who = {.count = 1, .names = {input->nodes[i].name}};
             policy_acknowledgers_are(input, output, &who);
             return output->order.op != DB_OP_NONE; /* the opening is tried on meanwhile */
@@ -523,7 +522,7 @@ void policy_keep_sync_set(struct policy_tracker *tracker, const struct policy_in
     if (!input->state->primary.opened || output->order.op != DB_OP_NONE)
         return;
     /* Somebody has weakened it, or the server has fallen back: until it is as committed, what is acknowledged
-     * may be here alone. A larger k that is in the log already may be committed any moment. */
+     * may exist only here. A larger k that is in the log already may be committed any moment. */
     if (input->db->acks < sync->acks || (sync->acks > 0 && !input->db->acks_enforced)) {
         bool more = input->proposal_pending && input->db->acks > sync->acks;
         policy_acknowledgers(tracker, input, &who);

@@ -119,7 +119,7 @@ static bool has_stalled(const struct policy_tracker *tracker, const struct polic
 
     if (!lacks_the_mark(tracker, db) || !mark_is_sent(tracker, input)) {
         member->lacks_since_us = 0;
-        member->stalled = false; /* a connection made anew is no end of it */
+        member->stalled = false; /* a reconnection does not end it */
     } else if (!member->lacks_since_us || db->received_log != member->received_log) {
         member->lacks_since_us = input->now_us;
         member->received_log = db->received_log;
@@ -179,7 +179,7 @@ static void track_members(struct policy_tracker *tracker, const struct policy_in
     tracker->members_known = true;
 }
 
-/* Who is near enough to be counted on: of those that may join the sync set, and of its members while k may be
+/* Which nodes are near enough to count on: those that may join the sync set, and its members while k may be
  * raised. */
 static void track_near(struct policy_tracker *tracker, const struct policy_input *input)
 {

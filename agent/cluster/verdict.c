@@ -125,7 +125,7 @@ static bool describe_health(const struct policy_input *input, const struct polic
     return true;
 }
 
-/* Of a primary: its trouble may be one that replicas depend on, such as a log that they cannot read. Locks, a
+/* A primary's trouble may be one that replicas depend on, such as a log that they cannot read. Locks, a
  * full server and a full disk are not: they hold writes up, and leave a takeover as safe as it was. */
 static bool is_unsound(const Mha__DbObservation *db)
 {

@@ -109,7 +109,7 @@ static void disconnect(struct vip *vip, const char *reason)
     dial_later(vip);
 }
 
-/* false: there is no connection, or vipd does not read: the wish is said again with its next answer. */
+/* false: there is no connection, or vipd does not read: the request is resent at its next answer. */
 static bool send_request(struct vip *vip, Mha__VipRequest *request)
 {
     uint8_t packet[PACKET_BYTES_MAX];
