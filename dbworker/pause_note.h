@@ -1,7 +1,7 @@
 /* pause_note.h - the lease of a pause, kept over the restart of agent and worker.
  *
  * In a pause the worker ends with its agent and leaves the database open. The next worker must know until
- * when that is right: the note stands beside the lock file, names this boot of the machine, the epoch and the
+ * when that is valid: the note stands beside the lock file, names this boot of the machine, the epoch and the
  * deadline, and is removed with the pause. It may be lost: the database is then closed, as always without a
  * lease. Only the holder of the lock file reads and writes it. */
 #ifndef MHA_DBWORKER_PAUSE_NOTE_H

@@ -49,7 +49,7 @@ static void check_job(void *context)
                                              &worker->findings, &worker->check_error);
 }
 
-/* A primary writes its record again (worker_upkeep.c), which puts its replicas right too. */
+/* A primary writes its record again (worker_upkeep.c), which corrects its replicas too. */
 static uint64_t lost_record(const struct worker *worker, uint64_t now_us)
 {
     const struct worker_records *records = &worker->records;

@@ -33,7 +33,7 @@ static void on_written(void *context)
         commits->commit_us = clock_now_us() - commits->asked_us;
 }
 
-/* Of what the lease had left when it was renewed more than three quarters are left. */
+/* More than three quarters of the lease remain since its renewal. */
 static bool lease_is_fresh(const struct worker *worker, uint64_t now_us)
 {
     const struct write_lease *lease = &worker->permit.lease;

@@ -29,7 +29,7 @@
 /* No server commits more in a millisecond. */
 #define COMMITS_PER_MS 20
 #define EMPTY_PROBES 3
-/* A doubt that the log does not settle for so long is taken for right. */
+/* A suspected reset that the log leaves unclear this long is believed. */
 #define DIAGNOSE_US 1000000
 
 /* A domain that has gone as a whole was removed on purpose (FLUSH BINARY LOGS DELETE_DOMAIN_ID). */

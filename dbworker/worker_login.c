@@ -222,7 +222,7 @@ static void judge_unseen(struct worker *worker)
         break;
     case START_BOOTS_OPEN:
         if (worker->starts.killed)
-            break; /* somebody has started it, to mend the account */
+            break; /* somebody has started it, to fix the account */
         worker->starts.killed = true;
         permit_presume(&worker->permit, worker->server.incarnation, true);
         break;

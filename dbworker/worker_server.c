@@ -128,7 +128,7 @@ static void on_death_timer(void *arg)
     struct worker *worker = arg;
     bool owes = worker->unanswered_us != 0 || worker->permit.killing;
 
-    /* Of a killed server with many threads the kernel tells only once the last one has ended, 50 ms later on
+    /* The kernel reports a killed server only once its last thread has ended, 50 ms later on
      * a busy host. While it serves, nobody waits that long. */
     if (worker->server.pidfd < 0 || (!owes && worker->permit.writable == WRITABLE_NO))
         return;

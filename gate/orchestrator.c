@@ -166,7 +166,7 @@ static bool means_this_cluster(const Mha__StatusReply *status, const char *hint)
 
 /* ---- the primary ---- */
 
-/* A primary that clients can write to. Of itself this node says so only while it has the right to be one. */
+/* A primary that clients can write to. Of itself this node says so only while it has the permit to write. */
 static const Mha__NodeStatus *writable(const struct status_view *view)
 {
     const Mha__NodeStatus *primary =

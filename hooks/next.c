@@ -154,7 +154,7 @@ struct next next_look(const struct hook_told *told, struct next_wait *wait, cons
         if (!status_view_not_primary(view)) {
             if (told->role != HOOK_PROMOTED || told->epoch != look.primary->epoch)
                 look_at_promotion(&look);
-            else /* its right may end without a further word */
+            else /* its lease may expire without a new status */
                 look.next.again_us = view->status->primary_until_us;
         } else {
             if (told->role != HOOK_DEMOTED)

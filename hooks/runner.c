@@ -209,7 +209,7 @@ static void look(struct runner *runner)
     struct status_view view;
 
     if (runner->event.kind) {
-        if (!runner->program) /* it was in doubt */
+        if (!runner->program) /* it was undecided */
             run_next(runner);
         return;
     }

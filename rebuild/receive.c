@@ -44,7 +44,7 @@ static bool must_run(const struct receive *receive)
     return receive->run->settings->database.kind->copies_itself;
 }
 
-/* What was received and neither applied here nor known elsewhere cannot be set aside. */
+/* What was received and neither applied here nor known elsewhere cannot be saved. */
 static enum error_code check_received(struct receive *receive, const struct position *theirs,
                                       struct error *err)
 {
@@ -97,7 +97,7 @@ static enum error_code wait_for_donor(struct receive *receive, const struct posi
     return code;
 }
 
-/* Compares, and sets aside the errant transactions. */
+/* Compares, and saves the errant transactions. */
 static enum error_code save(struct receive *receive, struct error *err)
 {
     struct rebuild_run *run = receive->run;
@@ -142,7 +142,7 @@ static enum error_code save(struct receive *receive, struct error *err)
     return code;
 }
 
-/* An earlier rebuild has set aside what there was, and has begun to destroy: nothing here counts any more.
+/* An earlier rebuild has saved what there was, and has begun to destroy: nothing here counts any more.
  * What is to be replaced file by file is half-made, and need not start: nobody waits for that. */
 static enum error_code begin_again(struct receive *receive, struct error *err)
 {
@@ -165,8 +165,8 @@ static enum error_code begin_again(struct receive *receive, struct error *err)
     return code == ERR_OK ? wait_for_donor(receive, &known, err) : code;
 }
 
-/* What this server wrote alone stood in a binary log that somebody has removed, and it does not start without
- * that: there is nothing to set aside. Only where nobody was told "committed" of it. */
+/* Its errant transactions were in a binary log that somebody has removed, and it does not start without
+ * that: there is nothing to save. Only where nobody was told "committed" of it. */
 static bool has_lost_it(const struct receive *receive)
 {
     char which[256];

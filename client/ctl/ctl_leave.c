@@ -46,7 +46,7 @@ static enum ctl_exit leave_group(struct ctl *ctl, const Mha__StatusReply *status
     enum ctl_exit result = CTL_OK;
 
     if (status->removed[0] || !status->formed || status->n_nodes < 2)
-        return CTL_OK; /* it is let go already, or there is nobody else */
+        return CTL_OK; /* it is already removed, or there is nobody else */
     if (!has_other_data(status))
         return refuse(ctl, "the arbiter would be the only member left: first run `mhactl member remove` with "
                            "its name, then `mhactl leave` on its host");

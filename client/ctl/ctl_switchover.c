@@ -1,6 +1,6 @@
 #include "client/ctl/ctl.h"
 
-/* Beyond the time that the stop of writes may take: the look before it, the hooks (30 s), election,
+/* Beyond the time that the stop of writes may take: the preflight, the hooks (30 s), election,
  * promotion, the address, the reply. */
 #define SWITCHOVER_EXTRA_MS 80000
 #define SWITCHOVER_MS 10000 /* as configured by default */

@@ -102,7 +102,7 @@ static void send_signal(const struct child *child, int signo)
 {
     if (child->pid <= 0)
         return;
-    /* itself alone: it has not come to its own session yet */
+    /* only the child: it has no session of its own yet */
     if (kill(-child->pid, signo) != 0)
         kill(child->pid, signo);
 }

@@ -42,7 +42,7 @@ static void on_last(evutil_socket_t fd, short what, void *context)
         return;
     }
     if (!timer->waits || clock_now_us() < timer->at_us)
-        return; /* set anew meanwhile */
+        return; /* set again meanwhile */
     timer->waits = false;
     timer->due(timer->context);
 }

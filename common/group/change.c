@@ -118,7 +118,7 @@ void change_step(struct raft_group *group, uint64_t now_us)
 
 /* ---- what an operator asks for ---- */
 
-/* Who has been heard within the election timeout, of those who would vote. */
+/* The would-be voters heard within the election timeout. */
 static enum error_code check_quorum(const struct raft_group *group, const struct group_membership *next,
                                     const struct raft_status *status, struct error *err)
 {

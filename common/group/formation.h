@@ -33,7 +33,7 @@ void formation_try(struct raft_group *group);
 void formation_learn(struct raft_group *group, const char *from, const struct group_membership *membership);
 /* Does this membership have us, by name and identity? */
 bool formation_includes_us(const struct raft_group *group, const struct group_membership *membership);
-/* What is missing, for a person, into replica->forming. */
+/* What is missing, for a person, into group->forming. */
 void formation_explain(struct raft_group *group);
 
 #endif

@@ -170,7 +170,7 @@ enum error_code engine_reserve(struct raft_group *group, unsigned entry_count, s
  * ends. */
 void engine_note_change(struct raft_group *group);
 void engine_fail(struct raft_group *group, const char *why);
-/* Of a callback that applies or restores: ERR_NEWER ends the applying, anything else the member. */
+/* Takes an apply or restore callback's result: ERR_NEWER ends the applying, anything else the member. */
 void engine_not_applied(struct raft_group *group, enum error_code code, const char *why);
 
 /* ---- snapshots.c ---- */
@@ -191,7 +191,7 @@ void snapshots_compact(struct raft_group *group);
 /* ---- members.c ---- */
 /* The membership that counts, if it has changed: the newest in the log, or the snapshot's. */
 void members_follow(struct raft_group *group);
-/* Gives the peers the ids of the membership; makes peers of members that are not configured, and lets go of
+/* Gives the peers the ids of the membership; makes peers of members that are not configured, and drops
  * those that are neither. */
 enum error_code members_learn(struct raft_group *group, struct error *err);
 /* Timers: have removed members been notified, and has this node been removed? */

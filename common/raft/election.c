@@ -25,7 +25,7 @@ static uint64_t spread_us(const struct raft *raft)
     return rank * apart_us;
 }
 
-/* Who is in the group has never changed, so everybody knows of his vote. */
+/* The membership has never changed, so every member knows who votes. */
 static bool is_founding(const struct raft *raft)
 {
     return raft->membership_index == 0 && raft->snapshot.index == 0;
@@ -428,7 +428,7 @@ void raft_election_receive_vote_reply(struct raft *raft, unsigned peer, const st
         count(raft);
     } else if (!message->granted && !voter->refused) {
         /* Someone else asks for the same votes: give up soon, the ranks decide who asks first then. Each
-         * failure makes it more patient, so that slow disks cannot make every campaign end before its answers
+         * failure lengthens the timeout, so that slow disks cannot make every campaign end before its answers
          * come. */
         voter->refused = true;
         uint64_t timeout_us = raft->config.heartbeat_us * (1 + raft->campaign_failures);

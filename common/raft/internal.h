@@ -238,7 +238,7 @@ void raft_replicate_flush(struct raft *raft);
 
 /* When the newest round was sent that a quorum answered, not before the leadership began. */
 uint64_t raft_lease_contact_us(const struct raft *raft);
-/* The same as 0 when no quorum has answered yet. */
+/* raft_lease_contact_us, but 0 until a quorum has answered. */
 uint64_t raft_lease_answered_us(const struct raft *raft);
 /* 0: none. Gives nothing out. */
 uint64_t raft_lease_until_us(const struct raft *raft);

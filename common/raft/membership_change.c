@@ -169,7 +169,7 @@ void raft_change_appended(struct raft *raft, const struct raft_entry *entry)
 
 /* ---- what may be proposed ---- */
 
-/* Who would have a vote that it has not now can follow at once. */
+/* Whether each member that would gain a vote can follow at once. */
 static bool has_caught_up(const struct raft *raft, const struct raft_membership *membership)
 {
     for (unsigned i = 0; i < membership->count; i++) {

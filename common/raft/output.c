@@ -99,7 +99,7 @@ void raft_persisted(struct raft *raft, uint64_t now_us, uint64_t write, uint64_t
         raft->dropped_messages++; /* of something that was never handed out */
     } else if (write > raft->write_done) {
         raft->write_done = write;
-        raft->write_since_us = raft->now_us; /* the disk moves: what is left starts its wait anew */
+        raft->write_since_us = raft->now_us; /* the disk moves: the remaining writes' wait restarts */
         /* By the writes' numbers, so a notice about entries that are gone confirms no others (ABA), and stops
          * none. */
         raft_log_persisted(&raft->log, write);

@@ -110,7 +110,7 @@ uint64_t raft_replicate_deadline(const struct raft *raft)
 static void send_append(struct raft *raft, unsigned i, unsigned entry_count)
 {
     struct raft_peer *peer = &raft->peers[i];
-    /* Who waits for a snapshot is asked about its last entry. */
+    /* A member awaiting a snapshot is asked about its last entry. */
     uint64_t previous = peer->mode == PEER_SNAPSHOT ? raft->log.base_index : peer->next_index - 1;
     uint64_t previous_term = 0;
     bool known = raft_log_term_at(&raft->log, previous, &previous_term);

@@ -17,7 +17,7 @@ struct store {
     struct wal wal;
     struct recover_snapshot snapshot; /* the one on disk */
     bool has_entries;                 /* in the log on disk */
-    bool must_compact; /* the log on disk has not been started anew since the snapshot was saved */
+    bool must_compact; /* the log on disk has not been restarted since the snapshot was saved */
     bool failed;
 
     struct contents contents; /* as opened, until released */
@@ -188,7 +188,7 @@ static enum error_code final(struct store *store, enum error_code code)
     return code;
 }
 
-/* Reads the log back, which is sound as long as no write has failed, and starts it anew with what the
+/* Reads the log back, which is sound as long as no write has failed, and restarts it with what the
  * snapshot leaves. */
 static enum error_code compact(struct store *store, struct error *err)
 {
@@ -209,7 +209,7 @@ static enum error_code compact(struct store *store, struct error *err)
 }
 
 /* Entries behind a snapshot that replaced another history must never meet that history's entries in the log:
- * the log starts anew before the first of them. */
+ * the log restarts before the first of them. */
 static enum error_code before_entries(struct store *store, struct error *err)
 {
     return store->must_compact ? compact(store, err) : ERR_OK;
@@ -276,7 +276,7 @@ enum error_code store_save_snapshot(struct store *store, const struct store_snap
         store->last_index = snapshot->last_index;
     store->must_compact = store->has_entries;
     code = before_entries(store, err);
-    /* the snapshot is saved: without room now, the log starts anew before its next entry */
+    /* the snapshot is saved: without room now, the log restarts before its next entry */
     return code == ERR_BUSY || code == ERR_NO_MEMORY ? ERR_OK : code;
 }
 

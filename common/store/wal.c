@@ -169,8 +169,7 @@ static int allocate(const struct files *files, const char *path, uint64_t size)
     return result;
 }
 
-/* The same. On a full disk a start takes the spare for it, or the room that one of another size gives back.
- */
+/* On a full disk a start uses the spare, or the space freed by a spare of another size. */
 static int segment_make(const struct wal *wal, const char *path, uint64_t size)
 {
     const struct files *files = wal->folder->files;

@@ -35,7 +35,7 @@ struct row {
     "NAME LIKE "                                                                                            \
     "'%/%' AND NAME NOT LIKE '%/#%') t HAVING COUNT(*) > 0"
 
-/* Of an account: 2: it can give others the right to write on a closed server, and logs in at the server's own
+/* An account's rank: 2: it can let others write on a closed server, and logs in at the server's own
  * host; 1: from elsewhere; 0: it cannot. */
 #define ADMINISTRATOR                                                                                    \
     "MAX(IF(IS_GRANTABLE = 'YES' AND PRIVILEGE_TYPE IN ('SUPER', 'READ_ONLY ADMIN', 'READ ONLY ADMIN', " \

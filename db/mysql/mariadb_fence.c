@@ -22,7 +22,7 @@ enum error_code mariadb_read_only(struct adapter *adapter, struct session *sessi
     if (code == ERR_OK && !read_only)
         code = error_set(err, ERR_REFUSED, "read_only is off immediately after it was switched on");
     /* read_only does not bind our account, and a statement that waits for a client's lock would run as soon
-     * as that client is ended. Not earlier: a KILL lets go the commits that wait for an acknowledgement with
+     * as that client is ended. Not earlier: a KILL releases the commits that wait for an acknowledgement with
      * it. */
     return code == ERR_OK ? sql_end_record_conn(adapter, session, deadline_us, err) : code;
 }

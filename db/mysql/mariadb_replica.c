@@ -282,7 +282,7 @@ static enum error_code set_up(struct session *session, struct error *err)
 }
 
 /* MariaDB's receiver goes on in plain text where its source has no TLS, whatever MASTER_SSL says, unless it
- * verifies the certificate (tried on 10.11): the source is asked before. By the account of who stands by, as
+ * verifies the certificate (tried on 10.11): the source is asked before. With the stand-by account, as
  * the node's own may be locked there. */
 static enum error_code demand_tls(const struct adapter *adapter, struct session *session,
                                   const struct replica_status *status, const char *host, unsigned port,

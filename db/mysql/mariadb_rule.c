@@ -64,8 +64,7 @@ static bool in_force(const struct rule *rule, unsigned acks)
     return waits && rule->wait_alone && rule->after_sync && rule->status_on;
 }
 
-/* By somebody's setting perhaps not alone, or not for ever. Where no commit is to wait wait_no_slave is OFF.
- */
+/* True even if they wait only with replicas, or with a timeout. With k = 0 wait_no_slave is OFF. */
 static bool commits_wait(const struct rule *rule)
 {
     return rule->enabled &&
@@ -99,8 +98,8 @@ static enum error_code release_all(struct session *session, struct error *err)
     return code;
 }
 
-/* Commits wait, but by somebody's setting not alone, or not before they show, or not for ever: nothing that
- * waits is let go. */
+/* Commits wait, but a manual setting exempts them without replicas, shows them early, or times out. Releases
+ * none. */
 static enum error_code mend(struct session *session, struct rule *rule, struct error *err)
 {
     enum error_code code = ERR_OK;

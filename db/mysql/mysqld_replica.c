@@ -249,7 +249,7 @@ static enum error_code has_old_number(struct session *session, const struct repl
         return ERR_OK;
     code = session_ask_rows(session, STATEMENT_RELAY_LOG_EVENTS, ARGUMENTS(status->relay_log, "4", "1"),
                             note_writer, &writer, err);
-    if (code == ERR_REFUSED) /* accounts of the first release lack the right; or the file is gone */
+    if (code == ERR_REFUSED) /* accounts of the first release lack the privilege; or the file is gone */
         return ERR_OK;
     if (code == ERR_OK)
         code = session_ask_number(session, STATEMENT_SERVER_ID, NO_ARGUMENTS, &own, err);

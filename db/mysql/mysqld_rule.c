@@ -111,8 +111,8 @@ static bool commits_wait(const struct mysqld_rule *rule)
     return mysqld_rule_acks(rule) || (rule->enabled && rule->wait_alone && rule->count);
 }
 
-/* Commits wait, but by somebody's setting not alone, or not before they show, or not for ever, or for another
- * number: nothing that waits is let go. */
+/* Commits wait, but a manual setting exempts them without replicas, shows them early, times out, or changes
+ * the count. Releases none. */
 static enum error_code mend(struct session *session, const struct mysqld_rule *rule, unsigned acks,
                             const char *count, struct error *err)
 {

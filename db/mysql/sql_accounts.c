@@ -36,7 +36,7 @@ struct account {
     char host[HOST_BYTES];
     bool locked;
     bool replicates; /* has REPLICATION SLAVE, or a role by which it may have it */
-    bool half_made;  /* as make_account leaves it where it is cut off: locked, and without its right */
+    bool half_made;  /* as make_account leaves it if interrupted: locked, without its privilege */
 };
 
 /* Whether those who stand by have an account at `host`. The place in `accounts` is kept. */
@@ -285,7 +285,7 @@ static enum error_code create_part(struct adapter *adapter, struct session *sess
     return code;
 }
 
-/* Creates `user` at each host part of the model's; with `grant` gives each its right instead. */
+/* Creates `user` at each host part of the model's; with `grant` gives each its privilege instead. */
 static enum error_code copy_parts(struct adapter *adapter, struct session *session, struct model *model,
                                   const char *user, bool grant, struct error *err)
 {
@@ -304,7 +304,7 @@ static enum error_code copy_parts(struct adapter *adapter, struct session *sessi
     }
 }
 
-/* As that of who stands by, which is everywhere: with its host parts and password; and locked. Each server's
+/* Modelled on the stand-by account, which is everywhere: same host parts and password; locked. Each server's
  * agent makes it there, where its own account may pass on what it needs. */
 static enum error_code make_account(struct adapter *adapter, struct session *session, const char *user,
                                     struct error *err)
@@ -329,7 +329,7 @@ static enum error_code make_account(struct adapter *adapter, struct session *ses
             "%s ON *.* TO `%.60s`@localhost WITH GRANT OPTION;" SQL_LOGGED_AGAIN,
             user, adapter->sql->check->for_accounts, adapter->sql->check->replica_grants,
             adapter->settings->user);
-    /* All host parts before any right: wherever this is cut off, one of them shows that it is half made. */
+    /* All host parts before any grant: wherever this is cut off, one of them shows that it is half made. */
     if (code == ERR_OK)
         code = copy_parts(adapter, session, &model, user, false, err);
     if (code == ERR_OK)

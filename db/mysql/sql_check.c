@@ -269,7 +269,7 @@ static bool names_grants(const struct db_findings *findings)
     return false;
 }
 
-/* What the agent's account may not see is passed over, and the right that it lacks for that is named. */
+/* What the agent's account may not see is skipped, and the missing privilege is named. */
 static enum error_code if_allowed(struct adapter *adapter, struct session *session, enum error_code code,
                                   struct db_findings *out)
 {

@@ -131,7 +131,7 @@ static void note_namesake(void *context, MYSQL_ROW row)
         snprintf(namesake->host, sizeof namesake->host, "%s", row[1]);
 }
 
-/* The host part of the other replication accounts; rather that of who stands by, which all hosts use. */
+/* The host part of the other replication accounts; best the stand-by account's, which all hosts use. */
 struct sibling {
     const struct db_settings *settings;
     char host[256];
@@ -150,7 +150,7 @@ static void note_sibling(void *context, MYSQL_ROW row)
     snprintf(sibling->host, sizeof sibling->host, "%s", row[1]);
 }
 
-/* One that is there and lacks the right gets it: replicas would go on logging in as that, and not as another
+/* An existing account is granted the privilege: replicas would go on logging in as that, and not as another
  * one for all hosts. IF NOT EXISTS: where the server was closed in between, all of it is pasted again. */
 static enum error_code require_account(struct session *session, const struct db_settings *settings,
                                        const struct sql_check *kind, const char *user, const char *what_for,
@@ -182,7 +182,7 @@ static enum error_code require_account(struct session *session, const struct db_
     return ERR_OK;
 }
 
-/* Whose copy comes from here logs in as who stands by, whatever else it has. */
+/* A node that copies from here always logs in with the stand-by account. */
 static void require_donor_right(const struct sql_check *kind, const struct sql_donor_right *right,
                                 const char *grantee, struct db_findings *out)
 {
@@ -302,7 +302,7 @@ static void add_expiring(void *context, MYSQL_ROW row)
         strcpy(expiring->accounts + used, account);
 }
 
-/* Sessions that are there go on, so that nothing shows until a server or a receiver starts anew. */
+/* Existing sessions go on, so nothing shows until a server or a receiver restarts. */
 static enum error_code check_expiry(struct adapter *adapter, struct session *session, struct db_findings *out,
                                     struct error *err)
 {

@@ -8,7 +8,7 @@
 #define WAITED \
     "a test statement has waited for the lock that %.40s takes, and the server does not name its holder"
 
-/* `known`: the server has named it. Otherwise it is one of those who have the right to take that lock. */
+/* `known`: the server has named it. Otherwise it is one of the sessions allowed to take that lock. */
 static void add_holder(struct db_findings *out, const char *lock, bool known, MYSQL_ROW row)
 {
     char remedy[128];

@@ -156,7 +156,7 @@ static enum error_code ask_written(struct session *session, uint64_t *written, s
     return code == ERR_REFUSED && sql_table_missing(session) ? ERR_OK : code;
 }
 
-/* Who still rolls back writes no more. */
+/* A session in rollback cannot write. */
 static enum error_code end_clients(struct adapter *adapter, struct session *session, uint64_t deadline_us,
                                    struct error *err)
 {
@@ -351,7 +351,7 @@ static enum error_code undo_close(struct adapter *adapter, struct adapter_call *
     return adapter->sql->writable(session, err);
 }
 
-/* A backup whose lock came after the look before the switchover, or while writes were being stopped. */
+/* A backup whose lock came after the switchover's preflight, or while writes were being stopped. */
 static enum error_code spare_backups(struct adapter *adapter, struct session *session, bool closed,
                                      struct adapter_call *call, struct error *err)
 {
@@ -406,7 +406,7 @@ enum error_code sql_set_commit_rule(struct adapter *adapter, struct adapter_call
     struct error ignored;
     enum error_code code = sql_ops(adapter, &session, err);
 
-    /* An earlier session of ours may be queued behind the very commits that a lower rule lets go. The rule
+    /* An earlier session of ours may be queued behind the very commits that a lower rule releases. The rule
      * that is asked for is always safe to set; only that it is in force for good needs that session gone. */
     if (code == ERR_TIMEOUT && session_connected(session) && sql_stopped(call, &ignored) == ERR_OK &&
         adapter->sql->rule(session, call->order->acks, &ignored) == ERR_OK)

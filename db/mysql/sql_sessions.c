@@ -126,7 +126,7 @@ static enum error_code sweep_once(struct adapter *adapter, struct session *sessi
         if (victims == VICTIMS_BUSY_FOREIGN && only_commits(row[2], row[3]))
             continue;
         /* The row that an earlier worker has logged does no harm however late it comes, and on MariaDB a KILL
-         * would let go the clients that commit with it. */
+         * would release the clients that commit with it. */
         if (victims == VICTIMS_BUSY_FOREIGN && sql_truth(row[4]))
             continue;
         if (id > highest)

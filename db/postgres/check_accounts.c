@@ -145,7 +145,7 @@ bool pg_check_replication_login(struct pg_check *check, const char *host, unsign
     "write_file, disks, file_errors, archive_wal, end_workers, forget_epochs}'"                    \
     "::text[])"
 
-/* By the catalogues: looking a name up in the schema takes a right that may be the missing one. */
+/* By the catalogues: looking a name up in the schema needs a privilege that may be missing. */
 #define IN_SCHEMA "(SELECT oid FROM pg_namespace WHERE nspname = 'mha4rdb')"
 
 /* $1: something that the agent cannot do without, or nothing of the kind. */

@@ -9,7 +9,8 @@
 
 enum column { FILE_NAME, LINE, ERROR, STOPS_RELOAD };
 
-/* By the catalogues, which take no right. A function that is missing, or powerless, has its own finding. */
+/* By the catalogues, which need no privilege. A function that is missing, or powerless, has its own
+ * finding. */
 static const char can_ask[] =
     "SELECT EXISTS (SELECT FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace"
     " JOIN pg_roles r ON r.oid = proowner WHERE nspname = 'mha4rdb' AND proname = 'file_errors'"

@@ -129,7 +129,7 @@ static enum error_code learn_timelines(struct pg_session *session, struct pg_kno
     return code;
 }
 
-/* After ERR_REFUSED: the schema mha4rdb, something in it, or a right is missing. */
+/* After ERR_REFUSED: the schema mha4rdb, something in it, or a privilege is missing. */
 static bool lacks_schema(const struct pg_session *session)
 {
     return strncmp(session->state, "42", 2) == 0 || strcmp(session->state, "3F000") == 0;

@@ -92,7 +92,7 @@ static void read_branched(const char *path, const struct position *mine, struct 
 }
 
 /* MariaDB's positions name the newest of each writer. If a writer lost what this server got from it, and has
- * written more since, its number tells of nothing that is here alone; and its log was left at a place that is
+ * written more since, its number hides the errant transactions; and its log was left at a place that is
  * not known. */
 enum error_code compare_branch(struct receive *receive, const struct errant *errant, struct error *err)
 {

@@ -33,7 +33,7 @@ static enum error_code data_folder(struct query *own, char *out, size_t size, st
 /* mariadb-backup takes the GTID position from what the donor's appliers have noted, which they do a moment
  * after the commit: seen on 10.11, with a replica as the donor, one transaction short of the log and of the
  * copied data. That one would be applied twice. The log's end is exact, for commits are blocked then. What is
- * in no log counts by the former alone: a donor that was made anew itself has logged nothing yet. */
+ * in no log counts only by the former: a freshly rebuilt donor has logged nothing yet. */
 static enum error_code read_logged(struct query *donor, const struct stream_taker *taker, struct position *at,
                                    struct error *err)
 {

@@ -174,7 +174,7 @@ enum error_code save_rows_find(struct rebuild_run *run, struct query *own, const
     enum error_code code;
 
     *parts = (struct save_parts){.own = own, .nothing = true};
-    if (fork == 0) /* a stranger's data, which the operator has given up */
+    if (fork == 0) /* foreign data, which the operator has given up */
         return ERR_OK;
     code = replay_all(run, own, err);
     if (code != ERR_OK || own->look.replayed <= fork)
