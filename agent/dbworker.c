@@ -26,7 +26,6 @@ struct dbworker {
     char members[DBWORKER_REQUEST_BYTES_MAX]; /* as it was last told them, each with a line feed */
     struct dbworker_callbacks callbacks;
     void *context;
-    struct event_base *base;
     int fd;
     struct child child;
     struct event *readable;
@@ -201,7 +200,6 @@ enum error_code dbworker_spawn(struct event_base *base, const struct dbworker_co
 
     if (!worker)
         return error_set(err, ERR_NO_MEMORY, "no memory for a dbworker");
-    worker->base = base;
     worker->callbacks = *callbacks;
     worker->context = context;
     worker->fd = -1;

@@ -14,7 +14,6 @@ struct stream {
 };
 
 struct streams {
-    struct event_base *base;
     struct status_watch *watch;
     streams_send send;
     struct event *tick; /* pending while anybody watches */
@@ -106,7 +105,6 @@ struct streams *streams_new(struct event_base *base, struct status_watch *watch,
 
     if (!streams)
         return NULL;
-    streams->base = base;
     streams->watch = watch;
     streams->send = send;
     streams->tick = event_new(base, -1, EV_PERSIST, on_tick, streams);

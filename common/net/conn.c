@@ -141,7 +141,6 @@ static void on_readable(struct bufferevent *bev, void *context)
             lose(conn, why);
             return;
         case FRAMES_ONE:
-            conn->heard = true;
             event_del(conn->deadline);
             conn->busy = true;
             group->callbacks->frame(group->context, conn, data, size);

@@ -66,7 +66,6 @@ struct net_conn {
     size_t hello_seen;
     struct budget_slot handshake, queue;
     struct event *deadline; /* for the handshake and the first frame; for the last flush */
-    bool heard;             /* its first frame came */
     bool revoked;           /* its key is gone: nothing more is read, and it ends in the next turn */
     bool busy;              /* inside a callback of the owner */
     bool closed;            /* by the owner, inside that callback */

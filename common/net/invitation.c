@@ -13,7 +13,6 @@
 #define DATA_COUNT 26 /* characters of 5 bits; 2 bits of the last one are 0 */
 #define COUNT 28
 #define GROUP 4
-#define FIELD_ORDER 31 /* a^31 = 1 */
 #define POLYNOMIAL 0x25
 
 static const char alphabet[] = "0123456789abcdefghjkmnpqrstvwxyz";

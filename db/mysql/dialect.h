@@ -8,8 +8,6 @@
 
 #include <stdbool.h>
 
-#define DIALECT_ARGUMENTS_MAX 9
-
 enum dialect_kind { DIALECT_MARIADB, DIALECT_MYSQL };
 
 struct dialect {

@@ -82,7 +82,6 @@ static struct dbworker *make(struct event_base *base, int fd)
     struct dbworker *worker = calloc(1, sizeof *worker);
 
     worker->callbacks = (struct dbworker_callbacks){.observation = on_observation, .exited = on_exited};
-    worker->base = base;
     worker->fd = fd;
     worker->child = CHILD_NONE;
     worker->readable = event_new(base, fd, EV_READ | EV_PERSIST, on_readable, worker);
