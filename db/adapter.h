@@ -231,7 +231,6 @@ struct adapter_kind {
     bool (*open_library)(void);
     /* NULL: no memory. `settings` must outlive it. */
     struct adapter *(*create)(const struct db_settings *settings);
-    void (*destroy)(struct adapter *adapter);
 
     /* ---- from any thread ---- */
 

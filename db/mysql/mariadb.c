@@ -310,7 +310,6 @@ const struct adapter_kind adapter_mariadb = {
     .name = "mariadb",
     .open_library = session_open_library,
     .create = create,
-    .destroy = sql_destroy,
     .interrupt = sql_interrupt,
     .refuse = sql_refuse,
     .note_gtid_reset = sql_note_gtid_reset,

@@ -54,15 +54,6 @@ struct adapter *sql_create(const struct sql_kind *kind, const struct db_settings
     return adapter;
 }
 
-void sql_destroy(struct adapter *adapter)
-{
-    for (int i = 0; i < CONN_COUNT; i++)
-        session_close(&adapter->sessions[i]);
-    pthread_mutex_destroy(&adapter->list.lock);
-    pthread_mutex_destroy(&adapter->list.reserve_lock);
-    free(adapter);
-}
-
 void sql_interrupt(struct adapter *adapter, enum adapter_connection conn)
 {
     sessions_interrupt(&adapter->list, conn);

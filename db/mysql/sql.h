@@ -247,7 +247,6 @@ struct replica_status {
 /* sql.c */
 
 struct adapter *sql_create(const struct sql_kind *kind, const struct db_settings *settings);
-void sql_destroy(struct adapter *adapter);
 void sql_interrupt(struct adapter *adapter, enum adapter_connection conn);
 void sql_refuse(struct adapter *adapter, enum adapter_connection conn, bool refused);
 void sql_renew(struct adapter *adapter);

@@ -19,19 +19,14 @@ static bool open_library(void)
     return PQisthreadsafe();
 }
 
-static void destroy(struct adapter *adapter)
-{
-    if (adapter)
-        pg_conns_end(adapter->conns);
-    free(adapter);
-}
-
 static struct adapter *create(const struct db_settings *settings)
 {
     struct adapter *adapter = calloc(1, sizeof *adapter);
-    bool made = adapter != NULL;
+    bool made = true;
 
-    for (unsigned i = 0; adapter && i < CONN_COUNT; i++) {
+    if (!adapter)
+        return NULL;
+    for (unsigned i = 0; i < CONN_COUNT; i++) {
         bool plain = i == CONN_CHECK || i == CONN_SWEEP; /* they read the server's own settings */
         const char *name = i == CONN_OPS ? "mha4rdb operations" : plain ? "" : "mha4rdb probe";
 
@@ -39,7 +34,8 @@ static struct adapter *create(const struct db_settings *settings)
         adapter->conns[i].options = plain ? PLAIN_OPTIONS : OWN_OPTIONS;
     }
     if (!made) {
-        destroy(adapter);
+        pg_conns_end(adapter->conns);
+        free(adapter);
         return NULL;
     }
     adapter->settings = settings;
@@ -228,7 +224,6 @@ const struct adapter_kind adapter_gauss = {
     .name = "opengauss",
     .open_library = open_library,
     .create = create,
-    .destroy = destroy,
     .interrupt = interrupt,
     .refuse = refuse,
     .probe = run_probe,

@@ -25,24 +25,20 @@ static bool open_library(void)
     return PQisthreadsafe();
 }
 
-static void destroy(struct adapter *adapter)
-{
-    if (adapter) {
-        pg_conns_end(adapter->conns);
-        pg_session_end(&adapter->source);
-    }
-    free(adapter);
-}
-
 static struct adapter *create(const struct db_settings *settings)
 {
     struct adapter *adapter = calloc(1, sizeof *adapter);
-    bool made = adapter && pg_session_init(&adapter->source, settings, conn_name(CONN_HOUSEKEEPING));
+    bool made;
 
-    for (unsigned i = 0; adapter && i < CONN_COUNT; i++)
+    if (!adapter)
+        return NULL;
+    made = pg_session_init(&adapter->source, settings, conn_name(CONN_HOUSEKEEPING));
+    for (unsigned i = 0; i < CONN_COUNT; i++)
         made = pg_session_init(&adapter->conns[i], settings, conn_name(i)) && made;
     if (!made) {
-        destroy(adapter);
+        pg_conns_end(adapter->conns);
+        pg_session_end(&adapter->source);
+        free(adapter);
         return NULL;
     }
     pg_session_limit_lock_waits(&adapter->conns[CONN_PROBE], true);
@@ -385,7 +381,6 @@ const struct adapter_kind adapter_postgresql = {
     .name = "postgresql",
     .open_library = open_library,
     .create = create,
-    .destroy = destroy,
     .interrupt = interrupt,
     .refuse = refuse,
     .probe = run_probe,
