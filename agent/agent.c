@@ -17,17 +17,6 @@ static enum error_code on_apply(void *context, uint64_t index, uint64_t term, co
     return agent_apply(context, index, data, size, err);
 }
 
-static bool on_pack_state(void *context, uint8_t **state, size_t *size)
-{
-    return agent_pack_state(context, state, size);
-}
-
-static enum error_code on_restore_state(void *context, uint64_t index, const void *state, size_t size,
-                                        struct error *err)
-{
-    return agent_restore_state(context, index, state, size, err);
-}
-
 static void on_read_done(void *context, uint64_t read, bool done)
 {
     struct agent *agent = context;
@@ -224,8 +213,8 @@ enum error_code agent_start(struct agent *agent, struct event_base *base,
                                                      .changed = on_changed,
                                                      .message = on_message,
                                                      .fatal = on_fatal,
-                                                     .pack_state = on_pack_state,
-                                                     .restore_state = on_restore_state,
+                                                     .pack_state = agent_pack_state,
+                                                     .restore_state = agent_restore_state,
                                                      .read_done = on_read_done};
     static const struct vip_callbacks vip_callbacks = {.changed = on_vip};
     struct group_config config = {.cluster = settings->group.cluster,

@@ -134,8 +134,8 @@ enum error_code agent_propose(struct agent *agent, const struct cluster_command 
 /* group_callbacks.apply, pack_state and restore_state. */
 enum error_code agent_apply(struct agent *agent, uint64_t index, const void *data, size_t size,
                             struct error *err);
-bool agent_pack_state(struct agent *agent, uint8_t **out, size_t *size);
-enum error_code agent_restore_state(struct agent *agent, uint64_t index, const void *data, size_t size,
+bool agent_pack_state(void *context, uint8_t **out, size_t *size);
+enum error_code agent_restore_state(void *context, uint64_t index, const void *data, size_t size,
                                     struct error *err);
 
 #endif

@@ -194,8 +194,9 @@ enum error_code agent_apply(struct agent *agent, uint64_t index, const void *dat
     return ERR_OK;
 }
 
-bool agent_pack_state(struct agent *agent, uint8_t **out, size_t *size)
+bool agent_pack_state(void *context, uint8_t **out, size_t *size)
 {
+    struct agent *agent = context;
     Mha__ClusterState *message = cluster_state_to_message(&agent->state);
 
     if (!message)
@@ -205,9 +206,10 @@ bool agent_pack_state(struct agent *agent, uint8_t **out, size_t *size)
     return *out != NULL;
 }
 
-enum error_code agent_restore_state(struct agent *agent, uint64_t index, const void *data, size_t size,
+enum error_code agent_restore_state(void *context, uint64_t index, const void *data, size_t size,
                                     struct error *err)
 {
+    struct agent *agent = context;
     Mha__ClusterState *message = mha__cluster_state__unpack(NULL, size, data);
     bool known = message && cluster_state_from_message(message, &agent->state);
 

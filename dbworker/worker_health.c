@@ -285,7 +285,7 @@ static bool owes(const struct worker *worker)
     return worker->unanswered_us || (worker->log_asked_us && !worker->log_resends_ack);
 }
 
-static void diagnose(struct worker *worker)
+void worker_prepare_diagnosis(struct worker *worker)
 {
     if (!worker->kind->diagnose || task_busy(&worker->diagnose_task))
         return;
@@ -293,16 +293,11 @@ static void diagnose(struct worker *worker)
     task_run(&worker->diagnose_task, diagnose_job, worker);
 }
 
-void worker_prepare_diagnosis(struct worker *worker)
-{
-    diagnose(worker);
-}
-
 bool worker_diagnose(struct worker *worker)
 {
     if (!owes(worker))
         return false;
-    diagnose(worker);
+    worker_prepare_diagnosis(worker);
     worker_judge_health(worker);
     return true;
 }

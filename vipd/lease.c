@@ -27,7 +27,7 @@ void lease_init(struct vip_lease *lease)
     memset(lease, 0, sizeof *lease);
 }
 
-static void forget_lease(struct vip_lease *lease)
+void lease_end(struct vip_lease *lease)
 {
     lease->deadline_us = 0;
     lease->length_us = 0;
@@ -75,13 +75,8 @@ enum lease_verdict lease_release(struct vip_lease *lease, uint64_t epoch)
     if (epoch < lease->epoch)
         return LEASE_EPOCH_TOO_LOW;
     lease->epoch = epoch;
-    forget_lease(lease);
+    lease_end(lease);
     return LEASE_ACCEPTED;
-}
-
-void lease_end(struct vip_lease *lease)
-{
-    forget_lease(lease);
 }
 
 static void announce_afresh(struct vip_lease *lease, uint64_t now_us)
@@ -123,7 +118,7 @@ void lease_see_other(struct vip_lease *lease, uint64_t now_us)
     lease->conflict = true;
     lease->conflict_us = now_us;
     if (probing)
-        forget_lease(lease);
+        lease_end(lease);
 }
 
 uint64_t lease_removal_lead_us(const struct vip_lease *lease)
@@ -208,7 +203,7 @@ struct lease_step lease_next(struct vip_lease *lease, uint64_t now_us)
     if (lease->deadline_us) {
         end_us = lease->deadline_us - lease_removal_lead_us(lease);
         if (now_us >= end_us)
-            forget_lease(lease);
+            lease_end(lease);
     }
     if (!lease->deadline_us)
         return next_unleased(lease, now_us);

@@ -497,7 +497,7 @@ void engine_close(struct raft_group *group)
     loop_free_event(&group->sync);
     timer_free(group->timer);
     free(group->writes);
-    snapshots_end(group);
+    snapshots_drop_restore(group);
     raft_free(group->raft);
     raft_tracer_end(&group->tracer);
 }

@@ -179,7 +179,7 @@ bool snapshots_decode_membership(const void *data, size_t size, struct raft_memb
 bool snapshots_decode(const void *data, size_t size, struct raft_membership *out);
 /* What a start finds on disk (already unpacked), before raft begins; takes its memory. */
 void snapshots_begin(struct raft_group *group, struct wire_snapshot *snapshot);
-void snapshots_end(struct raft_group *group);
+void snapshots_drop_restore(struct raft_group *group);
 /* One from the leader, durably. */
 enum error_code snapshots_save(struct raft_group *group, const struct raft_snapshot *snapshot,
                                struct error *err);

@@ -33,7 +33,7 @@ bool snapshots_decode(const void *data, size_t size, struct raft_membership *out
 
 const struct raft_trace_codec group_trace_codec = {"replica", snapshots_decode_membership, snapshots_decode};
 
-static void drop_restore(struct raft_group *group)
+void snapshots_drop_restore(struct raft_group *group)
 {
     if (group->restore.memory)
         wire_free_snapshot(&group->restore);
@@ -41,7 +41,7 @@ static void drop_restore(struct raft_group *group)
 
 void snapshots_begin(struct raft_group *group, struct wire_snapshot *snapshot)
 {
-    drop_restore(group);
+    snapshots_drop_restore(group);
     group->snapshot_index = snapshot->last_index;
     group->snapshot_membership = snapshot->membership;
     if (snapshot->last_index > 0)
@@ -49,11 +49,6 @@ void snapshots_begin(struct raft_group *group, struct wire_snapshot *snapshot)
     else
         wire_free_snapshot(snapshot); /* the founding: there is no state yet */
     group->applied_membership = group->snapshot_membership;
-}
-
-void snapshots_end(struct raft_group *group)
-{
-    drop_restore(group);
 }
 
 enum error_code snapshots_save(struct raft_group *group, const struct raft_snapshot *snapshot,
@@ -75,7 +70,7 @@ enum error_code snapshots_save(struct raft_group *group, const struct raft_snaps
     }
     log_notice("cluster \"%s\": a snapshot up to entry %" PRIu64 " has come from the leader", group->cluster,
                snapshot->index);
-    drop_restore(group);
+    snapshots_drop_restore(group);
     group->restore = unpacked;
     group->snapshot_index = snapshot->index;
     group->snapshot_membership = unpacked.membership;
@@ -95,7 +90,7 @@ void snapshots_restore(struct raft_group *group)
             (failed = group->callbacks.restore_state(group->context, snapshot->last_index, snapshot->state,
                                                      snapshot->state_size, &err))) {
             engine_not_applied(group, failed, err.text);
-            drop_restore(group);
+            snapshots_drop_restore(group);
             return;
         }
         group->applied_index = snapshot->last_index;
@@ -106,7 +101,7 @@ void snapshots_restore(struct raft_group *group)
             engine_fail(group, err.text);
         engine_note_change(group);
     }
-    drop_restore(group);
+    snapshots_drop_restore(group);
 }
 
 /* ---- one's own ---- */
