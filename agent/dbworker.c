@@ -8,6 +8,7 @@
 
 #include "common/base/child.h"
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
 #include "common/base/text.h"
@@ -44,8 +45,7 @@ static void destroy(struct dbworker *worker)
         loop_free_event(&worker->waiting[i].deadline);
     loop_free_event(&worker->readable);
     loop_free_event(&worker->ended);
-    if (worker->fd >= 0)
-        close(worker->fd);
+    io_close(&worker->fd);
     child_leave(&worker->child);
     mha__db_reply__free_unpacked(worker->newest, NULL);
     free(worker);

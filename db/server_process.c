@@ -14,6 +14,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "common/base/io.h"
+
 #define CHILDREN_MAX 1000
 #define GREETING_MS 20 /* the worker's main thread waits for it, and asks again */
 
@@ -119,8 +121,7 @@ static bool read_small_file(const char *path, char *out, size_t size)
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     ssize_t n = fd < 0 ? -1 : read(fd, out, size - 1);
 
-    if (fd >= 0)
-        close(fd);
+    io_close(&fd);
     if (n <= 0)
         return false;
     out[n] = '\0';
@@ -188,9 +189,7 @@ bool server_process_attach(struct server_process *process, pid_t pid)
 
 void server_process_detach(struct server_process *process)
 {
-    if (process->pidfd >= 0)
-        close(process->pidfd);
-    process->pidfd = -1;
+    io_close(&process->pidfd);
     process->pid = 0;
 }
 

@@ -11,6 +11,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/config.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
 #include "rebuild/chunks.h"
 #include "rebuild/kind.h"
@@ -150,8 +151,7 @@ static enum error_code serve(struct rebuild_run *run, struct net_stream *stream,
         run_phase(run, "copying");
         code = process_start(&process, &order, err);
     }
-    if (order.err_to >= 0)
-        close(order.err_to);
+    io_close(&order.err_to);
     if (code == ERR_OK)
         code = pump(run, &process, stream, total_bytes, err);
     if (code == ERR_OK)

@@ -13,6 +13,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
 #include "common/net/sockets.h"
@@ -274,7 +275,6 @@ void relay_stop(struct relay *relay)
         ev_token_bucket_cfg_free(relay->rate);
     if (relay->base)
         event_base_free(relay->base);
-    if (relay->stop_fd >= 0)
-        close(relay->stop_fd);
+    io_close(&relay->stop_fd);
     free(relay);
 }

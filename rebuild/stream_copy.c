@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
 #include "rebuild/chunks.h"
 #include "rebuild/server.h"
@@ -196,8 +197,7 @@ static enum error_code take(struct receive *receive, struct net_stream *stream, 
         code = pump(run, stream, total_bytes, taker, err);
     sent = code;
     if (sent == ERR_OK) {
-        close(taker->process.in);
-        taker->process.in = -1;
+        io_close(&taker->process.in);
         run_phase(run, "preparing");
     }
     /* the command's own explanation of why it stopped reading takes precedence */

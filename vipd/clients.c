@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
 #include "vipd/diag.h"
 #include "vipd/lister.h"
@@ -233,8 +234,7 @@ void clients_open(struct clients *clients, const struct vipd_settings *settings)
         close(ends[0]);
         run_helper(clients, settings, ends[1]);
     }
-    if (ends[1] >= 0)
-        close(ends[1]);
+    io_close(&ends[1]);
     clients->helper = ends[0];
     if (problem == 0)
         return;
@@ -245,9 +245,7 @@ void clients_open(struct clients *clients, const struct vipd_settings *settings)
 
 void clients_close(struct clients *clients)
 {
-    if (clients->helper >= 0)
-        close(clients->helper);
-    clients->helper = -1;
+    io_close(&clients->helper);
     for (unsigned i = 0; i < VIPD_ADDRESSES_MAX; i++) {
         hearing_close(&clients->listeners[i]);
         hearing_close(&clients->arrivals[i]);

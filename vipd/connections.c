@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
 #include "vipd/diag.h"
 #include "vipd/privileges.h"
@@ -106,12 +107,10 @@ static int open_channels(struct channels *channels)
     return channels->list < 0 || channels->destroy < 0 ? errno : 0;
 }
 
-static void close_channels(const struct channels *channels)
+static void close_channels(struct channels *channels)
 {
-    if (channels->list >= 0)
-        close(channels->list);
-    if (channels->destroy >= 0)
-        close(channels->destroy);
+    io_close(&channels->list);
+    io_close(&channels->destroy);
 }
 
 /* 0 or the kernel's errno, for a connection that nobody has. */
@@ -227,9 +226,7 @@ void connections_open(struct connections *connections, const struct vipd_setting
 
 void connections_close(struct connections *connections)
 {
-    if (connections->helper >= 0)
-        close(connections->helper);
-    connections->helper = -1;
+    io_close(&connections->helper);
 }
 
 static void read_answers(struct connections *connections)

@@ -6,6 +6,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "common/base/io.h"
+
 /* Only this older form of the request, which `ss` uses too, does both families at once; so does its
  * condition. */
 int diag_ask(int netlink, struct in_addr address, uint32_t states)
@@ -74,8 +76,7 @@ int diag_list(struct in_addr address, uint32_t states,
         ssize_t size = recv(netlink, packet, sizeof packet, 0);
         problem = size < 0 ? errno : visit((struct nlmsghdr *)packet, (int)size, found, context);
     }
-    if (netlink >= 0)
-        close(netlink);
+    io_close(&netlink);
     return problem == ENODATA ? 0 : problem;
 }
 

@@ -7,6 +7,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "common/base/io.h"
+
 #define SYN 0x02
 #define ACK 0x10
 
@@ -50,9 +52,7 @@ int hearing_open(struct in_addr address, enum hearing_kind what, struct hearing 
 
 void hearing_close(struct hearing *hearing)
 {
-    if (hearing->socket >= 0)
-        close(hearing->socket);
-    hearing->socket = -1;
+    io_close(&hearing->socket);
 }
 
 void hearing_start(const struct hearing *hearing, int interface)

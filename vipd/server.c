@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
 #include "vipd/packet.h"
 
@@ -21,8 +22,7 @@ static bool is_served(const struct sockaddr_un *where)
     bool served =
         fd >= 0 && (connect(fd, (const struct sockaddr *)where, sizeof *where) == 0 || errno == EAGAIN);
 
-    if (fd >= 0)
-        close(fd);
+    io_close(&fd);
     return served;
 }
 

@@ -11,6 +11,7 @@
 
 #include "client/setup/files.h"
 #include "client/setup/run.h"
+#include "common/base/io.h"
 
 /* ---- the network ---- */
 
@@ -33,8 +34,7 @@ static uint32_t source_toward(uint32_t toward)
     bool found = fd >= 0 && connect(fd, (struct sockaddr *)&to, sizeof to) == 0 &&
                  getsockname(fd, (struct sockaddr *)&own, &size) == 0;
 
-    if (fd >= 0)
-        close(fd);
+    io_close(&fd);
     return found ? ntohl(own.sin_addr.s_addr) : 0;
 }
 

@@ -9,6 +9,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/base/io.h"
+
 #define THIRD_FD 3
 
 static void say(const char *text)
@@ -126,7 +128,6 @@ void child_discard(struct child *child)
 
 void child_leave(struct child *child)
 {
-    if (child->pidfd >= 0)
-        close(child->pidfd);
+    io_close(&child->pidfd);
     *child = CHILD_NONE;
 }

@@ -11,6 +11,7 @@
 
 #include "common/base/config_show.h"
 #include "common/base/config_text.h"
+#include "common/base/io.h"
 #include "common/base/text.h"
 
 #define CONFIG_BYTES_MAX (1024 * 1024)
@@ -67,8 +68,7 @@ static char *read_text(const char *path, size_t *size)
             *size += (size_t)count;
     }
     problem = count < 0 ? errno : *size > CONFIG_BYTES_MAX ? EFBIG : 0;
-    if (fd >= 0)
-        close(fd);
+    io_close(&fd);
     if (problem) {
         free(text);
         errno = problem;

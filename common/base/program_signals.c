@@ -2,6 +2,7 @@
 #include <event2/event.h>
 #include <signal.h>
 
+#include "common/base/loop.h"
 #include "common/base/program.h"
 
 bool program_watch_signals(struct program_signals *signals, struct event_base *base, event_callback_fn stop,
@@ -20,7 +21,5 @@ bool program_watch_signals(struct program_signals *signals, struct event_base *b
 void program_forget_signals(struct program_signals *signals)
 {
     for (unsigned i = 0; i < 2; i++)
-        if (signals->events[i])
-            event_free(signals->events[i]);
-    *signals = (struct program_signals){0};
+        loop_free_event(&signals->events[i]);
 }

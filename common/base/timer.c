@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/loop.h"
 
 struct timer {
@@ -71,8 +72,7 @@ void timer_free(struct timer *timer)
         return;
     loop_free_event(&timer->expired);
     loop_free_event(&timer->last);
-    if (timer->fd >= 0)
-        close(timer->fd);
+    io_close(&timer->fd);
     free(timer);
 }
 

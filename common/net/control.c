@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
 #include "common/base/message.h"
@@ -313,8 +314,7 @@ static enum error_code make_socket(const struct sockaddr_un *address, bool publi
         *out = fd;
         return ERR_OK;
     }
-    if (fd >= 0)
-        close(fd);
+    io_close(&fd);
     return error_set(
         err, ERR_IO,
         "control socket %s cannot be created: %s; its directory must exist and be writable by this user",

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/crc32c.h"
+#include "common/base/io.h"
 #include "db/mysql/sql.h"
 #include "db/server_program.h"
 
@@ -206,10 +207,8 @@ static int copy_options(struct trial *trial)
     text_add(&file, HARMLESS);
     text_add(&trial->optional, " early_plugin_load  log_error_verbosity ");
     if (fd >= 0 &&
-        (file.failed || fchmod(fd, 0600) != 0 || write(fd, file.data, file.size) != (ssize_t)file.size)) {
-        close(fd);
-        fd = -1;
-    }
+        (file.failed || fchmod(fd, 0600) != 0 || write(fd, file.data, file.size) != (ssize_t)file.size))
+        io_close(&fd);
     text_free(&file);
     return fd;
 }

@@ -7,6 +7,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/text.h"
 #include "db/postgres/check.h"
 #include "db/server_process.h"
 
@@ -309,14 +310,12 @@ static enum error_code login(struct adapter *adapter, const char *password, stru
     struct pg_session *session = &adapter->conns[CONN_LOGIN];
     enum error_code code;
     struct pg_probe probe;
-    size_t used;
 
     session->deadline_us = clock_now_us() + LOGIN_US;
     code = pg_connect(session, password, err);
     if (code == ERR_REFUSED && !blame_full_disk(session, &adapter->known[CONN_LOGIN], err)) {
-        used = strlen(err->text);
-        snprintf(
-            err->text + used, sizeof err->text - used,
+        text_append(
+            err->text, sizeof err->text,
             "; the role %s needs the password of password_file, and a line in pg_hba.conf: local " PG_DATABASE
             " %s scram-sha-256",
             adapter->settings->user, adapter->settings->user);

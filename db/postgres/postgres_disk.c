@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/text.h"
 #include "db/postgres/postgres.h"
 #include "db/space.h"
 
@@ -12,12 +13,9 @@
 
 bool pg_mention_full_disk(const struct pg_known *known, char *text, size_t size)
 {
-    size_t used = strlen(text);
-
     if (space_in(known->data_directory) != SPACE_FULL)
         return false;
-    snprintf(text + used, size - used, "%sthe disk of %.400s is full", used ? "; " : "",
-             known->data_directory);
+    text_append(text, size, "%sthe disk of %.400s is full", text[0] ? "; " : "", known->data_directory);
     return true;
 }
 

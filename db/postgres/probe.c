@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/text.h"
 #include "db/postgres/record.h"
 #include "db/postgres/rule.h"
 
@@ -351,13 +352,10 @@ enum error_code pg_probe(struct pg_session *session, struct pg_known *known, str
                          struct error *err)
 {
     enum error_code code = pg_connect(session, NULL, err);
-    size_t used;
 
-    if (code == ERR_OK && (code = probe(session, known, out, err)) == ERR_REFUSED && lacks_schema(session)) {
-        used = strlen(err->text);
-        snprintf(err->text + used, sizeof err->text - used,
-                 "; run accounts-postgresql.sql in the database " PG_DATABASE
-                 " of the primary, as a superuser");
-    }
+    if (code == ERR_OK && (code = probe(session, known, out, err)) == ERR_REFUSED && lacks_schema(session))
+        text_append(err->text, sizeof err->text,
+                    "; run accounts-postgresql.sql in the database " PG_DATABASE
+                    " of the primary, as a superuser");
     return code;
 }

@@ -33,6 +33,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
 #include "rebuild/mysql/rebuild.h"
 #include "rebuild/relay.h"
@@ -389,8 +390,7 @@ static enum error_code copy(struct receive *receive, struct clone *clone, struct
     explicit_bzero(clone->statement, sizeof clone->statement);
     query_close(&clone->look);
     query_close(&clone->sql);
-    if (clone->ended_fd >= 0)
-        close(clone->ended_fd);
+    io_close(&clone->ended_fd);
     return code;
 }
 

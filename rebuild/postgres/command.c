@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
 #include "rebuild/process.h"
 
@@ -101,8 +102,7 @@ static void cancel(struct command *command)
 {
     struct error ignored;
 
-    close(command->process.in);
-    command->process.in = -1;
+    io_close(&command->process.in);
     run_clean_up(command->run);
     hear_all(command, &ignored);
 }

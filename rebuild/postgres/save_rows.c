@@ -9,6 +9,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "common/base/io.h"
 #include "common/base/log.h"
 #include "rebuild/postgres/command.h"
 #include "rebuild/postgres/rebuild.h"
@@ -250,8 +251,7 @@ static enum error_code copy_file(struct rebuild_run *run, struct query *own, con
     file = fd < 0 ? NULL : fdopen(fd, "w");
     if (!file) {
         code = cannot_write(path, err);
-        if (fd >= 0)
-            close(fd);
+        io_close(&fd);
         return code;
     }
     for (uint64_t at = 0; code == ERR_OK && at < size && begin + at < own->look.replayed; at += CHUNK_BYTES) {
