@@ -14,6 +14,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "common/base/digest.h"
 #include "common/base/io.h"
 
 #define CHILDREN_MAX 1000
@@ -136,14 +137,6 @@ static bool shows_a_dead_process(const char *status)
            strstr(status, "\nCoreDumping:\t1\n");
 }
 
-/* FNV-1a */
-static uint64_t hash(uint64_t value, const char *text)
-{
-    while (*text)
-        value = (value ^ (uint8_t)*text++) * 1099511628211u;
-    return value;
-}
-
 /* 0: the process is gone. */
 static uint64_t read_incarnation(pid_t pid)
 {
@@ -162,7 +155,7 @@ static uint64_t read_incarnation(pid_t pid)
     if (!field)
         return 0;
     snprintf(identity, sizeof identity, "%d %llu", (int)pid, strtoull(field, NULL, 10));
-    value = hash(hash(14695981039346656037u, boot), identity);
+    value = digest_bytes(digest_bytes(DIGEST_BEGIN, boot, strlen(boot)), identity, strlen(identity));
     return value ? value : 1;
 }
 

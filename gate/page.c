@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/status/digest.h"
+#include "common/base/digest.h"
 #include "common/status/json.h"
 #include "common/status/since.h"
 #include "common/status/status.h"

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/digest.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
 
@@ -16,10 +17,9 @@ uint64_t formation_digest(const struct group_node *nodes, unsigned count)
     for (unsigned i = 0; i < count; i++) {
         if (nodes[i].joins)
             continue;
-        uint64_t one = nodes[i].arbiter ? 0x9e3779b97f4a7c15u : 14695981039346656037u;
-        for (const char *c = nodes[i].name; *c; c++)
-            one = (one ^ (uint8_t)*c) *
-                  1099511628211u; /* FNV-1a: a guard against mistakes, not against malice */
+        uint64_t one = nodes[i].arbiter ? 0x9e3779b97f4a7c15u : DIGEST_BEGIN;
+        /* FNV-1a: a guard against mistakes, not against malice */
+        one = digest_bytes(one, nodes[i].name, strlen(nodes[i].name));
         sum += one * one | 1;
     }
     return sum;

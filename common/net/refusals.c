@@ -3,23 +3,17 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/digest.h"
 #include "common/base/log.h"
 
 #define MINUTE_US MS_TO_US(60000)
-
-/* FNV-1a; a collision costs one log line. */
-static uint64_t hash(uint64_t seed, const char *text, size_t size)
-{
-    for (size_t i = 0; i < size; i++)
-        seed = (seed ^ (uint8_t)text[i]) * 1099511628211u;
-    return seed;
-}
 
 void refusals_log(struct refusals *refusals, uint64_t now_us, const char *address, const char *reason)
 {
     const char *port = strrchr(address, ':');
     size_t host_bytes = port ? (size_t)(port - address) : strlen(address);
-    uint64_t key = hash(hash(14695981039346656037u, address, host_bytes), reason, strlen(reason)) | 1;
+    /* A collision costs one log line. */
+    uint64_t key = digest_bytes(digest_bytes(DIGEST_BEGIN, address, host_bytes), reason, strlen(reason)) | 1;
     unsigned oldest = 0;
 
     for (unsigned i = 0; i < REFUSALS_KEPT; i++) {

@@ -1,6 +1,6 @@
 #include "common/status/since.h"
 
-#include "common/status/digest.h"
+#include "common/base/digest.h"
 #include "common/status/status.h"
 
 static void note(struct since_item *item, uint64_t what, uint64_t now_us)

@@ -1,5 +1,5 @@
 /* The status page, its events, and what the gate remembers for them. */
-#include "common/status/digest.h"
+#include "common/base/digest.h"
 #include "common/status/since.h"
 #include "gate/page.h"
 #include "tests/unit/gate_fixture.h"

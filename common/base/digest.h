@@ -1,7 +1,7 @@
 /* digest.h - a number that differs when any of the texts and numbers put into it does (FNV-1a). Pure; no
  * protection against deliberate collisions. */
-#ifndef MHA_STATUS_DIGEST_H
-#define MHA_STATUS_DIGEST_H
+#ifndef MHA_BASE_DIGEST_H
+#define MHA_BASE_DIGEST_H
 
 #include <stddef.h>
 #include <stdint.h>
