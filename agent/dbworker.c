@@ -11,6 +11,7 @@
 #include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
+#include "common/base/message.h"
 #include "common/base/text.h"
 
 /* What waits for an answer. */
@@ -326,46 +327,45 @@ enum error_code dbworker_fence(struct dbworker *worker, const char *reason, uint
     return send_waiting(worker, WAITING_FENCE, &request, deadline_us, reply, context, err);
 }
 
-bool dbworker_lease(struct dbworker *worker, uint64_t epoch, uint64_t deadline_us, bool paused)
+/* A request without an id: nothing waits for its reply. */
+static bool tell(struct dbworker *worker, const ProtobufCMessage *body)
 {
     Mha__DbRequest request = MHA__DB_REQUEST__INIT;
+
+    message_set_body(&request.base, body);
+    return send_request(worker, &request, NULL) == ERR_OK;
+}
+
+bool dbworker_lease(struct dbworker *worker, uint64_t epoch, uint64_t deadline_us, bool paused)
+{
     Mha__DbLease lease = MHA__DB_LEASE__INIT;
 
     lease.epoch = epoch;
     lease.deadline_us = deadline_us;
     lease.paused = paused;
-    request.body_case = MHA__DB_REQUEST__BODY_LEASE;
-    request.lease = &lease;
-    return send_request(worker, &request, NULL) == ERR_OK;
+    return tell(worker, &lease.base);
 }
 
 bool dbworker_watch(struct dbworker *worker, uint64_t interval_us, uint64_t duration_us)
 {
-    Mha__DbRequest request = MHA__DB_REQUEST__INIT;
     Mha__DbWatch watch = MHA__DB_WATCH__INIT;
 
     watch.interval_us = interval_us;
     watch.duration_us = duration_us;
-    request.body_case = MHA__DB_REQUEST__BODY_WATCH;
-    request.watch = &watch;
-    return send_request(worker, &request, NULL) == ERR_OK;
+    return tell(worker, &watch.base);
 }
 
 bool dbworker_timeouts(struct dbworker *worker, unsigned probe_ms, unsigned standstill_ms)
 {
-    Mha__DbRequest request = MHA__DB_REQUEST__INIT;
     Mha__DbTimeouts timeouts = MHA__DB_TIMEOUTS__INIT;
 
     timeouts.probe_timeout_ms = probe_ms;
     timeouts.standstill_timeout_ms = standstill_ms;
-    request.body_case = MHA__DB_REQUEST__BODY_TIMEOUTS;
-    request.timeouts = &timeouts;
-    return send_request(worker, &request, NULL) == ERR_OK;
+    return tell(worker, &timeouts.base);
 }
 
 bool dbworker_members(struct dbworker *worker, const char *const *names, size_t count)
 {
-    Mha__DbRequest request = MHA__DB_REQUEST__INIT;
     Mha__DbMembers members = MHA__DB_MEMBERS__INIT;
     char text[sizeof worker->members] = "";
 
@@ -375,9 +375,7 @@ bool dbworker_members(struct dbworker *worker, const char *const *names, size_t 
         return true;
     members.n_names = count;
     members.names = (char **)names;
-    request.body_case = MHA__DB_REQUEST__BODY_MEMBERS;
-    request.members = &members;
-    if (send_request(worker, &request, NULL) != ERR_OK)
+    if (!tell(worker, &members.base))
         return false;
     strcpy(worker->members, text);
     return true;
@@ -385,10 +383,7 @@ bool dbworker_members(struct dbworker *worker, const char *const *names, size_t 
 
 bool dbworker_stop(struct dbworker *worker)
 {
-    Mha__DbRequest request = MHA__DB_REQUEST__INIT;
     Mha__DbStop stop = MHA__DB_STOP__INIT;
 
-    request.body_case = MHA__DB_REQUEST__BODY_STOP;
-    request.stop = &stop;
-    return send_request(worker, &request, NULL) == ERR_OK;
+    return tell(worker, &stop.base);
 }

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/message.h"
+
 static size_t pack_names(const struct db_order *order, struct db_order_request *out)
 {
     for (unsigned i = 0; i < order->name_count; i++)
@@ -15,31 +17,23 @@ void db_order_pack(const struct db_order *order, struct db_order_request *out)
     mha__db_request__init(&out->request);
     switch (order->op) {
     case DB_OP_NONE:
-        break;
+        return;
     case DB_OP_FENCE:
         mha__db_fence__init(&out->body.fence);
         out->body.fence.reason = (char *)order->reason;
-        out->request.body_case = MHA__DB_REQUEST__BODY_FENCE;
-        out->request.fence = &out->body.fence;
         break;
     case DB_OP_CLOSE:
         mha__db_close__init(&out->body.close);
         out->body.close.timeout_us = order->timeout_us;
         out->body.close.spare_backups = order->spare_backups;
         out->body.close.target = (char *)order->target;
-        out->request.body_case = MHA__DB_REQUEST__BODY_CLOSE;
-        out->request.close = &out->body.close;
         break;
     case DB_OP_FREEZE:
         mha__db_freeze__init(&out->body.freeze);
         out->body.freeze.term = order->epoch;
-        out->request.body_case = MHA__DB_REQUEST__BODY_FREEZE;
-        out->request.freeze = &out->body.freeze;
         break;
     case DB_OP_DRAIN:
         mha__db_drain__init(&out->body.drain);
-        out->request.body_case = MHA__DB_REQUEST__BODY_DRAIN;
-        out->request.drain = &out->body.drain;
         break;
     case DB_OP_FOLLOW:
         mha__db_follow__init(&out->body.follow);
@@ -48,8 +42,6 @@ void db_order_pack(const struct db_order *order, struct db_order_request *out)
         out->body.follow.epoch = order->epoch;
         out->body.follow.standing_by = order->standing_by;
         out->body.follow.counted_on = order->counted_on;
-        out->request.body_case = MHA__DB_REQUEST__BODY_FOLLOW;
-        out->request.follow = &out->body.follow;
         break;
     case DB_OP_PROMOTE:
         mha__db_promote__init(&out->body.promote);
@@ -58,14 +50,10 @@ void db_order_pack(const struct db_order *order, struct db_order_request *out)
         out->body.promote.node = (char *)order->node;
         out->body.promote.n_names = pack_names(order, out);
         out->body.promote.names = out->names;
-        out->request.body_case = MHA__DB_REQUEST__BODY_PROMOTE;
-        out->request.promote = &out->body.promote;
         break;
     case DB_OP_OPEN:
         mha__db_open__init(&out->body.open);
         out->body.open.epoch = order->epoch;
-        out->request.body_case = MHA__DB_REQUEST__BODY_OPEN;
-        out->request.open = &out->body.open;
         break;
     case DB_OP_SET_COMMIT_RULE:
         mha__db_set_commit_rule__init(&out->body.rule);
@@ -73,18 +61,15 @@ void db_order_pack(const struct db_order *order, struct db_order_request *out)
         out->body.rule.acks = order->acks;
         out->body.rule.n_names = pack_names(order, out);
         out->body.rule.names = out->names;
-        out->request.body_case = MHA__DB_REQUEST__BODY_SET_COMMIT_RULE;
-        out->request.set_commit_rule = &out->body.rule;
         break;
     case DB_OP_SET_ACKNOWLEDGING:
         mha__db_set_acknowledging__init(&out->body.acknowledging);
         out->body.acknowledging.epoch = order->epoch;
         out->body.acknowledging.node = (char *)order->node;
         out->body.acknowledging.allowed = order->allowed;
-        out->request.body_case = MHA__DB_REQUEST__BODY_SET_ACKNOWLEDGING;
-        out->request.set_acknowledging = &out->body.acknowledging;
         break;
     }
+    message_set_body(&out->request.base, (const ProtobufCMessage *)&out->body);
 }
 
 /* false: it does not fit, and half of a name is another one. */

@@ -11,6 +11,7 @@
 #include "common/base/clock.h"
 #include "common/base/io.h"
 #include "common/base/loop.h"
+#include "common/base/message.h"
 #include "common/base/timer.h"
 
 #define PACKET_BYTES_MAX 4096 /* vipd.proto */
@@ -53,25 +54,24 @@ static void disconnect(struct vip_clients *clients, uint64_t again_us)
 }
 
 /* false: there is no room now, or no connection any more, as its reader will see. */
-static bool send_request(const struct vip_clients *clients, const Mha__VipRequest *request)
+static bool send_request(const struct vip_clients *clients, uint64_t id, const ProtobufCMessage *body)
 {
+    Mha__VipRequest request = MHA__VIP_REQUEST__INIT;
     uint8_t packet[PACKET_BYTES_MAX];
 
-    return send(clients->fd, packet, mha__vip_request__pack(request, packet), MSG_DONTWAIT | MSG_NOSIGNAL) >=
+    request.id = id;
+    message_set_body(&request.base, body);
+    return send(clients->fd, packet, mha__vip_request__pack(&request, packet), MSG_DONTWAIT | MSG_NOSIGNAL) >=
            0;
 }
 
 static void ask_for_clients(const struct vip_clients *clients)
 {
-    Mha__VipRequest request = MHA__VIP_REQUEST__INIT;
     Mha__VipQuery query = MHA__VIP_QUERY__INIT;
 
     query.address = (char *)clients->address;
     query.clients = true;
-    request.id = 1;
-    request.body_case = MHA__VIP_REQUEST__BODY_QUERY;
-    request.query = &query;
-    send_request(clients, &request);
+    send_request(clients, 1, &query.base);
 }
 
 /* As many whole parts as a packet holds, from `part` on; how many. */
@@ -90,17 +90,13 @@ static unsigned fill(const struct vip_clients *clients, unsigned part, uint64_t 
 static void tell_rest(struct vip_clients *clients)
 {
     while (clients->told_parts < RELAY_PARTS && clients->fd >= 0) {
-        Mha__VipRequest request = MHA__VIP_REQUEST__INIT;
         Mha__VipTell tell = MHA__VIP_TELL__INIT;
         uint64_t who[TELL_MAX];
         unsigned parts = fill(clients, clients->told_parts, who, &tell.n_clients);
 
         tell.address = clients->address;
         tell.clients = who;
-        request.id = 2;
-        request.body_case = MHA__VIP_REQUEST__BODY_TELL;
-        request.tell = &tell;
-        if (tell.n_clients && !send_request(clients, &request)) {
+        if (tell.n_clients && !send_request(clients, 2, &tell.base)) {
             event_add(clients->writable, NULL);
             return;
         }

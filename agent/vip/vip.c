@@ -13,6 +13,7 @@
 #include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
+#include "common/base/message.h"
 #include "common/base/timer.h"
 #include "vipd.pb-c.h"
 
@@ -110,17 +111,19 @@ static void disconnect(struct vip *vip, const char *reason)
 }
 
 /* false: there is no connection, or vipd does not read: the wish is said again with its next answer. */
-static bool send_request(struct vip *vip, Mha__VipRequest *request)
+static bool send_request(struct vip *vip, const ProtobufCMessage *body)
 {
+    Mha__VipRequest request = MHA__VIP_REQUEST__INIT;
     uint8_t packet[PACKET_BYTES_MAX];
     size_t size;
 
     if (vip->fd < 0)
         return false;
-    request->id = vip->last_id + 1;
-    size = mha__vip_request__get_packed_size(request);
+    request.id = vip->last_id + 1;
+    message_set_body(&request.base, body);
+    size = mha__vip_request__get_packed_size(&request);
     assert(size <= sizeof packet);
-    mha__vip_request__pack(request, packet);
+    mha__vip_request__pack(&request, packet);
     if (send(vip->fd, packet, size, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
         return false; /* a broken connection is seen by its reader */
     if (vip->answered_id == vip->last_id)
@@ -132,25 +135,19 @@ static bool send_request(struct vip *vip, Mha__VipRequest *request)
 static bool send_query(struct vip *vip)
 {
     Mha__VipQuery query = MHA__VIP_QUERY__INIT;
-    Mha__VipRequest request = MHA__VIP_REQUEST__INIT;
 
     query.address = vip->address;
-    request.body_case = MHA__VIP_REQUEST__BODY_QUERY;
-    request.query = &query;
-    return send_request(vip, &request);
+    return send_request(vip, &query.base);
 }
 
 static bool send_lease(struct vip *vip)
 {
     Mha__VipLease lease = MHA__VIP_LEASE__INIT;
-    Mha__VipRequest request = MHA__VIP_REQUEST__INIT;
 
     lease.address = vip->address;
     lease.epoch = vip->wish_epoch;
     lease.deadline_us = vip->wish_deadline_us;
-    request.body_case = MHA__VIP_REQUEST__BODY_LEASE;
-    request.lease = &lease;
-    if (!send_request(vip, &request))
+    if (!send_request(vip, &lease.base))
         return false;
     vip->leased = true;
     return true;
@@ -159,13 +156,10 @@ static bool send_lease(struct vip *vip)
 static bool send_release(struct vip *vip)
 {
     Mha__VipRelease release = MHA__VIP_RELEASE__INIT;
-    Mha__VipRequest request = MHA__VIP_REQUEST__INIT;
 
     release.address = vip->address;
     release.epoch = vip->wish_epoch;
-    request.body_case = MHA__VIP_REQUEST__BODY_RELEASE;
-    request.release = &release;
-    return send_request(vip, &request);
+    return send_request(vip, &release.base);
 }
 
 static void send_wish(struct vip *vip)

@@ -9,6 +9,7 @@
 
 #include "client/ctl/endpoints.h"
 #include "client/setup/setup.h"
+#include "common/base/message.h"
 
 const struct ctl_verb ctl_verbs[] = {
     {"setup", "--cluster NAME --vip ADDRESS [--node NAME] [--interface NAME] [--dry-run]",
@@ -218,19 +219,11 @@ static const char *choose_socket(const struct ctl *ctl)
                : CONTROL_SOCKET;
 }
 
-/* No two members of its oneof have the same type, so the body's own says which one it is. */
 static Mha__ControlRequest request_with(const ProtobufCMessage *body)
 {
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
 
-    for (unsigned i = 0; i < request.base.descriptor->n_fields; i++) {
-        const ProtobufCFieldDescriptor *field = &request.base.descriptor->fields[i];
-
-        if (field->descriptor == body->descriptor) {
-            request.body_case = field->id;
-            memcpy((char *)&request + field->offset, &body, sizeof body);
-        }
-    }
+    message_set_body(&request.base, body);
     return request;
 }
 
