@@ -224,19 +224,6 @@ uint64_t words_number(const struct words *words, const char *key)
     return value == NULL ? 0 : strtoull(value, NULL, 10);
 }
 
-void *words_bytes(const char *hex, size_t *size)
-{
-    *size = 0;
-    size_t length = hex == NULL ? 0 : strspn(hex, "0123456789abcdef") / 2;
-    unsigned char *bytes = length == 0 ? NULL : malloc(length);
-    if (bytes == NULL)
-        return NULL;
-    for (size_t i = 0; i < length; i++)
-        bytes[i] = (unsigned char)(digit(hex[2 * i]) * 16 + digit(hex[2 * i + 1]));
-    *size = length;
-    return bytes;
-}
-
 /* ---- fields ---- */
 
 static void write_enum(struct text *text, const char *prefix, const struct field *field, unsigned value)

@@ -53,8 +53,6 @@ void words_free(struct words *words);
 const char *words_find(const struct words *words, const char *key);
 /* 0 without the word or with something else than a number in it. */
 uint64_t words_number(const struct words *words, const char *key);
-/* Into memory of the caller's to free; NULL, with size 0: no such word, empty, or no hexadecimal. */
-void *words_bytes(const char *hex, size_t *size);
 
 enum field_kind {
     FIELD_U64,

@@ -212,11 +212,6 @@ enum error_code net_listen_on(struct net *net, int fd, struct error *err)
     return ERR_OK;
 }
 
-unsigned net_port(const struct net *net)
-{
-    return net->port;
-}
-
 /* ---- the net and its groups ---- */
 
 enum error_code net_new(struct event_base *base, struct net **out, struct error *err)

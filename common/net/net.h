@@ -53,12 +53,11 @@ struct net_conn;  /* a connection that a peer made to us */
 
 enum error_code net_new(struct event_base *base, struct net **out, struct error *err);
 void net_free(struct net *net);
-/* `address` is host:port; port 0 takes a free one, seen by net_port. ERR_INVALID: not an address; ERR_BUSY:
- * in use; ERR_IO. */
+/* `address` is host:port; port 0 takes a free one. ERR_INVALID: not an address; ERR_BUSY: in use;
+ * ERR_IO. */
 enum error_code net_listen(struct net *net, const char *address, struct error *err);
 /* Like net_listen, on a socket that is already listening; the net takes it over. */
 enum error_code net_listen_on(struct net *net, int fd, struct error *err);
-unsigned net_port(const struct net *net);
 /* For a listener with a bound on its memory; before it listens. A handshake begins only when its ClientHello
  * is whole (hello.h) and there is room (memory_budget.h). Frames that come in have
  * NET_LIMITED_FRAME_BYTES_MAX at most. When more than NET_LIMITED_QUEUES_BYTES wait in all connections

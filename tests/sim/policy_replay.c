@@ -7,6 +7,7 @@
 #include "agent/cluster/trace_fields.h"
 #include "common/base/error.h"
 #include "tests/sim/message_replay.h"
+#include "tests/unit/hex.h"
 
 /* A member of the input, with the words that its texts point into. */
 struct replay_node {

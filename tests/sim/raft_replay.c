@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/raft/trace_fields.h"
+#include "tests/unit/hex.h"
 
 static unsigned find(const char *const *names, unsigned count, const char *name, size_t length)
 {

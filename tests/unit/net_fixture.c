@@ -7,6 +7,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "run_loop.h"
+#include "tests/unit/net_port.h"
 
 struct event_base *base;
 const uint8_t key_one[NET_KEY_BYTES] = {1, 2, 3};

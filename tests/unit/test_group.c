@@ -9,6 +9,7 @@
 #include "capture.h"
 #include "common/group/wire.h"
 #include "group_fixture.h"
+#include "tests/unit/net_port.h"
 
 static void forms_elects_applies(void)
 {

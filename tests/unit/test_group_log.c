@@ -9,6 +9,7 @@
 #include "common/group/wire.h"
 #include "common/store/verify.h"
 #include "group_fixture.h"
+#include "tests/unit/net_port.h"
 
 /* More than the hard limit: no quiet moment is needed. */
 #define MANY (2 * GROUP_COMPACT_ENTRIES + 50)

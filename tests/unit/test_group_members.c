@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "group_fixture.h"
+#include "tests/unit/net_port.h"
 
 static bool all_settled(struct node *nodes, unsigned count)
 {

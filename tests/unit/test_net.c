@@ -12,6 +12,7 @@
 #include "common/base/clock.h"
 #include "loopback.h"
 #include "net_fixture.h"
+#include "tests/unit/net_port.h"
 
 static void frames_both_ways(void)
 {

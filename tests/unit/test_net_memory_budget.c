@@ -6,6 +6,7 @@
 #include "common/base/clock.h"
 #include "common/net/memory_budget.h"
 #include "net_fixture.h"
+#include "tests/unit/net_port.h"
 
 #define SEATS 4
 #define GUESTS 104

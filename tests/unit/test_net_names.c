@@ -15,6 +15,7 @@
 
 #include "loopback.h"
 #include "net_fixture.h"
+#include "tests/unit/net_port.h"
 
 #define PEER "db2.example"
 #define UNANSWERED_MS 2000 /* so long takes a question that no name server answers */

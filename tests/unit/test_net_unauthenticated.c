@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "net_fixture.h"
+#include "tests/unit/net_port.h"
 
 /* The wall clock of this program, as OpenSSL reads it. */
 static time_t clock_ahead_s;

@@ -9,6 +9,7 @@
 
 #include "common/base/text.h"
 #include "common/base/trace.h"
+#include "tests/unit/hex.h"
 
 static char path[64];
 
