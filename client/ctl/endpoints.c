@@ -20,8 +20,8 @@
 /* A database host whose agent has just answered. */
 struct host {
     char endpoint[ENDPOINT_BYTES];
-    unsigned position;    /* in the list */
-    uint64_t deadline_us; /* of what is waited for now */
+    unsigned position;               /* in the list */
+    struct endpoint_timeout timeout; /* of what is waited for now */
     struct net_stream_waiter waiter;
     struct net_stream *stream;
     bool knows; /* it is in touch with the cluster, or the key opens nothing: no other host would do better */
@@ -64,23 +64,23 @@ bool endpoints_next(const char **list, char endpoint[ENDPOINT_BYTES])
 
 /* ---- one of them ---- */
 
-static enum error_code wait_until(void *context, int fd, short events, struct error *err)
+enum error_code endpoint_wait(void *context, int fd, short events, struct error *err)
 {
-    const struct host *host = context;
+    const struct endpoint_timeout *timeout = context;
     struct pollfd poll_fd = {.fd = fd, .events = events};
 
     for (;;) {
         uint64_t now_us = clock_now_us();
-        int count = now_us >= host->deadline_us
+        int count = now_us >= timeout->deadline_us
                         ? 0
-                        : poll(&poll_fd, 1, (int)((host->deadline_us - now_us) / 1000 + 1));
+                        : poll(&poll_fd, 1, (int)((timeout->deadline_us - now_us) / 1000 + 1));
         if (count > 0)
             return ERR_OK;
         if (count == 0)
-            return error_set(err, ERR_TIMEOUT, "%s does not respond; is a firewall blocking TCP port %s?",
-                             host->endpoint, strrchr(host->endpoint, ':') + 1);
+            return error_set(err, ERR_TIMEOUT, "%s does not respond; %sis a firewall blocking TCP port %s?",
+                             timeout->address, timeout->hint, strrchr(timeout->address, ':') + 1);
         if (errno != EINTR)
-            return error_set(err, ERR_IO, "waiting for %s: %s", host->endpoint, strerror(errno));
+            return error_set(err, ERR_IO, "waiting for %s: %s", timeout->address, strerror(errno));
     }
 }
 
@@ -194,7 +194,8 @@ static void ask_host(struct host *host, struct question *question, bool last)
     enum error_code code;
     bool unheard;
 
-    host->deadline_us = watches && !last ? within(question, ENDPOINT_TIMEOUT_MS) : question->deadline_us;
+    host->timeout.deadline_us =
+        watches && !last ? within(question, ENDPOINT_TIMEOUT_MS) : question->deadline_us;
     code = exchange(host, question->request, &question->reply, &unheard, &err);
     question->over = code == ERR_OK || (!unheard && !request_is_read_only(question->request));
     if (code == ERR_OK && host->knows)
@@ -217,11 +218,13 @@ static void try_host(const char *endpoint, unsigned position, bool last, struct 
     }
     memcpy(host->endpoint, endpoint, sizeof host->endpoint);
     host->position = position;
-    host->waiter = (struct net_stream_waiter){wait_until, host};
-    host->deadline_us = within(question, last && !question->spare ? LAST_TIMEOUT_MS : ENDPOINT_TIMEOUT_MS);
+    host->timeout = (struct endpoint_timeout){.address = host->endpoint, .hint = ""};
+    host->waiter = (struct net_stream_waiter){endpoint_wait, &host->timeout};
+    host->timeout.deadline_us =
+        within(question, last && !question->spare ? LAST_TIMEOUT_MS : ENDPOINT_TIMEOUT_MS);
     if (question->spare) { /* which must have time left to answer */
         uint64_t half_us = clock_now_us() / 2 + question->deadline_us / 2;
-        host->deadline_us = half_us < host->deadline_us ? half_us : host->deadline_us;
+        host->timeout.deadline_us = half_us < host->timeout.deadline_us ? half_us : host->timeout.deadline_us;
     }
     code = greet(host, question, &err);
     if (code != ERR_OK) {

@@ -20,6 +20,14 @@
  * at its end. Pure. */
 bool endpoints_next(const char **list, char endpoint[ENDPOINT_BYTES]);
 
+struct endpoint_timeout {
+    const char *address; /* host:port */
+    const char *hint;    /* for the error, before the question about a firewall */
+    uint64_t deadline_us;
+};
+/* net_stream_waiter.wait, with a struct endpoint_timeout as its context. */
+enum error_code endpoint_wait(void *context, int fd, short events, struct error *err);
+
 /* ERR_OK: *reply is the caller's, from malloc, and may hold an error. ERR_INVALID: the list or the key.
  * ERR_REFUSED, ERR_IO, ERR_TIMEOUT: nobody answers, and `err` says of each one why. */
 enum error_code endpoints_ask(const char *list, const char *key_path, const Mha__ControlRequest *request,

@@ -4,20 +4,15 @@
 #include <errno.h>
 #include <netdb.h>
 #include <openssl/crypto.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/ctl/endpoints.h"
 #include "common/base/clock.h"
 #include "common/base/config.h"
 #include "common/base/message.h"
 #include "common/net/stream.h"
-
-struct timeout {
-    const char *address;
-    uint64_t deadline_us;
-};
 
 /* ---- where to ---- */
 
@@ -62,28 +57,6 @@ enum error_code join_find_listener(const char *host, const char *code, struct jo
 
 /* ---- the question ---- */
 
-static enum error_code wait_until(void *context, int fd, short events, struct error *err)
-{
-    const struct timeout *timeout = context;
-    struct pollfd poll_fd = {.fd = fd, .events = events};
-
-    for (;;) {
-        uint64_t now_us = clock_now_us();
-        int count = now_us >= timeout->deadline_us
-                        ? 0
-                        : poll(&poll_fd, 1, (int)((timeout->deadline_us - now_us) / 1000 + 1));
-        if (count > 0)
-            return ERR_OK;
-        if (count == 0)
-            return error_set(
-                err, ERR_TIMEOUT,
-                "%s does not respond; is its agent running, or is a firewall blocking TCP port %s?",
-                timeout->address, strrchr(timeout->address, ':') + 1);
-        if (errno != EINTR)
-            return error_set(err, ERR_IO, "waiting for %s: %s", timeout->address, strerror(errno));
-    }
-}
-
 static enum error_code send_request(struct net_stream *stream, const Mha__JoinRequest *request,
                                     struct error *err)
 {
@@ -119,8 +92,9 @@ static enum error_code receive_reply(struct net_stream *stream, Mha__JoinReply *
 enum error_code join_ask(const struct join_listener *listener, const Mha__JoinRequest *request,
                          Mha__JoinReply **reply, struct error *err)
 {
-    struct timeout timeout = {listener->address, clock_now_us() + MS_TO_US(JOIN_ANSWER_MS)};
-    const struct net_stream_waiter waiter = {wait_until, &timeout};
+    struct endpoint_timeout timeout = {listener->address, "is its agent running, or ",
+                                       clock_now_us() + MS_TO_US(JOIN_ANSWER_MS)};
+    const struct net_stream_waiter waiter = {endpoint_wait, &timeout};
     struct net_stream *stream;
     enum error_code failed =
         net_stream_dial(listener->address, listener->identity, listener->key, &waiter, &stream, err);
