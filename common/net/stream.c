@@ -280,18 +280,15 @@ enum error_code net_stream_send_frame(struct net_stream *stream, const void *dat
     return code;
 }
 
-static enum error_code read_all(struct net_stream *stream, uint8_t *data, size_t size, struct error *err)
+enum error_code net_stream_read_all(struct net_stream *stream, void *data, size_t size, const char *when,
+                                    struct error *err)
 {
-    while (size > 0) {
-        size_t got;
-        enum error_code code = net_stream_read(stream, data, size, &got, err);
+    for (size_t done = 0, got; done < size; done += got) {
+        enum error_code code = net_stream_read(stream, (uint8_t *)data + done, size - done, &got, err);
         if (code != ERR_OK)
             return code;
         if (got == 0)
-            return error_set(err, ERR_IO, "%s closed the connection without responding; see its log",
-                             stream->address);
-        data += got;
-        size -= got;
+            return error_set(err, ERR_IO, "%s closed the connection %s", stream->address, when);
     }
     return ERR_OK;
 }
@@ -299,8 +296,9 @@ static enum error_code read_all(struct net_stream *stream, uint8_t *data, size_t
 enum error_code net_stream_receive_frame(struct net_stream *stream, size_t size_max, uint8_t **data,
                                          size_t *size, struct error *err)
 {
+    const char *unanswered = "without responding; see its log";
     uint8_t header[FRAMES_HEADER_BYTES];
-    enum error_code code = read_all(stream, header, sizeof header, err);
+    enum error_code code = net_stream_read_all(stream, header, sizeof header, unanswered, err);
 
     if (code != ERR_OK)
         return code;
@@ -313,7 +311,7 @@ enum error_code net_stream_receive_frame(struct net_stream *stream, size_t size_
     *data = malloc(*size);
     if (!*data)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
-    code = read_all(stream, *data, *size, err);
+    code = net_stream_read_all(stream, *data, *size, unanswered, err);
     if (code != ERR_OK)
         free(*data);
     return code;
