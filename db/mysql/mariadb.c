@@ -308,25 +308,13 @@ static struct adapter *create(const struct db_settings *settings)
 
 const struct adapter_kind adapter_mariadb = {
     .name = "mariadb",
-    .open_library = session_open_library,
+    SQL_ADAPTER_MEMBERS,
     .create = create,
-    .interrupt = sql_interrupt,
-    .refuse = sql_refuse,
-    .note_gtid_reset = sql_note_gtid_reset,
-    .log_file = sql_log_file,
     .probe = run_probe,
     .prepare_fence = sql_prepare_fence,
     .ask_log = mariadb_ask_log,
     .resend_ack = mariadb_resend_ack,
-    .login = sql_login,
-    .login_as_replica = sql_login_as_replica,
-    .renew = sql_renew,
     .write_closed = mariadb_write_closed,
-    .write_logged = sql_write_logged,
-    .make_account = sql_make_account,
-    .write_notes = sql_write_notes,
-    .restore_record = sql_restore_record,
-    .disown_records = SQL_DISOWN_RECORDS,
     .diagnose = mariadb_diagnose,
     .fence = mariadb_fence,
     .intruder = "SHOW BINLOG EVENTS shows the statement, and `mhactl check` names the accounts that may "
@@ -340,5 +328,4 @@ const struct adapter_kind adapter_mariadb = {
                    [DB_OP_OPEN] = sql_open,
                    [DB_OP_SET_COMMIT_RULE] = sql_set_commit_rule,
                    [DB_OP_SET_ACKNOWLEDGING] = sql_set_acknowledging},
-    .check = sql_check,
 };

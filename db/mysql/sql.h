@@ -175,6 +175,14 @@ struct sql_tables {
 /* adapter_kind.disown_records. Clearing read_only clears MySQL's super_read_only too. */
 #define SQL_DISOWN_RECORDS "SET GLOBAL read_only = 0; DROP DATABASE mha4rdb;"
 
+/* The members of adapter_kind that are the same for both servers. */
+#define SQL_ADAPTER_MEMBERS                                                                                 \
+    .open_library = session_open_library, .interrupt = sql_interrupt, .refuse = sql_refuse,                 \
+    .note_gtid_reset = sql_note_gtid_reset, .log_file = sql_log_file, .login = sql_login,                   \
+    .login_as_replica = sql_login_as_replica, .renew = sql_renew, .write_logged = sql_write_logged,         \
+    .make_account = sql_make_account, .write_notes = sql_write_notes, .restore_record = sql_restore_record, \
+    .disown_records = SQL_DISOWN_RECORDS, .check = sql_check
+
 struct adapter {
     const struct sql_kind *sql;
     struct db_findings login_findings; /* the login connection's */

@@ -1,25 +1,19 @@
 #include "rebuild/mysql/rebuild.h"
 
+/* What both servers do alike. */
+#define COMMON_MEMBERS                                                                              \
+    .open = query_open, .free = query_free, .connect_own = query_connect_own,                       \
+    .connect_other = query_connect_other, .is_connected = query_is_connected, .close = query_close, \
+    .position = query_position, .received = replica_received, .own_part = compare_own_part,         \
+    .quiet = replica_quiet, .check_donor = compare_donor, .check_foreign = compare_foreign,         \
+    .find_errant = save_log_find, .write_errant = binlog_write, .explain_errant = binlog_explain
+
 const struct rebuild_kind rebuild_mariadb = {
     .name = "mariadb",
     .positions = POSITION_GTID_LIST,
     .give_up_received = "RESET SLAVE ALL",
-    .open = query_open,
-    .free = query_free,
-    .connect_own = query_connect_own,
-    .connect_other = query_connect_other,
-    .is_connected = query_is_connected,
-    .close = query_close,
-    .position = query_position,
-    .received = replica_received,
-    .own_part = compare_own_part,
-    .quiet = replica_quiet,
-    .check_donor = compare_donor,
+    COMMON_MEMBERS,
     .check_errant = compare_branch,
-    .check_foreign = compare_foreign,
-    .find_errant = save_log_find,
-    .write_errant = binlog_write,
-    .explain_errant = binlog_explain,
     .copy = copy_mariadb,
     .stream_bytes = copy_mariadb_bytes,
 };
@@ -28,20 +22,6 @@ const struct rebuild_kind rebuild_mysql = {
     .name = "mysql",
     .positions = POSITION_GTID_SET,
     .give_up_received = "RESET REPLICA ALL",
-    .open = query_open,
-    .free = query_free,
-    .connect_own = query_connect_own,
-    .connect_other = query_connect_other,
-    .is_connected = query_is_connected,
-    .close = query_close,
-    .position = query_position,
-    .received = replica_received,
-    .own_part = compare_own_part,
-    .quiet = replica_quiet,
-    .check_donor = compare_donor,
-    .check_foreign = compare_foreign,
-    .find_errant = save_log_find,
-    .write_errant = binlog_write,
-    .explain_errant = binlog_explain,
+    COMMON_MEMBERS,
     .copy = copy_mysql,
 };
