@@ -27,15 +27,10 @@ static enum error_code probe_variables(struct session *session, struct probe *pr
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = session_ask(session, STATEMENT_VARIABLES, NO_ARGUMENTS, &result, err);
+    enum error_code code = session_ask_row(session, STATEMENT_VARIABLES, "its variables", &result, &row, err);
 
     if (code != ERR_OK)
         return code;
-    row = result ? mysql_fetch_row(result) : NULL;
-    if (!row) {
-        code = error_set(err, ERR_IO, "the server did not return its variables");
-        goto out;
-    }
     snprintf(probed->version, sizeof probed->version, "%s", row[0] ? row[0] : "");
     probed->read_only = sql_truth(row[1]);
     probe->master_enabled = sql_truth(row[4]);
@@ -52,9 +47,7 @@ static enum error_code probe_variables(struct session *session, struct probe *pr
                          "the server's GTID state has more than %d pairs of domain and server; remove unused "
                          "domains with FLUSH BINARY LOGS DELETE_DOMAIN_ID",
                          POSITION_ITEMS_MAX);
-out:
-    if (result)
-        mysql_free_result(result);
+    mysql_free_result(result);
     return code;
 }
 

@@ -38,19 +38,14 @@ static enum error_code ask_rule(struct session *session, struct rule *rule, stru
 
     memset(rule, 0, sizeof *rule);
     if (code == ERR_OK)
-        code = session_ask(session, STATEMENT_RULE_ASK, NO_ARGUMENTS, &result, err);
+        code = session_ask_row(session, STATEMENT_RULE_ASK, "its semi-sync settings", &result, &row, err);
     if (code != ERR_OK)
         return code;
-    row = result ? mysql_fetch_row(result) : NULL;
-    if (row) {
-        rule->enabled = row[0] && strcmp(row[0], "1") == 0;
-        rule->timeout_ms = row[1] ? strtoull(row[1], NULL, 10) : 0;
-        rule->wait_alone = row[2] && strcmp(row[2], "1") == 0;
-        rule->after_sync = row[3] && strcmp(row[3], "AFTER_SYNC") == 0;
-        rule->status_on = status.source_on;
-    } else {
-        code = error_set(err, ERR_IO, "the server did not return its semi-sync settings");
-    }
+    rule->enabled = row[0] && strcmp(row[0], "1") == 0;
+    rule->timeout_ms = row[1] ? strtoull(row[1], NULL, 10) : 0;
+    rule->wait_alone = row[2] && strcmp(row[2], "1") == 0;
+    rule->after_sync = row[3] && strcmp(row[3], "AFTER_SYNC") == 0;
+    rule->status_on = status.source_on;
     mysql_free_result(result);
     return code;
 }

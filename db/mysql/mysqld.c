@@ -72,7 +72,7 @@ static enum error_code probe_variables(struct adapter *adapter, struct session *
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = session_ask(session, STATEMENT_VARIABLES, NO_ARGUMENTS, &result, err);
+    enum error_code code = session_ask_row(session, STATEMENT_VARIABLES, "its variables", &result, &row, err);
 
     /* without its semi-sync plugins it does not know the variables, and is of no use here */
     if (code == ERR_REFUSED && strstr(err->text, "rpl_semi_sync"))
@@ -81,13 +81,8 @@ static enum error_code probe_variables(struct adapter *adapter, struct session *
             "the plugin rpl_semi_sync_source or rpl_semi_sync_replica is not loaded: run mhactl check");
     if (code != ERR_OK)
         return code;
-    row = result ? mysql_fetch_row(result) : NULL;
-    if (row) {
-        read_variables(row, probe, probed);
-        code = mysqld_parse(row[COLUMN_EXECUTED] ? row[COLUMN_EXECUTED] : "", &probe->executed, err);
-    } else {
-        code = error_set(err, ERR_IO, "the server did not return its variables");
-    }
+    read_variables(row, probe, probed);
+    code = mysqld_parse(row[COLUMN_EXECUTED] ? row[COLUMN_EXECUTED] : "", &probe->executed, err);
     mysql_free_result(result);
     probe->admitted = admissions % 2 == 1 || atomic_load(&adapter->admissions) != admissions;
     return code;

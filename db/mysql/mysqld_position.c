@@ -80,15 +80,13 @@ enum error_code mysqld_owned(struct session *session, struct position *out, stru
     MYSQL_ROW row;
     /* Each session that waits has its number and its thread's in the text: with hundreds of them, which is
      * when a replica is lost, it is longer than any position. */
-    enum error_code code = session_ask(session, STATEMENT_OWNED, NO_ARGUMENTS, &result, err);
+    enum error_code code =
+        session_ask_row(session, STATEMENT_OWNED, "the GTIDs that are waiting to commit", &result, &row, err);
 
     memset(out, 0, sizeof *out);
     if (code != ERR_OK)
         return code;
-    row = result ? mysql_fetch_row(result) : NULL;
-    if (!row)
-        code = error_set(err, ERR_IO, "the server did not return the GTIDs that are waiting to commit");
-    else if (!mysqld_parse_owned(row[0] ? row[0] : "", out))
+    if (!mysqld_parse_owned(row[0] ? row[0] : "", out))
         code = error_set(err, ERR_REFUSED, "cannot compare the GTIDs that are waiting to commit: %.200s",
                          row[0]);
     mysql_free_result(result);

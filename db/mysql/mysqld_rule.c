@@ -37,21 +37,17 @@ static enum error_code ask_rule(struct session *session, struct mysqld_rule *rul
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = session_ask(session, STATEMENT_RULE_ASK, NO_ARGUMENTS, &result, err);
+    enum error_code code =
+        session_ask_row(session, STATEMENT_RULE_ASK, "its semi-sync settings", &result, &row, err);
 
     memset(rule, 0, sizeof *rule);
     if (code != ERR_OK)
         return code;
-    row = result ? mysql_fetch_row(result) : NULL;
-    if (row) {
-        rule->enabled = sql_truth(row[0]);
-        rule->timeout_ms = row[1] ? strtoull(row[1], NULL, 10) : 0;
-        rule->wait_alone = sql_truth(row[2]);
-        rule->after_sync = row[3] && strcmp(row[3], "AFTER_SYNC") == 0;
-        rule->count = row[4] ? (unsigned)strtoul(row[4], NULL, 10) : 0;
-    } else {
-        code = error_set(err, ERR_IO, "the server did not return its semi-sync settings");
-    }
+    rule->enabled = sql_truth(row[0]);
+    rule->timeout_ms = row[1] ? strtoull(row[1], NULL, 10) : 0;
+    rule->wait_alone = sql_truth(row[2]);
+    rule->after_sync = row[3] && strcmp(row[3], "AFTER_SYNC") == 0;
+    rule->count = row[4] ? (unsigned)strtoul(row[4], NULL, 10) : 0;
     mysql_free_result(result);
     return code;
 }

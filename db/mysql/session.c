@@ -425,6 +425,18 @@ enum error_code session_run(struct session *session, enum statement statement, c
     return code;
 }
 
+enum error_code session_ask_row(struct session *session, enum statement statement, const char *what,
+                                MYSQL_RES **result, MYSQL_ROW *row, struct error *err)
+{
+    enum error_code code = session_ask(session, statement, NO_ARGUMENTS, result, err);
+
+    *row = code == ERR_OK && *result ? mysql_fetch_row(*result) : NULL;
+    if (code != ERR_OK || *row)
+        return code;
+    mysql_free_result(*result);
+    return error_set(err, ERR_IO, "the server did not return %s", what);
+}
+
 enum error_code session_ask_rows(struct session *session, enum statement statement,
                                  const char *const *arguments, session_visit visit, void *context,
                                  struct error *err)

@@ -111,6 +111,10 @@ void session_begin_round(struct session *session);
 /* The same with a result, freed by the caller with mysql_free_result. */
 enum error_code session_ask(struct session *session, enum statement statement, const char *const *arguments,
                             MYSQL_RES **out, struct error *err);
+/* The same, with its first row; the result is the caller's only with ERR_OK. ERR_IO: no row, and the server
+ * is said not to have returned `what`. */
+enum error_code session_ask_row(struct session *session, enum statement statement, const char *what,
+                                MYSQL_RES **result, MYSQL_ROW *row, struct error *err);
 /* The same, with each row given to `visit`. */
 typedef void (*session_visit)(void *context, MYSQL_ROW row);
 enum error_code session_ask_rows(struct session *session, enum statement statement,
