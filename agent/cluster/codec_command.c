@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "agent/cluster/codec_parts.h"
+#include "common/base/message.h"
 
 size_t cluster_command_pack(const struct cluster_command *command, unsigned level, uint8_t *out, size_t size)
 {
@@ -42,22 +43,19 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
         promote.at_us = history ? command->at_us : 0;
         promote.by = by;
         promote.sync = codec_sync_to_message(&command->sync, &sync_storage);
-        message.body_case = MHA__COMMAND__BODY_PROMOTE;
-        message.promote = &promote;
+        message_set_body(&message.base, &promote.base);
         break;
     case COMMAND_OPENED:
         opened.epoch = command->epoch;
         opened.incarnation = command->incarnation;
         opened.position = (char *)command->position;
-        message.body_case = MHA__COMMAND__BODY_OPENED;
-        message.opened = &opened;
+        message_set_body(&message.base, &opened.base);
         break;
     case COMMAND_SYNC:
         sync.epoch = command->epoch;
         sync.reason = text;
         sync.sync = codec_sync_to_message(&command->sync, &sync_storage);
-        message.body_case = MHA__COMMAND__BODY_SYNC;
-        message.sync = &sync;
+        message_set_body(&message.base, &sync.base);
         break;
     case COMMAND_SWITCHOVER:
         switchover.to = command->node;
@@ -65,39 +63,33 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
         switchover.timeout_us = command->timeout_us;
         switchover.request = command->id;
         switchover.by = by;
-        message.body_case = MHA__COMMAND__BODY_SWITCHOVER;
-        message.switchover = &switchover;
+        message_set_body(&message.base, &switchover.base);
         break;
     case COMMAND_SWITCHOVER_END:
         switchover_end.id = command->id;
         switchover_end.outcome = text;
-        message.body_case = MHA__COMMAND__BODY_SWITCHOVER_END;
-        message.switchover_end = &switchover_end;
+        message_set_body(&message.base, &switchover_end.base);
         break;
     case COMMAND_PAUSE:
         pause.epoch = command->epoch;
         pause.length_us = command->length_us;
-        message.body_case = MHA__COMMAND__BODY_PAUSE;
-        message.pause = &pause;
+        message_set_body(&message.base, &pause.base);
         break;
     case COMMAND_RESUME:
         resume.id = command->id;
-        message.body_case = MHA__COMMAND__BODY_RESUME;
-        message.resume = &resume;
+        message_set_body(&message.base, &resume.base);
         break;
     case COMMAND_FORCE:
         force.node = command->node;
         force.old_primary_is_off = command->old_primary_is_off;
         force.epoch = command->epoch;
         force.by = by;
-        message.body_case = MHA__COMMAND__BODY_FORCE;
-        message.force = &force;
+        message_set_body(&message.base, &force.base);
         break;
     case COMMAND_FORCE_END:
         force_end.id = command->id;
         force_end.outcome = text;
-        message.body_case = MHA__COMMAND__BODY_FORCE_END;
-        message.force_end = &force_end;
+        message_set_body(&message.base, &force_end.base);
         break;
     case COMMAND_PHASES:
         phases.epoch = command->epoch;
@@ -106,8 +98,7 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
         phases.outage_us = history ? command->outage_us : 0;
         phases.at_us = history ? command->at_us : 0;
         phases.by = by;
-        message.body_case = MHA__COMMAND__BODY_PHASES;
-        message.phases = &phases;
+        message_set_body(&message.base, &phases.base);
         break;
     case COMMAND_EXCLUSION:
         exclusion.node = command->node;
@@ -117,42 +108,35 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
         exclusion.rate_mb = command->rate_mb;
         if (level >= LEVEL_EXCLUSION_REASON)
             exclusion.reason = text;
-        message.body_case = MHA__COMMAND__BODY_ASIDE;
-        message.aside = &exclusion;
+        message_set_body(&message.base, &exclusion.base);
         break;
     case COMMAND_EXCLUSION_CANCEL:
         aside_cancel.id = command->id;
-        message.body_case = MHA__COMMAND__BODY_ASIDE_CANCEL;
-        message.aside_cancel = &aside_cancel;
+        message_set_body(&message.base, &aside_cancel.base);
         break;
     case COMMAND_EXCLUSION_END:
         aside_end.id = command->id;
         aside_end.outcome = text;
-        message.body_case = MHA__COMMAND__BODY_ASIDE_END;
-        message.aside_end = &aside_end;
+        message_set_body(&message.base, &aside_end.base);
         break;
     case COMMAND_INIT:
         init.node = command->node;
         init.discard_others = command->discard_others;
         init.by = by;
-        message.body_case = MHA__COMMAND__BODY_INIT;
-        message.init = &init;
+        message_set_body(&message.base, &init.base);
         break;
     case COMMAND_INIT_END:
         init_end.id = command->id;
-        message.body_case = MHA__COMMAND__BODY_INIT_END;
-        message.init_end = &init_end;
+        message_set_body(&message.base, &init_end.base);
         break;
     case COMMAND_WRITTEN:
         written.epoch = command->epoch;
         written.position = (char *)command->position;
-        message.body_case = MHA__COMMAND__BODY_WRITTEN;
-        message.written = &written;
+        message_set_body(&message.base, &written.base);
         break;
     case COMMAND_LEVEL:
         raise.level = command->level;
-        message.body_case = MHA__COMMAND__BODY_LEVEL;
-        message.level = &raise;
+        message_set_body(&message.base, &raise.base);
         break;
     case COMMAND_SETTINGS:
         settings.n_set = codec_settings_to_message(&command->settings.to, &settings_storage);
@@ -162,8 +146,7 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
             if (dynamic_has(command->settings.unset, i))
                 unset[settings.n_unset++] = i;
         settings.by = by;
-        message.body_case = MHA__COMMAND__BODY_SETTINGS;
-        message.settings = &settings;
+        message_set_body(&message.base, &settings.base);
         break;
     }
     if (mha__command__get_packed_size(&message) > size)
