@@ -145,37 +145,20 @@ static enum error_code broken(const struct control_client *connection, const cha
                      connection->path, why);
 }
 
-static enum error_code send_all(const struct control_client *connection, const uint8_t *data, size_t size,
-                                uint64_t deadline_us, struct error *err)
+/* Sends all of `data` (POLLOUT), or fills it (POLLIN). */
+static enum error_code transfer(const struct control_client *connection, short direction, uint8_t *data,
+                                size_t size, uint64_t deadline_us, struct error *err)
 {
     while (size > 0) {
-        ssize_t sent = send(connection->fd, data, size, MSG_NOSIGNAL | MSG_DONTWAIT);
-        if (sent > 0) {
-            data += sent;
-            size -= (size_t)sent;
-        } else if (errno == EAGAIN) {
-            enum error_code code = wait_for(connection, POLLOUT, deadline_us, err);
-            if (code != ERR_OK)
-                return code;
-        } else if (errno != EINTR) {
-            return broken(connection, strerror(errno), err);
-        }
-    }
-    return ERR_OK;
-}
-
-static enum error_code receive_all(const struct control_client *connection, uint8_t *data, size_t size,
-                                   uint64_t deadline_us, struct error *err)
-{
-    while (size > 0) {
-        ssize_t got = recv(connection->fd, data, size, MSG_DONTWAIT);
-        if (got > 0) {
-            data += got;
-            size -= (size_t)got;
-        } else if (got == 0) {
+        ssize_t moved = direction == POLLIN ? recv(connection->fd, data, size, MSG_DONTWAIT)
+                                            : send(connection->fd, data, size, MSG_NOSIGNAL | MSG_DONTWAIT);
+        if (moved > 0) {
+            data += moved;
+            size -= (size_t)moved;
+        } else if (moved == 0) {
             return broken(connection, "end of file", err);
         } else if (errno == EAGAIN) {
-            enum error_code code = wait_for(connection, POLLIN, deadline_us, err);
+            enum error_code code = wait_for(connection, direction, deadline_us, err);
             if (code != ERR_OK)
                 return code;
         } else if (errno != EINTR) {
@@ -202,7 +185,7 @@ static enum error_code send_request(const struct control_client *connection,
     for (unsigned i = 0; i < LENGTH_BYTES; i++)
         frame[i] = (uint8_t)(size >> (8 * (LENGTH_BYTES - 1 - i)));
     mha__control_request__pack(request, frame + LENGTH_BYTES);
-    code = send_all(connection, frame, LENGTH_BYTES + size, deadline_us, err);
+    code = transfer(connection, POLLOUT, frame, LENGTH_BYTES + size, deadline_us, err);
     free(frame);
     return code;
 }
@@ -211,7 +194,7 @@ static enum error_code receive_reply(const struct control_client *connection, ui
                                      Mha__ControlReply **reply, struct error *err)
 {
     uint8_t length[LENGTH_BYTES];
-    enum error_code code = receive_all(connection, length, sizeof length, deadline_us, err);
+    enum error_code code = transfer(connection, POLLIN, length, sizeof length, deadline_us, err);
     size_t size = 0;
     uint8_t *data;
 
@@ -228,7 +211,7 @@ static enum error_code receive_reply(const struct control_client *connection, ui
     data = malloc(size ? size : 1);
     if (!data)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
-    code = receive_all(connection, data, size, deadline_us, err);
+    code = transfer(connection, POLLIN, data, size, deadline_us, err);
     if (code == ERR_OK) {
         *reply = mha__control_reply__unpack(NULL, size, data);
         if (!*reply)
