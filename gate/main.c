@@ -23,13 +23,6 @@ static const char usage[] = "usage: mha4rdb-gate [-c FILE] [-r] [-t | -T] [-V] [
                             "  -V       print the version and exit\n"
                             "  -h       this text\n";
 
-static void on_signal(evutil_socket_t number, short what, void *context)
-{
-    (void)number;
-    (void)what;
-    event_base_loopexit(context, NULL);
-}
-
 /* With the certificates, which a start reads, too. */
 static int check(const struct gate_settings *settings)
 {
@@ -88,7 +81,7 @@ static int run(const struct gate_settings *settings, bool for_remote)
     signal(SIGPIPE, SIG_IGN);
     if (watch)
         status_watch_count_hooks(watch, settings->hooks_state);
-    if (!base || (!watch && !for_remote) || !program_watch_signals(&signals, base, on_signal, base)) {
+    if (!base || (!watch && !for_remote) || !program_watch_signals(&signals, base, program_exit_loop, base)) {
         log_error("no memory for the event loop");
     } else if ((for_remote ? remote_open(base, settings, &remote, &err)
                            : gate_server_open(base, settings, watch, &server, &err)) != ERR_OK) {

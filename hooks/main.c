@@ -24,13 +24,6 @@ static const char usage[] = "usage: mha4rdb-hooks [-c FILE] [-t | -T] [-V] [-h]\
                             "  -V       print the version and exit\n"
                             "  -h       this text\n";
 
-static void on_signal(evutil_socket_t number, short what, void *context)
-{
-    (void)number;
-    (void)what;
-    event_base_loopexit(context, NULL);
-}
-
 /* Root may read and run anything, so its check says little of the unit's user. */
 static void doubt(const char *path, const char *config)
 {
@@ -79,7 +72,7 @@ static int run(const struct hooks_settings *settings)
     int status = PROGRAM_EXIT_FATAL;
 
     signal(SIGPIPE, SIG_IGN);
-    if (!base || !program_watch_signals(&signals, base, on_signal, base)) {
+    if (!base || !program_watch_signals(&signals, base, program_exit_loop, base)) {
         log_error("no memory for the event loop");
     } else if (settings->count && runner_open(base, settings, &runner, &err) != ERR_OK) {
         log_error("%s", err.text);

@@ -39,6 +39,8 @@ struct program_signals {
 /* SIGTERM and SIGINT call `stop` from the loop. false: no memory. */
 bool program_watch_signals(struct program_signals *signals, struct event_base *base, event_callback_fn stop,
                            void *context);
+/* A `stop` whose context is the loop. */
+void program_exit_loop(evutil_socket_t number, short what, void *context);
 /* Before the loop is freed. One that is all zero watches nothing. */
 void program_forget_signals(struct program_signals *signals);
 

@@ -5,6 +5,13 @@
 #include "common/base/loop.h"
 #include "common/base/program.h"
 
+void program_exit_loop(evutil_socket_t number, short what, void *context)
+{
+    (void)number;
+    (void)what;
+    event_base_loopexit(context, NULL);
+}
+
 bool program_watch_signals(struct program_signals *signals, struct event_base *base, event_callback_fn stop,
                            void *context)
 {
