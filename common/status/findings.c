@@ -1,21 +1,10 @@
 #include "common/status/findings.h"
 
-#include <stdlib.h>
-
 #include "common/base/clock.h"
 #include "common/net/frames.h"
 #include "common/status/dial.h"
 
 #define REPLY_BYTES_MAX (1024 * 1024)
-
-struct status_findings {
-    struct event_base *base;
-    const char *path;
-    struct bufferevent *bev; /* NULL: nothing is asked now */
-    uint64_t asked_us;       /* 0: never */
-    Mha__ControlReply *reply;
-    uint64_t heard_us;
-};
 
 /* No answer takes the place of an old one: what was found a while ago is no news of today. */
 static void end(struct status_findings *findings, Mha__ControlReply *reply)
@@ -83,23 +72,9 @@ void status_findings_view(const struct status_findings *findings, struct status_
     out->checked_us = findings->heard_us;
 }
 
-struct status_findings *status_findings_new(struct event_base *base, const char *socket_path)
+void status_findings_end(struct status_findings *findings)
 {
-    struct status_findings *findings = calloc(1, sizeof *findings);
-
-    if (findings) {
-        findings->base = base;
-        findings->path = socket_path;
-    }
-    return findings;
-}
-
-void status_findings_free(struct status_findings *findings)
-{
-    if (!findings)
-        return;
     if (findings->bev)
         bufferevent_free(findings->bev);
     mha__control_reply__free_unpacked(findings->reply, NULL);
-    free(findings);
 }

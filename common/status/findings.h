@@ -12,11 +12,17 @@
 #define FINDINGS_PACE_MS 15000
 #define FINDINGS_WAIT_MS 30000 /* as mhactl waits */
 
-struct status_findings;
+/* Zeroed at first but for `base` and `path`, which outlives it. */
+struct status_findings {
+    struct event_base *base;
+    const char *path;
+    struct bufferevent *bev; /* NULL: nothing is asked now */
+    uint64_t asked_us;       /* 0: never */
+    Mha__ControlReply *reply;
+    uint64_t heard_us;
+};
 
-/* `socket_path` and `base` outlive it. NULL: no memory. */
-struct status_findings *status_findings_new(struct event_base *base, const char *socket_path);
-void status_findings_free(struct status_findings *findings); /* NULL is allowed */
+void status_findings_end(struct status_findings *findings);
 /* The page is being viewed: asks the agent, if it is time. */
 void status_findings_want(struct status_findings *findings);
 /* Fills in what the view has of the last check. */

@@ -27,7 +27,7 @@ struct status_watch {
     Mha__ControlReply *reply; /* the newest with a status; NULL: nothing was heard yet */
     uint64_t heard_us;
     struct since since;
-    struct status_findings *findings;
+    struct status_findings findings;
     const char *hooks_path; /* NULL: nobody asks for them */
     uint64_t hooks_read_us;
     bool hooks_known;
@@ -165,8 +165,8 @@ struct status_watch *status_watch_new(struct event_base *base, const char *socke
     watch->base = base;
     watch->path = socket_path;
     watch->again = evtimer_new(base, dial, watch);
-    watch->findings = status_findings_new(base, socket_path);
-    if (!watch->again || !watch->findings) {
+    watch->findings = (struct status_findings){.base = base, .path = socket_path};
+    if (!watch->again) {
         status_watch_free(watch);
         return NULL;
     }
@@ -181,7 +181,7 @@ void status_watch_free(struct status_watch *watch)
     if (watch->bev)
         bufferevent_free(watch->bev);
     loop_free_event(&watch->again);
-    status_findings_free(watch->findings);
+    status_findings_end(&watch->findings);
     mha__control_reply__free_unpacked(watch->reply, NULL);
     free(watch);
 }
@@ -199,7 +199,7 @@ void status_watch_on_news(struct status_watch *watch, void (*news)(void *context
 
 void status_watch_want_findings(struct status_watch *watch)
 {
-    status_findings_want(watch->findings);
+    status_findings_want(&watch->findings);
 }
 
 void status_watch_view(const struct status_watch *watch, struct status_view *out)
@@ -213,7 +213,7 @@ void status_watch_view(const struct status_watch *watch, struct status_view *out
                                 .wall_us = clock_wall_us(),
                                 .hooks = watch->hooks_known ? &watch->hooks.counts : NULL,
                                 .since = &watch->since};
-    status_findings_view(watch->findings, out);
+    status_findings_view(&watch->findings, out);
     span = out->now_us / LAG_SPAN_US;
     for (unsigned i = 0; i < LAG_SPANS; i++)
         if (watch->lags[i].span + LAG_SPANS > span && watch->lags[i].most_ms > out->lag_most_ms)
