@@ -292,8 +292,10 @@ bool agent_settings_copies(const struct agent_settings *settings)
            is_packaged(settings->rebuild.receive, "mariadb-receive");
 }
 
-void agent_settings_tell(const struct agent_settings *settings, const struct policy_settings *in_force,
-                         struct text *out)
+/* All of it that must be the same on all data nodes, as group_settings_tell does; of the settings that can
+ * be replicated, those `in_force`. */
+static void agent_settings_tell(const struct agent_settings *settings, const struct policy_settings *in_force,
+                                struct text *out)
 {
     group_settings_tell(&settings->group, out);
     if (settings->vip_address[0])

@@ -42,11 +42,6 @@ struct agent_settings {
  * searches that sets a PATH. */
 bool agent_settings_copies(const struct agent_settings *settings);
 
-/* All of it that must be the same on all data nodes, as group_settings_tell does; of the settings that can
- * be replicated, those `in_force`. */
-void agent_settings_tell(const struct agent_settings *settings, const struct policy_settings *in_force,
-                         struct text *out);
-
 /* Likewise, with `nodes` as the file has them now: they count at the next start, and `mhactl member save`
  * writes them while the agent runs. */
 void agent_settings_tell_now(const struct agent_settings *settings, const struct policy_settings *in_force,

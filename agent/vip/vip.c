@@ -132,12 +132,12 @@ static bool send_request(struct vip *vip, const ProtobufCMessage *body)
     return true;
 }
 
-static bool send_query(struct vip *vip)
+static void send_query(struct vip *vip)
 {
     Mha__VipQuery query = MHA__VIP_QUERY__INIT;
 
     query.address = vip->address;
-    return send_request(vip, &query.base);
+    send_request(vip, &query.base);
 }
 
 static bool send_lease(struct vip *vip)

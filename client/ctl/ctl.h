@@ -171,12 +171,6 @@ enum rebuild_progress rebuild_progress(const Mha__StatusReply *status, const cha
 enum join_progress { JOIN_GOES_ON, JOIN_WANTS_COPY, JOIN_DONE };
 enum join_progress join_progress(const Mha__StatusReply *status, char *text, size_t size);
 
-/* Asks for a code for one new host. `command`: what is to be typed there, with the code in it. The reply is
- * the caller's, as with ctl_ask. ctl_invite.c */
-#define INVITE_COMMAND_BYTES 400
-enum ctl_exit invitation_ask(struct ctl *ctl, bool arbiter, char command[INVITE_COMMAND_BYTES],
-                             Mha__ControlReply **reply);
-
 /* The command for each host that a cluster of two and an arbiter lacks; nothing where it lacks none.
  * ctl_invite.c */
 enum ctl_exit invitation_print_missing(struct ctl *ctl, const Mha__StatusReply *status);

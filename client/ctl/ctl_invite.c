@@ -2,8 +2,12 @@
 
 #include "client/ctl/ctl.h"
 
-enum ctl_exit invitation_ask(struct ctl *ctl, bool arbiter, char command[INVITE_COMMAND_BYTES],
-                             Mha__ControlReply **reply)
+#define INVITE_COMMAND_BYTES 400
+
+/* Asks for a code for one new host. `command`: what is to be typed there, with the code in it. The reply is
+ * the caller's, as with ctl_ask. */
+static enum ctl_exit invitation_ask(struct ctl *ctl, bool arbiter, char command[INVITE_COMMAND_BYTES],
+                                    Mha__ControlReply **reply)
 {
     Mha__InviteRequest invite = MHA__INVITE_REQUEST__INIT;
     enum ctl_exit result;

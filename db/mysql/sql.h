@@ -345,10 +345,6 @@ enum error_code sql_finish_probe(struct adapter *adapter, struct session *sessio
  * probe's table. */
 void sql_judge_held_write(struct adapter *adapter, bool server_wide, const char *words,
                           struct probe_result *probed);
-/* What the server refused for want of room, or of a file system that can be written, goes into the probe
- * result; false: it is about something else. */
-bool sql_judge_refused_write(const struct session *session, struct probe_result *probed,
-                             const struct error *err);
 
 /* sql_space.c */
 
@@ -393,8 +389,6 @@ enum error_code sql_prepare_fence(struct adapter *adapter, struct error *err);
 
 /* sql_replica.c */
 
-/* What an error number of the receiver's means. */
-Mha__DbTrouble sql_receiver_trouble(unsigned number, const char *text);
 enum error_code sql_replica_status(struct session *session, struct replica_status *out, struct error *err);
 /* log_file and log_position as one number that grows; 0: it has read nothing. */
 uint64_t sql_received_log(const struct replica_status *replica);

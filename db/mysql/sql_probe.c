@@ -10,10 +10,12 @@
 /* A dump locks our tables too, for a moment. */
 #define PROBE_LOCKED_US 2000000
 
-/* InnoDB under which the file system has become read-only says "error 168" (1030), until it ends the server
+/* What the server refused for want of room, or of a file system that can be written, goes into the probe
+ * result; false: it is about something else.
+ * InnoDB under which the file system has become read-only says "error 168" (1030), until it ends the server
  * (tried on 10.11). */
-bool sql_judge_refused_write(const struct session *session, struct probe_result *probed,
-                             const struct error *err)
+static bool sql_judge_refused_write(const struct session *session, struct probe_result *probed,
+                                    const struct error *err)
 {
     switch (session->last_errno) {
     case 3: /* EE_WRITE, of the server's own files */

@@ -26,8 +26,9 @@ static unsigned long long number_column(MYSQL_RES *result, MYSQL_ROW row, const 
     return strtoull(text, NULL, 10);
 }
 
-/* The numbers of errors that one of the servers alone has are not in the other's header. */
-Mha__DbTrouble sql_receiver_trouble(unsigned number, const char *text)
+/* What an error number of the receiver's means.
+ * The numbers of errors that one of the servers alone has are not in the other's header. */
+static Mha__DbTrouble sql_receiver_trouble(unsigned number, const char *text)
 {
     const char *inner = strstr(text, "(Errno: ");
 
