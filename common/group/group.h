@@ -188,7 +188,4 @@ enum error_code group_transfer(struct raft_group *group, uint64_t to, struct err
 enum error_code group_renew_term(struct raft_group *group, struct error *err);
 void group_set_campaign_delay(struct raft_group *group, uint64_t delay_us);
 
-/* For replaying a trace. */
-extern const struct raft_trace_codec group_trace_codec;
-
 #endif

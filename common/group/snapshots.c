@@ -31,8 +31,6 @@ bool snapshots_decode(const void *data, size_t size, struct raft_membership *out
     return true;
 }
 
-const struct raft_trace_codec group_trace_codec = {"replica", snapshots_decode_membership, snapshots_decode};
-
 void snapshots_drop_restore(struct raft_group *group)
 {
     if (group->restore.memory)

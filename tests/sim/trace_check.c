@@ -9,7 +9,7 @@
 
 #include "agent/cluster/trace.h"
 #include "common/base/trace.h"
-#include "common/group/group.h"
+#include "common/group/internal.h"
 #include "common/raft/trace.h"
 #include "tests/sim/machine.h"
 #include "tests/sim/policy_replay.h"
@@ -146,7 +146,7 @@ static void feed_raft(struct check *check, struct member *member, uint64_t now_u
     const char *what = words->count > 1 ? words->list[1].key : "";
     check->report->raft_inputs += strcmp(what, "->") != 0;
     struct raft_trace_codec codecs[] = {
-        group_trace_codec,
+        {"replica", snapshots_decode_membership, snapshots_decode},
         {.name = "model",
          .decode_membership = machine_decode_membership,
          .decode_snapshot = machine_decode_snapshot},
