@@ -190,7 +190,7 @@ static void on_spoken(evutil_socket_t fd, short what, void *context)
 static bool dial(struct session *session)
 {
     const char *path = session->remote->settings->remote_socket;
-    int fd = io_connect(path);
+    int fd = io_connect(path, SOCK_STREAM);
     char why[512];
 
     if (fd >= 0)

@@ -123,7 +123,7 @@ static struct bufferevent *dial(const struct switchover_hooks *hooks, const char
     *why = "";
     if (!path[0] || strlen(path) >= sizeof((struct sockaddr_un){0}).sun_path)
         return NULL;
-    fd = io_connect(path);
+    fd = io_connect(path, SOCK_STREAM);
     if (fd < 0) {
         if (errno != ENOENT && errno != ECONNREFUSED)
             *why = strerror(errno);

@@ -29,7 +29,7 @@
 
 struct vip_clients {
     struct event_base *base;
-    struct sockaddr_un where;
+    char socket_path[sizeof((struct sockaddr_un *)NULL)->sun_path];
     char address[64];
     bool (*pass)(void *context, uint64_t node, Mha__VipClients *part);
     void *context;
@@ -202,9 +202,8 @@ static void on_dial(void *context)
 {
     struct vip_clients *clients = context;
 
-    clients->fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (clients->fd >= 0 &&
-        connect(clients->fd, (struct sockaddr *)&clients->where, sizeof clients->where) == 0) {
+    clients->fd = io_connect(clients->socket_path, SOCK_SEQPACKET);
+    if (clients->fd >= 0) {
         clients->readable = event_new(clients->base, clients->fd, EV_READ | EV_PERSIST, on_readable, clients);
         clients->writable = event_new(clients->base, clients->fd, EV_WRITE, on_writable, clients);
     }
@@ -221,7 +220,7 @@ enum error_code vip_clients_new(struct event_base *base, const char *socket_path
 {
     struct vip_clients *clients;
 
-    if (strlen(socket_path) >= sizeof clients->where.sun_path || strlen(address) >= sizeof clients->address)
+    if (strlen(socket_path) >= sizeof clients->socket_path || strlen(address) >= sizeof clients->address)
         return error_set(err, ERR_INVALID, "vip: \"%s\" or \"%s\" is too long; shorten it", socket_path,
                          address);
     clients = calloc(1, sizeof *clients);
@@ -232,8 +231,7 @@ enum error_code vip_clients_new(struct event_base *base, const char *socket_path
     clients->context = context;
     clients->fd = -1;
     clients->told_parts = RELAY_PARTS;
-    clients->where.sun_family = AF_UNIX;
-    strcpy(clients->where.sun_path, socket_path);
+    strcpy(clients->socket_path, socket_path);
     strcpy(clients->address, address);
     clients->dial = timer_new(base, on_dial, clients);
     clients->again = timer_new(base, on_again, clients);

@@ -27,7 +27,7 @@ enum wish { WISH_NOTHING, WISH_LEASE, WISH_RELEASE };
 struct vip {
     struct event_base *base;
     char address[VIP_ADDRESS_BYTES];
-    struct sockaddr_un where;
+    char socket_path[sizeof((struct sockaddr_un *)NULL)->sun_path];
     struct vip_callbacks callbacks;
     void *context;
 
@@ -283,17 +283,17 @@ static void on_readable(evutil_socket_t fd, short what, void *context)
 
 static void fail_to_dial(struct vip *vip, int why)
 {
-    char reason[VIP_TEXT_BYTES + sizeof vip->where.sun_path];
+    char reason[VIP_TEXT_BYTES + sizeof vip->socket_path];
 
-    snprintf(reason, sizeof reason, "mha4rdb-vipd cannot be reached at %s: %s; %s", vip->where.sun_path,
+    snprintf(reason, sizeof reason, "mha4rdb-vipd cannot be reached at %s: %s; %s", vip->socket_path,
              strerror(why), why == EACCES ? "make this user its peer_user" : "is it running?");
     disconnect(vip, reason);
 }
 
 static void dial(struct vip *vip)
 {
-    vip->fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (vip->fd < 0 || connect(vip->fd, (struct sockaddr *)&vip->where, sizeof vip->where) < 0) {
+    vip->fd = io_connect(vip->socket_path, SOCK_SEQPACKET);
+    if (vip->fd < 0) {
         fail_to_dial(vip, errno);
         return;
     }
@@ -324,7 +324,7 @@ enum error_code vip_new(struct event_base *base, const char *socket_path, const 
 {
     struct vip *vip;
 
-    if (strlen(socket_path) >= sizeof vip->where.sun_path || strlen(address) >= sizeof vip->address)
+    if (strlen(socket_path) >= sizeof vip->socket_path || strlen(address) >= sizeof vip->address)
         return error_set(err, ERR_INVALID, "vip: \"%s\" or \"%s\" is too long; shorten it", socket_path,
                          address);
     vip = calloc(1, sizeof *vip);
@@ -336,8 +336,7 @@ enum error_code vip_new(struct event_base *base, const char *socket_path, const 
     vip->fd = -1;
     vip->leased = true;
     vip->backoff_ms = BACKOFF_FIRST_MS;
-    vip->where.sun_family = AF_UNIX;
-    memcpy(vip->where.sun_path, socket_path, strlen(socket_path) + 1);
+    memcpy(vip->socket_path, socket_path, strlen(socket_path) + 1);
     memcpy(vip->address, address, strlen(address) + 1);
     vip->timer = timer_new(base, on_timer, vip);
     vip->announce = event_new(base, -1, 0, on_announce, vip);

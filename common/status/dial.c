@@ -9,7 +9,7 @@
 
 struct bufferevent *status_dial(struct event_base *base, const char *path, const char **why)
 {
-    int fd = io_connect(path);
+    int fd = io_connect(path, SOCK_STREAM);
     struct bufferevent *bev;
 
     if (fd < 0) {
