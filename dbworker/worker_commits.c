@@ -9,7 +9,6 @@
  * That write has a thread and a connection of its own. Nobody waits for it, and it is one of those that a
  * fence finds: so it is begun only under a lease that was renewed a moment ago, for what a fence ends in the
  * middle of its commit is only on this server. */
-#include <stdio.h>
 
 #include "common/base/clock.h"
 #include "dbworker/worker.h"

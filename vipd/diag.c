@@ -4,7 +4,6 @@
 #include <linux/sock_diag.h>
 #include <netlink/msg.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include "common/base/io.h"
 

@@ -4,7 +4,6 @@
  * round looks at the clock first: whatever the agent has sent, and however long this process was stopped, a
  * lease that has run out is ended before a request is read. After the start nothing allocates. */
 #include <errno.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>

@@ -1,6 +1,5 @@
 /* Members that do not respond, and why: keys and connections. */
 #include <stdio.h>
-#include <string.h>
 
 #include "agent/api/compare_parts.h"
 

@@ -1,6 +1,5 @@
 /* demote.c - how the primary is demoted: the database closed, the VIP released, the leadership handed
  * over. */
-#include <stdio.h>
 
 #include "agent/cluster/policy_internal.h"
 

@@ -17,7 +17,6 @@
  * the copy is made; the account is refused. The next one that nobody asked for waits, for longer each time
  * and never for less than the copy took, until one has helped. */
 #include <stdio.h>
-#include <string.h>
 
 #include "agent/cluster/policy_internal.h"
 

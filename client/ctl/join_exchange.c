@@ -1,7 +1,6 @@
 #include "client/ctl/join_exchange.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
 #include <netdb.h>
 #include <openssl/crypto.h>
 #include <stdio.h>

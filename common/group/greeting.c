@@ -1,6 +1,5 @@
 /* Who may connect. The TLS key says that the other side belongs to the cluster; its greeting says who it is,
  * and the membership that counts here says whether that one is a member. */
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

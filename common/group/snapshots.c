@@ -2,7 +2,6 @@
  * on disk. And the membership as of each: the one that counts is the newest in the log, committed or not. */
 #include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "common/base/clock.h"
 #include "common/base/log.h"

@@ -2,7 +2,6 @@
 
 #include <errmsg.h>
 #include <mysqld_error.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #ifdef MARIADB_BASE_VERSION

@@ -8,7 +8,6 @@
  * So, on a connection of our own by this node's account, that place is asked for which the receiver has read
  * up to; nothing is read. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "db/mysql/connection.h"

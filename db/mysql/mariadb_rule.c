@@ -15,7 +15,6 @@
  *   acks = 0 is thereby on again.
  * - The same sequence where acks = 1 is in force already would release commits that wait: then nothing may be
  *   touched. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

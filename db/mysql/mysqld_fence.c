@@ -16,7 +16,6 @@
  * restart shows it too, but not before it is known what became of it. So semi-sync stays on, and the fence of
  * such a server is SIGKILL. */
 #include <stdio.h>
-#include <string.h>
 
 #include "common/base/clock.h"
 #include "db/mysql/mysqld.h"

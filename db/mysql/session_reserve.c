@@ -8,7 +8,6 @@
 #include <mysqld_error.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "common/base/clock.h"
 #include "db/mysql/session.h"

@@ -5,7 +5,6 @@
  * and so does MariaDB's START SLAVE. Not so if the place in the relay log is named, and replication is not by
  * GTID: then the applier goes on there. Once it follows, the replica uses GTIDs again. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "db/mysql/sql.h"

@@ -1,5 +1,4 @@
 /* Ending sessions, and the connections from which that is done. */
-#include <mysqld_error.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,4 @@
 /* What a server is and holds. Names of functions and columns: builtin_funcs.ini and system_views.sql. */
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,6 @@
 /* A primary: promote, open, close, fence. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/eventfd.h>
 
 #include "common/base/clock.h"
