@@ -115,6 +115,12 @@ bool status_is_fine(const Mha__StatusReply *status)
     return status_is_serving(status);
 }
 
+/* `other`: for a value without a name, such as one from a newer program. */
+static const char *name_in(const char *const *names, size_t count, unsigned value, const char *other)
+{
+    return value < count && names[value] ? names[value] : other;
+}
+
 const char *status_kind_name(Mha__MemberKind kind)
 {
     return kind == MHA__MEMBER_KIND__MEMBER_ARBITER ? "arbiter" : "data";
@@ -122,64 +128,40 @@ const char *status_kind_name(Mha__MemberKind kind)
 
 const char *status_change_name(Mha__ChangeKind kind)
 {
-    switch (kind) {
-    case MHA__CHANGE_KIND__CHANGE_FIRST_START:
-        return "first start";
-    case MHA__CHANGE_KIND__CHANGE_FAILOVER:
-        return "failover";
-    case MHA__CHANGE_KIND__CHANGE_SWITCHOVER:
-        return "switchover";
-    case MHA__CHANGE_KIND__CHANGE_RESTART:
-        return "restart";
-    case MHA__CHANGE_KIND__CHANGE_FORCED:
-        return "forced failover";
-    case MHA__CHANGE_KIND__CHANGE_LOSSY_FAILOVER:
-        return "lossy failover";
-    default:
-        return "unknown";
-    }
+    static const char *const names[] = {[MHA__CHANGE_KIND__CHANGE_FIRST_START] = "first start",
+                                        [MHA__CHANGE_KIND__CHANGE_FAILOVER] = "failover",
+                                        [MHA__CHANGE_KIND__CHANGE_SWITCHOVER] = "switchover",
+                                        [MHA__CHANGE_KIND__CHANGE_RESTART] = "restart",
+                                        [MHA__CHANGE_KIND__CHANGE_FORCED] = "forced failover",
+                                        [MHA__CHANGE_KIND__CHANGE_LOSSY_FAILOVER] = "lossy failover"};
+
+    return name_in(names, sizeof names / sizeof names[0], kind, "unknown");
 }
 
 const char *status_database_name(Mha__DbState state)
 {
-    switch (state) {
-    case MHA__DB_STATE__DB_DOWN:
-        return "down";
-    case MHA__DB_STATE__DB_HUNG:
-        return "hung";
-    case MHA__DB_STATE__DB_UP:
-        return "up";
-    case MHA__DB_STATE__DB_REFUSED:
-        return "refused";
-    default:
-        return "unknown";
-    }
+    static const char *const names[] = {[MHA__DB_STATE__DB_DOWN] = "down",
+                                        [MHA__DB_STATE__DB_HUNG] = "hung",
+                                        [MHA__DB_STATE__DB_UP] = "up",
+                                        [MHA__DB_STATE__DB_REFUSED] = "refused"};
+
+    return name_in(names, sizeof names / sizeof names[0], state, "unknown");
 }
 
 const char *status_trouble_name(Mha__DbTrouble kind)
 {
-    switch (kind) {
-    case MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL:
-        return "disk full";
-    case MHA__DB_TROUBLE__DB_TROUBLE_READ_ONLY_FILES:
-        return "file system is read-only";
-    case MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD:
-        return "writes are held up";
-    case MHA__DB_TROUBLE__DB_TROUBLE_NO_CONNECTION_FREE:
-        return "no connection is free";
-    case MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED:
-        return "applier stopped";
-    case MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED:
-        return "replication account refused";
-    case MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS:
-        return "receiver stopped";
-    case MHA__DB_TROUBLE__DB_TROUBLE_ACCOUNT_REFUSED:
-        return "account refused";
-    case MHA__DB_TROUBLE__DB_TROUBLE_NOT_IN_LOG:
-        return "not in its source's log";
-    default:
-        return "";
-    }
+    static const char *const names[] = {
+        [MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL] = "disk full",
+        [MHA__DB_TROUBLE__DB_TROUBLE_READ_ONLY_FILES] = "file system is read-only",
+        [MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD] = "writes are held up",
+        [MHA__DB_TROUBLE__DB_TROUBLE_NO_CONNECTION_FREE] = "no connection is free",
+        [MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED] = "applier stopped",
+        [MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED] = "replication account refused",
+        [MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS] = "receiver stopped",
+        [MHA__DB_TROUBLE__DB_TROUBLE_ACCOUNT_REFUSED] = "account refused",
+        [MHA__DB_TROUBLE__DB_TROUBLE_NOT_IN_LOG] = "not in its source's log"};
+
+    return name_in(names, sizeof names / sizeof names[0], kind, "");
 }
 
 /* 1234567890 -> "1.2 GB" */
