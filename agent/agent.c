@@ -10,13 +10,6 @@
 
 /* ---- events of raft, vipd, peers ---- */
 
-static enum error_code on_apply(void *context, uint64_t index, uint64_t term, const void *data, size_t size,
-                                struct error *err)
-{
-    (void)term;
-    return agent_apply(context, index, data, size, err);
-}
-
 static void on_read_done(void *context, uint64_t read, bool done)
 {
     struct agent *agent = context;
@@ -209,7 +202,7 @@ enum error_code agent_start(struct agent *agent, struct event_base *base,
                             const struct agent_settings *settings, const char *config_path,
                             const char *dbworker_program, const char *rebuild_program, struct error *err)
 {
-    static const struct group_callbacks callbacks = {.apply = on_apply,
+    static const struct group_callbacks callbacks = {.apply = agent_apply,
                                                      .changed = on_changed,
                                                      .message = on_message,
                                                      .fatal = on_fatal,

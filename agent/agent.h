@@ -132,7 +132,7 @@ void agent_pass_members(struct agent *agent);
 /* ERR_NOT_LEADER, ERR_BUSY. */
 enum error_code agent_propose(struct agent *agent, const struct cluster_command *command, struct error *err);
 /* group_callbacks.apply, pack_state and restore_state. */
-enum error_code agent_apply(struct agent *agent, uint64_t index, const void *data, size_t size,
+enum error_code agent_apply(void *context, uint64_t index, uint64_t term, const void *data, size_t size,
                             struct error *err);
 bool agent_pack_state(void *context, uint8_t **out, size_t *size);
 enum error_code agent_restore_state(void *context, uint64_t index, const void *data, size_t size,

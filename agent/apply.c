@@ -168,12 +168,14 @@ enum error_code agent_propose(struct agent *agent, const struct cluster_command 
     return ERR_OK;
 }
 
-enum error_code agent_apply(struct agent *agent, uint64_t index, const void *data, size_t size,
+enum error_code agent_apply(void *context, uint64_t index, uint64_t term, const void *data, size_t size,
                             struct error *err)
 {
+    struct agent *agent = context;
     struct cluster_command command;
     const char *void_because;
 
+    (void)term;
     if (!cluster_command_unpack(data, size, &command))
         return error_set(err, ERR_NEWER,
                          "entry %llu holds a command that this version (" MHA_VERSION

@@ -14,7 +14,7 @@ static void apply(const struct cluster_command *command)
     uint8_t bytes[CLUSTER_COMMAND_BYTES_MAX];
     size_t size = cluster_command_pack(command, agent.state.level, bytes, sizeof bytes);
 
-    CU_ASSERT_EQUAL(agent_apply(&agent, agent.applied_index + 1, bytes, size, &(struct error){0}), ERR_OK);
+    CU_ASSERT_EQUAL(agent_apply(&agent, agent.applied_index + 1, 0, bytes, size, &(struct error){0}), ERR_OK);
 }
 
 static void replay_a_promotion_then_go_on(void)
