@@ -7,8 +7,6 @@
 #ifndef MHA_DB_CATALOGUE_H
 #define MHA_DB_CATALOGUE_H
 
-#include <stddef.h>
-
 enum catalogue_server {
     CATALOGUE_POSTGRESQL = 1,
     CATALOGUE_MARIADB = 2,

@@ -24,7 +24,6 @@
 #define MHA_DB_REBUILD_LINES_H
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "common/base/text.h"

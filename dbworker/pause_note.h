@@ -7,7 +7,6 @@
 #ifndef MHA_DBWORKER_PAUSE_NOTE_H
 #define MHA_DBWORKER_PAUSE_NOTE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define PAUSE_NOTE_PATH_BYTES 600

@@ -7,7 +7,6 @@
 #ifndef MHA_DBWORKER_TROUBLE_H
 #define MHA_DBWORKER_TROUBLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "db/adapter.h"

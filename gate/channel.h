@@ -8,7 +8,6 @@
 #include <openssl/ssl.h>
 #include <stdbool.h>
 #include <stddef.h>
-#include <stdint.h>
 
 #include "gate/certificate.h"
 

@@ -8,7 +8,6 @@
 #ifndef MHA_REBUILD_CHUNKS_H
 #define MHA_REBUILD_CHUNKS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

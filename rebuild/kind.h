@@ -7,7 +7,6 @@
 #define MHA_REBUILD_KIND_H
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "common/base/error.h"

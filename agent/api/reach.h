@@ -3,7 +3,6 @@
 #define MHA_API_REACH_H
 
 #include <event2/event.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct reach;

@@ -29,7 +29,6 @@
 
 #include <event2/event.h>
 #include <stdbool.h>
-#include <stdint.h>
 
 #include "common/base/error.h"
 #include "db/rebuild_lines.h"

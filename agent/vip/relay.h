@@ -7,7 +7,6 @@
 #define MHA_VIP_RELAY_H
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "vipd.pb-c.h"

@@ -2,8 +2,6 @@
 #ifndef MHA_CLIENT_SETUP_FILES_H
 #define MHA_CLIENT_SETUP_FILES_H
 
-#include <stdbool.h>
-
 #include "common/base/error.h"
 #include "common/base/text.h"
 
