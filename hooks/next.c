@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "common/status/status.h"
-#include "common/status/view.h"
 
 /* Everything that a look needs. */
 struct look {

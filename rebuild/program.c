@@ -7,7 +7,6 @@
 
 #include "rebuild/connect.h"
 #include "rebuild/donate.h"
-#include "rebuild/kind.h"
 #include "rebuild/receive.h"
 #include "rebuild/run.h"
 

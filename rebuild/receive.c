@@ -7,7 +7,6 @@
 
 #include "common/base/log.h"
 #include "db/position/errant.h"
-#include "rebuild/save.h"
 #include "rebuild/server.h"
 
 #define LOCK_POLL_US 20000u

@@ -6,7 +6,6 @@
 
 #include "common/base/io.h"
 #include "rebuild/receive.h"
-#include "rebuild/save.h"
 
 static void marker_path(const struct receive *receive, char *out, size_t size)
 {

@@ -1,6 +1,5 @@
 /* The virtual IP: every node's vipd, and who holds the address. */
 #include <stdio.h>
-#include <string.h>
 
 #include "agent/api/compare_parts.h"
 #include "agent/vip/vip.h"

@@ -13,7 +13,6 @@
 #include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
-#include "db/rebuild_lines.h"
 
 #define NODE_BYTES 256
 #define RECIPIENT_GONE_US 5000000u

@@ -1,7 +1,6 @@
 #include "client/lib/link.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

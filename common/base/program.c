@@ -2,7 +2,6 @@
 
 #include <assert.h>
 #include <getopt.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "common/base/config.h"

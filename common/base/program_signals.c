@@ -1,5 +1,4 @@
 /* Apart from program.c: vipd has no libevent. */
-#include <event2/event.h>
 #include <signal.h>
 
 #include "common/base/loop.h"
