@@ -97,15 +97,6 @@ static enum error_code begin_files(struct session *session, struct files *files,
     return code;
 }
 
-static enum error_code end_dump_threads(struct adapter *adapter, struct session *session, struct error *err)
-{
-    char prefix[DB_TEXT_BYTES];
-
-    db_replication_prefix(adapter->settings, prefix, sizeof prefix);
-    sql_pause_us(READ_THEM_US);
-    return mysqld_kill_threads(session, STATEMENT_DUMP_THREADS, ARGUMENTS(prefix), err);
-}
-
 /* With the rule kept as it is by everybody else. */
 static enum error_code mend(struct adapter *adapter, struct session *session, struct files *files,
                             struct error *err)
@@ -130,8 +121,10 @@ static enum error_code mend(struct adapter *adapter, struct session *session, st
         code = begin_files(session, files, err);
     if (enabled && !closed && session_run(session, STATEMENT_SEMI_SYNC_ON, NO_ARGUMENTS, &ignored) != ERR_OK)
         log_error("%s", ignored.text); /* seen by the next probe */
-    if (code == ERR_OK)
-        code = end_dump_threads(adapter, session, err);
+    if (code == ERR_OK) {
+        sql_pause_us(READ_THEM_US);
+        code = mysqld_end_dump_threads(adapter, session, err);
+    }
     if (code == ERR_OK)
         log_warning("binary log files in use had been removed from the disk (%s), and no replica can get "
                     "past them: the log continues in %s. Use PURGE BINARY LOGS, not rm",

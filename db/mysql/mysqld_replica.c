@@ -166,7 +166,8 @@ static void note_thread(void *context, MYSQL_ROW row)
         threads->ids[threads->count++] = strtoul(row[0], NULL, 10);
 }
 
-enum error_code mysqld_kill_threads(struct session *session, enum statement statement,
+/* Those that the statement lists. */
+static enum error_code kill_threads(struct session *session, enum statement statement,
                                     const char *const *arguments, struct error *err)
 {
     struct threads threads = {.count = 0};
@@ -189,7 +190,7 @@ static enum error_code stop_replica(struct session *session, struct error *err)
     enum error_code code = sql_replica_status(session, &status, err);
 
     while (code == ERR_OK && status.applying && clock_now_us() < until_us) {
-        code = mysqld_kill_threads(session, STATEMENT_REPLICA_THREADS, NO_ARGUMENTS, err);
+        code = kill_threads(session, STATEMENT_REPLICA_THREADS, NO_ARGUMENTS, err);
         sql_pause_longer(&pause_us);
         if (code == ERR_OK)
             code = sql_replica_status(session, &status, err);
@@ -209,12 +210,12 @@ enum error_code mysqld_end_replica(struct session *session, struct error *err)
 /* A server that follows has no replicas. Those that it had as a primary left silently, and their threads end
  * a heartbeat later; until then, and a second more, semi-sync is switched off slowly (mysqld_rule.c), which a
  * promotion here would wait for. */
-static enum error_code end_dump_threads(struct adapter *adapter, struct session *session, struct error *err)
+enum error_code mysqld_end_dump_threads(struct adapter *adapter, struct session *session, struct error *err)
 {
     char prefix[DB_TEXT_BYTES];
 
     db_replication_prefix(adapter->settings, prefix, sizeof prefix);
-    return mysqld_kill_threads(session, STATEMENT_DUMP_THREADS, ARGUMENTS(prefix), err);
+    return kill_threads(session, STATEMENT_DUMP_THREADS, ARGUMENTS(prefix), err);
 }
 
 /* Both threads stopped: for a server that did not replicate, or not by GTID. */
@@ -316,7 +317,7 @@ enum error_code mysqld_follow(struct adapter *adapter, struct adapter_call *call
     if (code == ERR_OK)
         code = mysqld_suspend_rule(session, err);
     if (code == ERR_OK)
-        code = end_dump_threads(adapter, session, err);
+        code = mysqld_end_dump_threads(adapter, session, err);
     if (code == ERR_OK)
         code = session_run(session, STATEMENT_NET_TIMEOUT, ARGUMENTS(NET_TIMEOUT_S), err);
     if (code == ERR_OK)
