@@ -246,10 +246,15 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
 }
 
 /* Canonical text of a GTID or a position of the server's. */
-static enum error_code canonical(const char *text, char *out, size_t size, struct error *err)
+static enum error_code ask_canonical(struct session *session, enum statement statement, char *out,
+                                     size_t size, struct error *err)
 {
+    char text[PROBE_POSITION_BYTES];
     struct position position;
+    enum error_code code = session_ask_text(session, statement, NO_ARGUMENTS, text, sizeof text, err);
 
+    if (code != ERR_OK)
+        return code;
     if (!position_parse(text, &position) || position.count == 0 || !position_format(&position, out, size))
         return error_set(
             err, ERR_REFUSED,
@@ -260,21 +265,13 @@ static enum error_code canonical(const char *text, char *out, size_t size, struc
 
 static enum error_code written(struct session *session, char *out, size_t size, struct error *err)
 {
-    char text[PROBE_POSITION_BYTES];
-    enum error_code code =
-        session_ask_text(session, STATEMENT_LAST_GTID, NO_ARGUMENTS, text, sizeof text, err);
-
-    return code == ERR_OK ? canonical(text, out, size, err) : code;
+    return ask_canonical(session, STATEMENT_LAST_GTID, out, size, err);
 }
 
 static enum error_code log_end(struct session *session, char *out, size_t size, struct error *err)
 {
-    char text[PROBE_POSITION_BYTES];
     /* gtid_binlog_pos, its first column: the last GTID alone */
-    enum error_code code =
-        session_ask_text(session, STATEMENT_POSITIONS, NO_ARGUMENTS, text, sizeof text, err);
-
-    return code == ERR_OK ? canonical(text, out, size, err) : code;
+    return ask_canonical(session, STATEMENT_POSITIONS, out, size, err);
 }
 
 static const struct sql_kind kind = {
