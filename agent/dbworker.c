@@ -8,8 +8,10 @@
 
 #include "common/base/child.h"
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
+#include "common/base/message.h"
 #include "common/base/text.h"
 
 /* What waits for an answer. */
@@ -26,7 +28,6 @@ struct dbworker {
     char members[DBWORKER_REQUEST_BYTES_MAX]; /* as it was last told them, each with a line feed */
     struct dbworker_callbacks callbacks;
     void *context;
-    struct event_base *base;
     int fd;
     struct child child;
     struct event *readable;
@@ -45,8 +46,7 @@ static void destroy(struct dbworker *worker)
         loop_free_event(&worker->waiting[i].deadline);
     loop_free_event(&worker->readable);
     loop_free_event(&worker->ended);
-    if (worker->fd >= 0)
-        close(worker->fd);
+    io_close(&worker->fd);
     child_leave(&worker->child);
     mha__db_reply__free_unpacked(worker->newest, NULL);
     free(worker);
@@ -201,7 +201,6 @@ enum error_code dbworker_spawn(struct event_base *base, const struct dbworker_co
 
     if (!worker)
         return error_set(err, ERR_NO_MEMORY, "no memory for a dbworker");
-    worker->base = base;
     worker->callbacks = *callbacks;
     worker->context = context;
     worker->fd = -1;
@@ -328,46 +327,45 @@ enum error_code dbworker_fence(struct dbworker *worker, const char *reason, uint
     return send_waiting(worker, WAITING_FENCE, &request, deadline_us, reply, context, err);
 }
 
-bool dbworker_lease(struct dbworker *worker, uint64_t epoch, uint64_t deadline_us, bool paused)
+/* A request without an id: nothing waits for its reply. */
+static bool tell(struct dbworker *worker, const ProtobufCMessage *body)
 {
     Mha__DbRequest request = MHA__DB_REQUEST__INIT;
+
+    message_set_body(&request.base, body);
+    return send_request(worker, &request, NULL) == ERR_OK;
+}
+
+bool dbworker_lease(struct dbworker *worker, uint64_t epoch, uint64_t deadline_us, bool paused)
+{
     Mha__DbLease lease = MHA__DB_LEASE__INIT;
 
     lease.epoch = epoch;
     lease.deadline_us = deadline_us;
     lease.paused = paused;
-    request.body_case = MHA__DB_REQUEST__BODY_LEASE;
-    request.lease = &lease;
-    return send_request(worker, &request, NULL) == ERR_OK;
+    return tell(worker, &lease.base);
 }
 
 bool dbworker_watch(struct dbworker *worker, uint64_t interval_us, uint64_t duration_us)
 {
-    Mha__DbRequest request = MHA__DB_REQUEST__INIT;
     Mha__DbWatch watch = MHA__DB_WATCH__INIT;
 
     watch.interval_us = interval_us;
     watch.duration_us = duration_us;
-    request.body_case = MHA__DB_REQUEST__BODY_WATCH;
-    request.watch = &watch;
-    return send_request(worker, &request, NULL) == ERR_OK;
+    return tell(worker, &watch.base);
 }
 
 bool dbworker_timeouts(struct dbworker *worker, unsigned probe_ms, unsigned standstill_ms)
 {
-    Mha__DbRequest request = MHA__DB_REQUEST__INIT;
     Mha__DbTimeouts timeouts = MHA__DB_TIMEOUTS__INIT;
 
     timeouts.probe_timeout_ms = probe_ms;
     timeouts.standstill_timeout_ms = standstill_ms;
-    request.body_case = MHA__DB_REQUEST__BODY_TIMEOUTS;
-    request.timeouts = &timeouts;
-    return send_request(worker, &request, NULL) == ERR_OK;
+    return tell(worker, &timeouts.base);
 }
 
 bool dbworker_members(struct dbworker *worker, const char *const *names, size_t count)
 {
-    Mha__DbRequest request = MHA__DB_REQUEST__INIT;
     Mha__DbMembers members = MHA__DB_MEMBERS__INIT;
     char text[sizeof worker->members] = "";
 
@@ -377,9 +375,7 @@ bool dbworker_members(struct dbworker *worker, const char *const *names, size_t 
         return true;
     members.n_names = count;
     members.names = (char **)names;
-    request.body_case = MHA__DB_REQUEST__BODY_MEMBERS;
-    request.members = &members;
-    if (send_request(worker, &request, NULL) != ERR_OK)
+    if (!tell(worker, &members.base))
         return false;
     strcpy(worker->members, text);
     return true;
@@ -387,10 +383,7 @@ bool dbworker_members(struct dbworker *worker, const char *const *names, size_t 
 
 bool dbworker_stop(struct dbworker *worker)
 {
-    Mha__DbRequest request = MHA__DB_REQUEST__INIT;
     Mha__DbStop stop = MHA__DB_STOP__INIT;
 
-    request.body_case = MHA__DB_REQUEST__BODY_STOP;
-    request.stop = &stop;
-    return send_request(worker, &request, NULL) == ERR_OK;
+    return tell(worker, &stop.base);
 }

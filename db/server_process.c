@@ -14,6 +14,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "common/base/digest.h"
+#include "common/base/io.h"
+
 #define CHILDREN_MAX 1000
 #define GREETING_MS 20 /* the worker's main thread waits for it, and asks again */
 
@@ -119,8 +122,7 @@ static bool read_small_file(const char *path, char *out, size_t size)
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     ssize_t n = fd < 0 ? -1 : read(fd, out, size - 1);
 
-    if (fd >= 0)
-        close(fd);
+    io_close(&fd);
     if (n <= 0)
         return false;
     out[n] = '\0';
@@ -133,14 +135,6 @@ static bool shows_a_dead_process(const char *status)
 {
     return (strstr(status, "\nThreads:") && !strstr(status, "\nVmSize:")) ||
            strstr(status, "\nCoreDumping:\t1\n");
-}
-
-/* FNV-1a */
-static uint64_t hash(uint64_t value, const char *text)
-{
-    while (*text)
-        value = (value ^ (uint8_t)*text++) * 1099511628211u;
-    return value;
 }
 
 /* 0: the process is gone. */
@@ -161,7 +155,7 @@ static uint64_t read_incarnation(pid_t pid)
     if (!field)
         return 0;
     snprintf(identity, sizeof identity, "%d %llu", (int)pid, strtoull(field, NULL, 10));
-    value = hash(hash(14695981039346656037u, boot), identity);
+    value = digest_bytes(digest_bytes(DIGEST_BEGIN, boot, strlen(boot)), identity, strlen(identity));
     return value ? value : 1;
 }
 
@@ -188,9 +182,7 @@ bool server_process_attach(struct server_process *process, pid_t pid)
 
 void server_process_detach(struct server_process *process)
 {
-    if (process->pidfd >= 0)
-        close(process->pidfd);
-    process->pidfd = -1;
+    io_close(&process->pidfd);
     process->pid = 0;
 }
 

@@ -4,11 +4,9 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/file.h>
-#include <unistd.h>
 
 #include "common/base/log.h"
 #include "db/position/errant.h"
-#include "rebuild/save.h"
 #include "rebuild/server.h"
 
 #define LOCK_POLL_US 20000u

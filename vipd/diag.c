@@ -4,7 +4,8 @@
 #include <linux/sock_diag.h>
 #include <netlink/msg.h>
 #include <sys/socket.h>
-#include <unistd.h>
+
+#include "common/base/io.h"
 
 /* Only this older form of the request, which `ss` uses too, does both families at once; so does its
  * condition. */
@@ -74,8 +75,7 @@ int diag_list(struct in_addr address, uint32_t states,
         ssize_t size = recv(netlink, packet, sizeof packet, 0);
         problem = size < 0 ? errno : visit((struct nlmsghdr *)packet, (int)size, found, context);
     }
-    if (netlink >= 0)
-        close(netlink);
+    io_close(&netlink);
     return problem == ENODATA ? 0 : problem;
 }
 

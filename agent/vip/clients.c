@@ -5,12 +5,12 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <unistd.h>
 
 #include "agent/vip/relay.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
 #include "common/base/loop.h"
+#include "common/base/message.h"
 #include "common/base/timer.h"
 
 #define PACKET_BYTES_MAX 4096 /* vipd.proto */
@@ -28,7 +28,7 @@
 
 struct vip_clients {
     struct event_base *base;
-    struct sockaddr_un where;
+    char socket_path[sizeof((struct sockaddr_un *)NULL)->sun_path];
     char address[64];
     bool (*pass)(void *context, uint64_t node, Mha__VipClients *part);
     void *context;
@@ -53,25 +53,24 @@ static void disconnect(struct vip_clients *clients, uint64_t again_us)
 }
 
 /* false: there is no room now, or no connection any more, as its reader will see. */
-static bool send_request(const struct vip_clients *clients, const Mha__VipRequest *request)
+static bool send_request(const struct vip_clients *clients, uint64_t id, const ProtobufCMessage *body)
 {
+    Mha__VipRequest request = MHA__VIP_REQUEST__INIT;
     uint8_t packet[PACKET_BYTES_MAX];
 
-    return send(clients->fd, packet, mha__vip_request__pack(request, packet), MSG_DONTWAIT | MSG_NOSIGNAL) >=
+    request.id = id;
+    message_set_body(&request.base, body);
+    return send(clients->fd, packet, mha__vip_request__pack(&request, packet), MSG_DONTWAIT | MSG_NOSIGNAL) >=
            0;
 }
 
 static void ask_for_clients(const struct vip_clients *clients)
 {
-    Mha__VipRequest request = MHA__VIP_REQUEST__INIT;
     Mha__VipQuery query = MHA__VIP_QUERY__INIT;
 
     query.address = (char *)clients->address;
     query.clients = true;
-    request.id = 1;
-    request.body_case = MHA__VIP_REQUEST__BODY_QUERY;
-    request.query = &query;
-    send_request(clients, &request);
+    send_request(clients, 1, &query.base);
 }
 
 /* As many whole parts as a packet holds, from `part` on; how many. */
@@ -90,17 +89,13 @@ static unsigned fill(const struct vip_clients *clients, unsigned part, uint64_t 
 static void tell_rest(struct vip_clients *clients)
 {
     while (clients->told_parts < RELAY_PARTS && clients->fd >= 0) {
-        Mha__VipRequest request = MHA__VIP_REQUEST__INIT;
         Mha__VipTell tell = MHA__VIP_TELL__INIT;
         uint64_t who[TELL_MAX];
         unsigned parts = fill(clients, clients->told_parts, who, &tell.n_clients);
 
         tell.address = clients->address;
         tell.clients = who;
-        request.id = 2;
-        request.body_case = MHA__VIP_REQUEST__BODY_TELL;
-        request.tell = &tell;
-        if (tell.n_clients && !send_request(clients, &request)) {
+        if (tell.n_clients && !send_request(clients, 2, &tell.base)) {
             event_add(clients->writable, NULL);
             return;
         }
@@ -206,9 +201,8 @@ static void on_dial(void *context)
 {
     struct vip_clients *clients = context;
 
-    clients->fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (clients->fd >= 0 &&
-        connect(clients->fd, (struct sockaddr *)&clients->where, sizeof clients->where) == 0) {
+    clients->fd = io_connect(clients->socket_path, SOCK_SEQPACKET);
+    if (clients->fd >= 0) {
         clients->readable = event_new(clients->base, clients->fd, EV_READ | EV_PERSIST, on_readable, clients);
         clients->writable = event_new(clients->base, clients->fd, EV_WRITE, on_writable, clients);
     }
@@ -225,7 +219,7 @@ enum error_code vip_clients_new(struct event_base *base, const char *socket_path
 {
     struct vip_clients *clients;
 
-    if (strlen(socket_path) >= sizeof clients->where.sun_path || strlen(address) >= sizeof clients->address)
+    if (strlen(socket_path) >= sizeof clients->socket_path || strlen(address) >= sizeof clients->address)
         return error_set(err, ERR_INVALID, "vip: \"%s\" or \"%s\" is too long; shorten it", socket_path,
                          address);
     clients = calloc(1, sizeof *clients);
@@ -236,8 +230,7 @@ enum error_code vip_clients_new(struct event_base *base, const char *socket_path
     clients->context = context;
     clients->fd = -1;
     clients->told_parts = RELAY_PARTS;
-    clients->where.sun_family = AF_UNIX;
-    strcpy(clients->where.sun_path, socket_path);
+    strcpy(clients->socket_path, socket_path);
     strcpy(clients->address, address);
     clients->dial = timer_new(base, on_dial, clients);
     clients->again = timer_new(base, on_again, clients);

@@ -7,12 +7,12 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <unistd.h>
 
 #include "common/base/clock.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
+#include "common/base/message.h"
 #include "common/base/timer.h"
 #include "vipd.pb-c.h"
 
@@ -26,7 +26,7 @@ enum wish { WISH_NOTHING, WISH_LEASE, WISH_RELEASE };
 struct vip {
     struct event_base *base;
     char address[VIP_ADDRESS_BYTES];
-    struct sockaddr_un where;
+    char socket_path[sizeof((struct sockaddr_un *)NULL)->sun_path];
     struct vip_callbacks callbacks;
     void *context;
 
@@ -110,17 +110,19 @@ static void disconnect(struct vip *vip, const char *reason)
 }
 
 /* false: there is no connection, or vipd does not read: the request is resent at its next answer. */
-static bool send_request(struct vip *vip, Mha__VipRequest *request)
+static bool send_request(struct vip *vip, const ProtobufCMessage *body)
 {
+    Mha__VipRequest request = MHA__VIP_REQUEST__INIT;
     uint8_t packet[PACKET_BYTES_MAX];
     size_t size;
 
     if (vip->fd < 0)
         return false;
-    request->id = vip->last_id + 1;
-    size = mha__vip_request__get_packed_size(request);
+    request.id = vip->last_id + 1;
+    message_set_body(&request.base, body);
+    size = mha__vip_request__get_packed_size(&request);
     assert(size <= sizeof packet);
-    mha__vip_request__pack(request, packet);
+    mha__vip_request__pack(&request, packet);
     if (send(vip->fd, packet, size, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
         return false; /* a broken connection is seen by its reader */
     if (vip->answered_id == vip->last_id)
@@ -129,28 +131,22 @@ static bool send_request(struct vip *vip, Mha__VipRequest *request)
     return true;
 }
 
-static bool send_query(struct vip *vip)
+static void send_query(struct vip *vip)
 {
     Mha__VipQuery query = MHA__VIP_QUERY__INIT;
-    Mha__VipRequest request = MHA__VIP_REQUEST__INIT;
 
     query.address = vip->address;
-    request.body_case = MHA__VIP_REQUEST__BODY_QUERY;
-    request.query = &query;
-    return send_request(vip, &request);
+    send_request(vip, &query.base);
 }
 
 static bool send_lease(struct vip *vip)
 {
     Mha__VipLease lease = MHA__VIP_LEASE__INIT;
-    Mha__VipRequest request = MHA__VIP_REQUEST__INIT;
 
     lease.address = vip->address;
     lease.epoch = vip->wish_epoch;
     lease.deadline_us = vip->wish_deadline_us;
-    request.body_case = MHA__VIP_REQUEST__BODY_LEASE;
-    request.lease = &lease;
-    if (!send_request(vip, &request))
+    if (!send_request(vip, &lease.base))
         return false;
     vip->leased = true;
     return true;
@@ -159,13 +155,10 @@ static bool send_lease(struct vip *vip)
 static bool send_release(struct vip *vip)
 {
     Mha__VipRelease release = MHA__VIP_RELEASE__INIT;
-    Mha__VipRequest request = MHA__VIP_REQUEST__INIT;
 
     release.address = vip->address;
     release.epoch = vip->wish_epoch;
-    request.body_case = MHA__VIP_REQUEST__BODY_RELEASE;
-    request.release = &release;
-    return send_request(vip, &request);
+    return send_request(vip, &release.base);
 }
 
 static void send_wish(struct vip *vip)
@@ -289,17 +282,17 @@ static void on_readable(evutil_socket_t fd, short what, void *context)
 
 static void fail_to_dial(struct vip *vip, int why)
 {
-    char reason[VIP_TEXT_BYTES + sizeof vip->where.sun_path];
+    char reason[VIP_TEXT_BYTES + sizeof vip->socket_path];
 
-    snprintf(reason, sizeof reason, "mha4rdb-vipd cannot be reached at %s: %s; %s", vip->where.sun_path,
+    snprintf(reason, sizeof reason, "mha4rdb-vipd cannot be reached at %s: %s; %s", vip->socket_path,
              strerror(why), why == EACCES ? "make this user its peer_user" : "is it running?");
     disconnect(vip, reason);
 }
 
 static void dial(struct vip *vip)
 {
-    vip->fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (vip->fd < 0 || connect(vip->fd, (struct sockaddr *)&vip->where, sizeof vip->where) < 0) {
+    vip->fd = io_connect(vip->socket_path, SOCK_SEQPACKET);
+    if (vip->fd < 0) {
         fail_to_dial(vip, errno);
         return;
     }
@@ -330,7 +323,7 @@ enum error_code vip_new(struct event_base *base, const char *socket_path, const 
 {
     struct vip *vip;
 
-    if (strlen(socket_path) >= sizeof vip->where.sun_path || strlen(address) >= sizeof vip->address)
+    if (strlen(socket_path) >= sizeof vip->socket_path || strlen(address) >= sizeof vip->address)
         return error_set(err, ERR_INVALID, "vip: \"%s\" or \"%s\" is too long; shorten it", socket_path,
                          address);
     vip = calloc(1, sizeof *vip);
@@ -342,8 +335,7 @@ enum error_code vip_new(struct event_base *base, const char *socket_path, const 
     vip->fd = -1;
     vip->leased = true;
     vip->backoff_ms = BACKOFF_FIRST_MS;
-    vip->where.sun_family = AF_UNIX;
-    memcpy(vip->where.sun_path, socket_path, strlen(socket_path) + 1);
+    memcpy(vip->socket_path, socket_path, strlen(socket_path) + 1);
     memcpy(vip->address, address, strlen(address) + 1);
     vip->timer = timer_new(base, on_timer, vip);
     vip->announce = event_new(base, -1, 0, on_announce, vip);

@@ -5,7 +5,6 @@
 #include <event2/bufferevent.h>
 #include <event2/listener.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +15,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
 #include "common/base/message.h"
@@ -313,8 +313,7 @@ static enum error_code make_socket(const struct sockaddr_un *address, bool publi
         *out = fd;
         return ERR_OK;
     }
-    if (fd >= 0)
-        close(fd);
+    io_close(&fd);
     return error_set(
         err, ERR_IO,
         "control socket %s cannot be created: %s; its directory must exist and be writable by this user",

@@ -3,9 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
-
-#include "common/base/clock.h"
 
 /* ---- looking ---- */
 
@@ -27,15 +24,10 @@ static enum error_code probe_variables(struct session *session, struct probe *pr
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = session_ask(session, STATEMENT_VARIABLES, NO_ARGUMENTS, &result, err);
+    enum error_code code = session_ask_row(session, STATEMENT_VARIABLES, "its variables", &result, &row, err);
 
     if (code != ERR_OK)
         return code;
-    row = result ? mysql_fetch_row(result) : NULL;
-    if (!row) {
-        code = error_set(err, ERR_IO, "the server did not return its variables");
-        goto out;
-    }
     snprintf(probed->version, sizeof probed->version, "%s", row[0] ? row[0] : "");
     probed->read_only = sql_truth(row[1]);
     probe->master_enabled = sql_truth(row[4]);
@@ -52,9 +44,7 @@ static enum error_code probe_variables(struct session *session, struct probe *pr
                          "the server's GTID state has more than %d pairs of domain and server; remove unused "
                          "domains with FLUSH BINARY LOGS DELETE_DOMAIN_ID",
                          POSITION_ITEMS_MAX);
-out:
-    if (result)
-        mysql_free_result(result);
+    mysql_free_result(result);
     return code;
 }
 
@@ -256,10 +246,15 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
 }
 
 /* Canonical text of a GTID or a position of the server's. */
-static enum error_code canonical(const char *text, char *out, size_t size, struct error *err)
+static enum error_code ask_canonical(struct session *session, enum statement statement, char *out,
+                                     size_t size, struct error *err)
 {
+    char text[PROBE_POSITION_BYTES];
     struct position position;
+    enum error_code code = session_ask_text(session, statement, NO_ARGUMENTS, text, sizeof text, err);
 
+    if (code != ERR_OK)
+        return code;
     if (!position_parse(text, &position) || position.count == 0 || !position_format(&position, out, size))
         return error_set(
             err, ERR_REFUSED,
@@ -270,21 +265,13 @@ static enum error_code canonical(const char *text, char *out, size_t size, struc
 
 static enum error_code written(struct session *session, char *out, size_t size, struct error *err)
 {
-    char text[PROBE_POSITION_BYTES];
-    enum error_code code =
-        session_ask_text(session, STATEMENT_LAST_GTID, NO_ARGUMENTS, text, sizeof text, err);
-
-    return code == ERR_OK ? canonical(text, out, size, err) : code;
+    return ask_canonical(session, STATEMENT_LAST_GTID, out, size, err);
 }
 
 static enum error_code log_end(struct session *session, char *out, size_t size, struct error *err)
 {
-    char text[PROBE_POSITION_BYTES];
     /* gtid_binlog_pos, its first column: the last GTID alone */
-    enum error_code code =
-        session_ask_text(session, STATEMENT_POSITIONS, NO_ARGUMENTS, text, sizeof text, err);
-
-    return code == ERR_OK ? canonical(text, out, size, err) : code;
+    return ask_canonical(session, STATEMENT_POSITIONS, out, size, err);
 }
 
 static const struct sql_kind kind = {
@@ -308,26 +295,13 @@ static struct adapter *create(const struct db_settings *settings)
 
 const struct adapter_kind adapter_mariadb = {
     .name = "mariadb",
-    .open_library = session_open_library,
+    SQL_ADAPTER_MEMBERS,
     .create = create,
-    .destroy = sql_destroy,
-    .interrupt = sql_interrupt,
-    .refuse = sql_refuse,
-    .note_gtid_reset = sql_note_gtid_reset,
-    .log_file = sql_log_file,
     .probe = run_probe,
     .prepare_fence = sql_prepare_fence,
     .ask_log = mariadb_ask_log,
     .resend_ack = mariadb_resend_ack,
-    .login = sql_login,
-    .login_as_replica = sql_login_as_replica,
-    .renew = sql_renew,
     .write_closed = mariadb_write_closed,
-    .write_logged = sql_write_logged,
-    .make_account = sql_make_account,
-    .write_notes = sql_write_notes,
-    .restore_record = sql_restore_record,
-    .disown_records = SQL_DISOWN_RECORDS,
     .diagnose = mariadb_diagnose,
     .fence = mariadb_fence,
     .intruder = "SHOW BINLOG EVENTS shows the statement, and `mhactl check` names the accounts that may "
@@ -341,5 +315,4 @@ const struct adapter_kind adapter_mariadb = {
                    [DB_OP_OPEN] = sql_open,
                    [DB_OP_SET_COMMIT_RULE] = sql_set_commit_rule,
                    [DB_OP_SET_ACKNOWLEDGING] = sql_set_acknowledging},
-    .check = sql_check,
 };

@@ -72,7 +72,7 @@ static enum error_code probe_variables(struct adapter *adapter, struct session *
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = session_ask(session, STATEMENT_VARIABLES, NO_ARGUMENTS, &result, err);
+    enum error_code code = session_ask_row(session, STATEMENT_VARIABLES, "its variables", &result, &row, err);
 
     /* without its semi-sync plugins it does not know the variables, and is of no use here */
     if (code == ERR_REFUSED && strstr(err->text, "rpl_semi_sync"))
@@ -81,13 +81,8 @@ static enum error_code probe_variables(struct adapter *adapter, struct session *
             "the plugin rpl_semi_sync_source or rpl_semi_sync_replica is not loaded: run mhactl check");
     if (code != ERR_OK)
         return code;
-    row = result ? mysql_fetch_row(result) : NULL;
-    if (row) {
-        read_variables(row, probe, probed);
-        code = mysqld_parse(row[COLUMN_EXECUTED] ? row[COLUMN_EXECUTED] : "", &probe->executed, err);
-    } else {
-        code = error_set(err, ERR_IO, "the server did not return its variables");
-    }
+    read_variables(row, probe, probed);
+    code = mysqld_parse(row[COLUMN_EXECUTED] ? row[COLUMN_EXECUTED] : "", &probe->executed, err);
     mysql_free_result(result);
     probe->admitted = admissions % 2 == 1 || atomic_load(&adapter->admissions) != admissions;
     return code;
@@ -339,24 +334,11 @@ static struct adapter *create(const struct db_settings *settings)
 
 const struct adapter_kind adapter_mysql = {
     .name = "mysql",
-    .open_library = session_open_library,
+    SQL_ADAPTER_MEMBERS,
     .create = create,
-    .destroy = sql_destroy,
-    .interrupt = sql_interrupt,
-    .refuse = sql_refuse,
-    .note_gtid_reset = sql_note_gtid_reset,
-    .log_file = sql_log_file,
     .probe = run_probe,
     .ask_log = mysqld_ask_log,
-    .login = sql_login,
-    .login_as_replica = sql_login_as_replica,
-    .renew = sql_renew,
     .write_closed = mysqld_write_closed,
-    .write_logged = sql_write_logged,
-    .make_account = sql_make_account,
-    .write_notes = sql_write_notes,
-    .restore_record = sql_restore_record,
-    .disown_records = SQL_DISOWN_RECORDS,
     .housekeeping = mysqld_housekeeping,
     .diagnose = mysqld_diagnose,
     .prepare_fence = mysqld_prepare_fence,
@@ -370,5 +352,4 @@ const struct adapter_kind adapter_mysql = {
                    [DB_OP_OPEN] = sql_open,
                    [DB_OP_SET_COMMIT_RULE] = sql_set_commit_rule,
                    [DB_OP_SET_ACKNOWLEDGING] = sql_set_acknowledging},
-    .check = sql_check,
 };

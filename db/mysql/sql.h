@@ -175,6 +175,14 @@ struct sql_tables {
 /* adapter_kind.disown_records. Clearing read_only clears MySQL's super_read_only too. */
 #define SQL_DISOWN_RECORDS "SET GLOBAL read_only = 0; DROP DATABASE mha4rdb;"
 
+/* The members of adapter_kind that are the same for both servers. */
+#define SQL_ADAPTER_MEMBERS                                                                                 \
+    .open_library = session_open_library, .interrupt = sql_interrupt, .refuse = sql_refuse,                 \
+    .note_gtid_reset = sql_note_gtid_reset, .log_file = sql_log_file, .login = sql_login,                   \
+    .login_as_replica = sql_login_as_replica, .renew = sql_renew, .write_logged = sql_write_logged,         \
+    .make_account = sql_make_account, .write_notes = sql_write_notes, .restore_record = sql_restore_record, \
+    .disown_records = SQL_DISOWN_RECORDS, .check = sql_check
+
 struct adapter {
     const struct sql_kind *sql;
     struct db_findings login_findings; /* the login connection's */
@@ -247,7 +255,6 @@ struct replica_status {
 /* sql.c */
 
 struct adapter *sql_create(const struct sql_kind *kind, const struct db_settings *settings);
-void sql_destroy(struct adapter *adapter);
 void sql_interrupt(struct adapter *adapter, enum adapter_connection conn);
 void sql_refuse(struct adapter *adapter, enum adapter_connection conn, bool refused);
 void sql_renew(struct adapter *adapter);
@@ -338,10 +345,6 @@ enum error_code sql_finish_probe(struct adapter *adapter, struct session *sessio
  * probe's table. */
 void sql_judge_held_write(struct adapter *adapter, bool server_wide, const char *words,
                           struct probe_result *probed);
-/* What the server refused for want of room, or of a file system that can be written, goes into the probe
- * result; false: it is about something else. */
-bool sql_judge_refused_write(const struct session *session, struct probe_result *probed,
-                             const struct error *err);
 
 /* sql_space.c */
 
@@ -386,8 +389,6 @@ enum error_code sql_prepare_fence(struct adapter *adapter, struct error *err);
 
 /* sql_replica.c */
 
-/* What an error number of the receiver's means. */
-Mha__DbTrouble sql_receiver_trouble(unsigned number, const char *text);
 enum error_code sql_replica_status(struct session *session, struct replica_status *out, struct error *err);
 /* log_file and log_position as one number that grows; 0: it has read nothing. */
 uint64_t sql_received_log(const struct replica_status *replica);

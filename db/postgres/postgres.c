@@ -7,6 +7,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/text.h"
 #include "db/postgres/check.h"
 #include "db/server_process.h"
 
@@ -25,24 +26,20 @@ static bool open_library(void)
     return PQisthreadsafe();
 }
 
-static void destroy(struct adapter *adapter)
-{
-    if (adapter) {
-        pg_conns_end(adapter->conns);
-        pg_session_end(&adapter->source);
-    }
-    free(adapter);
-}
-
 static struct adapter *create(const struct db_settings *settings)
 {
     struct adapter *adapter = calloc(1, sizeof *adapter);
-    bool made = adapter && pg_session_init(&adapter->source, settings, conn_name(CONN_HOUSEKEEPING));
+    bool made;
 
-    for (unsigned i = 0; adapter && i < CONN_COUNT; i++)
+    if (!adapter)
+        return NULL;
+    made = pg_session_init(&adapter->source, settings, conn_name(CONN_HOUSEKEEPING));
+    for (unsigned i = 0; i < CONN_COUNT; i++)
         made = pg_session_init(&adapter->conns[i], settings, conn_name(i)) && made;
     if (!made) {
-        destroy(adapter);
+        pg_conns_end(adapter->conns);
+        pg_session_end(&adapter->source);
+        free(adapter);
         return NULL;
     }
     pg_session_limit_lock_waits(&adapter->conns[CONN_PROBE], true);
@@ -313,14 +310,12 @@ static enum error_code login(struct adapter *adapter, const char *password, stru
     struct pg_session *session = &adapter->conns[CONN_LOGIN];
     enum error_code code;
     struct pg_probe probe;
-    size_t used;
 
     session->deadline_us = clock_now_us() + LOGIN_US;
     code = pg_connect(session, password, err);
     if (code == ERR_REFUSED && !blame_full_disk(session, &adapter->known[CONN_LOGIN], err)) {
-        used = strlen(err->text);
-        snprintf(
-            err->text + used, sizeof err->text - used,
+        text_append(
+            err->text, sizeof err->text,
             "; the role %s needs the password of password_file, and a line in pg_hba.conf: local " PG_DATABASE
             " %s scram-sha-256",
             adapter->settings->user, adapter->settings->user);
@@ -385,7 +380,6 @@ const struct adapter_kind adapter_postgresql = {
     .name = "postgresql",
     .open_library = open_library,
     .create = create,
-    .destroy = destroy,
     .interrupt = interrupt,
     .refuse = refuse,
     .probe = run_probe,
