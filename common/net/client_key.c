@@ -48,10 +48,11 @@ enum error_code client_key_read_secret(const char *path, uint8_t client_key[NET_
     if (access(path, R_OK) == 0)
         return net_key_read(path, client_key, err);
     if (errno == EACCES)
-        return error_set(err, ERR_IO,
-                         "client key %s cannot be read: %s; it is for root and mha4rdb-remote alone: chown "
-                         "root:mha4rdb-remote %s; chmod 0640 %s",
-                         path, strerror(errno), path, path);
+        return error_set(
+            err, ERR_IO,
+            "client key %s cannot be read: %s; only root and mha4rdb-remote should read it: chown "
+            "root:mha4rdb-remote %s; chmod 0640 %s",
+            path, strerror(errno), path, path);
     return error_set(
         err, ERR_IO,
         "client key %s cannot be read: %s; copy it from the database host that has it, or make the "
