@@ -63,7 +63,7 @@ static bool went_back(const struct worker_gtid_reset *before, const struct probe
 
 /* Somebody began a RESET of some kind, and the new GTIDs may have passed the old ones meanwhile. (A closed
  * server gives none; and a replica that was reset lacks all that it had, however much comes after.) */
-static bool is_doubtful(const struct worker *worker, const struct worker_gtid_reset *before)
+static bool needs_diagnosis(const struct worker *worker, const struct worker_gtid_reset *before)
 {
     const struct probe_result *now = &worker->probed;
     uint64_t most = ((worker->view_us - before->probed_us) / 1000 + 1) * COMMITS_PER_MS;
@@ -94,7 +94,7 @@ static bool was_reset(struct worker *worker)
 
     if (!gtid_reset->seen)
         return probed->logged < probed->noted_logged || gtid_reset->empty_probes >= EMPTY_PROBES;
-    if (!gtid_reset->diagnosed_us && is_doubtful(worker, gtid_reset))
+    if (!gtid_reset->diagnosed_us && needs_diagnosis(worker, gtid_reset))
         gtid_reset->diagnosed_us = worker->view_us;
     return went_back(gtid_reset, probed) || log_confirms_reset(worker);
 }

@@ -446,5 +446,5 @@ void worker_forget_health(struct worker *worker)
 bool worker_health_start(struct worker *worker)
 {
     return task_start(&worker->log_task, "dbw-log", worker->base, on_log_done, worker) &&
-           task_start(&worker->diagnose_task, "dbw-doubt", worker->base, on_diagnose_done, worker);
+           task_start(&worker->diagnose_task, "dbw-diagnose", worker->base, on_diagnose_done, worker);
 }

@@ -25,7 +25,7 @@ static const char usage[] = "usage: mha4rdb-hooks [-c FILE] [-t | -T] [-V] [-h]\
                             "  -h       this text\n";
 
 /* Root may read and run anything, so its check says little of the unit's user. */
-static void doubt(const char *path, const char *config)
+static void warn_of_access(const char *path, const char *config)
 {
     log_warning("%s is not accessible to every user, and root cannot tell whether the unit's user may use "
                 "it; run: runuser -u mha4rdb-hooks -- mha4rdb-hooks -t -c %s",
@@ -41,13 +41,13 @@ static int check(const struct hooks_settings *settings, const char *config)
     int status = 0;
 
     if (config && stat(config, &facts) == 0 && !(facts.st_mode & S_IROTH))
-        doubt(config, config);
+        warn_of_access(config, config);
     for (unsigned i = 0; i < settings->count; i++)
         if (trust_program(settings->list[i].run, &for_all, &err) != ERR_OK) {
             log_error("%s will not run: %s", hook_names[settings->list[i].on], err.text);
             status = PROGRAM_EXIT_USAGE;
         } else if (config && !for_all) {
-            doubt(settings->list[i].run, config);
+            warn_of_access(settings->list[i].run, config);
         }
     return status;
 }

@@ -68,9 +68,9 @@ static void look_at(struct runner *runner, uint64_t again_us, uint64_t now_us)
 
 enum standing {
     HOLDS,
-    IN_DOUBT, /* the node does not serve now, and what comes of that is not known yet: the next look decides
+    UNDECIDED, /* the node does not serve now, and what comes of that is not known yet: the next look decides
                */
-    OVER      /* another role has come: the programs that were not told of this one yet are told of that */
+    OVER       /* another role has come: the programs that were not told of this one yet are told of that */
 };
 
 static enum standing standing_of_event(struct runner *runner)
@@ -90,7 +90,7 @@ static enum standing standing_of_event(struct runner *runner)
     if (now.kind || !status_view_self(&view) || status_view_self(&view)->id != runner->state.told.member)
         return OVER;
     look_at(runner, now.again_us, view.now_us);
-    return IN_DOUBT;
+    return UNDECIDED;
 }
 
 /* The agent still waits for what these hooks say. Else it has been refused: by one of them, or for the time
@@ -171,7 +171,7 @@ static void run_next(struct runner *runner)
         if (hook->on == HOOK_BEFORE_SWITCHOVER && !is_asked(runner))
             break;
         standing = standing_of_event(runner);
-        if (standing == IN_DOUBT) {
+        if (standing == UNDECIDED) {
             runner->position--;
             return;
         }

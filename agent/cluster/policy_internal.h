@@ -52,7 +52,7 @@ bool policy_one_replica_counts(const struct policy_input *input); /* no commit w
 /* The database is down because a switchover has stopped the writes here: this server closes by its end. */
 bool policy_stopped_to_close(const struct policy_tracker *tracker, const struct policy_input *input);
 /* The most acknowledgements that this cluster's commits should wait for. */
-unsigned policy_most_acks(const struct policy_input *input);
+unsigned policy_max_acks(const struct policy_input *input);
 /* Its agent is being stopped, or has ended in order a moment ago: it takes nothing over until it is back. */
 bool policy_is_leaving(const struct policy_node *node);
 /* It cannot apply what is committed: it takes nothing over either, and follows nobody. */

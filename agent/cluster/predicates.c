@@ -81,7 +81,7 @@ bool policy_one_replica_counts(const struct policy_input *input)
     return input->settings.kind->waits == DB_WAITS_ONE;
 }
 
-unsigned policy_most_acks(const struct policy_input *input)
+unsigned policy_max_acks(const struct policy_input *input)
 {
     unsigned half = policy_data_nodes(input) / 2;
 

@@ -2,7 +2,7 @@
 
 /* Replication was started while neither of its threads ran. Between two probes both were replaced, or the
  * last ones showed neither; with its own operations the agent has applied first what counts. */
-static bool began_anew(struct received_note *note, enum db_op op, const Mha__DbObservation *db)
+static bool replication_restarted(struct received_note *note, enum db_op op, const Mha__DbObservation *db)
 {
     bool own = op == DB_OP_FOLLOW || op == DB_OP_PROMOTE, stopped = note->stopped;
     bool receiver = note->receiver && note->receiver == db->receiver_thread;
@@ -57,14 +57,14 @@ static void read_received(const Mha__DbObservation *db, struct position *out)
 
 static void look_at_replica(struct received_memory *memory, enum db_op op, const Mha__DbObservation *db)
 {
-    bool anew = began_anew(&memory->note, op, db);
+    bool restarted = replication_restarted(&memory->note, op, db);
     struct position received;
 
     if (op != DB_OP_PROMOTE && position_parse(db->received, &received) &&
         went_back(&memory->received, &received)) {
         memory->note.dropped++;
         memory->note.lost_by_start = true;
-    } else if (anew) {
+    } else if (restarted) {
         memory->note.dropped++;
     }
 }

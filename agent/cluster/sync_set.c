@@ -379,7 +379,7 @@ static bool raise(struct policy_tracker *tracker, const struct policy_input *inp
         }
     policy_acknowledgers(tracker, input, &who);
     /* Commits wait for them from then on, and may not wait for one that is far behind. */
-    if (acks > policy_most_acks(input) || sound < acks || (under_way && took_too_long(tracker, input)) ||
+    if (acks > policy_max_acks(input) || sound < acks || (under_way && took_too_long(tracker, input)) ||
         (input->db->acks < acks &&
          (near < acks || policy_foreign_replicas_acknowledge(input, output, &who)))) {
         if (under_way)
@@ -451,7 +451,7 @@ static void keep_members(struct policy_tracker *tracker, const struct policy_inp
     const struct policy_node *node;
     struct acknowledgers who;
 
-    if (sync->acks > 1 && sync->acks > policy_most_acks(input)) { /* a node has left the group */
+    if (sync->acks > 1 && sync->acks > policy_max_acks(input)) { /* a node has left the group */
         policy_propose_lower(input, output, "fewer acknowledgements");
         return;
     }

@@ -185,7 +185,7 @@ static void track_near(struct policy_tracker *tracker, const struct policy_input
 {
     struct policy_near before[POLICY_NODES_MAX];
     unsigned before_count = tracker->near_count;
-    bool all_acks = input->state->sync.acks >= policy_most_acks(input);
+    bool all_acks = input->state->sync.acks >= policy_max_acks(input);
 
     memcpy(before, tracker->near, before_count * sizeof before[0]);
     tracker->near_count = 0;

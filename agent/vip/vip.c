@@ -21,7 +21,7 @@
 #define BACKOFF_MAX_MS 1000
 #define PACKETS_AT_ONCE 16
 
-enum wish { WISH_NOTHING, WISH_LEASE, WISH_RELEASE };
+enum wanted { WANT_NOTHING, WANT_LEASE, WANT_RELEASE };
 
 struct vip {
     struct event_base *base;
@@ -36,12 +36,12 @@ struct vip {
     struct event *announce; /* tells of a changed state, from the loop */
     unsigned backoff_ms;
 
-    enum wish wish;
-    uint64_t wish_epoch;
-    uint64_t wish_deadline_us;
-    bool wish_sent;   /* on this connection */
-    uint64_t wish_id; /* of the request that carried it */
-    bool wish_answered;
+    enum wanted wanted;
+    uint64_t wanted_epoch;
+    uint64_t wanted_deadline_us;
+    bool wanted_sent;   /* on this connection */
+    uint64_t wanted_id; /* of the request that carried it */
+    bool wanted_answered;
     /* vipd may have a lease, of this agent or of one before it. Not after its last word, until another one is
      * sent. */
     bool leased;
@@ -104,7 +104,7 @@ static void disconnect(struct vip *vip, const char *reason)
 {
     loop_free_event(&vip->readable);
     io_close(&vip->fd);
-    vip->wish_sent = false;
+    vip->wanted_sent = false;
     set_unconnected(vip, reason);
     dial_later(vip);
 }
@@ -144,8 +144,8 @@ static bool send_lease(struct vip *vip)
     Mha__VipLease lease = MHA__VIP_LEASE__INIT;
 
     lease.address = vip->address;
-    lease.epoch = vip->wish_epoch;
-    lease.deadline_us = vip->wish_deadline_us;
+    lease.epoch = vip->wanted_epoch;
+    lease.deadline_us = vip->wanted_deadline_us;
     if (!send_request(vip, &lease.base))
         return false;
     vip->leased = true;
@@ -157,31 +157,31 @@ static bool send_release(struct vip *vip)
     Mha__VipRelease release = MHA__VIP_RELEASE__INIT;
 
     release.address = vip->address;
-    release.epoch = vip->wish_epoch;
+    release.epoch = vip->wanted_epoch;
     return send_request(vip, &release.base);
 }
 
-static void send_wish(struct vip *vip)
+static void send_wanted(struct vip *vip)
 {
-    vip->wish_answered = false;
-    if (vip->wish == WISH_LEASE)
-        vip->wish_sent = vip->wish_deadline_us <= clock_now_us() || send_lease(vip);
-    else if (vip->wish == WISH_RELEASE)
-        vip->wish_sent = send_release(vip);
+    vip->wanted_answered = false;
+    if (vip->wanted == WANT_LEASE)
+        vip->wanted_sent = vip->wanted_deadline_us <= clock_now_us() || send_lease(vip);
+    else if (vip->wanted == WANT_RELEASE)
+        vip->wanted_sent = send_release(vip);
     else
-        vip->wish_sent = true;
-    vip->wish_id = vip->last_id;
+        vip->wanted_sent = true;
+    vip->wanted_id = vip->last_id;
 }
 
 /* Neither the address is there nor a lease of it, and none is on its way. */
 static void note_release(struct vip *vip)
 {
     struct vip_state *state = &vip->state;
-    bool confirmed = vip->wish_sent && vip->wish_answered && state->deadline_us == 0;
+    bool confirmed = vip->wanted_sent && vip->wanted_answered && state->deadline_us == 0;
 
-    if (vip->wish == WISH_RELEASE && (confirmed || !vip->leased) && !state->held &&
-        state->released_epoch < vip->wish_epoch)
-        state->released_epoch = vip->wish_epoch;
+    if (vip->wanted == WANT_RELEASE && (confirmed || !vip->leased) && !state->held &&
+        state->released_epoch < vip->wanted_epoch)
+        state->released_epoch = vip->wanted_epoch;
 }
 
 static void on_last_word(struct vip *vip)
@@ -221,10 +221,10 @@ static void on_state(struct vip *vip, const Mha__VipState *message)
         else
             arm_timer(vip, VIP_SILENCE_MS);
     }
-    if (!vip->wish_sent)
-        send_wish(vip);
-    else if (message->id >= vip->wish_id && message->id != 0)
-        vip->wish_answered = true;
+    if (!vip->wanted_sent)
+        send_wanted(vip);
+    else if (message->id >= vip->wanted_id && message->id != 0)
+        vip->wanted_answered = true;
     note_release(vip);
 }
 
@@ -304,7 +304,7 @@ static void dial(struct vip *vip)
     vip->last_id = 0;
     vip->answered_id = 0;
     send_query(vip);
-    send_wish(vip);
+    send_wanted(vip);
 }
 
 static void on_timer(void *context)
@@ -364,32 +364,32 @@ void vip_free(struct vip *vip)
 /* This very lease was sent, and is not answered yet, or vipd says that it holds. */
 static bool is_granted(const struct vip *vip, uint64_t epoch, uint64_t deadline_us)
 {
-    return vip->wish == WISH_LEASE && vip->wish_epoch == epoch && vip->wish_deadline_us == deadline_us &&
-           vip->wish_sent &&
-           (!vip->wish_answered || (vip->state.epoch == epoch && vip->state.deadline_us == deadline_us));
+    return vip->wanted == WANT_LEASE && vip->wanted_epoch == epoch &&
+           vip->wanted_deadline_us == deadline_us && vip->wanted_sent &&
+           (!vip->wanted_answered || (vip->state.epoch == epoch && vip->state.deadline_us == deadline_us));
 }
 
 void vip_lease(struct vip *vip, uint64_t epoch, uint64_t deadline_us)
 {
     if (is_granted(vip, epoch, deadline_us))
         return;
-    vip->wish = WISH_LEASE;
-    vip->wish_epoch = epoch;
-    vip->wish_deadline_us = deadline_us;
+    vip->wanted = WANT_LEASE;
+    vip->wanted_epoch = epoch;
+    vip->wanted_deadline_us = deadline_us;
     if (vip->state.released_epoch >= epoch) {
         vip->state.released_epoch = epoch > 0 ? epoch - 1 : 0;
         note_change(vip);
     }
-    send_wish(vip);
+    send_wanted(vip);
 }
 
 void vip_release(struct vip *vip, uint64_t epoch)
 {
-    if (vip->wish == WISH_RELEASE && vip->wish_epoch == epoch && vip->wish_sent)
+    if (vip->wanted == WANT_RELEASE && vip->wanted_epoch == epoch && vip->wanted_sent)
         return;
-    vip->wish = WISH_RELEASE;
-    vip->wish_epoch = epoch;
-    send_wish(vip);
+    vip->wanted = WANT_RELEASE;
+    vip->wanted_epoch = epoch;
+    send_wanted(vip);
     note_release(vip);
     note_change(vip);
 }

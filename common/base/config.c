@@ -123,7 +123,7 @@ enum error_code config_file_open(struct config_file *file, const char *path, str
     struct config_mistake mistake;
     enum error_code code;
     size_t size;
-    char *text, *mended;
+    char *text, *normalised;
 
     config_init(&file->config);
     file->path = path;
@@ -146,9 +146,9 @@ enum error_code config_file_open(struct config_file *file, const char *path, str
     if (config_text_check_encoding(text, size, &mistake)) {
         code = refuse(file, mistake.line, mistake.text);
     } else {
-        mended = config_text_mend(text);
-        code = mended ? parse(file, mended) : refuse(file, 0, "out of memory while reading it");
-        free(mended);
+        normalised = config_text_normalise(text);
+        code = normalised ? parse(file, normalised) : refuse(file, 0, "out of memory while reading it");
+        free(normalised);
     }
     free(text);
     return code;

@@ -206,7 +206,7 @@ static bool is_cut(const struct token *token)
     return end != text && *end == '\0' && value != (int)value;
 }
 
-char *config_text_mend(const char *text)
+char *config_text_normalise(const char *text)
 {
     struct token before = {.kind = TOKEN_MARK, .start = ";"};
     struct scan scan = {text, 1};

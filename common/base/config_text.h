@@ -17,7 +17,7 @@ bool config_text_check_encoding(const char *text, size_t size, struct config_mis
 
 /* A copy from malloc, with the same lines: without a byte-order mark, commas and semicolons that end nothing;
  * numbers beyond 32 bits are marked as such, which libconfig would cut otherwise. NULL: no memory. */
-char *config_text_mend(const char *text);
+char *config_text_normalise(const char *text);
 
 /* What is wrong with a text that libconfig took for a syntax error. false: nothing that is known here. */
 bool config_text_explain(const char *text, struct config_mistake *out);

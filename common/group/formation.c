@@ -43,7 +43,7 @@ static const char *coordinator(const struct raft_group *group)
     return least;
 }
 
-static bool forms_alone(const struct raft_group *group)
+static bool forms_by_itself(const struct raft_group *group)
 {
     unsigned founders = 0;
 
@@ -193,7 +193,7 @@ enum error_code formation_restore(struct raft_group *group, struct error *err)
         if (recovered->entry_count > 0)
             return error_set(err, ERR_CORRUPT,
                              "the data directory has a log, but not the membership that it belongs to");
-        if (!forms_alone(group))
+        if (!forms_by_itself(group))
             return ERR_OK;
         failed = found(group, &alone, err);
         return failed ? failed : become_formed(group, &alone, err);

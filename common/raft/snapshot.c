@@ -49,7 +49,7 @@ void raft_snapshot_forget_incoming(struct raft *raft)
 
 /* What others could not read, or would read another membership in than the log says, must not replace the
  * log (hashicorp/raft 522). */
-static bool is_membership_right(const struct raft *raft, const struct raft_snapshot *snapshot,
+static bool is_membership_valid(const struct raft *raft, const struct raft_snapshot *snapshot,
                                 const struct raft_membership *membership)
 {
     struct raft_membership inside;
@@ -72,7 +72,7 @@ enum raft_code raft_compact(struct raft *raft, uint64_t now_us, const struct raf
         return RAFT_INVALID;
     struct raft_membership membership;
     raft_change_membership_at(raft, snapshot->index, &membership);
-    if (!is_membership_right(raft, snapshot, &membership))
+    if (!is_membership_valid(raft, snapshot, &membership))
         return RAFT_INVALID;
     if (!raft_snapshot_keep(raft, snapshot))
         return RAFT_NO_MEMORY;

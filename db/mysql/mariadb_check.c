@@ -198,7 +198,7 @@ static enum error_code check_start(struct session *session, bool booted_writable
     return code == ERR_OK ? check_folder(session, out, err) : code;
 }
 
-static const struct sql_right rights[] = {
+static const struct sql_privilege rights[] = {
     {{"PROCESS"}, "to see sessions", FOR_ALL},
     {{"SHOW DATABASES"}, "to recognise an empty server", FOR_ALL},
     {{"RELOAD"}, "to forget an old source", FOR_ALL},
@@ -216,7 +216,7 @@ static const struct sql_right rights[] = {
     {{NULL}, NULL, FOR_ALL},
 };
 
-static const struct sql_donor_right donor_rights[] = {{NULL, NULL}};
+static const struct sql_donor_privilege donor_privileges[] = {{NULL, NULL}};
 
 /* ---- before a switchover ---- */
 
@@ -270,11 +270,11 @@ const struct sql_check mariadb_check = {
     .offer_tls = "ssl_cert and ssl_key in that server's configuration, and a restart; or replication_tls = "
                  "false in agent.conf, on all nodes alike",
     .rights = rights,
-    .replica_right = "REPLICATION SLAVE",
-    .donor_rights = donor_rights,
+    .replica_privilege = "REPLICATION SLAVE",
+    .donor_privileges = donor_privileges,
     .replica_grants = "REPLICATION SLAVE",
     .replica_remedy = "on every server; needs SELECT on mysql.* to be seen by the agent's account",
-    .writers_rights = {"SUPER", "READ_ONLY ADMIN", "READ ONLY ADMIN"},
+    .writers_privileges = {"SUPER", "READ_ONLY ADMIN", "READ ONLY ADMIN"},
     .writers_revoked = "READ ONLY ADMIN, SUPER",
     .writers_problem = "can write though read_only is on: its sessions are killed by a fence, and whenever "
                        "it writes to a read-only server",

@@ -94,7 +94,7 @@ static enum error_code release_all(struct session *session, struct error *err)
 
 /* Commits wait, but a manual setting exempts them without replicas, shows them early, or times out. Releases
  * none. */
-static enum error_code mend(struct session *session, struct rule *rule, struct error *err)
+static enum error_code repair(struct session *session, struct rule *rule, struct error *err)
 {
     enum error_code code = ERR_OK;
 
@@ -129,7 +129,7 @@ enum error_code mariadb_rule(struct session *session, unsigned acks, struct erro
     if (code == ERR_OK && acks == 0)
         code = mariadb_senders_stuck(session, &stuck, err);
     if (code == ERR_OK && acks == 1 && commits_wait(&rule) && !in_force(&rule, acks))
-        code = mend(session, &rule, err);
+        code = repair(session, &rule, err);
     if (code != ERR_OK || (in_force(&rule, acks) && !stuck))
         return code;
     code = release_all(session, err);

@@ -216,7 +216,7 @@ static enum error_code check_start(struct session *session, bool booted_writable
 
 /* ---- rights ---- */
 
-static const struct sql_right rights[] = {
+static const struct sql_privilege rights[] = {
     {{"PROCESS"}, "to see sessions", FOR_ALL},
     {{"SHOW DATABASES"}, "to recognise an empty server", FOR_ALL},
     {{"RELOAD"}, "to forget an old source", FOR_ALL},
@@ -234,7 +234,7 @@ static const struct sql_right rights[] = {
     {{NULL}, NULL, FOR_ALL},
 };
 
-static const struct sql_donor_right donor_rights[] = {
+static const struct sql_donor_privilege donor_privileges[] = {
     {"BACKUP_ADMIN", "no node can be rebuilt from here"},
     {"SHOW VIEW", "a rebuild from here cannot see which tables it would copy without their rows"},
     {NULL, NULL},
@@ -247,7 +247,7 @@ static void name_lock(void *context, MYSQL_ROW row)
     if (row[0] && row[1] && session_state_is_lock_wait(row[0]))
         sql_finding(context, false, FINDING_SESSIONS_HELD_UP,
                     "SELECT DISTINCT sql_kill_blocking_connection FROM sys.schema_table_lock_waits WHERE "
-                    "blocking_pid <> waiting_pid;   (what it prints ends who holds it; or wait)",
+                    "blocking_pid <> waiting_pid;   (run what it prints to end the holder, or wait)",
                     "%.20s sessions are held up: %.60s", row[1], row[0]);
 }
 
@@ -279,11 +279,11 @@ const struct sql_check mysqld_check = {
         "take tls_version, ssl_cert and ssl_key out of that server's configuration   (and a restart; "
         "or replication_tls = false in agent.conf, on all nodes alike)",
     .rights = rights,
-    .replica_right = "REPLICATION SLAVE",
-    .donor_rights = donor_rights,
+    .replica_privilege = "REPLICATION SLAVE",
+    .donor_privileges = donor_privileges,
     .replica_grants = "REPLICATION SLAVE, BACKUP_ADMIN, SHOW VIEW",
     .replica_remedy = "on every server",
-    .writers_rights = {"SUPER", "CONNECTION_ADMIN"},
+    .writers_privileges = {"SUPER", "CONNECTION_ADMIN"},
     .writers_revoked = "CONNECTION_ADMIN, SUPER",
     .writers_problem = "can write while only read_only is on, and takes the connection that is kept free for "
                        "administrators",

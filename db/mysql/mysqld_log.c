@@ -98,8 +98,8 @@ static enum error_code begin_files(struct session *session, struct files *files,
 }
 
 /* With the rule kept as it is by everybody else. */
-static enum error_code mend(struct adapter *adapter, struct session *session, struct files *files,
-                            struct error *err)
+static enum error_code repair(struct adapter *adapter, struct session *session, struct files *files,
+                              struct error *err)
 {
     char before[FILE_BYTES];
     struct error ignored;
@@ -144,7 +144,7 @@ enum error_code mysqld_housekeeping(struct adapter *adapter, struct error *err)
     if (code == ERR_OK)
         wrong = went_back(&files) || is_gone(adapter->settings, files.in_use);
     if (wrong && mysqld_keep_rule(true, err) == ERR_OK) {
-        code = mend(adapter, session, &files, err);
+        code = repair(adapter, session, &files, err);
         mysqld_keep_rule(false, NULL);
         wrong = code != ERR_OK || went_back(&files);
     }

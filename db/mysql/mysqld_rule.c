@@ -109,8 +109,8 @@ static bool commits_wait(const struct mysqld_rule *rule)
 
 /* Commits wait, but a manual setting exempts them without replicas, shows them early, times out, or changes
  * the count. Releases none. */
-static enum error_code mend(struct session *session, const struct mysqld_rule *rule, unsigned acks,
-                            const char *count, struct error *err)
+static enum error_code repair(struct session *session, const struct mysqld_rule *rule, unsigned acks,
+                              const char *count, struct error *err)
 {
     enum error_code code = ERR_OK;
 
@@ -153,7 +153,7 @@ static enum error_code set_rule(struct session *session, unsigned acks, struct e
         return code;
     if (acks == 0)
         return rule.enabled ? session_run(session, STATEMENT_SEMI_SYNC_OFF, NO_ARGUMENTS, err) : ERR_OK;
-    code = commits_wait(&rule) ? mend(session, &rule, acks, count, err)
+    code = commits_wait(&rule) ? repair(session, &rule, acks, count, err)
                                : raise_from_none(session, &rule, count, err);
     if (code == ERR_OK)
         code = ask_rule(session, &rule, err);

@@ -275,7 +275,7 @@ static bool compose(struct session *session, const char *text, const char *const
     return true;
 }
 
-bool session_lacks_right(const struct session *session)
+bool session_lacks_privilege(const struct session *session)
 {
     unsigned number = session->last_errno;
 
@@ -305,7 +305,8 @@ static enum error_code failed(struct session *session, enum statement statement,
         return code;
     }
     return error_set(err, ERR_REFUSED, "%.60s: %s (%u)%s", text, mysql_error(session->mysql), number,
-                     session_lacks_right(session) ? "; `mhactl check` shows the GRANT that is needed" : "");
+                     session_lacks_privilege(session) ? "; `mhactl check` shows the GRANT that is needed"
+                                                      : "");
 }
 
 /* `text` has room for STATEMENT_BYTES. */

@@ -98,7 +98,7 @@ bool session_connected(const struct session *session);
 /* Its login is from before the last sessions_renew. */
 bool session_is_outdated(const struct session *session);
 /* The last failure was that its account may not do that. */
-bool session_lacks_right(const struct session *session);
+bool session_lacks_privilege(const struct session *session);
 
 /* Sends `statement` with `arguments` (NULL-terminated; NULL for none). ERR_IO: the connection is lost and
  * closed; ERR_TIMEOUT: the server gave the statement up (its limits); ERR_REFUSED: any other error of the

@@ -24,21 +24,21 @@ struct sql_wanted {
     const char *remedy;
 };
 
-enum sql_right_for {
+enum sql_privilege_for {
     FOR_ALL,
     FOR_NODES_ACCOUNTS, /* where each node replicates by an account of its own */
     FOR_REBUILDS,       /* and to name what they lose; everything else goes well without it */
 };
 
 /* A privilege that the agent's account needs. */
-struct sql_right {
+struct sql_privilege {
     const char *names[2]; /* in SHOW GRANTS, of whatever version; names[0] NULL: the table's end */
     const char *what_for;
-    enum sql_right_for needed;
+    enum sql_privilege_for needed;
 };
 
 /* A privilege that a rebuild needs on its donor. */
-struct sql_donor_right {
+struct sql_donor_privilege {
     const char *name; /* NULL: the table's end */
     const char *problem;
 };
@@ -63,15 +63,15 @@ struct sql_check {
     const char *for_accounts;
     const char *unblock_hosts; /* a host that failed to connect too often is let in again */
     const char *offer_tls;     /* what a server that offers none needs */
-    const struct sql_right *rights;
+    const struct sql_privilege *rights;
     /* What a replica's account needs; and what the standby account needs besides, as a rebuild logs in to its
      * donor with it. */
-    const char *replica_right;
-    const struct sql_donor_right *donor_rights;
+    const char *replica_privilege;
+    const struct sql_donor_privilege *donor_privileges;
     const char *replica_grants; /* all of them, for a GRANT */
     const char *replica_remedy;
     /* By each of these an account can write though the server is closed; NULL at their end. */
-    const char *writers_rights[4];
+    const char *writers_privileges[4];
     const char *writers_revoked, *writers_problem;
     /* What holds a switchover up at its source, beside long transactions. */
     enum error_code (*source)(struct adapter *adapter, struct session *session, struct db_findings *out,

@@ -276,7 +276,7 @@ static enum error_code if_allowed(struct adapter *adapter, struct session *sessi
     char refusal[160], remedy[512];
     struct error err;
 
-    if (code != ERR_REFUSED || !session_lacks_right(session))
+    if (code != ERR_REFUSED || !session_lacks_privilege(session))
         return code;
     snprintf(refusal, sizeof refusal, "%s", mysql_error(session->mysql));
     /* One that is missing is the reason, most likely; if not, the next check tells. */

@@ -27,11 +27,11 @@ static bool granted(const char *grants, const char *name)
     return false;
 }
 
-#define RIGHTS_MAX 16
+#define PRIVILEGES_MAX 16
 
 struct grants {
-    const struct sql_right *rights;
-    bool held[RIGHTS_MAX];
+    const struct sql_privilege *rights;
+    bool held[PRIVILEGES_MAX];
     bool all, own_schema;
 };
 
@@ -42,7 +42,7 @@ static void note_grant(void *context, MYSQL_ROW row)
 
     grants->all = grants->all || granted(text, "ALL PRIVILEGES");
     grants->own_schema = grants->own_schema || strstr(text, "GRANT ALL PRIVILEGES ON `mha4rdb`.* ");
-    for (unsigned i = 0; i < RIGHTS_MAX && grants->rights[i].names[0]; i++)
+    for (unsigned i = 0; i < PRIVILEGES_MAX && grants->rights[i].names[0]; i++)
         for (unsigned j = 0; j < 2 && grants->rights[i].names[j]; j++)
             grants->held[i] = grants->held[i] || granted(text, grants->rights[i].names[j]);
 }
@@ -71,7 +71,7 @@ void sql_check_refused(struct adapter *adapter, const struct session *session, s
                 session->last_errno, session->refusal);
 }
 
-static bool is_needed(const struct sql_right *right, const struct db_settings *settings, bool all)
+static bool is_needed(const struct sql_privilege *right, const struct db_settings *settings, bool all)
 {
     return right->needed == FOR_NODES_ACCOUNTS ? db_accounts_per_node(settings)
                                                : all || right->needed != FOR_REBUILDS;
@@ -89,8 +89,8 @@ enum error_code sql_check_grants(struct adapter *adapter, struct session *sessio
 
     if (code != ERR_OK || grants.all)
         return code;
-    for (unsigned i = 0; i < RIGHTS_MAX && grants.rights[i].names[0]; i++) {
-        const struct sql_right *right = &grants.rights[i];
+    for (unsigned i = 0; i < PRIVILEGES_MAX && grants.rights[i].names[0]; i++) {
+        const struct sql_privilege *right = &grants.rights[i];
         if (grants.held[i] || !is_needed(right, adapter->settings, all))
             continue;
         snprintf(remedy, sizeof remedy, "%s GRANT %s ON *.* TO `%.100s`@localhost;" SQL_LOGGED_AGAIN,
@@ -178,13 +178,13 @@ static enum error_code require_account(struct session *session, const struct db_
                  kind->for_accounts, user, sibling.host, kind->replica_grants, user, sibling.host,
                  kind->replica_remedy);
     sql_finding(out, true, FINDING_REPLICATION_ACCOUNT_MISSING, remedy, "found no account %.80s with %s: %s",
-                user, kind->replica_right, what_for);
+                user, kind->replica_privilege, what_for);
     return ERR_OK;
 }
 
 /* A node that copies from here always logs in with the stand-by account. */
-static void require_donor_right(const struct sql_check *kind, const struct sql_donor_right *right,
-                                const char *grantee, struct db_findings *out)
+static void require_donor_privilege(const struct sql_check *kind, const struct sql_donor_privilege *right,
+                                    const char *grantee, struct db_findings *out)
 {
     char remedy[512];
 
@@ -201,7 +201,7 @@ static bool holds_any(const char *held, const char *const *rights)
     return *rights != NULL;
 }
 
-#define DONOR_RIGHTS_MAX 2
+#define DONOR_PRIVILEGES_MAX 2
 
 struct accounts {
     const struct sql_check *kind;
@@ -209,7 +209,7 @@ struct accounts {
     bool all;
     char own[DB_TEXT_BYTES], standby[DB_TEXT_BYTES];
     bool own_seen, standby_seen;
-    bool donor_held[DONOR_RIGHTS_MAX];
+    bool donor_held[DONOR_PRIVILEGES_MAX];
     char standby_grantee[256]; /* as the server writes it */
     char administrator[256];   /* likewise: the first that can give back what is revoked from others; "" */
     struct db_findings *out;
@@ -247,15 +247,15 @@ static void look_at_account(void *context, MYSQL_ROW row)
     const char *grantee = row[0] ? row[0] : "", *held = row[1] ? row[1] : "";
     bool own = grantee_is(grantee, accounts->own), standby = grantee_is(grantee, accounts->standby);
 
-    if (strstr(held, kind->replica_right)) {
+    if (strstr(held, kind->replica_privilege)) {
         accounts->own_seen = accounts->own_seen || own;
         accounts->standby_seen = accounts->standby_seen || standby;
         if (standby)
             snprintf(accounts->standby_grantee, sizeof accounts->standby_grantee, "%s", grantee);
-        for (unsigned i = 0; standby && i < DONOR_RIGHTS_MAX && kind->donor_rights[i].name; i++)
-            accounts->donor_held[i] = accounts->donor_held[i] || strstr(held, kind->donor_rights[i].name);
+        for (unsigned i = 0; standby && i < DONOR_PRIVILEGES_MAX && kind->donor_privileges[i].name; i++)
+            accounts->donor_held[i] = accounts->donor_held[i] || strstr(held, kind->donor_privileges[i].name);
     }
-    if (!accounts->all || !holds_any(held, kind->writers_rights) ||
+    if (!accounts->all || !holds_any(held, kind->writers_privileges) ||
         grantee_is(grantee, accounts->settings->user))
         return;
     look_at_writer(accounts, grantee, held, row[2] ? row[2] : "0", own || standby);
@@ -345,10 +345,10 @@ enum error_code sql_check_accounts(struct adapter *adapter, struct session *sess
         code =
             require_account(session, settings, accounts.kind, accounts.own,
                             "this node could not replicate from a server with the same accounts", out, err);
-    for (unsigned i = 0; i < DONOR_RIGHTS_MAX && accounts.kind->donor_rights[i].name; i++)
+    for (unsigned i = 0; i < DONOR_PRIVILEGES_MAX && accounts.kind->donor_privileges[i].name; i++)
         if (all && accounts.standby_seen && !accounts.donor_held[i])
-            require_donor_right(accounts.kind, &accounts.kind->donor_rights[i], accounts.standby_grantee,
-                                out);
+            require_donor_privilege(accounts.kind, &accounts.kind->donor_privileges[i],
+                                    accounts.standby_grantee, out);
     if (code == ERR_OK && db_accounts_per_node(settings) && !accounts.standby_seen)
         code = require_account(session, settings, accounts.kind, accounts.standby,
                                "a node whose acknowledgements must not count could not replicate", out, err);

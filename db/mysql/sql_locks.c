@@ -21,10 +21,11 @@ static void add_holder(struct db_findings *out, const char *lock, bool known, MY
                     "would end it",
                     lock, row[0], row[1], row[2], row[3]);
     else
-        sql_finding(out, true, FINDING_BACKUP_LOCK, remedy,
-                    WAITED
-                    "; connection %.20s of %.32s@%.60s, in its state for %.20s s, has the right to take it",
-                    lock, row[0], row[1], row[2], row[3]);
+        sql_finding(
+            out, true, FINDING_BACKUP_LOCK, remedy,
+            WAITED
+            "; connection %.20s of %.32s@%.60s, in its state for %.20s s, has the privilege to take it",
+            lock, row[0], row[1], row[2], row[3]);
 }
 
 /* `tried`: the lock that was found by trying; NULL: each row names its own. */

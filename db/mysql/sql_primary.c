@@ -169,7 +169,8 @@ static enum error_code end_clients(struct adapter *adapter, struct session *sess
 /* A session that began while MariaDB stood by writes under the number of that time (mariadb_number.c), and
  * each such number stays in the GTID state of all servers, which has room for so many. Readers are spared as
  * long as there is plenty. */
-static enum error_code end_old_numbers(struct adapter *adapter, struct session *session, struct error *err)
+static enum error_code end_sessions_of_old_server_ids(struct adapter *adapter, struct session *session,
+                                                      struct error *err)
 {
     struct position executed;
     enum error_code code = adapter->sql->executed(session, &executed, err);
@@ -209,7 +210,7 @@ static enum error_code promote(struct adapter *adapter, struct session *session,
     if (code == ERR_OK && adapter->sql->leave_replication) {
         code = adapter->sql->leave_replication(session, err);
         if (code == ERR_OK && read_only)
-            code = end_old_numbers(adapter, session, err);
+            code = end_sessions_of_old_server_ids(adapter, session, err);
     }
     if (code != ERR_OK)
         return code;

@@ -117,7 +117,7 @@ void gauss_memory_leave(struct adapter *adapter);
 struct gauss_memory gauss_recall(struct adapter *adapter, const struct gauss_probe *probe);
 
 /* The ops connection is open, and no session of an earlier connection of it is left. */
-enum error_code gauss_connect_alone(struct adapter *adapter, struct error *err);
+enum error_code gauss_connect_exclusively(struct adapter *adapter, struct error *err);
 /* Begins an operation: that, and a first probe. ERR_REFUSED: its role is neither Primary nor Standby. */
 enum error_code gauss_begin(struct adapter *adapter, struct adapter_call *call, struct gauss_probe *probe,
                             struct error *err);

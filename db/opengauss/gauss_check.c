@@ -11,8 +11,8 @@
 enum need {
     NEED_ALWAYS,
     NEED_IF_KNOWN, /* older versions lack it */
-    NEED_MENDED,   /* the agent sets it when it promotes */
-    NEED_WISHED,
+    NEED_MANAGED,  /* the agent sets it when it promotes */
+    NEED_ADVISED,
 };
 
 /* Names and values: guc.cpp, guc_storage.cpp, guc_security.cpp. `value` NULL: the node's name. */
@@ -25,7 +25,7 @@ static const struct wanted {
     {"synchronous_commit", "on", NEED_ALWAYS, "commits do not wait until a standby has flushed them"},
     {"fsync", "on", NEED_ALWAYS, "what it has acknowledged may not be on its disk"},
     {"enable_stream_replication", "on", NEED_ALWAYS, "commits do not wait for any standby"},
-    {"most_available_sync", "off", NEED_MENDED, "commits stop waiting when the standbys are gone"},
+    {"most_available_sync", "off", NEED_MANAGED, "commits stop waiting when the standbys are gone"},
     {"sync_config_strategy", "none_node", NEED_ALWAYS, "the primary's commit rule is copied to its standbys"},
     {"replication_type", "1", NEED_ALWAYS, "it replicates in a mode that is not supported"},
     {"hot_standby", "on", NEED_ALWAYS, "the agent cannot probe a standby"},
@@ -36,7 +36,7 @@ static const struct wanted {
     {"recovery_min_apply_delay", "0", NEED_IF_KNOWN, "a failover waits that long"},
     {"enable_dcf", "off", NEED_IF_KNOWN, "the servers elect a primary of their own"},
     {"ss_enable_dms", "off", NEED_IF_KNOWN, "the servers share their storage, which is not supported"},
-    {"password_effect_time", "0", NEED_WISHED, "the agent's password expires"},
+    {"password_effect_time", "0", NEED_ADVISED, "the agent's password expires"},
 };
 
 static const char *value_of(const PGresult *rows, const char *name)
@@ -79,11 +79,11 @@ static enum error_code find_settings(struct pg_check *check, bool all)
         char remedy[PG_REMEDY_BYTES];
 
         if ((present ? strcmp(present, value) == 0 : it->need != NEED_ALWAYS) ||
-            (!all && it->need >= NEED_MENDED))
+            (!all && it->need >= NEED_MANAGED))
             continue;
         snprintf(remedy, sizeof remedy, "%s = '%s'   (in postgresql.conf; then restart the server)", it->name,
                  value);
-        pg_finding(check, it->need != NEED_WISHED, FINDING_SETTING, it->name, remedy,
+        pg_finding(check, it->need != NEED_ADVISED, FINDING_SETTING, it->name, remedy,
                    "it is '%s', not '%s': %s", present ? present : "unknown", value, it->otherwise);
     }
     check_first_channel(check, value_of(rows, "replconninfo1"));

@@ -131,7 +131,7 @@ static enum error_code prove(struct adapter *adapter, const char *text, struct e
     if (code == ERR_OK)
         code = see_commit_wait(adapter, err);
     session->deadline_us = clock_now_us() + RESTORE_US;
-    if (!holds && (restored = gauss_connect_alone(adapter, code == ERR_OK ? err : &later)) == ERR_OK)
+    if (!holds && (restored = gauss_connect_exclusively(adapter, code == ERR_OK ? err : &later)) == ERR_OK)
         restored = set_names(session, text, code == ERR_OK ? err : &later);
     session->deadline_us = deadline_us;
     return code == ERR_OK ? restored : code;

@@ -29,7 +29,7 @@ struct gauss_memory gauss_recall(struct adapter *adapter, const struct gauss_pro
     return memory;
 }
 
-enum error_code gauss_connect_alone(struct adapter *adapter, struct error *err)
+enum error_code gauss_connect_exclusively(struct adapter *adapter, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
     enum error_code code = gauss_connect(session, NULL, err);
@@ -40,7 +40,7 @@ enum error_code gauss_connect_alone(struct adapter *adapter, struct error *err)
 static enum error_code probe_exclusively(struct adapter *adapter, struct gauss_probe *probe,
                                          struct error *err)
 {
-    enum error_code code = gauss_connect_alone(adapter, err);
+    enum error_code code = gauss_connect_exclusively(adapter, err);
 
     return code == ERR_OK ? gauss_probe(&adapter->conns[CONN_OPS], probe, err) : code;
 }

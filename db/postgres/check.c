@@ -278,7 +278,7 @@ static enum error_code check_as_standby(struct pg_check *check)
     unsigned before = check->out->count;
     enum error_code code = pg_check_replication_role(check);
 
-    check->lacks_right = check->out->count > before;
+    check->lacks_privilege = check->out->count > before;
     if (code != ERR_OK || !pg_check_replication_login(check, settings->host, settings->port))
         return code;
     code = pg_run(check->session, "SET search_path = pg_catalog", NULL, check->err);
@@ -308,7 +308,7 @@ static enum error_code check_server(struct pg_check *check)
 
     if (code != ERR_OK || !check_version(check))
         return code;
-    code = pg_check_own_rights(check);
+    code = pg_check_own_privileges(check);
     if (code == ERR_OK)
         code = pg_check_files(check);
     if (code != ERR_OK)

@@ -175,7 +175,7 @@ static const char functions_public[] =
     " WHERE EXISTS (SELECT FROM pg_proc WHERE pronamespace = " IN_SCHEMA
     " AND has_function_privilege('public', oid, 'EXECUTE'))";
 
-static const char own_rights[] =
+static const char own_privileges[] =
     "SELECT 'the agent''s role lacks ' || what, format('GRANT %s TO %I;" PG_ON_PRIMARY
     "', what, session_user)"
     " FROM (SELECT name FROM unnest('{pg_monitor, pg_signal_backend}'::text[]) name"
@@ -197,12 +197,12 @@ static const char own_rights[] =
     "  format('ALTER ROLE %I REPLICATION;" PG_ON_PRIMARY "', rolname)"
     " FROM pg_roles WHERE rolname = session_user AND NOT (rolreplication OR rolsuper)";
 
-enum error_code pg_check_own_rights(struct pg_check *check)
+enum error_code pg_check_own_privileges(struct pg_check *check)
 {
     unsigned before = check->out->count;
-    enum error_code code = pg_find(check, true, FINDING_RIGHT_MISSING, own_rights, NULL);
+    enum error_code code = pg_find(check, true, FINDING_RIGHT_MISSING, own_privileges, NULL);
 
-    check->lacks_right = check->out->count > before;
+    check->lacks_privilege = check->out->count > before;
     if (code == ERR_OK)
         code = pg_find(check, true, FINDING_SCHEMA_MISSING, schema_missing, PG_PARAMETERS("true"));
     if (code == ERR_OK && !check->request->switchover)
@@ -220,7 +220,7 @@ static const char role_missing[] =
     "then check again, for its rights)', $1::text, $2::text)"
     " WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = $1::text)";
 
-static const char rewind_rights[] =
+static const char rewind_privileges[] =
     "SELECT format('the role %I lacks %s: pg_rewind cannot run, and an old primary needs a full copy', "
     "rolname,"
     "   what), format('GRANT %s TO %I;" PG_ON_PRIMARY "', what, rolname)"
@@ -244,7 +244,7 @@ enum error_code pg_check_replication_role(struct pg_check *check)
                 PG_PARAMETERS(settings->replication_user, settings->replication_password_file));
 
     if (code == ERR_OK)
-        code = pg_find(check, false, FINDING_DONOR_RIGHT_MISSING, rewind_rights,
+        code = pg_find(check, false, FINDING_DONOR_RIGHT_MISSING, rewind_privileges,
                        PG_PARAMETERS(settings->replication_user));
     if (code == ERR_OK)
         code = pg_find(check, false, FINDING_PASSWORDS_EXPIRE, passwords_expire,

@@ -7,7 +7,7 @@
 #include "db/postgres/check_parts.h"
 
 #define ROWS_MAX 6 /* of one question: the others' findings need room as well */
-#define STATE_NO_RIGHT "42501"
+#define STATE_NO_PRIVILEGE "42501"
 
 void pg_finding(struct pg_check *check, bool fatal, enum finding what, const char *subject,
                 const char *remedy, const char *problem, ...)
@@ -36,7 +36,8 @@ enum error_code pg_find(struct pg_check *check, bool fatal, enum finding what, c
     PGresult *rows;
     enum error_code code = pg_query(check->session, statement, parameters, &rows, check->err);
 
-    if (code == ERR_REFUSED && check->lacks_right && strcmp(check->session->state, STATE_NO_RIGHT) == 0)
+    if (code == ERR_REFUSED && check->lacks_privilege &&
+        strcmp(check->session->state, STATE_NO_PRIVILEGE) == 0)
         return ERR_OK;
     if (code != ERR_OK)
         return code;

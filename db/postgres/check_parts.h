@@ -17,8 +17,8 @@ struct pg_check {
     struct error *err;
     unsigned version; /* server_version_num */
     bool standby;
-    bool guarded;     /* mha4rdb_guard is loaded */
-    bool lacks_right; /* and that has been named: what cannot be seen without it is passed over */
+    bool guarded;         /* mha4rdb_guard is loaded */
+    bool lacks_privilege; /* and that has been named: what cannot be seen without it is passed over */
 };
 
 /* check_findings.c. `subject` NULL: that of finding.h. */
@@ -42,7 +42,7 @@ enum error_code pg_check_slots(struct pg_check *check);
 
 /* check_accounts.c. A login that fails is a finding, and leaves the session closed. */
 enum error_code pg_check_own_login(struct pg_check *check);
-enum error_code pg_check_own_rights(struct pg_check *check);
+enum error_code pg_check_own_privileges(struct pg_check *check);
 enum error_code pg_check_replication_role(struct pg_check *check);
 /* true: the session is connected there, for SQL. */
 bool pg_check_replication_login(struct pg_check *check, const char *host, unsigned port);

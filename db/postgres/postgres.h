@@ -85,7 +85,7 @@ struct pg_memory *pg_memory_enter(struct adapter *adapter, enum adapter_connecti
 void pg_memory_leave(struct adapter *adapter);
 
 /* The ops connection is open, and no session of an earlier connection of it is left. */
-enum error_code pg_connect_alone(struct adapter *adapter, struct error *err);
+enum error_code pg_connect_exclusively(struct adapter *adapter, struct error *err);
 /* Begins an operation: that, and a first probe. */
 enum error_code pg_begin(struct adapter *adapter, struct adapter_call *call, struct pg_probe *probe,
                          struct error *err);

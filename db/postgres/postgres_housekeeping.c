@@ -46,7 +46,7 @@ static void keep_connected(struct adapter *adapter, bool streams, struct report 
     if (code == ERR_OK && adapter->known[CONN_OPS].connection != adapter->conns[CONN_OPS].connections)
         pg_probe(&adapter->conns[CONN_OPS], &adapter->known[CONN_OPS], &(struct pg_probe){0}, &err);
     /* Looking for earlier sessions reads catalogues, which may be locked by then. */
-    if (code == ERR_OK && streams && pg_connect_alone(adapter, &err) == ERR_OK)
+    if (code == ERR_OK && streams && pg_connect_exclusively(adapter, &err) == ERR_OK)
         pg_rehearse(&adapter->conns[CONN_OPS]);
     pthread_mutex_unlock(&adapter->operating);
     if (code != ERR_BUSY)

@@ -125,7 +125,7 @@ static enum error_code prove(struct adapter *adapter, const struct pg_probe *pro
         end_us < deadline_us ? end_us : deadline_us;
     code = hold_commits(adapter, probe, text, backends_wait, err);
     session->deadline_us = clock_now_us() + RESTORE_US;
-    if (code != ERR_OK && pg_connect_alone(adapter, &ignored) == ERR_OK)
+    if (code != ERR_OK && pg_connect_exclusively(adapter, &ignored) == ERR_OK)
         pg_set(session, NAMES, probe->standby_names, &ignored);
     session->deadline_us = deadline_us;
     return code;

@@ -34,7 +34,7 @@ bool pg_is_closed(const struct pg_probe *probe)
     return probe->standby || pg_rule_is_closed(probe->standby_names);
 }
 
-enum error_code pg_connect_alone(struct adapter *adapter, struct error *err)
+enum error_code pg_connect_exclusively(struct adapter *adapter, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
     enum error_code code = pg_connect(session, NULL, err);
@@ -44,7 +44,7 @@ enum error_code pg_connect_alone(struct adapter *adapter, struct error *err)
 
 static enum error_code first_probe(struct adapter *adapter, struct pg_probe *probe, struct error *err)
 {
-    enum error_code code = pg_connect_alone(adapter, err);
+    enum error_code code = pg_connect_exclusively(adapter, err);
 
     return code == ERR_OK ? pg_probe(&adapter->conns[CONN_OPS], &adapter->known[CONN_OPS], probe, err) : code;
 }

@@ -12,7 +12,7 @@
 
 #define WITHOUT_WAITING "SET LOCAL lock_timeout = '20ms'; "
 #define STATE_NO_TABLE "42P01"
-#define STATE_NO_RIGHT "42501"
+#define STATE_NO_PRIVILEGE "42501"
 /* The accounts of 0.2.0 cannot remove rows, so with them another cluster's row stands in for ours. */
 #define MAY_FORGET "has_function_privilege(to_regprocedure('mha4rdb.forget_epochs()'), 'EXECUTE') IS TRUE"
 #define READ_AGAIN_US 1000000
@@ -257,7 +257,7 @@ enum error_code pg_record_write(struct pg_session *session, const struct pg_know
 
     code = pg_record_insert(session, epoch, record.base, node, &why);
     if (code == ERR_REFUSED && (pg_met_lock(session, code) || strcmp(session->state, STATE_NO_TABLE) == 0 ||
-                                (probe->epoch && strcmp(session->state, STATE_NO_RIGHT) == 0))) {
+                                (probe->epoch && strcmp(session->state, STATE_NO_PRIVILEGE) == 0))) {
         log_warning("the row of epoch %" PRIu64 " will be added to mha4rdb.epoch later: %s", epoch, why.text);
         code = pg_run(session, PG_EMPTY_WRITE, NULL, &why);
     }

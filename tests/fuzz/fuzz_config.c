@@ -182,7 +182,7 @@ static void check_mending(const char *bytes, size_t size)
     text[size] = '\0';
     if (strstr(text, "@include"))
         return;
-    mended = config_text_mend(text);
+    mended = config_text_normalise(text);
     FUZZ_CHECK(mended && (is_taken(mended) || !is_taken(text)), "mending breaks nothing");
     free(mended);
 }

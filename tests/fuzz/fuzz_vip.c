@@ -114,7 +114,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct fuzz_step step;
     struct error err;
     struct vip *vip;
-    uint64_t wished = 0;
+    uint64_t requested = 0;
     bool last = false;
     int fd;
 
@@ -134,13 +134,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             FUZZ_CHECK(state->released_epoch < epoch || epoch == 0, "with a lease its release is no more");
         } else if ((step.control & 3) == 2) {
             vip_release(vip, epoch);
-            wished = epoch > wished ? epoch : wished;
+            requested = epoch > requested ? epoch : requested;
         }
         read_requests(fd);
         if (step.size > 0 && send(fd, step.data, step.size, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
             break;
         event_base_loop(base, EVLOOP_NONBLOCK);
-        FUZZ_CHECK(state->released_epoch <= wished, "only what was asked for is released");
+        FUZZ_CHECK(state->released_epoch <= requested, "only what was asked for is released");
         FUZZ_CHECK(may_confirm(&step, &last) || last || state->released_epoch <= released,
                    "and only an answer without address and lease confirms it");
         FUZZ_CHECK(!last || !state->connected, "nothing follows the last word");

@@ -15,11 +15,11 @@
 #define KERNEL_LATE_US 200000u /* "removes the address N to N+0.2 s later" */
 #define BACKSTOP_US 1200000u   /* the design, section 4: so much longer than its lease the address may live */
 
-enum wish { WISH_NONE, WISH_LEASE, WISH_RELEASE };
+enum wanted { WANT_NOTHING, WANT_LEASE, WANT_RELEASE };
 
 struct message { /* between client and vipd */
     uint64_t id;
-    enum wish kind; /* WISH_NONE: a query */
+    enum wanted kind; /* WANT_NOTHING: a query */
     uint64_t epoch, deadline_us;
     struct vip_known state;
     uint64_t agent_life;
@@ -40,11 +40,11 @@ struct vip_model {
     uint64_t epoch_seen; /* for the check: the highest that this vipd took */
     /* the agent's client */
     struct message last_lease;    /* of this agent, and of the one before it */
-    struct message earlier_lease; /* kind WISH_NONE: none */
+    struct message earlier_lease; /* kind WANT_NOTHING: none */
     struct vip_known known;
-    enum wish wish;
-    uint64_t wish_epoch, wish_deadline_us, wish_id;
-    bool wish_sent, wish_answered;
+    enum wanted wanted;
+    uint64_t wanted_epoch, wanted_deadline_us, wanted_id;
+    bool wanted_sent, wanted_answered;
     uint64_t last_id, answered_id;
     bool dials; /* or is about to */
     uint64_t dialled_life;
@@ -86,7 +86,7 @@ bool vip_may_hold(const struct cluster *cluster, unsigned host)
     /* Of a vipd that is dead or stopped only the leases count: its kernel's own lifetime does the rest. */
     return (vip->address && cluster_runs(cluster, host, PROCESS_VIPD) && vip->lease.held) ||
            (cluster_up(cluster, host, PROCESS_VIPD) && vip->lease.deadline_us > now_us) ||
-           (vip->wish == WISH_LEASE && !vip->wish_answered && vip->wish_deadline_us > now_us);
+           (vip->wanted == WANT_LEASE && !vip->wanted_answered && vip->wanted_deadline_us > now_us);
 }
 
 uint64_t vip_kernel_until_us(const struct cluster *cluster, unsigned host)
@@ -296,13 +296,13 @@ static void receive(struct cluster *cluster, unsigned host, const void *data)
     uint64_t now_us = cluster_clock_us(cluster, host);
     bool is_present = message->agent_life == cluster->hosts[host].processes[PROCESS_AGENT].life;
 
-    if (!is_present && message->kind == WISH_NONE)
+    if (!is_present && message->kind == WANT_NOTHING)
         return;
     if (is_put_off(cluster, host, receive, data, sizeof *message))
         return;
-    if ((message->kind == WISH_LEASE &&
+    if ((message->kind == WANT_LEASE &&
          lease_grant(&vip->lease, now_us, message->epoch, message->deadline_us) == LEASE_ACCEPTED) ||
-        (message->kind == WISH_RELEASE && lease_release(&vip->lease, message->epoch) == LEASE_ACCEPTED))
+        (message->kind == WANT_RELEASE && lease_release(&vip->lease, message->epoch) == LEASE_ACCEPTED))
         check_taken(cluster, host, message->epoch);
     tell(cluster, host, is_present ? message->id : 0); /* the answer to an earlier agent goes to nobody */
     run(cluster, host);
@@ -310,7 +310,7 @@ static void receive(struct cluster *cluster, unsigned host, const void *data)
 
 /* ---- the agent's client ---- */
 
-static void send_wish(struct cluster *cluster, unsigned host);
+static void send_wanted(struct cluster *cluster, unsigned host);
 static void dial(struct cluster *cluster, unsigned host, const void *data);
 
 static void changed(struct cluster *cluster, unsigned host, const struct vip_known *before)
@@ -351,7 +351,7 @@ static bool send_request(struct cluster *cluster, unsigned host, struct message 
         return false;
     message->id = ++vip->last_id;
     message->agent_life = cluster->hosts[host].processes[PROCESS_AGENT].life;
-    if (message->kind == WISH_LEASE)
+    if (message->kind == WANT_LEASE)
         vip->last_lease = *message;
     cluster_after(cluster, host, PROCESS_VIPD, SOCKET_US, receive, message, sizeof *message);
     if (first)
@@ -375,13 +375,13 @@ static void on_state(struct cluster *cluster, unsigned host, const void *data)
         vip->answered_id = message->id;
         mind_silence(cluster, host);
     }
-    if (!vip->wish_sent)
-        send_wish(cluster, host);
-    else if (message->id >= vip->wish_id && message->id != 0)
-        vip->wish_answered = true;
-    if (vip->wish == WISH_RELEASE && vip->wish_sent && vip->wish_answered && !vip->known.held &&
-        vip->known.deadline_us == 0 && vip->known.released_epoch < vip->wish_epoch)
-        vip->known.released_epoch = vip->wish_epoch;
+    if (!vip->wanted_sent)
+        send_wanted(cluster, host);
+    else if (message->id >= vip->wanted_id && message->id != 0)
+        vip->wanted_answered = true;
+    if (vip->wanted == WANT_RELEASE && vip->wanted_sent && vip->wanted_answered && !vip->known.held &&
+        vip->known.deadline_us == 0 && vip->known.released_epoch < vip->wanted_epoch)
+        vip->known.released_epoch = vip->wanted_epoch;
     changed(cluster, host, &before);
 }
 
@@ -400,38 +400,38 @@ static void tell(struct cluster *cluster, unsigned host, uint64_t id)
     cluster_after(cluster, host, PROCESS_AGENT, SOCKET_US, on_state, &message, sizeof message);
 }
 
-static void send_wish(struct cluster *cluster, unsigned host)
+static void send_wanted(struct cluster *cluster, unsigned host)
 {
     struct vip_model *vip = vip_of(cluster, host);
     struct message message = {
-        .kind = vip->wish, .epoch = vip->wish_epoch, .deadline_us = vip->wish_deadline_us};
+        .kind = vip->wanted, .epoch = vip->wanted_epoch, .deadline_us = vip->wanted_deadline_us};
 
-    vip->wish_answered = false;
-    if (vip->wish == WISH_LEASE)
-        vip->wish_sent =
-            vip->wish_deadline_us <= cluster_clock_us(cluster, host) || send_request(cluster, host, &message);
+    vip->wanted_answered = false;
+    if (vip->wanted == WANT_LEASE)
+        vip->wanted_sent = vip->wanted_deadline_us <= cluster_clock_us(cluster, host) ||
+                           send_request(cluster, host, &message);
     else
-        vip->wish_sent = vip->wish == WISH_NONE || send_request(cluster, host, &message);
-    vip->wish_id = vip->last_id;
+        vip->wanted_sent = vip->wanted == WANT_NOTHING || send_request(cluster, host, &message);
+    vip->wanted_id = vip->last_id;
 }
 
 static void dial(struct cluster *cluster, unsigned host, const void *data)
 {
     struct vip_model *vip = vip_of(cluster, host);
     struct vip_known before = vip->known;
-    struct message query = {.kind = WISH_NONE};
+    struct message query = {.kind = WANT_NOTHING};
     uint64_t seen_life = *(const uint64_t *)data, life = cluster->hosts[host].processes[PROCESS_VIPD].life;
 
     if (life != seen_life ||
         !cluster_up(cluster, host, PROCESS_VIPD)) { /* the connection broke, or none yet */
         vip->known.connected = false;
-        vip->wish_sent = false;
+        vip->wanted_sent = false;
         vip->last_id = vip->answered_id = 0;
         cluster_set_timer(cluster, host, PROCESS_AGENT, &vip->silence, 0, on_silence);
         changed(cluster, host, &before);
         if (cluster_up(cluster, host, PROCESS_VIPD)) {
             send_request(cluster, host, &query);
-            send_wish(cluster, host);
+            send_wanted(cluster, host);
         }
     }
     vip->dialled_life = life;
@@ -459,13 +459,13 @@ void vip_client_start(struct cluster *cluster, unsigned host)
     memset(&vip->known, 0, sizeof vip->known);
     memset(&vip->silence, 0, sizeof vip->silence);
     vip->known.trouble = "";
-    vip->wish = WISH_NONE;
-    vip->wish_sent = false;
+    vip->wanted = WANT_NOTHING;
+    vip->wanted_sent = false;
     vip->last_id = vip->answered_id = 0;
     vip->dials = true;
-    if (vip->last_lease.kind == WISH_LEASE)
+    if (vip->last_lease.kind == WANT_LEASE)
         vip->earlier_lease = vip->last_lease;
-    vip->last_lease.kind = WISH_NONE;
+    vip->last_lease.kind = WANT_NOTHING;
     dial(cluster, host, &none);
 }
 
@@ -473,7 +473,7 @@ bool vip_deliver_late(struct cluster *cluster, unsigned host)
 {
     const struct vip_model *vip = vip_of(cluster, host);
 
-    if (vip->earlier_lease.kind != WISH_LEASE || !cluster_up(cluster, host, PROCESS_VIPD))
+    if (vip->earlier_lease.kind != WANT_LEASE || !cluster_up(cluster, host, PROCESS_VIPD))
         return false;
     cluster_after(cluster, host, PROCESS_VIPD, SOCKET_US, receive, &vip->earlier_lease,
                   sizeof vip->earlier_lease);
@@ -484,27 +484,27 @@ void vip_client_lease(struct cluster *cluster, unsigned host, uint64_t epoch, ui
 {
     struct vip_model *vip = vip_of(cluster, host);
 
-    if (vip->wish == WISH_LEASE && vip->wish_epoch == epoch && vip->wish_deadline_us == deadline_us &&
-        vip->wish_sent &&
-        (!vip->wish_answered || (vip->known.epoch == epoch && vip->known.deadline_us == deadline_us)))
+    if (vip->wanted == WANT_LEASE && vip->wanted_epoch == epoch && vip->wanted_deadline_us == deadline_us &&
+        vip->wanted_sent &&
+        (!vip->wanted_answered || (vip->known.epoch == epoch && vip->known.deadline_us == deadline_us)))
         return; /* this very one was sent */
-    vip->wish = WISH_LEASE;
-    vip->wish_epoch = epoch;
-    vip->wish_deadline_us = deadline_us;
+    vip->wanted = WANT_LEASE;
+    vip->wanted_epoch = epoch;
+    vip->wanted_deadline_us = deadline_us;
     if (vip->known.released_epoch >= epoch)
         vip->known.released_epoch = epoch - 1;
-    send_wish(cluster, host);
+    send_wanted(cluster, host);
 }
 
 void vip_client_release(struct cluster *cluster, unsigned host, uint64_t epoch)
 {
     struct vip_model *vip = vip_of(cluster, host);
 
-    if (vip->wish == WISH_RELEASE && vip->wish_epoch == epoch && vip->wish_sent)
+    if (vip->wanted == WANT_RELEASE && vip->wanted_epoch == epoch && vip->wanted_sent)
         return;
-    vip->wish = WISH_RELEASE;
-    vip->wish_epoch = epoch;
-    send_wish(cluster, host);
+    vip->wanted = WANT_RELEASE;
+    vip->wanted_epoch = epoch;
+    send_wanted(cluster, host);
 }
 
 const struct vip_known *vip_client_state(const struct cluster *cluster, unsigned host)
