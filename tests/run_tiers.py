@@ -17,7 +17,7 @@ import tiers
 
 RESULTS = tiers.ROOT / "build/check"
 MAIN = ("origin/main", "main")
-SLICE_S = 30 * 60
+SLICE_S, CHECK_S, EVERY_SUITE_S = 30 * 60, 15 * 60, 40 * 60  # the budgets, on 2 cores
 TURNS = 6  # a multiple of every number of kinds that a test can have
 # The checkout may belong to another user than root, who runs this.
 ANY_OWNER = {"GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": "safe.directory", "GIT_CONFIG_VALUE_0": "*"}
@@ -189,10 +189,10 @@ def tests_of(name, parts):
     return [json.loads(line) for file in files if file.exists() for line in file.read_text().splitlines()]
 
 
-def summary(name, parts, state, results):
+def summary(name, parts, state, results, budget_s=SLICE_S):
     """Prints a line for each part; whether all have passed in this state."""
     seconds, good = sum(result["seconds"] for result in results.values()), True
-    print("%-22s %6s%s" % (name, clock(seconds), "  longer than a slice should be" if name in SLICES and seconds > SLICE_S else ""))
+    print("%-22s %6s%s" % (name, clock(seconds), "  over its budget of " + clock(budget_s) if seconds > budget_s else ""))
     for part in parts:
         result = results.get(part)
         if result is None:
@@ -222,7 +222,7 @@ def check(options):
         return True
     results = run("check", parts, state, {}, {"MHA_TURN": turn})
     print("\n".join(["", *header]))
-    return summary("check", parts, state, results)
+    return summary("check", parts, state, results, EVERY_SUITE_S if set(tiers.SUITES) <= set(suites) else CHECK_S)
 
 
 def full(options):

@@ -247,6 +247,13 @@ def test_a_slice_goes_on_where_it_failed(one_slice, clone):
     assert one_slice() == (True, ["compile", "one", "two"])
 
 
+@pytest.mark.parametrize("suites, marked", [("core", True), ("all", False)])
+def test_a_check_over_its_budget_is_marked(monkeypatch, capsys, suites, marked):
+    monkeypatch.setattr(run_tiers, "run", lambda _name, _parts, state, *_: {"build": {"state": state, "passed": True, "seconds": 16 * 60}})
+    run_tiers.check(argparse.Namespace(command="check", base="", suites=suites, turn="0"))
+    assert ("over its budget of 15:00" in capsys.readouterr().out) == marked
+
+
 def test_without_git_nothing_is_skipped(one_slice, clone):
     shutil.rmtree(clone / ".git")
     assert one_slice() == one_slice() == (True, ["compile", "one", "two"])
