@@ -22,7 +22,19 @@ static uint32_t get_u32(const uint8_t *at)
 /* All `size` bytes; an end before them is an error. */
 static enum error_code read_all(struct net_stream *stream, void *data, size_t size, struct error *err)
 {
-    return net_stream_read_all(stream, data, size, "midway", err);
+    uint8_t *at = data;
+
+    while (size > 0) {
+        size_t got;
+        enum error_code code = net_stream_read(stream, at, size, &got, err);
+        if (code != ERR_OK)
+            return code;
+        if (got == 0)
+            return error_set(err, ERR_IO, "%s closed the connection midway", net_stream_peer(stream));
+        at += got;
+        size -= got;
+    }
+    return ERR_OK;
 }
 
 static void make_hello(const char *token, char out[HELLO_BYTES + 1])

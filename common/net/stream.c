@@ -280,15 +280,18 @@ enum error_code net_stream_send_frame(struct net_stream *stream, const void *dat
     return code;
 }
 
-enum error_code net_stream_read_all(struct net_stream *stream, void *data, size_t size, const char *when,
-                                    struct error *err)
+static enum error_code read_all(struct net_stream *stream, uint8_t *data, size_t size, struct error *err)
 {
-    for (size_t done = 0, got; done < size; done += got) {
-        enum error_code code = net_stream_read(stream, (uint8_t *)data + done, size - done, &got, err);
+    while (size > 0) {
+        size_t got;
+        enum error_code code = net_stream_read(stream, data, size, &got, err);
         if (code != ERR_OK)
             return code;
         if (got == 0)
-            return error_set(err, ERR_IO, "%s closed the connection %s", stream->address, when);
+            return error_set(err, ERR_IO, "%s closed the connection without responding; see its log",
+                             stream->address);
+        data += got;
+        size -= got;
     }
     return ERR_OK;
 }
@@ -296,9 +299,8 @@ enum error_code net_stream_read_all(struct net_stream *stream, void *data, size_
 enum error_code net_stream_receive_frame(struct net_stream *stream, size_t size_max, uint8_t **data,
                                          size_t *size, struct error *err)
 {
-    const char *unanswered = "without responding; see its log";
     uint8_t header[FRAMES_HEADER_BYTES];
-    enum error_code code = net_stream_read_all(stream, header, sizeof header, unanswered, err);
+    enum error_code code = read_all(stream, header, sizeof header, err);
 
     if (code != ERR_OK)
         return code;
@@ -311,7 +313,7 @@ enum error_code net_stream_receive_frame(struct net_stream *stream, size_t size_
     *data = malloc(*size);
     if (!*data)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
-    code = net_stream_read_all(stream, *data, *size, unanswered, err);
+    code = read_all(stream, *data, *size, err);
     if (code != ERR_OK)
         free(*data);
     return code;

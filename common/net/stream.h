@@ -39,9 +39,6 @@ enum error_code net_stream_write(struct net_stream *stream, const void *data, si
 /* At least one byte, up to `size`; *got 0: the peer has announced its end. */
 enum error_code net_stream_read(struct net_stream *stream, void *data, size_t size, size_t *got,
                                 struct error *err);
-/* All `size` bytes. ERR_IO: the peer has ended before them; `when` ends the sentence that says so. */
-enum error_code net_stream_read_all(struct net_stream *stream, void *data, size_t size, const char *when,
-                                    struct error *err);
 /* Frames as between members (net.h), over a stream. *data is the caller's, from malloc, with at least one
  * byte; ERR_INVALID: a frame of another size than 1 to `size_max`. */
 enum error_code net_stream_send_frame(struct net_stream *stream, const void *data, size_t size,
