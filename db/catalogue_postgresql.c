@@ -54,8 +54,8 @@ const struct catalogue_group catalogue_postgresql[] = {
      .names = "port",
      .why = "clients of the virtual IP would not find the server after a change of the primary"},
     {PG, EQUAL,
-     .names = "wal_level output_plugin_libraries max_logical_replication_workers "
-              "max_active_replication_origins track_commit_timestamp",
+     .names = "wal_level max_logical_replication_workers max_active_replication_origins "
+              "track_commit_timestamp",
      .why = "logical replication could stop at a change of the primary"},
     {PG, EQUAL,
      .names = "archive_mode archive_timeout summarize_wal",
@@ -74,6 +74,10 @@ const struct catalogue_group catalogue_postgresql[] = {
      .names = "local_preload_libraries session_preload_libraries oauth_validator_libraries",
      .why = "clients would see the database behave differently after a change of the primary",
      .remedy = "load the same libraries on all members   (and a reload)"},
+    {PG, EQUAL,
+     .names = "output_plugin_libraries",
+     .why = "logical replication could stop at a change of the primary",
+     .remedy = "allow the same output plugins on all members   (and a reload)"},
     {PG, EQUAL,
      .names = "ssl ssl_min_protocol_version ssl_max_protocol_version password_encryption krb_caseins_users "
               "db_user_namespace",
