@@ -51,6 +51,17 @@ void worker_keep_pause_note(struct worker *of)
     (void)of;
 }
 
+void worker_server_ends(struct worker *of)
+{
+    (void)of;
+}
+
+void worker_hasten_end(struct worker *of, uint64_t now_us)
+{
+    (void)of;
+    (void)now_us;
+}
+
 void worker_watch(struct worker *of, uint64_t interval_us, uint64_t duration_us)
 {
     (void)of;
