@@ -8,16 +8,18 @@ import pymysql
 
 from stalls import Stalls
 
+INNODB_TRX_S = 0.15  # the server refreshes that table only after nobody has read it for 0.1 s
+
 
 class Raw(str):
     """An expression instead of a value."""
 
 
-def wait_for(condition, timeout=20):
+def wait_for(condition, timeout=20, every_s=0.01):
     begin = time.monotonic()
     while not condition():
         assert time.monotonic() - begin < timeout
-        time.sleep(0.01)
+        time.sleep(every_s)
 
 
 class Writer(threading.Thread):

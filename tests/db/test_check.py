@@ -10,7 +10,7 @@ import time
 import pymysql
 import pytest
 
-from clients import Writer, create_orders, stalls, wait_for
+from clients import INNODB_TRX_S, Writer, create_orders, stalls, wait_for
 from dbworker import Refused, cures
 from sql_server import AGENT_PASSWORD, REPLICATION_PASSWORD
 
@@ -510,7 +510,7 @@ def test_what_is_in_the_way_of_a_source(server, worker):
     assert found["transactions"]["fatal"] and "SLEEP(60)" in found["transactions"]["problem"]
     run_remedy(server, found["transactions"])
     endless.join(10)
-    wait_for(lambda: "transactions" not in subjects(worker.ask("check", switchover=True)["findings"]))
+    wait_for(lambda: "transactions" not in subjects(worker.ask("check", switchover=True)["findings"]), every_s=INNODB_TRX_S)
     with backup.cursor() as c:
         c.execute("FLUSH TABLES WITH READ LOCK")
     found = {f["subject"]: f for f in worker.ask("check", switchover=True)["findings"]}

@@ -9,7 +9,7 @@ import pymysql
 import pytest
 
 import mariadb_server
-from clients import Writer, create_orders, end_receivers, values, wait_for
+from clients import INNODB_TRX_S, Writer, create_orders, end_receivers, values, wait_for
 from dbworker import cures
 from sql_server import AGENT_PASSWORD, NODES, REPLICATION_PASSWORD
 from test_backup_locks import CASES, hold, writes
@@ -27,14 +27,14 @@ def named(worker, name, **request):
 
 def find(worker, name, **request):
     """The finding of that name. Some are reported only after a while."""
-    wait_for(lambda: named(worker, name, **request))
+    wait_for(lambda: named(worker, name, **request), every_s=INNODB_TRX_S)
     finding = named(worker, name, **request)[0]
     print(f"{name}: {finding['problem']}\n    {finding['remedy']}")
     return finding
 
 
 def gone(worker, name, **request):
-    wait_for(lambda: not named(worker, name, **request))
+    wait_for(lambda: not named(worker, name, **request), every_s=INNODB_TRX_S)
 
 
 def restart(worker, settings=""):
