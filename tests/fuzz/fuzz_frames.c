@@ -120,19 +120,6 @@ static const char *socket_path(void)
     return path;
 }
 
-static struct control *server(void)
-{
-    static struct control *control;
-    struct error err;
-
-    if (!control) {
-        FUZZ_CHECK(control_new(loop(), socket_path(), on_request, NULL, &control, &err) == ERR_OK,
-                   "the socket can be made");
-        /* Connected by its inode, not by its name: several runs side by side leave nothing behind. */
-    }
-    return control;
-}
-
 static void turn(void)
 {
     for (unsigned i = 0; i < 3; i++)
@@ -155,12 +142,16 @@ static void check_control(struct fuzz_input input, unsigned piece, bool later)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    struct control *control;
+    struct error err;
     unsigned seen = 0;
     bool closed = false;
     const uint8_t *data;
     size_t size;
 
-    server();
+    /* A new one each time: after some connections in a row it would pause before accepting more. */
+    FUZZ_CHECK(control_new(loop(), socket_path(), on_request, NULL, &control, &err) == ERR_OK,
+               "the socket can be made");
     memset(&w, 0, sizeof w);
     w.book = input;
     w.later = later;
@@ -196,6 +187,7 @@ static void check_control(struct fuzz_input input, unsigned piece, bool later)
     turn();
     give_reply();
     turn();
+    control_free(control);
 }
 
 static void remove_socket(void)

@@ -1,5 +1,5 @@
 /* Positions in text, as servers and other agents tell them (db/position/position.h, client/ctl/ctl.h).
- * fuzz: runs=60000 max_len=600
+ * fuzz: runs=60000 max_len=2200
  *
  * Two texts, separated by the first NUL or 0xff. The order is a partial order, the union is the least upper
  * bound, and text and value survive each other. */
@@ -10,7 +10,7 @@
 #include "db/position/position.h"
 #include "tests/fuzz/fuzz.h"
 
-#define TEXT_BYTES 4096
+#define TEXT_BYTES 16384
 
 static bool ascends(const struct position *position, unsigned i)
 {
@@ -94,7 +94,7 @@ static void check_short(const char *text)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    char first[1024] = "", second[1024] = "";
+    char first[2201] = "", second[2201] = "";
     struct position a, b, part = {0};
     bool a_sound, b_sound;
     size_t at = 0, used = 0;

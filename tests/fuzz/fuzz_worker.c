@@ -269,6 +269,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     jobs = checks = 0;
     worker.base = base;
     worker.kind = &kind;
+    worker.settings.kind = db_kind_find("mariadb");
     worker.agent_fd = ends[0];
     worker.state = MHA__DB_STATE__DB_UP;
     worker.server.incarnation = 1;
