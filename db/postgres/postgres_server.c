@@ -114,20 +114,22 @@ static enum error_code wait_until_all_are_signalled(struct pg_session *session, 
     return code;
 }
 
-/* No row while the setting $1 is not $2; else whether this session has read the configuration since $3. */
-#define HAS_RELOADED "SELECT extract(epoch FROM pg_conf_load_time()) <> $3 WHERE current_setting($1) = $2"
+/* No row while the setting lacks that value; else whether this session has read the configuration since then.
+ * Without parameters: a reload between their protocol messages runs inside the transaction, where checking
+ * default_text_search_config waits for a locked catalogue. */
+#define HAS_RELOADED "SELECT extract(epoch FROM pg_conf_load_time()) <> '%s' WHERE current_setting('%s') = %s"
 
 /* From pg_file_settings, which only a superuser may read. */
 #define FILE_ERROR \
     "SELECT concat(file, ' line ' || line, ': ', error) FROM mha4rdb.file_errors() WHERE stops_reload"
 
-static enum error_code wait_for_reload(struct pg_session *session, const char *const *parameters,
-                                       uint64_t wait_us, char reloaded[2], struct error *err)
+static enum error_code wait_for_reload(struct pg_session *session, const char *question, uint64_t wait_us,
+                                       char reloaded[2], struct error *err)
 {
     uint64_t until_us = clock_now_us() + wait_us;
     enum error_code code;
 
-    while ((code = pg_value(session, HAS_RELOADED, parameters, reloaded, 2, err)) == ERR_OK && !reloaded[0] &&
+    while ((code = pg_value(session, question, NULL, reloaded, 2, err)) == ERR_OK && !reloaded[0] &&
            clock_now_us() < until_us && (code = pg_pause(session, PG_POLL_US / 4, err)) == ERR_OK)
         ;
     return code;
@@ -149,18 +151,22 @@ static enum error_code find_file_error(struct pg_session *session, const char *n
 
 enum error_code pg_reload(struct pg_session *session, const char *name, const char *value, struct error *err)
 {
-    char before[40], reloaded[2] = "";
-    const char *const *parameters = PG_PARAMETERS(name, value, before);
+    char before[40], reloaded[2] = "", question[2 * PG_SETTING_BYTES + 256], *literal = NULL;
     enum error_code code =
         pg_value(session, "SELECT extract(epoch FROM pg_conf_load_time()), pg_reload_conf()", NULL, before,
                  sizeof before, err);
 
-    if (code == ERR_OK)
-        code = wait_for_reload(session, parameters, RELOAD_LATE_US, reloaded, err);
+    if (code == ERR_OK && !(literal = PQescapeLiteral(session->connection, value, strlen(value))))
+        return error_set(err, ERR_IO, "the connection is lost");
+    if (code == ERR_OK) {
+        snprintf(question, sizeof question, HAS_RELOADED, before, name, literal);
+        PQfreemem(literal);
+        code = wait_for_reload(session, question, RELOAD_LATE_US, reloaded, err);
+    }
     /* After the ping it is not the postmaster that is late. */
     if (code == ERR_OK && !reloaded[0] && (code = find_file_error(session, name, err)) == ERR_OK &&
         (code = pg_ping(session, err)) == ERR_OK)
-        code = wait_for_reload(session, parameters, RELOAD_FAILED_US, reloaded, err);
+        code = wait_for_reload(session, question, RELOAD_FAILED_US, reloaded, err);
     if (code == ERR_TIMEOUT)
         return error_prefix(err, "the reload that changes %s", name);
     if (code == ERR_OK && !reloaded[0])

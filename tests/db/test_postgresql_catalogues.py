@@ -116,6 +116,16 @@ def test_a_standby_takes_over_with_every_catalogue_locked(pair, worker):  # noqa
     assert second.server.orders() == {1}
 
 
+def test_a_reload_is_awaited_by_statements_of_one_message(pair):  # noqa: F811
+    """A reload between Parse and Sync would look up default_text_search_config, and wait for a lock on pg_ts_config."""
+    _first, second = pair
+    second.server.query("ALTER SYSTEM SET log_statement = 'all'")
+    second.server.query("SELECT pg_reload_conf()")
+    wait_for(lambda: "statement: EXECUTE mha4rdb_look" in open(second.server.log).read())
+    second.ask("freeze", term=6)
+    assert set(re.findall(r"LOG: +(\w+).*: SELECT extract\(epoch FROM pg_conf_load_time\(\)\) <>", open(second.server.log).read())) == {"statement"}
+
+
 def test_a_standby_without_a_session_shows_a_command_that_loses_nothing(pair):  # noqa: F811
     first, second = pair
     first.server.query("INSERT INTO orders VALUES (1)", "app")
