@@ -14,6 +14,7 @@ Debian with MariaDB. The base system (systems.py) is read-only below each machin
 import contextlib
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -297,15 +298,18 @@ class Day:
 
     def upgrade(self):
         """docs/upgrades.md, "One host at a time"."""
+        with open(os.path.join(ROOT, "agent/cluster/level.h")) as f:
+            newest = int(re.search(r"#define LEVEL_NEWEST (\d+)", f.read())[1])
+        rises = (self.status().get("feature_level") or 1) < newest
         self.step("the new packages are installed everywhere", self.install_everywhere, False)
         self.step("restart of the arbiter's program", lambda old, new: self.arb.do("systemctl", "restart", "mha4rdb-arbiter"), False)
         self.step("restart of the replica's programs", lambda old, new: new.do("systemctl", "restart", "mha4rdb-vipd", "mha4rdb-agent"), False)
         self.step("mhactl switchover", lambda old, new: self.db1.do("mhactl", "switchover"), True)
         waited_for = self.status(self.in_sync())["upgrade"]  # an old agent does not know
-        if "waiting for" not in (waited_for or ""):
+        if ("waiting for" in (waited_for or "")) != rises:
             raise BedError("half of the upgrade is done, and mhactl status says: %s" % waited_for)
         self.step("restart of the old primary's programs", lambda old, new: new.do("systemctl", "restart", "mha4rdb-vipd", "mha4rdb-agent"), False)
-        wait_for("all have agreed on what is new", lambda: self.status()["feature_level"] > 1 and not self.status()["upgrade"], 60, 0.2)
+        wait_for("all have agreed on what is new", lambda: self.status()["feature_level"] == newest and not self.status()["upgrade"], 60, 0.2)
 
     def rebuilt(self, replica):
         before = os.stat(replica.root + "/var/lib/mysql/ibdata1").st_ino

@@ -1,7 +1,7 @@
 """`make machines-units`: what the packages do to a database server's units, on one machine with a systemd.
 
 Nothing, until the agent is enabled or started; then the server is the agent's alone; and as soon as the agent is neither, the units are as
-they were. The same after an upgrade from the release FROM, whose package took the units over by being installed.
+they were. The same after an upgrade from the release FROM.
 
 No package starts a program by being installed or leaves one running when it is removed, and only that for database hosts brings a server along.
 """
@@ -19,6 +19,7 @@ machines.SWITCH = "mha-units-switch"  # may run beside the other tests of this f
 machines.NUMBERS["units"] = 22
 SHOWN = ["--property=%s" % p for p in ("Restart", "SuccessExitStatus", "EnvironmentFiles", "ExecStartPre", "ExecStop", "DropInPaths")]
 UNITS = ("mariadb.service", "mariadb.socket")
+FIRST_RELEASE = "e9840e4"  # its package took the units over by being installed
 
 
 class Host(Machine):
@@ -133,10 +134,10 @@ def without_a_server(host):
         expect("%s brings %s" % (package, " ".join(brought)), any(re.search("maria|mysql", name) for name in brought) == (package == "mha4rdb"))
 
 
-def upgraded(host):
+def upgraded(host, earlier):
     """A member in service stays one, whether its agent is enabled or was started by hand."""
     host.install("mha4rdb", newest=False)
-    host.expect("the earlier package is installed", "no")
+    host.expect("the earlier package is installed", "no" if earlier == FIRST_RELEASE else "on-abnormal")
     host.configure()
     host.do("systemctl", "start", "mha4rdb-agent")
     pid = host.daemons()
@@ -169,7 +170,7 @@ def main():
         host.make()
         host.boot()
         if earlier:
-            upgraded(host)
+            upgraded(host, earlier)
         else:
             fresh(host)
             by_hand(host)
