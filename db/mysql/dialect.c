@@ -593,6 +593,13 @@ static const struct row rows[] = {
     {STATEMENT_EXECUTED, MYSQL, "SELECT @@global.gtid_executed"},
     {STATEMENT_LOG_STATUS, MYSQL, "SHOW MASTER STATUS"},
     {STATEMENT_LOG_STATUS, DIALECT_MYSQL, 80200, "SHOW BINARY LOG STATUS"},
+    /* 0: no commit is under way; else a number that changes with each one that ends. */
+    {STATEMENT_COMMITS_MARK, MYSQL,
+     "SELECT IF(@@global.gtid_owned = '', 0, CRC32(@@global.gtid_executed) + 1)"},
+    {STATEMENT_COMMITS_SYNCING, MYSQL,
+     "SELECT COALESCE(SUM(STATE = 'waiting for handler commit') AND NOT SUM(STATE LIKE 'Waiting for "
+     "semi-sync%'), 0) "
+     "FROM information_schema.PROCESSLIST"},
     {STATEMENT_LOG_FLUSH, MYSQL, "FLUSH LOCAL BINARY LOGS"},
     {STATEMENT_LOG_FILES, MYSQL, "SHOW BINARY LOGS"},
     {STATEMENT_LOG_FOLDER, MYSQL, "SELECT @@global.log_bin_basename"},

@@ -4,6 +4,29 @@
 
 #include "db/mysql/mysqld.h"
 
+#define UNDER_WAY_US 2000
+#define STUCK_US 100000
+
+/* No statement waits for the sync of the log, which is all that hangs with its device (tried on 9.7). So this
+ * does: for as long as GTIDs are assigned, none commits, and no acknowledgement is awaited. */
+static enum error_code await_sync(struct session *session, struct error *err)
+{
+    uint64_t before, now, syncing = 1;
+    enum error_code code = session_ask_number(session, STATEMENT_COMMITS_MARK, NO_ARGUMENTS, &before, err);
+
+    for (uint64_t pause_us = UNDER_WAY_US; code == ERR_OK && before && syncing;) {
+        sql_pause_us(pause_us);
+        code = session_ask_number(session, STATEMENT_COMMITS_MARK, NO_ARGUMENTS, &now, err);
+        if (now != before)
+            break;
+        if (pause_us < STUCK_US)
+            pause_us *= 4;
+        else /* the process list is not for every probe */
+            code = session_ask_number(session, STATEMENT_COMMITS_SYNCING, NO_ARGUMENTS, &syncing, err);
+    }
+    return code;
+}
+
 /* SHOW BINARY LOG STATUS takes the lock under which commits write the log, but does not wait for those that
  * wait for an acknowledgement (tried). Refused commits need not be looked for: a server that cannot write its
  * log aborts itself (binlog_error_action), but for a full disk, where it waits. */
@@ -15,6 +38,8 @@ enum error_code mysqld_ask_log(struct adapter *adapter, enum log_answer *answer,
     *answer = LOG_HOLDS_ALL;
     if (code == ERR_OK)
         code = session_ask_rows(session, STATEMENT_LOG_STATUS, NO_ARGUMENTS, sql_read_log_file, adapter, err);
+    if (code == ERR_OK)
+        code = await_sync(session, err);
     if (code == ERR_OK)
         atomic_store(&adapter->was_full, false);
     return code;

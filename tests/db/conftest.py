@@ -112,5 +112,5 @@ def make_disk(make_server):
         disk.thaw()
     for server in make_server.made:
         server.kill()
-    for disk in made:
+    for disk in reversed(made):
         disk.remove()

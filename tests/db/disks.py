@@ -15,11 +15,11 @@ EXT4_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
 
 
 class Disk:
-    """`kind`: "tmpfs", or "ext4" on a loop device. It belongs to the server's user."""
+    """`kind`: "tmpfs", or "ext4" on a loop device. It belongs to the server's user. `below`: the disk that has its image."""
 
-    def __init__(self, kind, megabytes=200):
+    def __init__(self, kind, megabytes=200, below=None):
         self.path = tempfile.mkdtemp(prefix=f"mha-disk-{os.getpid()}-")
-        self.image = self.path + ".img" if kind == "ext4" else None
+        self.image = (below.path + "/image" if below else self.path + ".img") if kind == "ext4" else None
         self.filler = os.path.join(self.path, "filler")
         self.filling, self.emptied = None, threading.Event()
         if self.image:

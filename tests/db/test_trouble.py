@@ -259,6 +259,28 @@ def test_the_disk_of_the_binary_log_alone_hangs(on_disk):
 
 
 @pytest.mark.full
+@pytest.mark.kinds("mariadb", "mysql")
+def test_the_device_of_the_binary_log_alone_hangs(make_disk, make_server, make_worker):
+    """Unlike on a frozen file system, writes still reach the page cache: only the sync waits."""
+    below = make_disk("ext4", megabytes=300)
+    server = make_server(1, f"--log-bin={make_disk('ext4', below=below).path}/bin", "--sync-binlog=1")
+    worker = make_worker(server)
+    worker.open(3)
+    create_orders(server)
+    load = Load(server)
+    stays(worker, 0.5, lambda o: o["state"] == "DB_UP")
+    below.freeze()
+    try:
+        seen = worker.wait(lambda o: o["state"] == "DB_HUNG", 20)
+    finally:
+        below.thaw()
+    assert "binary log" in seen["trouble"]
+    worker.wait(lambda o: o["state"] == "DB_UP", 10)
+    load.stop()
+    assert load.error is None
+
+
+@pytest.mark.full
 def test_a_large_transaction_is_no_hang(make_disk, make_server, make_worker):
     """It is copied to the log and synced while nobody else can commit, for longer than a hang would be given."""
     disk = make_disk("ext4", megabytes=2600)
