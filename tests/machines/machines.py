@@ -182,6 +182,13 @@ def waiting_client():
             client.kill()
 
 
+def newest_level(tree):
+    """The first release knew of no feature levels."""
+    with contextlib.suppress(FileNotFoundError), open(os.path.join(tree, "agent/cluster/level.h")) as f:
+        return int(re.search(r"#define LEVEL_NEWEST (\d+)", f.read())[1])
+    return 1
+
+
 class Day:
     def __init__(self, earlier):
         self.earlier = earlier
@@ -298,9 +305,8 @@ class Day:
 
     def upgrade(self):
         """docs/upgrades.md, "One host at a time"."""
-        with open(os.path.join(ROOT, "agent/cluster/level.h")) as f:
-            newest = int(re.search(r"#define LEVEL_NEWEST (\d+)", f.read())[1])
-        rises = (self.status().get("feature_level") or 1) < newest
+        newest = newest_level(ROOT)
+        rises = newest_level(os.path.join(ROOT, "build", "releases", self.earlier)) < newest
         self.step("the new packages are installed everywhere", self.install_everywhere, False)
         self.step("restart of the arbiter's program", lambda old, new: self.arb.do("systemctl", "restart", "mha4rdb-arbiter"), False)
         self.step("restart of the replica's programs", lambda old, new: new.do("systemctl", "restart", "mha4rdb-vipd", "mha4rdb-agent"), False)
