@@ -184,7 +184,7 @@ def address_taken(cluster, primary, _replica):
 def follow_the_status(cluster, asked, finding):
     """It tells why the address is nowhere."""
     done = cluster.mhactl(*finding["remedy"].partition("   ")[0].split()[1:], node=asked)
-    told = set(re.findall(r"(?m)^  (\w+): VIP: mha4rdb-vipd cannot be reached", done.stdout))
+    told = set(re.findall(r"(?m)^ *(\w+)(?::| .*  +\S.*) VIP: mha4rdb-vipd cannot be reached", done.stdout))
     assert told == set(cluster.data_names), done.stdout
     for name in told:
         cluster[name].host.start("vipd")
