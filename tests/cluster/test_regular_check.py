@@ -114,6 +114,8 @@ def test_a_vipd_that_hangs_on_an_idle_replica(make_cluster):
 def test_a_check_that_cannot_be_completed(make_cluster):
     """Of what the agent does, only the check reads this catalogue."""
     cluster, primary, _ = begin(make_cluster, kind="postgresql")
+    for node in cluster.data:  # after it has analysed a catalogue, the next login opens them all, and would wait
+        node.server.set(autovacuum="off")
     with contextlib.closing(primary.server.connect()) as locker:
         locker.cursor().execute("BEGIN; LOCK pg_publication")
         wait_shown(cluster, primary, primary, "server-not-checked")
