@@ -81,7 +81,7 @@ enum error_code pg_probe_again(struct adapter *adapter, struct adapter_call *cal
 enum error_code pg_alter(struct pg_session *session, const char *name, const char *value, struct error *err)
 {
     char statement[2 * PG_SETTING_BYTES + 64];
-    char *literal = session->connection ? PQescapeLiteral(session->connection, value, strlen(value)) : NULL;
+    char *literal = pg_quote(session, value);
 
     if (!literal)
         return error_set(err, ERR_IO, "the connection is lost");
@@ -156,7 +156,7 @@ enum error_code pg_reload(struct pg_session *session, const char *name, const ch
         pg_value(session, "SELECT extract(epoch FROM pg_conf_load_time()), pg_reload_conf()", NULL, before,
                  sizeof before, err);
 
-    if (code == ERR_OK && !(literal = PQescapeLiteral(session->connection, value, strlen(value))))
+    if (code == ERR_OK && !(literal = pg_quote(session, value)))
         return error_set(err, ERR_IO, "the connection is lost");
     if (code == ERR_OK) {
         snprintf(question, sizeof question, HAS_RELOADED, before, name, literal);

@@ -86,12 +86,6 @@ void pg_records_disown(struct pg_records *records, const struct db_settings *set
 
 /* ---- reading ---- */
 
-/* For PQfreemem; NULL: the connection is lost. */
-static char *quote(struct pg_session *session, const char *text)
-{
-    return session->connection ? PQescapeLiteral(session->connection, text, strlen(text)) : NULL;
-}
-
 /* Not after a rewind to before it, nor of files that came from elsewhere. */
 static bool still_holds(const struct pg_record_state *state, const struct pg_known *known,
                         const struct pg_probe *probe)
@@ -118,7 +112,7 @@ static enum error_code read_later(struct pg_session *session, const struct pg_kn
     uint32_t timeline = timeline_at(&probe->history, probe->replayed);
     int64_t newest = probe->history.timeline, epoch, base;
     bool any = !record->epoch && !ordered;
-    char statement[640 + 2 * DB_NODE_BYTES], *cluster = quote(session, session->settings->cluster);
+    char statement[640 + 2 * DB_NODE_BYTES], *cluster = pg_quote(session, session->settings->cluster);
     PGresult *row;
     enum error_code code;
 
@@ -200,7 +194,7 @@ static bool has_rows_to_forget(struct pg_session *session)
     struct error ignored;
     int64_t count;
 
-    if (!session->settings->cluster[0] || !(cluster = quote(session, session->settings->cluster)))
+    if (!session->settings->cluster[0] || !(cluster = pg_quote(session, session->settings->cluster)))
         return false;
     snprintf(statement, sizeof statement,
              WITHOUT_WAITING "SELECT count(*) FROM mha4rdb.epoch "
@@ -231,7 +225,7 @@ enum error_code pg_record_insert(struct pg_session *session, uint64_t epoch, int
     const char *forget = has_rows_to_forget(session) ? "SELECT mha4rdb.forget_epochs(); " : "";
 
     db_record_author(session->settings, node, author, sizeof author);
-    if (!(literal = quote(session, author)))
+    if (!(literal = pg_quote(session, author)))
         return error_set(err, ERR_IO, "the connection is lost");
     snprintf(statement, sizeof statement,
              WITHOUT_WAITING "%sINSERT INTO mha4rdb.epoch (epoch, node, timeline_base) VALUES (%" PRIu64

@@ -51,6 +51,11 @@ void pg_session_limit_lock_waits(struct pg_session *session, bool soon)
     session->options = soon ? OWN_OPTIONS " -c lock_timeout=100ms" : OWN_OPTIONS " -c lock_timeout=1s";
 }
 
+char *pg_quote(struct pg_session *session, const char *text)
+{
+    return session->connection ? PQescapeLiteral(session->connection, text, strlen(text)) : NULL;
+}
+
 bool pg_met_lock(const struct pg_session *session, enum error_code code)
 {
     return code == ERR_REFUSED && strcmp(session->state, STATE_LOCKED) == 0;

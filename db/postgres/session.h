@@ -80,6 +80,8 @@ enum error_code pg_value(struct pg_session *session, const char *statement, cons
 /* The same as a number; true is 1. */
 enum error_code pg_number(struct pg_session *session, const char *statement, const char *const *parameters,
                           int64_t *out, struct error *err);
+/* `text` as an SQL literal, for PQfreemem. NULL: the connection is lost. */
+char *pg_quote(struct pg_session *session, const char *text);
 /* In two halves, for a statement that is to wait while others run. `result` may be NULL. */
 enum error_code pg_send(struct pg_session *session, const char *statement, const char *const *parameters,
                         struct error *err);

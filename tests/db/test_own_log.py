@@ -207,8 +207,7 @@ def test_a_gap_shows_before_the_applied_position_has_moved(reader):
         c.execute("FLUSH STATUS")
         c.execute(f"SET SESSION server_id = {server}, gtid_seq_no = {int(sequence) + 2}")
         c.execute("INSERT INTO shop.orders (v) VALUES (1)")
-    second.fresh()
-    seen = second.fresh()
+    seen = settled(second)
     assert seen["drained"] and seen["own_passed"] == f"{domain}-2-{int(sequence) + 1}"
 
 
@@ -223,6 +222,5 @@ def test_a_statement_that_the_applier_has_passed_without_a_gap_is_ignored(reader
             second.server.query(statement)
         Writer(first.server, 1).join(10)
         wait_for(lambda: values(second.server) == {1})
-    second.fresh()
-    seen = second.fresh()
+    seen = settled(second)
     assert seen["executed"] == first.server.position() and not seen["own_passed"]

@@ -14,7 +14,6 @@ Debian with MariaDB. The base system (systems.py) is read-only below each machin
 import contextlib
 import json
 import os
-import re
 import shutil
 import signal
 import subprocess
@@ -30,6 +29,7 @@ import systems  # noqa: E402
 from bed import evidence, wire  # noqa: E402
 from bed.host import BedError, end_on_signals, wait_for  # noqa: E402
 from systems import DEBS, PLACE, sh  # noqa: E402
+from upgrade.releases import TODAY, newest_level, packages  # noqa: E402
 
 BASE = os.path.join(PLACE, "mariadb")
 VIP = "192.0.2.10"
@@ -182,13 +182,6 @@ def waiting_client():
             client.kill()
 
 
-def newest_level(tree):
-    """The first release knew of no feature levels."""
-    with contextlib.suppress(FileNotFoundError), open(os.path.join(tree, "agent/cluster/level.h")) as f:
-        return int(re.search(r"#define LEVEL_NEWEST (\d+)", f.read())[1])
-    return 1
-
-
 class Day:
     def __init__(self, earlier):
         self.earlier = earlier
@@ -305,8 +298,8 @@ class Day:
 
     def upgrade(self):
         """docs/upgrades.md, "One host at a time"."""
-        newest = newest_level(ROOT)
-        rises = newest_level(os.path.join(ROOT, "build", "releases", self.earlier)) < newest
+        newest = newest_level(TODAY)
+        rises = newest_level(packages(self.earlier)) < newest
         self.step("the new packages are installed everywhere", self.install_everywhere, False)
         self.step("restart of the arbiter's program", lambda old, new: self.arb.do("systemctl", "restart", "mha4rdb-arbiter"), False)
         self.step("restart of the replica's programs", lambda old, new: new.do("systemctl", "restart", "mha4rdb-vipd", "mha4rdb-agent"), False)
