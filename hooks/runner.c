@@ -68,9 +68,8 @@ static void look_at(struct runner *runner, uint64_t again_us, uint64_t now_us)
 
 enum standing {
     HOLDS,
-    UNDECIDED, /* the node does not serve now, and what comes of that is not known yet: the next look decides
-               */
-    OVER       /* another role has come: the programs that were not told of this one yet are told of that */
+    UNDECIDED, /* the node is not serving, and the outcome is not known yet: the next status decides */
+    OVER       /* the role has changed again: programs that have not run yet get the new event instead */
 };
 
 static enum standing standing_of_event(struct runner *runner)

@@ -163,8 +163,8 @@ static enum error_code begin_again(struct receive *receive, struct error *err)
     return code == ERR_OK ? wait_for_donor(receive, &known, err) : code;
 }
 
-/* Its errant transactions were in a binary log that somebody has removed, and it does not start without
- * that: there is nothing to save. Only where nobody was told "committed" of it. */
+/* Somebody has removed the binary log with its errant transactions, and the server cannot start without it:
+ * there is nothing to save. This applies only if no client was told that they had committed. */
 static bool has_lost_it(const struct receive *receive)
 {
     char which[256];

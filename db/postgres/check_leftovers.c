@@ -82,8 +82,8 @@ enum error_code pg_check_leftovers(struct pg_check *check, bool all)
     int64_t sees_files = 0;
     enum error_code code;
 
-    if (check
-            ->lacks_privilege) /* without pg_monitor no setting has a file, and all would seem to be options */
+    /* Without pg_monitor no setting has a file, and all would seem to be options. */
+    if (check->lacks_privilege)
         return ERR_OK;
     code = pg_number(check->session, "SELECT " MAY_SEE_FILES, NULL, &sees_files, check->err);
     /* The target that a primary was started with is dead: only what its next start reads matters. */

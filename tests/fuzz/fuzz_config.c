@@ -176,15 +176,15 @@ static bool is_taken(const char *text)
 static void check_mending(const char *bytes, size_t size)
 {
     char text[TEXT_BYTES + 1];
-    char *mended;
+    char *normalised;
 
     memcpy(text, bytes, size);
     text[size] = '\0';
     if (strstr(text, "@include"))
         return;
-    mended = config_text_normalise(text);
-    FUZZ_CHECK(mended && (is_taken(mended) || !is_taken(text)), "mending breaks nothing");
-    free(mended);
+    normalised = config_text_normalise(text);
+    FUZZ_CHECK(normalised && (is_taken(normalised) || !is_taken(text)), "mending breaks nothing");
+    free(normalised);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
