@@ -17,23 +17,30 @@ class Stream:
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.port = self.listener.getsockname()[1]
         self.ends = []
-        threading.Thread(target=self._accept, daemon=True).start()
+        self.acceptor = threading.Thread(target=self._accept, daemon=True)
+        self.acceptor.start()
 
     def cut_after(self, types):
         self.cut.clear()
         self.types = types
 
     def close(self):
+        """close() alone leaves a socket open while a thread waits on it, and MySQL does not shut down while its source is silent in a login."""
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.acceptor.join()
         self.listener.close()
         for end in self.ends:
+            with contextlib.suppress(OSError):
+                end.shutdown(socket.SHUT_RDWR)
             end.close()
 
     def _accept(self):
         with contextlib.suppress(OSError):
             while True:
                 replica = self.listener.accept()[0]
+                self.ends.append(replica)
                 source = socket.create_connection((self.server.host, self.server.port))
-                self.ends += [replica, source]
+                self.ends.append(source)
                 threading.Thread(target=self._to_source, args=(replica, source), daemon=True).start()
                 threading.Thread(target=self._to_replica, args=(source, replica), daemon=True).start()
 
