@@ -27,6 +27,9 @@
 
 /* In probe_timeouts: paths to a disk array are changed, and virtual machines moved, in less. */
 #define HANG_TIMEOUT_FACTOR 15u
+/* In probe_timeouts, for a server that hung while commits waited for a replica that has since been dropped.
+ * On MySQL a GRANT among them locks the agent out for good, so it cannot lower the rule. */
+#define OLD_RULE_TIMEOUT_FACTOR 5u
 
 static bool refuse(char *why, size_t size, const char *text)
 {
@@ -506,6 +509,9 @@ bool policy_ends_hung(const struct policy_input *input)
 
     if (input->db->answers_again)
         return false;
+    if (input->db->waiting_commits && input->db->acks > input->state->sync.acks &&
+        policy_serving_here(input) && silent_us >= OLD_RULE_TIMEOUT_FACTOR * input->settings.probe_timeout_us)
+        return true;
     return silent_us == 0 || silent_us >= HANG_TIMEOUT_FACTOR * input->settings.probe_timeout_us ||
            (policy_serving_here(input) && policy_best_writer(input));
 }

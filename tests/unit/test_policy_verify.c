@@ -224,6 +224,32 @@ static void test_stuck_commits_and_no_way_back(void)
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FENCE);
 }
 
+/* The replica has been dropped, but the server cannot be told: MySQL, while a GRANT is among the commits. */
+static void test_hang_behind_waiting_commits(void)
+{
+    uint64_t probe_ms;
+
+    all_well();
+    sync_is(1, 0);
+    probe_ms = w.input.settings.probe_timeout_us / 1000;
+    w.db[A].state = MHA__DB_STATE__DB_HUNG;
+    w.db[A].silent_ms = 5 * probe_ms;
+    w.db[A].acks = 1;
+    decide();
+    CU_ASSERT_NOT_EQUAL(w.out.order.op, DB_OP_FENCE); /* no commit waits: it may be the disk */
+    w.db[A].waiting_commits = 4;
+    w.db[A].acks = 0;
+    decide();
+    CU_ASSERT_NOT_EQUAL(w.out.order.op, DB_OP_FENCE); /* it has the rule that it should have */
+    w.db[A].acks = 1;
+    w.db[A].silent_ms--;
+    decide();
+    CU_ASSERT_NOT_EQUAL(w.out.order.op, DB_OP_FENCE);
+    w.db[A].silent_ms++;
+    decide();
+    CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FENCE);
+}
+
 static void test_stuck_commits_and_a_long_election_timeout(void)
 {
     all_well();
@@ -268,6 +294,7 @@ int main(void)
         {"a replica whose GTIDs were reset", test_reset_before_the_promotion},
         {"stuck commits, and a server that would not start", test_stuck_commits_and_no_way_back},
         {"stuck commits, and a long election timeout", test_stuck_commits_and_a_long_election_timeout},
+        {"a hang behind commits that wait for a dropped replica", test_hang_behind_waiting_commits},
         {"stuck commits", test_stuck_commits},
     };
 
