@@ -233,7 +233,8 @@ static bool note_promotion(const struct agent *agent)
     verify_write(&agent->step.promotion, text);
     if (note_write(agent->promotion_path, text))
         return true;
-    log_warning("cannot write %s: %s; if the agent restarts now, the promotion is not verified",
+    log_warning("cannot write %s: %s; if the agent restarts now, it cannot check that the server has lost "
+                "nothing since its promotion",
                 agent->promotion_path, strerror(errno));
     return false;
 }

@@ -23,7 +23,7 @@ static void look_at_received(struct agent *agent, Mha__DbObservation *observatio
         return;
     if (received->note.dropped > dropped)
         log_notice("replication was stopped or reset by hand: the server may have dropped what it had "
-                   "received, so this node counts as another member from now on");
+                   "received, so this node must catch up and join the sync set again");
     received_write(received, text);
     agent->received_unwritten = !note_write(agent->received_path, text);
     if (agent->received_unwritten && !failed_before)

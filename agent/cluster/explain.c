@@ -50,7 +50,7 @@ static void compare_written(const struct policy_input *input, const struct polic
         add(room, ": what it held is unknown.\n");
         return;
     }
-    add(room, ", as it reported every %u s while it had no replica", POLICY_WRITTEN_US / 1000000);
+    add(room, ", as last recorded (every %u s while it had no replica)", POLICY_WRITTEN_US / 1000000);
     add_missing(target, &theirs, "what it wrote after that", room);
 }
 

@@ -85,8 +85,8 @@ static bool waits_for_votes(const struct policy_tracker *tracker, const struct p
         return false;
     if (waited_too_long(tracker, input))
         end_switchover(input, output, "too many members have just restarted", "");
-    policy_set_reason(output, "switchover: waiting until %s again, after %s restart",
-                      target_us ? target->name : "a majority votes", target_us ? "its" : "their");
+    policy_set_reason(output, "switchover: waiting until %s can vote again after %s restart",
+                      target_us ? target->name : "a majority", target_us ? "its" : "their");
     if (target_us)
         policy_wake_at(output, target_us);
     return true;
@@ -422,7 +422,8 @@ bool policy_request_resume(const struct policy_input *input, struct cluster_comm
     /* Only the holder can tell its own enforcers that the pause is over. */
     if (!policy_paused_here(input) || !policy_serving_here(input))
         return fail(error, error_size,
-                    "%s holds the pause and is not the leader now: the pause ends there automatically%s",
+                    "only %s can end the pause, once it is the leader and the primary again; otherwise wait "
+                    "for the pause to expire%s",
                     policy_node_name(input, input->state->pause.holder), "");
     *command = (struct cluster_command){.kind = COMMAND_RESUME, .id = input->state->pause.id};
     return true;

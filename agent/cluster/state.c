@@ -277,9 +277,9 @@ static const char *apply_exclusion(struct cluster_state *state, const struct clu
     if (command->node == state->primary.node)
         return "it is the primary";
     if (cluster_exclusion_find(state, command->node))
-        return "it is rebuilt or drained already";
+        return "it is already drained or being rebuilt";
     if (state->exclusion_count == CLUSTER_EXCLUSIONS_MAX)
-        return "too many nodes are rebuilt or drained";
+        return "too many nodes are drained or being rebuilt";
     struct cluster_exclusion *exclusion = &state->exclusions[state->exclusion_count++];
     *exclusion = (struct cluster_exclusion){.id = state->next_id++,
                                             .node = command->node,
@@ -359,7 +359,8 @@ const char *cluster_state_apply(struct cluster_state *state, const struct cluste
                                 state->force.old_primary_is_off))
             return "another forced failover is under way";
         if (state->force.id)
-            end_request(state, state->force.id, "failed: asked for again, with the old primary off");
+            end_request(state, state->force.id,
+                        "failed: superseded by a new request with --old-primary-is-off");
         state->force = (struct cluster_force){
             .id = state->next_id++, .node = command->node, .old_primary_is_off = command->old_primary_is_off};
         memcpy(state->force.by, command->by, sizeof command->by);

@@ -460,7 +460,7 @@ static void keep_members(struct policy_tracker *tracker, const struct policy_inp
         return;
     }
     if (extra) {
-        drop(tracker, input, output, extra, "one acknowledgement covers no more members");
+        drop(tracker, input, output, extra, "the set holds only one replica, and another has joined");
         return;
     }
     if (tracker->change == RULE_CHANGE_DROP)

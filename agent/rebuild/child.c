@@ -307,7 +307,8 @@ enum error_code rebuild_child_new(struct event_base *base, const struct rebuild_
     child->state.failed = child->failed;
     if (rebuild_child_unfinished(child))
         snprintf(child->failed, sizeof child->failed,
-                 "a rebuild of this node did not finish, so its data may be incomplete; run: mhactl rebuild");
+                 "a rebuild of this node did not finish, so its data may be incomplete; run: mhactl rebuild "
+                 "--node NODE");
     *out = child;
     return ERR_OK;
 }

@@ -490,7 +490,7 @@ static void test_what_would_be_lost(void)
     sync_is(1, 0);
     expect_explained("of the last primary a: what it held is unknown");
     snprintf(w.state.primary.written, sizeof w.state.primary.written, "0-1-13");
-    expect_explained("of the last primary a, as it reported every 10 s while it had no replica: 3 "
+    expect_explained("of the last primary a, as last recorded (every 10 s while it had no replica): 3 "
                      "transactions are missing: "
                      "0-1-11 to 0-1-13, and what it wrote after that.");
     expect_explained("b is not in the sync set: the missing transactions may have been acknowledged");

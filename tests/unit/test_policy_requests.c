@@ -328,7 +328,7 @@ static void test_switchover_waits_for_votes(void)
     later(1000);
     decide();
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
-    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "until b again, after its restart"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "until b can vote again after its restart"));
     w.report[B].held_ms = 0;
     decide();
     later(1000);
@@ -341,7 +341,7 @@ static void test_switchover_waits_for_votes(void)
     later(1000);
     decide();
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
-    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "a majority votes"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "a majority can vote"));
     w.report[E].held_ms = 0;
     decide();
     later(1000);
