@@ -233,13 +233,12 @@ static enum error_code check_waiting(struct session *session, struct db_findings
 
 static void name_session(void *context, MYSQL_ROW row)
 {
-    char remedy[64];
-
     if (!row[0] || !row[1] || !row[2])
         return;
     /* no KILL: of one whose commit waits for an acknowledgement it would let that go */
-    snprintf(remedy, sizeof remedy, "end it there, or leave it to the switchover");
-    sql_finding(context, false, FINDING_SESSION_WRITES, remedy,
+    sql_finding(context, false, FINDING_SESSION_WRITES,
+                "close it from its client, or leave it to the switchover   (do not KILL it: a waiting commit "
+                "could succeed without a replica's acknowledgement)",
                 "connection %s of %.60s@%.60s can write though read_only is on: a switchover ends it", row[0],
                 row[1], row[2]);
 }
@@ -273,7 +272,7 @@ const struct sql_check mariadb_check = {
     .replica_privilege = "REPLICATION SLAVE",
     .donor_privileges = donor_privileges,
     .replica_grants = "REPLICATION SLAVE",
-    .replica_remedy = "on every server; needs SELECT on mysql.* to be seen by the agent's account",
+    .replica_remedy = "on every server; the agent needs SELECT on mysql.* to see this account",
     .writers_privileges = {"SUPER", "READ_ONLY ADMIN", "READ ONLY ADMIN"},
     .writers_revoked = "READ ONLY ADMIN, SUPER",
     .writers_problem = "can write though read_only is on: its sessions are killed by a fence, and whenever "

@@ -26,8 +26,8 @@ static const struct sql_wanted wanted[] = {
     {"innodb_doublewrite", "ON", false, "a torn page after a power cut cannot be repaired",
      "[mysqld] innodb_doublewrite = ON   (and a restart)"},
     {"relay_log_recovery", "OFF", false,
-     "a restart discards transactions that were received but not applied: this node then counts only with "
-     "those it has applied",
+     "a restart discards transactions that were received but not applied: a failover can then rely only on "
+     "those that this node has applied",
      "[mysqld] relay_log_recovery = OFF   (and a restart)"},
     {"skip_replica_start", "ON", true,
      "replication starts by itself at boot, from a source that may be an old primary",
@@ -71,7 +71,7 @@ static void check_variable(const char *name, const char *value, struct db_findin
         strcmp(value, MYSQLD_SYNC_STANDING_BY) != 0)
         sql_finding(out, false, FINDING_SYNC_RELAY_LOG, "SET PERSIST sync_relay_log = 1;",
                     "it is %.60s: transactions that this node acknowledged may not survive a restart, so "
-                    "after one it counts only with those it has applied",
+                    "after one a failover can rely only on those it has applied",
                     value);
 }
 

@@ -135,7 +135,7 @@ static enum error_code write_gtid_reset(struct adapter *adapter, struct session 
     if (code == ERR_OK)
         return ERR_OK;
     atomic_store(&adapter->gtid_reset_unnoted, true);
-    return error_prefix(err, "the record of its GTIDs is not in mha4rdb.probe yet");
+    return error_prefix(err, "cannot yet update mha4rdb.probe, which is used to detect a reset of the GTIDs");
 }
 
 void sql_write_gtid_reset(struct adapter *adapter, struct session *session)

@@ -177,7 +177,8 @@ static enum error_code end_sessions_of_old_server_ids(struct adapter *adapter, s
 
     if (code != ERR_OK || executed.count < POSITION_ITEMS_MAX / 2)
         return code;
-    log_notice("killing all client sessions: a write now might add to a GTID state of %u pairs",
+    log_notice("killing all client sessions: they may still use an old server_id, and the GTID state already "
+               "has %u pairs of domain and server",
                executed.count);
     return end_clients(adapter, session, clock_now_us() + SWEEP_US, err);
 }

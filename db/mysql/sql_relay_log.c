@@ -85,7 +85,9 @@ enum error_code sql_apply_relay_log(struct adapter *adapter, struct session *ses
     if (code == ERR_OK)
         code = sql_replica_status(session, &status, err);
     if (code == ERR_OK && (status.receiver_runs || status.applying || !status.relay_log[0]))
-        code = error_set(err, ERR_REFUSED, "its relay log cannot be applied while its threads run");
+        code =
+            error_set(err, ERR_REFUSED,
+                      "cannot apply its relay log: replication is still running, or there is no relay log");
     if (code == ERR_OK)
         code = adapter->sql->executed(session, &executed, err);
     if (code == ERR_OK)

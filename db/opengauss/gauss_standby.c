@@ -22,7 +22,7 @@ static enum error_code rule_out_promotion(struct adapter *adapter, const struct 
 {
     if (!gauss_recall(adapter, probe).promoting && strcmp(probe->state, "Promoting") != 0)
         return ERR_OK;
-    return start_again(adapter, "a requested promotion might still have taken effect", err);
+    return start_again(adapter, "a promotion may have been pending, and had to be cancelled", err);
 }
 
 /* ---- freeze ---- */

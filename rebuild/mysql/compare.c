@@ -112,8 +112,8 @@ enum error_code compare_branch(struct receive *receive, const struct errant *err
     return error_set(
         err, ERR_REFUSED,
         "cannot save this node's errant transactions: it has %s, which its source lacks despite having later "
-        "GTIDs of that writer, so their extent is unknown; dump what you need, and if the rest may be lost, "
-        "replace the database with an empty, newly initialised one and try again",
+        "GTIDs with that server_id, so it is not known where the two diverged; dump what you need, and if "
+        "the rest may be lost, replace the database with an empty, newly initialised one and try again",
         text);
 }
 

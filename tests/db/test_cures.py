@@ -345,7 +345,7 @@ def test_a_session_that_could_write_on_a_closed_server(server, worker):
     worker.open(3)
     with server.connect() as session:
         finding = find(worker, "session-writes", switchover=True)
-        assert f"connection {session.thread_id()} of" in finding["problem"] and finding["remedy"].startswith("end it there")
+        assert f"connection {session.thread_id()} of" in finding["problem"] and finding["remedy"].startswith("close it from its client")
     gone(worker, "session-writes", switchover=True)
 
 
