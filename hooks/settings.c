@@ -40,7 +40,7 @@ static void read_hook(struct config_file *file, const config_setting_t *group, s
     else if (!hook_event_has_words(out->on, out->style))
         config_fail(
             file, config_place(group, "style"),
-            "the style \"%s\" does not support \"%s\"; leave it out: the environment has all the details",
+            "the style \"%s\" does not support \"%s\"; remove the style: the environment has all the details",
             style, on);
     else if (out->run[0] != '/')
         config_fail(file, config_place(group, "run"),

@@ -34,7 +34,7 @@ static void print_non_members(const struct ctl *ctl, const Mha__StatusReply *sta
                 ", %s) is trying to connect but is not a member%s; to admit it: mhactl member %s %s\n",
                 non_member->name, non_member->id,
                 non_member->address[0] ? non_member->address : "address unknown",
-                non_member->replaces ? ", because its data directory has changed" : "",
+                non_member->replaces ? ", because its mha4rdb data_dir has changed" : "",
                 non_member->replaces ? "replace" : "add", non_member->name);
     }
 }

@@ -148,8 +148,7 @@ static void show_under_way(struct table *facts, const Mha__StatusReply *status)
     }
     if (pause) {
         heading(facts, "pause");
-        table_set(facts, 1, CTL_YELLOW,
-                  "in force, %" PRIu64 " s at a time, %s stays the primary: no failover",
+        table_set(facts, 1, CTL_YELLOW, "in force, set for %" PRIu64 " s; %s stays the primary: no failover",
                   pause->length_us / 1000000, status_node_name(status, pause->holder));
     }
     if (status->state && status->state->init && status->state->init->id) {

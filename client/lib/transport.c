@@ -52,7 +52,8 @@ static int not_connected(const char *path, int number, struct why *why)
                        "%s: no agent is listening there: see `systemctl status mha4rdb-agent` on this host",
                        path);
     case EACCES:
-        return why_set(why, MHA4RDB_EIO, "%s: permission denied: observe.sock is open to every user", path);
+        return why_set(why, MHA4RDB_EIO, "%s: permission denied; use observe.sock, which every user may open",
+                       path);
     case EAGAIN:
         return why_set(why, MHA4RDB_EIO, "%s: the agent accepts no connections: it is hung or overloaded",
                        path);

@@ -202,8 +202,7 @@ static void plan_includer(struct setup_plan *plan, const struct setup_host *host
     if (!host->options_includer[0] || *code != ERR_OK)
         return;
     if (strncmp(host->options_includer, "/etc/mysql/", 11) == 0) {
-        plan_add_command(plan, STEP_COMMAND,
-                         "MySQL reads its own option files, whatever MariaDB's library says",
+        plan_add_command(plan, STEP_COMMAND, "point my.cnf at MySQL's option files instead of MariaDB's",
                          "update-alternatives --set my.cnf /etc/mysql/mysql.cnf");
         return;
     }

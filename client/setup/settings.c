@@ -92,7 +92,8 @@ enum error_code settings_check_plugins(enum setup_server server, const struct se
         err, ERR_REFUSED,
         "this server has the old semi-sync plugins, which keep rpl_semi_sync_source and "
         "rpl_semi_sync_replica from loading. Remove them and their options from its option files and SET "
-        "PERSIST; then run, on a replica with its receiver stopped and super_read_only off:%s%s",
+        "PERSIST; then run this (if it is a replica, first stop its receiver and turn super_read_only "
+        "off):%s%s",
         master[0] ? " UNINSTALL PLUGIN rpl_semi_sync_master;" : "",
         slave[0] ? " UNINSTALL PLUGIN rpl_semi_sync_slave;" : "");
 }

@@ -213,7 +213,7 @@ static enum error_code make_change(const struct raft_group *group, enum group_ch
     if (change == GROUP_ADD && old)
         return error_set(
             err, ERR_REFUSED,
-            "%s is a member already; if it has lost its data directory: mhactl member replace %s", name,
+            "%s is a member already; if it has lost its mha4rdb data_dir: mhactl member replace %s", name,
             name);
     if (change != GROUP_ADD && !old)
         return error_set(err, ERR_REFUSED, "no member is called \"%s\"; see mhactl member list", name);

@@ -130,7 +130,7 @@ void formation_try(struct raft_group *group)
     }
     failed = found(group, &membership, &err);
     if (failed == ERR_INVALID) { /* two nodes with one identity: a copied data directory */
-        log_error("cluster \"%s\": the group cannot be formed: %s; was a data directory copied?",
+        log_error("cluster \"%s\": the group cannot be formed: %s; was an mha4rdb data_dir copied?",
                   group->cluster, err.text);
         return;
     }

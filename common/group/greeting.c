@@ -95,9 +95,8 @@ static void remember(struct raft_group *group, const struct wire_hello *hello)
 
 /* ---- the judgement ---- */
 
-#define WIPED                                                                                                \
-    "its data directory was wiped or replaced. Restore the old one, or add the new one with `mhactl member " \
-    "replace %s`"
+#define WIPED \
+    "its mha4rdb data_dir was wiped or replaced. Restore the old one, or run `mhactl member replace %s`"
 
 /* It is ahead of us, and knows us both as members. */
 static bool vouches(const struct raft_group *group, const struct wire_hello *hello)
@@ -138,8 +137,8 @@ static void judge_unformed(const struct raft_group *group, const struct wire_hel
 {
     if (hello->formed && !members_has(&hello->membership, hello->name, hello->id)) {
         snprintf(why, WIRE_REFUSED_BYTES,
-                 "%s is not a member of its own group; add it with `mhactl member add %s`", hello->name,
-                 hello->name);
+                 "%s is missing from its own member list; run `mhactl member add %s` on a member",
+                 hello->name, hello->name);
     } else if (hello->formed) {
         if (formation_includes_us(group, &hello->membership))
             return;

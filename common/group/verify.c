@@ -127,7 +127,7 @@ static void print(const char *dir, const struct contents *contents, const struct
                 hard_state->vote);
     else
         fprintf(out, ", no vote given\n");
-    fprintf(out, "promise     no vote within %" PRIu64 " ms of hearing a leader\n",
+    fprintf(out, "promise     does not vote for %" PRIu64 " ms after hearing from a leader\n",
             hard_state->promised_us / 1000);
     if (!contents->snapshot.data)
         fprintf(out, "snapshot    none\n");

@@ -139,7 +139,7 @@ static enum error_code hello_from_proto(const Mha__Hello *message, struct wire_h
     if (!code)
         code = wire_copy_text(message->name, out->name, sizeof out->name, "the sender's name", err);
     if (!code)
-        code = wire_copy_text(message->to, out->to, sizeof out->to, "the name of the one meant", err);
+        code = wire_copy_text(message->to, out->to, sizeof out->to, "the recipient's name", err);
     if (!code)
         code =
             wire_copy_text(message->address, out->address, sizeof out->address, "the sender's address", err);
