@@ -317,6 +317,19 @@ enum error_code find_options_folder(const char *root, struct setup_host *host, s
                      "folder in /etc/mysql");
 }
 
+enum error_code find_check_includer(const char *root, const struct setup_host *host, struct error *err)
+{
+    const char *file = host->options_includer, *ours = host->options_file;
+
+    if (strcmp(file, "/etc/mysql/my.cnf") != 0 || includes(root, file, "/etc/mysql/mariadb.conf.d"))
+        return ERR_OK;
+    return error_set(
+        err, ERR_REFUSED,
+        "%s does not read %s, which setup writes. Move any files in that folder that you do not want, "
+        "then end my.cnf with the line: !includedir %.*s",
+        file, ours, (int)(strrchr(ours, '/') - ours), ours);
+}
+
 /* "socket    /run/mysqld/mysqld.sock" of --verbose --help: what the option files say, whether it runs or not.
  */
 static bool setting(const char *help, const char *name, char *value, size_t size)

@@ -15,6 +15,9 @@ enum error_code find_check_version(enum setup_server server, const char *version
 /* host->options_file and ->options_includer, from what stands below `root` ("" but in tests). ERR_REFUSED:
  * there is no folder for option files, as far as can be seen. */
 enum error_code find_options_folder(const char *root, struct setup_host *host, struct error *err);
+/* ERR_REFUSED: Debian's my.cnf was rewritten and does not read that folder. Setup does not add it, because the
+ * distribution's files there would override the operator's settings. */
+enum error_code find_check_includer(const char *root, const struct setup_host *host, struct error *err);
 /* The address and interface of this host in the subnet of `toward`, or else those by which it would send
  * there. ERR_REFUSED: no way there. */
 enum error_code find_address(const char *toward, struct setup_host *host, struct error *err);

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/setup/find.h"
 #include "client/setup/render.h"
 #include "client/setup/settings.h"
 #include "client/setup/units.h"
@@ -199,6 +200,8 @@ static void plan_includer(struct setup_plan *plan, const struct setup_host *host
     struct text text = {0};
     char folder[SETUP_PATH_BYTES];
 
+    if (*code == ERR_OK)
+        *code = find_check_includer("", host, err);
     if (!host->options_includer[0] || *code != ERR_OK)
         return;
     if (strncmp(host->options_includer, "/etc/mysql/", 11) == 0) {

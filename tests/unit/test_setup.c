@@ -601,27 +601,45 @@ static void test_option_folders(void)
 {
     static const struct {
         enum setup_server server;
-        const char *folders[3], *file, *content, *expected, *includer;
+        const char *folders[3], *file, *content, *expected, *includer, *refusal;
     } layouts[] = {
         {SETUP_MARIADB,
          {"/etc/mysql", "/etc/mysql/mariadb.conf.d"},
          "/etc/mysql/my.cnf",
          "!includedir /etc/mysql/conf.d/\n!includedir /etc/mysql/mariadb.conf.d/\n",
          "/etc/mysql/mariadb.conf.d/zz-mha4rdb.cnf",
-         ""},
+         "",
+         NULL},
         {SETUP_MYSQL,
          {"/etc/mysql", "/etc/mysql/mysql.conf.d"},
          "/etc/mysql/my.cnf",
          "!includedir /etc/mysql/mariadb.conf.d/\n",
          "/etc/mysql/mysql.conf.d/zz-mha4rdb.cnf",
-         "/etc/mysql/my.cnf"},
+         "/etc/mysql/my.cnf",
+         NULL},
         {SETUP_MARIADB,
          {"/etc/my.cnf.d"},
          "/etc/my.cnf",
          "!includedir /etc/my.cnf.d\n",
          "/etc/my.cnf.d/zz-mha4rdb.cnf",
-         ""},
-        {SETUP_MYSQL, {0}, "/etc/my.cnf", "[mysqld]\n", "/etc/my.cnf.d/zz-mha4rdb.cnf", "/etc/my.cnf"},
+         "",
+         NULL},
+        {SETUP_MYSQL, {0}, "/etc/my.cnf", "[mysqld]\n", "/etc/my.cnf.d/zz-mha4rdb.cnf", "/etc/my.cnf", NULL},
+        /* written by hand, or by a configuration manager */
+        {SETUP_MARIADB,
+         {"/etc/mysql", "/etc/mysql/mariadb.conf.d"},
+         "/etc/mysql/my.cnf",
+         "[mysqld]\n!includedir /etc/mysql/conf.d/\n",
+         "/etc/mysql/mariadb.conf.d/zz-mha4rdb.cnf",
+         "/etc/mysql/my.cnf",
+         "!includedir /etc/mysql/mariadb.conf.d"},
+        {SETUP_MYSQL,
+         {"/etc/mysql", "/etc/mysql/mysql.conf.d"},
+         "/etc/mysql/my.cnf",
+         "[mysqld]\n",
+         "/etc/mysql/mysql.conf.d/zz-mha4rdb.cnf",
+         "/etc/mysql/my.cnf",
+         "!includedir /etc/mysql/mysql.conf.d"},
     };
 
     for (unsigned i = 0; i < sizeof layouts / sizeof layouts[0]; i++) {
@@ -638,6 +656,8 @@ static void test_option_folders(void)
         CU_ASSERT_EQUAL(find_options_folder(root, &host, &err), ERR_OK);
         CU_ASSERT_STRING_EQUAL(host.options_file, layouts[i].expected);
         CU_ASSERT_STRING_EQUAL(host.options_includer, layouts[i].includer);
+        CU_ASSERT_EQUAL(find_check_includer(root, &host, &err), layouts[i].refusal ? ERR_REFUSED : ERR_OK);
+        CU_ASSERT(!layouts[i].refusal || strstr(err.text, layouts[i].refusal));
         snprintf(command, sizeof command, "rm -r %s", root);
         CU_ASSERT_EQUAL(system(command), 0);
     }
