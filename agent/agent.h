@@ -61,7 +61,7 @@ struct agent {
     struct step step;
     struct cluster_state state;
     uint64_t applied_index;
-    uint64_t disk_looked_us, disk_free_mb; /* at data_dir, for the status */
+    uint64_t disk_probed_us, disk_free_mb; /* at data_dir, for the status */
     bool disk_known;
     uint64_t known_index; /* the log's end when this agent started: what stands there is no news. 0: past */
     struct raft_status raft;

@@ -29,7 +29,7 @@ void agent_take_report(struct agent *agent, uint64_t from, Mha__AgentMessage *me
     node->reported_us = clock_now_us();
 }
 
-static void look_at_vip(struct agent *agent)
+static void gather_vip(struct agent *agent)
 {
     struct step_facts *facts = &agent->step.facts;
     Mha__VipState *state = &agent->vip_state;
@@ -53,7 +53,7 @@ static void look_at_vip(struct agent *agent)
     facts->vip_released_epoch = vip->released_epoch;
 }
 
-static void look_here(struct agent *agent)
+static void gather_local(struct agent *agent)
 {
     struct step_facts *facts = &agent->step.facts;
 
@@ -68,7 +68,7 @@ static void look_here(struct agent *agent)
     facts->fencing = agent->worker && dbworker_fencing(agent->worker);
     facts->db = agent->worker ? dbworker_observation(agent->worker) : NULL;
     facts->server_command = agent->server_command != NULL;
-    look_at_vip(agent);
+    gather_vip(agent);
     facts->rebuilding = rebuild_child_running(agent->rebuild);
     facts->rebuild_unfinished = rebuild_child_unfinished(agent->rebuild);
     facts->rebuild = rebuild_child_state(agent->rebuild);
@@ -94,7 +94,7 @@ static void forget_former(struct agent *agent)
     }
 }
 
-static void look_at_members(struct agent *agent)
+static void gather_members(struct agent *agent)
 {
     struct step_facts *facts = &agent->step.facts;
     unsigned members = group_member_count(agent->group);
@@ -147,8 +147,8 @@ static void complete_report(struct agent *agent)
 
 void agent_gather(struct agent *agent)
 {
-    look_here(agent);
-    look_at_members(agent);
+    gather_local(agent);
+    gather_members(agent);
     step_gather(&agent->step);
     complete_report(agent);
 }
@@ -162,7 +162,7 @@ void agent_send_report(struct agent *agent)
 
     if (!group_formed(agent->group))
         return;
-    look_here(agent);
+    gather_local(agent);
     step_report(&agent->step);
     complete_report(agent);
     message.body_case = MHA__AGENT_MESSAGE__BODY_REPORT;

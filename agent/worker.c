@@ -9,9 +9,9 @@
 #include "common/base/note.h"
 
 /* While a rebuild has the database, until an operator has restored it by hand say; and after a failure. */
-#define LOOK_AGAIN_US 1000000u
+#define RECHECK_US 1000000u
 
-static void look_at_received(struct agent *agent, Mha__DbObservation *observation)
+static void track_received(struct agent *agent, Mha__DbObservation *observation)
 {
     const struct received_memory *received = &agent->step.received;
     const struct sync_member *self = cluster_sync_find(&agent->state.sync, group_id(agent->group));
@@ -36,7 +36,7 @@ static void on_observation(void *context, Mha__DbObservation *observation)
 {
     struct agent *agent = context;
 
-    look_at_received(agent, observation);
+    track_received(agent, observation);
     agent_wake(agent);
     agent_send_report(agent);
 }
@@ -72,13 +72,13 @@ void agent_spawn_worker(struct agent *agent)
     if (agent->worker || agent->step.stopping)
         return;
     if (!wants_worker(agent)) {
-        loop_add_after(agent->worker_timer, LOOK_AGAIN_US);
+        loop_add_after(agent->worker_timer, RECHECK_US);
         return;
     }
     if (dbworker_spawn(agent->base, &config, &callbacks, agent, &agent->worker, &err) != ERR_OK) {
         log_error("%s", err.text);
         agent->worker = NULL;
-        loop_add_after(agent->worker_timer, LOOK_AGAIN_US);
+        loop_add_after(agent->worker_timer, RECHECK_US);
         return;
     }
     if (step_adopt(&agent->step, &lease))

@@ -15,7 +15,7 @@
 #include "common/base/program_path.h"
 
 #define RUN_US 5000000u
-#define LOOK_MS 20
+#define POLL_MS 20
 #define PRINTED_BYTES_MAX (1u << 20)
 
 static bool read_command_line(pid_t pid, struct server_program *out)
@@ -97,7 +97,7 @@ static bool wait_for_end(struct child *child, struct adapter_call *call, bool *w
             error_set(err, ERR_TIMEOUT, "the server's program did not end within %u s", RUN_US / 1000000);
             return false;
         }
-        poll(&(struct pollfd){.fd = child->pidfd, .events = POLLIN}, 1, LOOK_MS);
+        poll(&(struct pollfd){.fd = child->pidfd, .events = POLLIN}, 1, POLL_MS);
     }
     child_leave(child);
     if (!*well)

@@ -22,7 +22,7 @@ struct certificate {
     struct mark marks[FILES];
 };
 
-static void look(const struct gate_listener_settings *settings, struct mark marks[FILES])
+static void stat_files(const struct gate_listener_settings *settings, struct mark marks[FILES])
 {
     const char *const paths[FILES] = {settings->certificate, settings->key, settings->client_ca};
     struct stat facts;
@@ -109,7 +109,7 @@ enum error_code certificate_open(const struct gate_listener_settings *settings, 
     if (!certificate)
         return error_set(err, ERR_NO_MEMORY, "no memory for a certificate");
     certificate->settings = settings;
-    look(settings, certificate->marks);
+    stat_files(settings, certificate->marks);
     code = make_context(settings, &certificate->context, err);
     if (code != ERR_OK) {
         free(certificate);
@@ -127,7 +127,7 @@ void certificate_refresh(struct certificate *certificate)
     enum error_code code;
     bool changed = false;
 
-    look(certificate->settings, now);
+    stat_files(certificate->settings, now);
     for (unsigned i = 0; i < FILES; i++)
         changed |= !same(&now[i], &certificate->marks[i]);
     if (!changed)

@@ -89,7 +89,7 @@ enum channel_result channel_shake(struct channel *channel, bool *answered)
 
 /* ---- input ---- */
 
-static enum channel_result look_tls(struct channel *channel)
+static enum channel_result peek_tls(struct channel *channel)
 {
     enum channel_result result = CHANNEL_DONE;
 
@@ -111,7 +111,7 @@ static enum channel_result look_tls(struct channel *channel)
     return result == CHANNEL_DONE ? CHANNEL_READS : result;
 }
 
-static enum channel_result look_plain(struct channel *channel, size_t *size)
+static enum channel_result peek_plain(struct channel *channel, size_t *size)
 {
     ssize_t got = recv(channel->fd, scratch, sizeof scratch, MSG_PEEK);
 
@@ -125,15 +125,15 @@ static enum channel_result look_plain(struct channel *channel, size_t *size)
     return CHANNEL_READS;
 }
 
-enum channel_result channel_look(struct channel *channel, const char **data, size_t *size)
+enum channel_result channel_peek(struct channel *channel, const char **data, size_t *size)
 {
     enum channel_result result;
 
     if (!channel->ssl) {
         *data = scratch;
-        return look_plain(channel, size);
+        return peek_plain(channel, size);
     }
-    result = look_tls(channel);
+    result = peek_tls(channel);
     *data = channel->in;
     *size = channel->in_size;
     return result;

@@ -39,7 +39,7 @@ enum channel_result channel_shake(struct channel *channel, bool *answered);
 /* All that has come and was not taken, up to REQUEST_HEAD_BYTES_MAX, valid until the next call for any
  * channel. The result says how more will come, and is never CHANNEL_DONE; there may be bytes with any result.
  * After a call without a channel_take, call again only when the socket is ready. */
-enum channel_result channel_look(struct channel *channel, const char **data, size_t *size);
+enum channel_result channel_peek(struct channel *channel, const char **data, size_t *size);
 void channel_take(struct channel *channel, size_t size);
 /* Bytes have come that the socket will not announce. */
 bool channel_has_input(const struct channel *channel);

@@ -86,7 +86,7 @@ static void on_deadline(evutil_socket_t fd, short what, void *context)
     destroy(context);
 }
 
-static void look(const struct client *client, struct status_view *view)
+static void view_for(const struct client *client, struct status_view *view)
 {
     status_watch_view(client->all->watch, view);
     view->tags = client->all->settings->tags;
@@ -148,7 +148,7 @@ static enum channel_result answer(struct client *client, const struct request *r
     bool added;
 
     if (!request->refused) {
-        look(client, &view);
+        view_for(client, &view);
         view.wants_page = request->wants_page;
         gate_answer(&view, request->target, &answer);
     }
@@ -171,7 +171,7 @@ static enum channel_result read_request(struct client *client)
     struct clients *all = client->all;
     const char *data;
     size_t size, taken;
-    enum channel_result result = channel_look(&client->channel, &data, &size);
+    enum channel_result result = channel_peek(&client->channel, &data, &size);
 
     if (size == 0)
         return result;
@@ -214,7 +214,7 @@ static enum channel_result check_agent(struct client *client)
     char text[256] = "";
     struct status_view view;
 
-    look(client, &view);
+    view_for(client, &view);
     gate_agent_check(&view, client->listener->agent_check, text, sizeof text);
     client->state = CLIENT_TAKES;
     return channel_add(&client->channel, text, strlen(text)) ? send_answer(client) : CHANNEL_ENDED;
@@ -265,7 +265,7 @@ static void on_admitted(void *context)
  * to judge. */
 static void on_hello(struct client *client)
 {
-    enum hello_result hello = hello_look(client->channel.fd, &client->hello_seen);
+    enum hello_result hello = hello_peek(client->channel.fd, &client->hello_seen);
 
     if (hello == HELLO_COMING)
         return;

@@ -4,8 +4,8 @@
 
 #include "common/status/status.h"
 
-/* Everything that a look needs. */
-struct look {
+/* The inputs and the result of next_decide. */
+struct decision {
     const struct hook_told *told;
     const struct status_view *view;
     const Mha__StatusReply *status;
@@ -22,31 +22,32 @@ static const Mha__Primary *primary_of(const Mha__StatusReply *status)
     return status && status->state && status->state->primary ? status->state->primary : &none;
 }
 
-static void tell(struct look *look, enum hook_kind kind, uint64_t epoch)
+static void tell(struct decision *decision, enum hook_kind kind, uint64_t epoch)
 {
-    look->next = (struct next){.kind = kind, .epoch = epoch};
+    decision->next = (struct next){.kind = kind, .epoch = epoch};
 }
 
 /* Tells it once it has been seen for `length_us`. Not: once it has been so for that long, as the last
  * snapshot is old when this program, or the machine, has stood still, and a newer one is about to be read. */
-static void tell_if_it_lasts(struct look *look, enum hook_kind kind, uint64_t epoch, uint64_t length_us)
+static void tell_if_it_lasts(struct decision *decision, enum hook_kind kind, uint64_t epoch,
+                             uint64_t length_us)
 {
-    bool known = look->before.kind == kind && look->before.epoch == epoch;
+    bool known = decision->before.kind == kind && decision->before.epoch == epoch;
 
-    look->after = (struct next_wait){
-        .kind = kind, .epoch = epoch, .since_us = known ? look->before.since_us : look->view->now_us};
-    if (look->view->now_us >= look->after.since_us + length_us)
-        tell(look, kind, epoch);
+    decision->after = (struct next_wait){
+        .kind = kind, .epoch = epoch, .since_us = known ? decision->before.since_us : decision->view->now_us};
+    if (decision->view->now_us >= decision->after.since_us + length_us)
+        tell(decision, kind, epoch);
     else
-        look->next.again_us = look->after.since_us + length_us;
+        decision->next.again_us = decision->after.since_us + length_us;
 }
 
 /* ---- the new primary ---- */
 
 /* The epoch that `change` ended, where this node took over from another one without being asked; else 0. */
-static uint64_t failed_over_from(const struct look *look, size_t change)
+static uint64_t failed_over_from(const struct decision *decision, size_t change)
 {
-    const Mha__ClusterState *state = look->status->state;
+    const Mha__ClusterState *state = decision->status->state;
     const Mha__Change *it = state->history[change];
 
     if (change == 0 || it->from == it->to || it->kind == MHA__CHANGE_KIND__CHANGE_SWITCHOVER)
@@ -55,70 +56,71 @@ static uint64_t failed_over_from(const struct look *look, size_t change)
 }
 
 /* Its beginning is reported first, though it may have been over before anybody saw it. */
-static void look_at_promotion(struct look *look)
+static void detect_promotion(struct decision *decision)
 {
-    const Mha__ClusterState *state = look->status->state;
+    const Mha__ClusterState *state = decision->status->state;
     const Mha__Change *change = state->n_history ? state->history[state->n_history - 1] : NULL;
-    uint64_t epoch = look->primary->epoch;
+    uint64_t epoch = decision->primary->epoch;
 
     if (!change || change->epoch != epoch) {
-        tell(look, HOOK_PROMOTED, epoch);
+        tell(decision, HOOK_PROMOTED, epoch);
         return;
     }
-    if (failed_over_from(look, state->n_history - 1) > look->told->begun)
-        tell(look, HOOK_FAILOVER_BEGUN, failed_over_from(look, state->n_history - 1));
+    if (failed_over_from(decision, state->n_history - 1) > decision->told->begun)
+        tell(decision, HOOK_FAILOVER_BEGUN, failed_over_from(decision, state->n_history - 1));
     else
-        tell_if_it_lasts(look, HOOK_PROMOTED, epoch, change->complete ? 0 : NEXT_ANNOUNCED_US);
+        tell_if_it_lasts(decision, HOOK_PROMOTED, epoch, change->complete ? 0 : NEXT_ANNOUNCED_US);
 }
 
 /* ---- the old one ---- */
 
-static bool is_closed(const struct look *look)
+static bool is_closed(const struct decision *decision)
 {
-    const Mha__DbObservation *database = look->self->database;
+    const Mha__DbObservation *database = decision->self->database;
 
     return database && (database->state == MHA__DB_STATE__DB_DOWN || !database->open);
 }
 
-static void look_at_loss(struct look *look)
+static void detect_loss(struct decision *decision)
 {
-    const Mha__Switchover *switchover = status_switchover(look->status);
-    uint64_t until_us = look->status->primary_until_us;
+    const Mha__Switchover *switchover = status_switchover(decision->status);
+    uint64_t until_us = decision->status->primary_until_us;
 
-    if (look->primary->node != look->self->id) {
-        if (look->primary->epoch > look->told->epoch && is_closed(look))
-            tell(look, HOOK_DEMOTED, look->primary->epoch);
+    if (decision->primary->node != decision->self->id) {
+        if (decision->primary->epoch > decision->told->epoch && is_closed(decision))
+            tell(decision, HOOK_DEMOTED, decision->primary->epoch);
         return;
     }
-    if (look->told->role == HOOK_FENCED || (switchover && switchover->from == look->self->id))
+    if (decision->told->role == HOOK_FENCED || (switchover && switchover->from == decision->self->id))
         return;
-    if (until_us > look->view->now_us) /* its server is being started again, in a pause, say */
-        look->next.again_us = until_us;
+    if (until_us > decision->view->now_us) /* its server is being started again, in a pause, say */
+        decision->next.again_us = until_us;
     else
-        tell_if_it_lasts(look, HOOK_FENCED, look->told->epoch, NEXT_FENCED_US);
+        tell_if_it_lasts(decision, HOOK_FENCED, decision->told->epoch, NEXT_FENCED_US);
 }
 
 /* ---- the leader, while nobody serves ---- */
 
-static bool serves(const struct look *look)
+static bool serves(const struct decision *decision)
 {
-    const Mha__NodeStatus *primary = status_primary(look->status);
+    const Mha__NodeStatus *primary = status_primary(decision->status);
 
     return primary && (primary->self || primary->reachable) && strcmp(primary->role, "primary") == 0;
 }
 
-static void look_at_failover(struct look *look)
+static void detect_failover(struct decision *decision)
 {
-    const Mha__StatusReply *status = look->status;
-    uint64_t epoch = look->primary->epoch;
+    const Mha__StatusReply *status = decision->status;
+    uint64_t epoch = decision->primary->epoch;
 
-    if (!look->primary->node || !look->self->leader || !status_view_is_fresh(look->view) ||
+    if (!decision->primary->node || !decision->self->leader || !status_view_is_fresh(decision->view) ||
         status_switchover(status) || status_pause(status))
         return;
-    if (look->primary->node != look->self->id && look->self->promotable && look->told->begun < epoch)
-        tell(look, HOOK_FAILOVER_BEGUN, epoch);
-    else if (!serves(look) && look->told->failed < epoch)
-        tell_if_it_lasts(look, HOOK_FAILOVER_FAILED, epoch, NEXT_FAILED_US);
+    if (decision->primary->node != decision->self->id && decision->self->promotable &&
+        decision->told->begun < epoch)
+        tell(decision, HOOK_FAILOVER_BEGUN, epoch);
+    else if (!serves(decision) && decision->told->failed < epoch)
+        tell_if_it_lasts(decision, HOOK_FAILOVER_FAILED, epoch, NEXT_FAILED_US);
 }
 
 /* ---- all of it ---- */
@@ -139,31 +141,31 @@ bool next_begin(struct hook_told *told, const struct status_view *view)
     return true;
 }
 
-struct next next_look(const struct hook_told *told, struct next_wait *wait, const struct status_view *view)
+struct next next_decide(const struct hook_told *told, struct next_wait *wait, const struct status_view *view)
 {
-    struct look look = {.told = told,
-                        .view = view,
-                        .status = view->status,
-                        .self = status_view_self(view),
-                        .primary = primary_of(view->status),
-                        .before = *wait};
+    struct decision decision = {.told = told,
+                                .view = view,
+                                .status = view->status,
+                                .self = status_view_self(view),
+                                .primary = primary_of(view->status),
+                                .before = *wait};
 
     /* An agent that has just been started may still be reading what had been agreed on. */
-    if (look.self && look.self->id == told->member && look.primary->epoch >= told->epoch) {
+    if (decision.self && decision.self->id == told->member && decision.primary->epoch >= told->epoch) {
         if (!status_view_not_primary(view)) {
-            if (told->role != HOOK_PROMOTED || told->epoch != look.primary->epoch)
-                look_at_promotion(&look);
+            if (told->role != HOOK_PROMOTED || told->epoch != decision.primary->epoch)
+                detect_promotion(&decision);
             else /* its lease may expire without a new status */
-                look.next.again_us = view->status->primary_until_us;
+                decision.next.again_us = view->status->primary_until_us;
         } else {
             if (told->role != HOOK_DEMOTED)
-                look_at_loss(&look);
-            if (!look.next.kind && !look.next.again_us)
-                look_at_failover(&look);
+                detect_loss(&decision);
+            if (!decision.next.kind && !decision.next.again_us)
+                detect_failover(&decision);
         }
     }
-    *wait = look.after;
-    return look.next;
+    *wait = decision.after;
+    return decision.next;
 }
 
 bool next_begun(struct hook_told *told, const struct next *next)

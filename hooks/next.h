@@ -35,7 +35,7 @@ struct next {
  * `told` has changed.
  */
 bool next_begin(struct hook_told *told, const struct status_view *view);
-struct next next_look(const struct hook_told *told, struct next_wait *wait, const struct status_view *view);
+struct next next_decide(const struct hook_told *told, struct next_wait *wait, const struct status_view *view);
 /* The hooks are about to run. Until next_done it is unknown what they believe, so whichever role the node has
  * after an interruption is reported. true: `told` has changed. */
 bool next_begun(struct hook_told *told, const struct next *next);

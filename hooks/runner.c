@@ -20,7 +20,7 @@ struct runner {
     const struct hooks_settings *settings;
     struct status_watch *watch;
     struct question *asked; /* NULL: no hook for it */
-    struct event *look;
+    struct event *check_timer;
     struct hook_state state;
     struct next_wait wait;
     struct next next;             /* what is being told */
@@ -42,9 +42,9 @@ static void save(struct runner *runner)
                   strerror(errno));
 }
 
-static void look_soon(struct runner *runner)
+static void check_soon(struct runner *runner)
 {
-    event_active(runner->look, EV_TIMEOUT, 0);
+    event_active(runner->check_timer, EV_TIMEOUT, 0);
 }
 
 /* ---- one event ---- */
@@ -57,13 +57,13 @@ static void end_event(struct runner *runner)
         runner->state.told.count++;
     hook_event_free(&runner->event);
     save(runner);
-    look_soon(runner);
+    check_soon(runner);
 }
 
-static void look_at(struct runner *runner, uint64_t again_us, uint64_t now_us)
+static void schedule_check(struct runner *runner, uint64_t again_us, uint64_t now_us)
 {
     if (again_us)
-        loop_add_after(runner->look, again_us > now_us ? again_us - now_us : 0);
+        loop_add_after(runner->check_timer, again_us > now_us ? again_us - now_us : 0);
 }
 
 enum standing {
@@ -81,14 +81,14 @@ static enum standing standing_of_event(struct runner *runner)
     if (kind != HOOK_PROMOTED && kind != HOOK_DEMOTED && kind != HOOK_FENCED)
         return HOLDS;
     status_watch_view(runner->watch, &view);
-    now = next_look(&runner->state.told, &runner->wait, &view);
+    now = next_decide(&runner->state.told, &runner->wait, &view);
     if (now.kind == kind && now.epoch == runner->next.epoch)
         return HOLDS;
     if (kind != HOOK_PROMOTED)
         return now.kind == HOOK_PROMOTED || now.kind == HOOK_DEMOTED ? OVER : HOLDS;
     if (now.kind || !status_view_self(&view) || status_view_self(&view)->id != runner->state.told.member)
         return OVER;
-    look_at(runner, now.again_us, view.now_us);
+    schedule_check(runner, now.again_us, view.now_us);
     return UNDECIDED;
 }
 
@@ -202,7 +202,7 @@ static void begin_event(struct runner *runner, bool made)
     run_next(runner);
 }
 
-static void look(struct runner *runner)
+static void check_timer(struct runner *runner)
 {
     struct question_facts question;
     struct status_view view;
@@ -223,23 +223,23 @@ static void look(struct runner *runner)
                                                    question.by));
         return;
     }
-    runner->next = next_look(&runner->state.told, &runner->wait, &view);
+    runner->next = next_decide(&runner->state.told, &runner->wait, &view);
     if (runner->next.kind)
         begin_event(runner, hook_event_make(&runner->event, &runner->next, &runner->state.told, &view));
     else
-        look_at(runner, runner->next.again_us, view.now_us);
+        schedule_check(runner, runner->next.again_us, view.now_us);
 }
 
-static void on_look(evutil_socket_t fd, short what, void *context)
+static void on_check(evutil_socket_t fd, short what, void *context)
 {
     (void)fd;
     (void)what;
-    look(context);
+    check_timer(context);
 }
 
 static void on_news(void *context)
 {
-    look(context);
+    check_timer(context);
 }
 
 enum error_code runner_open(struct event_base *base, const struct hooks_settings *settings,
@@ -253,9 +253,9 @@ enum error_code runner_open(struct event_base *base, const struct hooks_settings
     runner->base = base;
     runner->settings = settings;
     hook_state_read(settings->hooks_state, &runner->state);
-    runner->look = evtimer_new(base, on_look, runner);
+    runner->check_timer = evtimer_new(base, on_check, runner);
     runner->watch = status_watch_new(base, settings->observe_socket);
-    if (!runner->look || !runner->watch)
+    if (!runner->check_timer || !runner->watch)
         code = error_set(err, ERR_NO_MEMORY, "no memory to run hooks");
     else if (hooks_settings_time(settings, HOOK_BEFORE_SWITCHOVER))
         code = question_open(base, settings, on_news, runner, &runner->asked, err);
@@ -276,6 +276,6 @@ void runner_close(struct runner *runner)
     hook_process_free(runner->program);
     hook_event_free(&runner->event);
     status_watch_free(runner->watch);
-    loop_free_event(&runner->look);
+    loop_free_event(&runner->check_timer);
     free(runner);
 }

@@ -146,7 +146,7 @@ static enum error_code begin_again(struct receive *receive, struct error *err)
 {
     struct position known;
     enum error_code code = must_run(receive) ? server_reach(receive->run, receive->own, err)
-                                             : server_look(receive->run, receive->own, err);
+                                             : server_probe(receive->run, receive->own, err);
 
     log_notice("an earlier rebuild did not finish; this one starts from the beginning");
     if (code != ERR_OK && code != ERR_BUSY && !must_run(receive)) {

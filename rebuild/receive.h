@@ -26,6 +26,6 @@ enum error_code receive_mark(const struct receive *receive, struct error *err);
 enum error_code receive_unmark(const struct receive *receive, struct error *err);
 bool receive_is_marked(const struct receive *receive);
 /* This server holds nothing more than what was compared; the last check before its data is discarded. */
-enum error_code receive_look_again(struct receive *receive, struct error *err);
+enum error_code receive_recheck(struct receive *receive, struct error *err);
 
 #endif

@@ -44,7 +44,7 @@ bool receive_is_marked(const struct receive *receive)
     return access(path, F_OK) == 0;
 }
 
-enum error_code receive_look_again(struct receive *receive, struct error *err)
+enum error_code receive_recheck(struct receive *receive, struct error *err)
 {
     struct position now;
     enum error_code code;

@@ -76,14 +76,14 @@ enum error_code server_start(struct rebuild_run *run, struct query *own, struct 
     return code;
 }
 
-enum error_code server_look(struct rebuild_run *run, struct query *own, struct error *err)
+enum error_code server_probe(struct rebuild_run *run, struct query *own, struct error *err)
 {
     return run->kind->connect_own(own, &run->settings->database, READ_S, err);
 }
 
 enum error_code server_reach(struct rebuild_run *run, struct query *own, struct error *err)
 {
-    enum error_code code = server_look(run, own, err);
+    enum error_code code = server_probe(run, own, err);
 
     if (code != ERR_IO)
         return code;

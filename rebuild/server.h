@@ -7,7 +7,7 @@
 #include "rebuild/run.h"
 
 /* Connected, if it listens; else ERR_IO. */
-enum error_code server_look(struct rebuild_run *run, struct query *own, struct error *err);
+enum error_code server_probe(struct rebuild_run *run, struct query *own, struct error *err);
 /* Connected, after a start (settings.start) if nothing listens. */
 enum error_code server_reach(struct rebuild_run *run, struct query *own, struct error *err);
 /* Down for certain: settings.stop, then settings.kill. `own` is closed. */

@@ -261,7 +261,7 @@ enum error_code stream_copy(struct receive *receive, const struct stream_copy_ki
     if (code == ERR_OK)
         code = check_space(receive, kind, total_bytes, err);
     if (code == ERR_OK)
-        code = receive_look_again(receive, err);
+        code = receive_recheck(receive, err);
     if (code == ERR_OK) {
         run_phase(run, "copying");
         stopped = true;

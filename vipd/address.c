@@ -318,7 +318,7 @@ static void end_connections(const struct address *address, uint64_t now_us, uint
 /* It has appeared without a lease, and is about to be removed: not if the host would be off the network then,
  * as when its own address comes up after the start. That it is the host's own stays true while it is there:
  * the kernel tells it again with each renewal by DHCP, and by then there may be another one beside it. */
-static void look_whose_it_is(struct address *address)
+static void check_ownership(struct address *address)
 {
     char interface[IFNAMSIZ];
 
@@ -342,7 +342,7 @@ uint64_t address_run(struct address *address, uint64_t remove_by_us)
     bool added = false;
 
     if (address->by_hand)
-        look_whose_it_is(address);
+        check_ownership(address);
     if (address->own)
         return LEASE_NEVER;
     if (address->stray_index)

@@ -38,10 +38,10 @@ struct vipd {
     struct server server;
     int timer;
     int signals;
-    int look_again_ms; /* events were lost: look at everything again by then; -1: none were */
+    int rescan_ms; /* events were lost: look at everything again by then; -1: none were */
 };
 
-static struct vipd vipd = {.look_again_ms = -1};
+static struct vipd vipd = {.rescan_ms = -1};
 
 static const char usage[] =
     "Usage: mha4rdb-vipd [-c FILE] [-t | -T] [-V] [-h]\n"
@@ -70,13 +70,13 @@ static void on_address(void *context, const struct netlink_ip *ip)
 static void on_overrun(void *context)
 {
     (void)context;
-    vipd.look_again_ms = 0;
+    vipd.rescan_ms = 0;
 }
 
 static const struct netlink_callbacks netlink_callbacks = {on_link, on_address, on_overrun};
 
 /* If the kernel does not answer, what was known stays so: nobody may be told that an address is gone. */
-static int look_at_everything(void)
+static int rescan_addresses(void)
 {
     struct vip_lease before[VIPD_ADDRESSES_MAX];
     int problem;
@@ -135,7 +135,7 @@ static enum error_code start(struct error *err)
 /* What an earlier run left on the interfaces goes before anybody is served. */
 static enum error_code clean_up(struct error *err)
 {
-    int problem = look_at_everything();
+    int problem = rescan_addresses();
 
     if (problem)
         return error_set(err, ERR_IO, "cannot get links and addresses from the kernel: %s",
@@ -202,16 +202,16 @@ static void read_events(const struct pollfd *polls)
 
     if ((polls[POLL_TIMER].revents & POLLIN) && read(vipd.timer, &expirations, sizeof expirations) < 0)
         log_debug("the timer was re-armed in the meantime");
-    if (polls[POLL_NETLINK].revents && vipd.look_again_ms < 0)
+    if (polls[POLL_NETLINK].revents && vipd.rescan_ms < 0)
         netlink_read(vipd.netlink);
-    if (vipd.look_again_ms >= 0 && netlink_discard(vipd.netlink)) {
+    if (vipd.rescan_ms >= 0 && netlink_discard(vipd.netlink)) {
         int problem;
 
         log_warning("kernel events were lost: rereading all links and addresses");
-        problem = look_at_everything();
+        problem = rescan_addresses();
         if (problem)
             log_error("cannot get links and addresses from the kernel: %s; retrying", strerror(problem));
-        vipd.look_again_ms = problem ? 100 : -1;
+        vipd.rescan_ms = problem ? 100 : -1;
     }
 }
 
@@ -232,7 +232,7 @@ static void serve(void)
             polls[count++] = (struct pollfd){.fd = vipd.addresses[i].announce.fd, .events = POLLIN};
         server_first = count;
         server_count = server_prepare(&vipd.server, polls + server_first);
-        if (poll(polls, server_first + server_count, vipd.look_again_ms) < 0)
+        if (poll(polls, server_first + server_count, vipd.rescan_ms) < 0)
             continue; /* EINTR: after a stop, say */
         run_addresses();
         if (polls[POLL_SIGNALS].revents)

@@ -6,7 +6,7 @@
 #include "common/group/facts.h"
 
 /* Asked seldom: some file systems take their time over that, and heartbeats wait. */
-#define DISK_LOOK_US 60000000u
+#define DISK_PROBE_US 60000000u
 
 struct status_storage {
     Mha__StatusReply reply; /* first: api_status_free casts back */
@@ -90,8 +90,8 @@ static void fill_host(struct agent *agent, Mha__StatusReply *out)
     struct group_stalls stalls = group_stalls(agent->group);
     uint64_t now_us = agent->step.input.now_us;
 
-    if (!agent->disk_looked_us || now_us >= agent->disk_looked_us + DISK_LOOK_US) {
-        agent->disk_looked_us = now_us;
+    if (!agent->disk_probed_us || now_us >= agent->disk_probed_us + DISK_PROBE_US) {
+        agent->disk_probed_us = now_us;
         agent->disk_known = group_disk_free(agent->settings->data_dir, &agent->disk_free_mb);
     }
     out->machine_stalls = stalls.machine;

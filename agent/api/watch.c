@@ -37,7 +37,7 @@ struct watch {
     uint64_t made_us, made_number;
 };
 
-static struct situation look(const struct agent *agent)
+static struct situation current_situation(const struct agent *agent)
 {
     const struct policy_input *input = &agent->step.input;
     const Mha__DbObservation *db = input->db;
@@ -121,7 +121,7 @@ static void on_tick(evutil_socket_t fd, short what, void *context)
 
 void watch_step(struct watch *watch)
 {
-    struct situation now = look(watch->agent);
+    struct situation now = current_situation(watch->agent);
 
     if (memcmp(&now, &watch->situation, sizeof now) == 0)
         return;

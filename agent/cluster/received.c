@@ -55,7 +55,7 @@ static void read_received(const Mha__DbObservation *db, struct position *out)
         *out = (struct position){.count = 0};
 }
 
-static void look_at_replica(struct received_memory *memory, enum db_op op, const Mha__DbObservation *db)
+static void update_replica(struct received_memory *memory, enum db_op op, const Mha__DbObservation *db)
 {
     bool restarted = replication_restarted(&memory->note, op, db);
     struct position received;
@@ -89,8 +89,8 @@ static bool same(const struct received_note *a, const struct received_note *b)
            a->op == b->op;
 }
 
-bool received_look(struct received_memory *memory, enum db_op op, const struct sync_member *member,
-                   Mha__DbObservation *db)
+bool received_update(struct received_memory *memory, enum db_op op, const struct sync_member *member,
+                     Mha__DbObservation *db)
 {
     struct received_note *note = &memory->note, before = *note;
 
@@ -111,7 +111,7 @@ bool received_look(struct received_memory *memory, enum db_op op, const struct s
     } else if (db->open) {
         note->stopped = false;
     } else {
-        look_at_replica(memory, under_way(note, op), db);
+        update_replica(memory, under_way(note, op), db);
     }
     read_received(db, &memory->received);
     if (!note->stopped) {

@@ -19,7 +19,7 @@
  * the agent's own operation that is under way: it may stop both threads, but drops nothing that counts.
  * `member`: this node in the committed sync set, NULL if it is not there. true: the note has changed, and is
  * to be written before anybody hears of this observation. */
-bool received_look(struct received_memory *memory, enum db_op op, const struct sync_member *member,
-                   Mha__DbObservation *db);
+bool received_update(struct received_memory *memory, enum db_op op, const struct sync_member *member,
+                     Mha__DbObservation *db);
 
 #endif

@@ -202,7 +202,7 @@ bool step_observed(struct step *step, uint64_t now_us, const struct sync_member 
 {
     step->worker_heard_us = now_us;
     step->worker_retry_us = WORKER_RETRY_MIN_US;
-    return received_look(&step->received, step->running_op, self, observation);
+    return received_update(&step->received, step->running_op, self, observation);
 }
 
 void step_answered(struct step *step, uint64_t now_us, const char *error)

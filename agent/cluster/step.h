@@ -170,7 +170,7 @@ uint64_t step_again_us(const struct step *step, uint64_t now_us);
 
 /* ---- what comes back ---- */
 
-/* Every observation, before anybody else has it (received_look); `self`: this node in the committed sync set.
+/* Every observation, before anybody else has it (received_update); `self`: this node in the committed sync set.
  * true: the note of what was received has changed, and is to be written first. */
 bool step_observed(struct step *step, uint64_t now_us, const struct sync_member *self,
                    Mha__DbObservation *observation);

@@ -284,7 +284,7 @@ enum ctl_exit ctl_ask(struct ctl *ctl, const ProtobufCMessage *body, uint32_t de
     return result;
 }
 
-Mha__ControlReply *ctl_look(const struct ctl *ctl, const char *cluster)
+Mha__ControlReply *ctl_try_status(const struct ctl *ctl, const char *cluster)
 {
     Mha__StatusRequest status = MHA__STATUS_REQUEST__INIT;
     Mha__ControlRequest request = request_with(&status.base);

@@ -124,7 +124,7 @@ void ctl_make_printable(ProtobufCMessage *message);
  * has confirmed, by the leader. */
 enum ctl_exit ctl_ask_status(struct ctl *ctl, const char *cluster, bool confirmed, Mha__ControlReply **reply);
 /* As above, but silent if there is no answer: NULL, as while a program starts. */
-Mha__ControlReply *ctl_look(const struct ctl *ctl, const char *cluster);
+Mha__ControlReply *ctl_try_status(const struct ctl *ctl, const char *cluster);
 /* Asks, prints the reply's message ({"message": ...} as JSON), frees it. */
 enum ctl_exit ctl_command(struct ctl *ctl, const ProtobufCMessage *body, uint32_t default_ms);
 /* Prints and drops `json`. CTL_REFUSED when memory or the stream failed. */

@@ -126,7 +126,7 @@ static enum ctl_exit get_settings(struct joining *joining)
 
 /* ---- this host ---- */
 
-static enum ctl_exit look_here(struct joining *joining)
+static enum ctl_exit gather_local(struct joining *joining)
 {
     struct setup_spec *spec = &joining->spec;
     struct error err;
@@ -337,7 +337,7 @@ static enum ctl_exit wait_until_done(struct ctl *ctl, const char *cluster, bool 
 
     while (progress != JOIN_DONE) {
         bool late = clock_now_us() >= deadline_us;
-        Mha__ControlReply *reply = ctl_look(ctl, cluster);
+        Mha__ControlReply *reply = ctl_try_status(ctl, cluster);
         if (late && !reply)
             ctl_ask_status(ctl, cluster, false, &reply); /* which says why there is none */
         if (reply) {
@@ -411,7 +411,7 @@ enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv)
 
     if (!read_arguments(&joining, argc, argv))
         return CTL_USAGE;
-    result = look_here(&joining);
+    result = gather_local(&joining);
     if (result == CTL_OK)
         result = get_settings(&joining);
     if (result == CTL_OK)

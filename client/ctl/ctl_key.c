@@ -113,7 +113,7 @@ static enum ctl_exit generate(struct ctl *ctl, const char *path, bool client)
 /* The agent of this host knows whose key it is. */
 static bool find_cluster(struct ctl *ctl, const char *given, char *cluster)
 {
-    Mha__ControlReply *reply = given ? NULL : ctl_look(ctl, "");
+    Mha__ControlReply *reply = given ? NULL : ctl_try_status(ctl, "");
 
     snprintf(cluster, NET_CLUSTER_BYTES, "%s", given ? given : reply ? reply->status->cluster : "");
     control_client_reply_free(reply);

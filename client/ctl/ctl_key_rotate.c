@@ -16,7 +16,7 @@
 #include "common/base/io.h"
 
 #define RECONNECT_US 5000000u
-#define LOOK_AGAIN_US 20000u
+#define RECHECK_US 20000u
 
 struct rotation {
     struct ctl *ctl;
@@ -291,7 +291,7 @@ static enum ctl_exit reload(const struct rotation *rotation, Mha__ControlReply *
     while (result == CTL_OK && !key_state_reconnected(rotation->before->keys, (*reply)->keys) &&
            clock_now_us() < until_us) {
         control_client_reply_free(*reply);
-        usleep(LOOK_AGAIN_US);
+        usleep(RECHECK_US);
         result = ask(rotation, false, reply);
     }
     return result;

@@ -18,7 +18,7 @@ static enum ctl_exit fail(struct ctl *ctl, const struct error *err)
 /* Its file names the members that the group has by now; only as many as a file may name. */
 static void take_members(const struct ctl *ctl, struct setup_spec *spec)
 {
-    Mha__ControlReply *reply = ctl_look(ctl, "");
+    Mha__ControlReply *reply = ctl_try_status(ctl, "");
     const Mha__StatusReply *status = reply ? reply->status : NULL;
 
     if (status && status->formed && status->n_nodes % 2 == 1 && status->n_nodes <= SETUP_NODES_MAX)
@@ -37,7 +37,7 @@ static enum ctl_exit wait_until_it_serves(struct ctl *ctl)
     uint64_t deadline_us = clock_now_us() + SERVES_US;
 
     for (;;) {
-        Mha__ControlReply *reply = ctl_look(ctl, "");
+        Mha__ControlReply *reply = ctl_try_status(ctl, "");
         bool serves = reply && status_is_serving(reply->status), late = clock_now_us() >= deadline_us;
         if (serves) {
             fprintf(ctl->out, "%s is serving on %s.\n", reply->status->self, reply->status->vip);

@@ -163,7 +163,7 @@ static bool turn(struct mha4rdb *h, uint64_t now_us)
     return false;
 }
 
-void handle_look(struct mha4rdb *h, uint64_t now_us)
+void handle_refresh_view(struct mha4rdb *h, uint64_t now_us)
 {
     struct view *view;
 
@@ -197,7 +197,7 @@ void handle_step(struct mha4rdb *h, uint64_t now_us)
     /* An endpoint that answers without an end must not keep the application here. */
     for (unsigned turns = 0; turns < 2 * ENDPOINTS_MAX && turn(h, now_us); turns++)
         ;
-    handle_look(h, now_us);
+    handle_refresh_view(h, now_us);
     wind(h);
 }
 

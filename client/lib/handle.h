@@ -36,11 +36,11 @@ struct mha4rdb {
     bool closed; /* by that */
 };
 
-/* Talks to the endpoints, as far as that needs no waiting; then handle_look, and the timer for what comes
+/* Talks to the endpoints, as far as that needs no waiting; then handle_refresh_view, and the timer for what comes
  * next. */
 void handle_step(struct mha4rdb *h, uint64_t now_us);
 /* Rebuilds the view where the time, or an answer, has made it another one. */
-void handle_look(struct mha4rdb *h, uint64_t now_us);
+void handle_refresh_view(struct mha4rdb *h, uint64_t now_us);
 /* `reply`, which has a status and is the handle's from now on, is the newest, and at least as new as
  * `heard_us`. */
 void handle_know(struct mha4rdb *h, Mha__ControlReply *reply, uint64_t heard_us);

@@ -173,7 +173,7 @@ int mha4rdb_wait(struct mha4rdb *h, const struct mha4rdb_view *after, int timeou
 
 const struct mha4rdb_view *mha4rdb_now(struct mha4rdb *h)
 {
-    handle_look(h, clock_now_us());
+    handle_refresh_view(h, clock_now_us());
     return h->view ? &view_share(h->view)->shown : NULL;
 }
 
@@ -239,6 +239,6 @@ int mha4rdb_confirm(struct mha4rdb *h, int timeout_ms)
         return nobody_answers(h);
     h->why = (struct why){.code = 0};
     handle_know(h, reply, asked_us);
-    handle_look(h, clock_now_us());
+    handle_refresh_view(h, clock_now_us());
     return 0;
 }

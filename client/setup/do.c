@@ -34,7 +34,7 @@ static void name_reason(const char *unit, struct error *err)
     const char *reason = NULL;
 
     if (run(RUN("journalctl", "--unit", unit, "--lines", "50", "--output", "cat", "--no-pager"), NULL,
-            RUN_LOOK_MS, &said, NULL) == ERR_OK)
+            RUN_QUERY_MS, &said, NULL) == ERR_OK)
         for (const char *at = said.data; (at = strstr(at, "[ERROR]")); at += strcspn(at, "\n"))
             if (!memmem(at, strcspn(at, "\n"), "Aborting", 8))
                 reason = at + strlen("[ERROR] ");
@@ -69,7 +69,7 @@ static enum error_code put_back_file(void *context, const char *path, const char
 static enum error_code enable_unit(void *context, const char *unit, struct error *err)
 {
     (void)context;
-    return run(RUN("systemctl", "enable", unit), NULL, RUN_LOOK_MS, NULL, err);
+    return run(RUN("systemctl", "enable", unit), NULL, RUN_QUERY_MS, NULL, err);
 }
 
 /* Plugins that INSTALL PLUGIN has left stand in no option file: only a running server shows them. One that is

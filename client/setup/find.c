@@ -201,8 +201,8 @@ bool find_program(const char *root, const char *unit, char *program, size_t size
 }
 
 /* Of a unit that is loaded. A name may be a further one of another unit: Id is the unit's own. */
-static enum error_code look_at_unit(const char *block, struct setup_host *host, char *program, size_t size,
-                                    struct error *err)
+static enum error_code read_unit(const char *block, struct setup_host *host, char *program, size_t size,
+                                 struct error *err)
 {
     struct text version = {0};
     char state[32];
@@ -217,7 +217,7 @@ static enum error_code look_at_unit(const char *block, struct setup_host *host, 
             "%s exists, but neither mariadbd nor mysqld is in its ExecStart, its main process or "
             "/usr/sbin: install the server, or start it: systemctl start %s",
             host->unit, host->unit);
-    code = run(RUN(program, "--version"), NULL, RUN_LOOK_MS, &version, err);
+    code = run(RUN(program, "--version"), NULL, RUN_QUERY_MS, &version, err);
     if (code == ERR_OK)
         host->server = find_version(version.data, host->version, sizeof host->version);
     if (code == ERR_OK && host->server == SETUP_NO_SERVER)
@@ -233,7 +233,7 @@ static enum error_code find_unit(struct setup_host *host, char *program, size_t 
     enum error_code code =
         run(RUN("systemctl", "show", "--property=Id,LoadState,ActiveState,ExecStart,MainPID",
                 "mariadb.service", "mysqld.service", "mysql.service"),
-            NULL, RUN_LOOK_MS, &units, err);
+            NULL, RUN_QUERY_MS, &units, err);
 
     if (code != ERR_OK) {
         text_free(&units);
@@ -247,7 +247,7 @@ static enum error_code find_unit(struct setup_host *host, char *program, size_t 
         char state[32];
         property(block, "LoadState", state, sizeof state);
         if (strcmp(state, "loaded") == 0)
-            code = look_at_unit(block, host, program, size, err);
+            code = read_unit(block, host, program, size, err);
         block = next ? next + 2 : NULL;
     }
     text_free(&units);
@@ -353,7 +353,7 @@ static enum error_code find_settings(const char *program, struct setup_host *hos
     struct text help = {0};
     char port[16];
     enum error_code code =
-        run(RUN(program, "--verbose", "--help", "--skip-log-bin"), NULL, RUN_LOOK_MS, &help, err);
+        run(RUN(program, "--verbose", "--help", "--skip-log-bin"), NULL, RUN_QUERY_MS, &help, err);
 
     if (code == ERR_OK && (!setting(help.data, "socket", host->socket, sizeof host->socket) ||
                            !setting(help.data, "port", port, sizeof port)))

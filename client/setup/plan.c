@@ -312,7 +312,7 @@ enum error_code setup_plan(const struct setup_spec *spec, const struct setup_hos
     else if (geteuid() != 0)
         code = error_set(err, ERR_REFUSED, "this changes the host's files and services: run this as root");
     if (code == ERR_OK && spec->role != SETUP_ARBITER && host->runs)
-        code = setup_server_look(host, &facts, err);
+        code = setup_server_probe(host, &facts, err);
     if (code == ERR_OK && facts.asked)
         code = check_server(spec, host, &facts, err);
     if (code == ERR_OK)

@@ -5,7 +5,7 @@
 #include "common/base/error.h"
 #include "common/base/text.h"
 
-#define RUN_LOOK_MS 10000 /* for read-only commands */
+#define RUN_QUERY_MS 10000 /* for read-only commands */
 
 /* `input` (NULL: nothing) is its standard input, `out` (NULL: not wanted) gets its standard output.
  * ERR_REFUSED: it ended with another status than 0, and the text is what it said on standard error;

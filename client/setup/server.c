@@ -79,8 +79,8 @@ static bool listens_everywhere(unsigned port)
     return found;
 }
 
-enum error_code setup_server_look(const struct setup_host *host, struct server_facts *facts,
-                                  struct error *err)
+enum error_code setup_server_probe(const struct setup_host *host, struct server_facts *facts,
+                                   struct error *err)
 {
     struct text rows = {0}, sources = {0};
     enum error_code code = server_ask(host, "SHOW GLOBAL VARIABLES;", &facts->variables, err);

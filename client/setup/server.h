@@ -21,8 +21,8 @@ struct server_facts {
  * in by standard input, where no other user sees them. */
 enum error_code server_ask(const struct setup_host *host, const char *statements, struct text *rows,
                            struct error *err);
-enum error_code setup_server_look(const struct setup_host *host, struct server_facts *facts,
-                                  struct error *err);
+enum error_code setup_server_probe(const struct setup_host *host, struct server_facts *facts,
+                                   struct error *err);
 void server_facts_free(struct server_facts *facts);
 /* "" where the server has no such variable. */
 void server_variable(const struct server_facts *facts, const char *name, char *value, size_t size);

@@ -174,7 +174,7 @@ static enum error_code plan_undo(struct setup_plan *plan, const char *conf, stru
     bool database = conf != NULL;
 
     if (database && plan->host.runs)
-        code = setup_server_look(&plan->host, &facts, err);
+        code = setup_server_probe(&plan->host, &facts, err);
     stop_programs(plan);
     forget_group(plan);
     if (code == ERR_OK && access(SETUP_UNDO_LOG, F_OK) == 0)

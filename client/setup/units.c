@@ -12,7 +12,7 @@ bool unit_is(const char *unit, const char *property, const char *value)
     bool same = false;
 
     snprintf(argument, sizeof argument, "--property=%s", property);
-    if (run(RUN("systemctl", "show", argument, "--value", unit), NULL, RUN_LOOK_MS, &out, NULL) == ERR_OK)
+    if (run(RUN("systemctl", "show", argument, "--value", unit), NULL, RUN_QUERY_MS, &out, NULL) == ERR_OK)
         same = strncmp(out.data, value, strlen(value)) == 0 && strchr("\n", out.data[strlen(value)]);
     text_free(&out);
     return same;

@@ -245,7 +245,7 @@ static void on_hello(evutil_socket_t fd, short what, void *context)
     struct net_conn *conn = context;
 
     (void)what;
-    switch (hello_look(fd, &conn->hello_seen)) {
+    switch (hello_peek(fd, &conn->hello_seen)) {
     case HELLO_COMING:
         break;
     case HELLO_ENDED:

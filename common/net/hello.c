@@ -22,7 +22,7 @@ static size_t announced(const uint8_t *data)
     return SSL3_RT_HEADER_LENGTH + record;
 }
 
-enum hello_result hello_look(int fd, size_t *seen)
+enum hello_result hello_peek(int fd, size_t *seen)
 {
     uint8_t data[HELLO_BYTES_MAX];
     ssize_t got = recv(fd, data, sizeof data, MSG_PEEK);

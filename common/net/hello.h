@@ -15,6 +15,6 @@ enum hello_result {
 };
 
 /* `fd` is readable. `seen` is 0 at first, and kept by the caller between calls. */
-enum hello_result hello_look(int fd, size_t *seen);
+enum hello_result hello_peek(int fd, size_t *seen);
 
 #endif

@@ -5,7 +5,7 @@
 #include "common/base/clock.h"
 #include "common/base/loop.h"
 
-#define LOOK_AGAIN_US 5000
+#define RECHECK_US 5000
 
 TAILQ_HEAD(slot_list, budget_slot);
 
@@ -19,7 +19,7 @@ struct memory_budget {
     size_t bytes;
 };
 
-static void look_in(struct memory_budget *budget, unsigned us)
+static void recheck_in(struct memory_budget *budget, unsigned us)
 {
     if (memory_budget_is_wanted(budget))
         loop_add_after(budget->turn, us);
@@ -98,11 +98,11 @@ static void on_turn(evutil_socket_t fd, short what, void *context)
     slot = TAILQ_FIRST(&budget->line);
     /* Those who stay may take the whole budget; one handshake at a time must still be possible. */
     if (!slot || (!has_space(budget) && budget->counts[BUDGET_STALLS] + budget->counts[BUDGET_RESTS] > 0)) {
-        look_in(budget, LOOK_AGAIN_US);
+        recheck_in(budget, RECHECK_US);
         return;
     }
     sit_down(budget, slot, BUDGET_STALLS, BUDGET_HANDSHAKE_BYTES);
-    look_in(budget, 0);
+    recheck_in(budget, 0);
     budget->rules->admit(slot->owner);
 }
 
@@ -115,7 +115,7 @@ bool memory_budget_enter(struct memory_budget *budget, struct budget_slot *slot)
     sit_down(budget, slot, BUDGET_WAITS, 0);
     if (budget->counts[BUDGET_WAITS] > budget->longest_queue)
         budget->longest_queue = budget->counts[BUDGET_WAITS];
-    look_in(budget, 0);
+    recheck_in(budget, 0);
     return false;
 }
 
@@ -131,7 +131,7 @@ void memory_budget_hold(struct memory_budget *budget, struct budget_slot *slot, 
         slot->bytes = bytes;
     }
     if (has_space(budget))
-        look_in(budget, 0);
+        recheck_in(budget, 0);
 }
 
 void memory_budget_progress(struct memory_budget *budget, struct budget_slot *slot)

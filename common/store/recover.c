@@ -199,8 +199,7 @@ static enum error_code check_header(const struct scan *scan, const struct segmen
 }
 
 /* Behind the first record that is not whole: anything that says how far the log had been durable? */
-static void look_for_evidence(struct scan *scan, const uint8_t *bytes, size_t room, size_t offset,
-                              uint32_t salt)
+static void find_evidence(struct scan *scan, const uint8_t *bytes, size_t room, size_t offset, uint32_t salt)
 {
     size_t size = room; /* without the zeros at the end */
     struct record record;
@@ -256,7 +255,7 @@ static enum error_code scan_segment(struct scan *scan, uint64_t number, const ch
             scan->durable = record.synced;
         offset += RECORD_BYTES(record.length);
     }
-    look_for_evidence(scan, bytes, size, offset, header.salt);
+    find_evidence(scan, bytes, size, offset, header.salt);
     scan->log->end_offset = offset;
     scan->log->segment_count++;
     scan->log->segment_bytes += size;

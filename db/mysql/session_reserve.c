@@ -16,8 +16,8 @@
 #define TRIES 20
 #define AGAIN_US 10000000
 /* A lock that is seen so many times in a row is no passing one, as a probe's is. */
-#define HELD_LOOKS 3
-#define LOOK_US 40000
+#define HELD_POLLS 3
+#define POLL_US 40000
 
 struct limits {
     unsigned long long connections, per_user; /* per_user 0: none */
@@ -167,17 +167,17 @@ enum error_code session_run_giving_way(struct session *session, enum statement s
     if (code != ERR_OK)
         return code;
     snprintf(id, sizeof id, "%lu", mysql_thread_id(session->mysql));
-    while (held < HELD_LOOKS && !session_answered(session, clock_now_us() + LOOK_US)) {
+    while (held < HELD_POLLS && !session_answered(session, clock_now_us() + POLL_US)) {
         pthread_mutex_lock(&list->reserve_lock);
         ask_holdup(list->reserve, id, state, sizeof state);
         pthread_mutex_unlock(&list->reserve_lock);
         held = state[0] ? held + 1 : 0;
     }
-    if (held == HELD_LOOKS)
+    if (held == HELD_POLLS)
         cancel(list, id);
     code = session_finish(session, statement, err);
     /* Interrupted, it would go on waiting in the server, and a fence's read_only behind it. */
     if (code == ERR_IO)
         cancel(list, id);
-    return code == ERR_REFUSED && held == HELD_LOOKS ? error_set(err, ERR_TIMEOUT, "%s", state) : code;
+    return code == ERR_REFUSED && held == HELD_POLLS ? error_set(err, ERR_TIMEOUT, "%s", state) : code;
 }

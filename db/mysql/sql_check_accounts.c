@@ -217,8 +217,8 @@ struct accounts {
 
 /* The server's own administrators are named to nobody: they are to have all rights, and nobody could give
  * them back. Of those that log in from elsewhere one is left, too, where there is no other. */
-static void look_at_writer(struct accounts *accounts, const char *grantee, const char *held,
-                           const char *administrator, bool replicates)
+static void check_writer(struct accounts *accounts, const char *grantee, const char *held,
+                         const char *administrator, bool replicates)
 {
     const struct sql_check *kind = accounts->kind;
     char remedy[512];
@@ -240,7 +240,7 @@ static void look_at_writer(struct accounts *accounts, const char *grantee, const
                 kind->writers_problem);
 }
 
-static void look_at_account(void *context, MYSQL_ROW row)
+static void visit_account(void *context, MYSQL_ROW row)
 {
     struct accounts *accounts = context;
     const struct sql_check *kind = accounts->kind;
@@ -258,7 +258,7 @@ static void look_at_account(void *context, MYSQL_ROW row)
     if (!accounts->all || !holds_any(held, kind->writers_privileges) ||
         grantee_is(grantee, accounts->settings->user))
         return;
-    look_at_writer(accounts, grantee, held, row[2] ? row[2] : "0", own || standby);
+    check_writer(accounts, grantee, held, row[2] ? row[2] : "0", own || standby);
 }
 
 struct standby_lock {
@@ -267,7 +267,7 @@ struct standby_lock {
     struct db_findings *out;
 };
 
-static void look_at_lock(void *context, MYSQL_ROW row)
+static void visit_lock(void *context, MYSQL_ROW row)
 {
     const struct standby_lock *lock = context;
     char remedy[512];
@@ -334,11 +334,11 @@ enum error_code sql_check_accounts(struct adapter *adapter, struct session *sess
     db_replication_user(settings, DB_STANDBY_NAME, accounts.standby, sizeof accounts.standby);
     /* The agent locks and unlocks the nodes' accounts as it needs to; that of those who stand by never. This
      * comes first, as it is refused to who may not see accounts: the next question would just say less. */
-    code = session_ask_rows(session, STATEMENT_REPLICATION_ACCOUNTS, ARGUMENTS(accounts.standby),
-                            look_at_lock, &lock, err);
+    code = session_ask_rows(session, STATEMENT_REPLICATION_ACCOUNTS, ARGUMENTS(accounts.standby), visit_lock,
+                            &lock, err);
     if (code == ERR_OK)
-        code = session_ask_rows(session, STATEMENT_CHECK_ACCOUNTS, NO_ARGUMENTS, look_at_account, &accounts,
-                                err);
+        code =
+            session_ask_rows(session, STATEMENT_CHECK_ACCOUNTS, NO_ARGUMENTS, visit_account, &accounts, err);
     if (code != ERR_OK)
         return code;
     if (!accounts.own_seen)

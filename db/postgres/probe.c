@@ -25,7 +25,7 @@
 
 /* The processes are listed first, and the positions read afterwards. It reads no table, so no lock holds it
  * up. */
-#define PREPARE_LOOK(has_file)                                                                              \
+#define PREPARE_PROBE(has_file)                                                                             \
     "DEALLOCATE ALL; PREPARE mha4rdb_look(text) AS SELECT CASE WHEN NOT pg_is_in_recovery() THEN "          \
     "pg_current_wal_flush_lsn() END, "                                                                      \
     "pg_last_wal_replay_lsn(), pg_last_wal_receive_lsn(), a.startup, a.receivers > 0, a.waiting, "          \
@@ -43,8 +43,8 @@
     "CROSS JOIN (SELECT count(*), string_agg(flush_lsn::text, ' ' ORDER BY flush_lsn DESC) AS flushed "     \
     "FROM pg_stat_get_wal_senders() "                                                                       \
     "WHERE sync_priority > 0) w"
-#define USUAL_PROBE PREPARE_LOOK("mha4rdb.read_wal($1, 0, 1) IS NOT NULL")
-#define PROBE_WITHOUT_SCHEMA PREPARE_LOOK("$1 IN (SELECT name FROM pg_ls_waldir())")
+#define USUAL_PROBE PREPARE_PROBE("mha4rdb.read_wal($1, 0, 1) IS NOT NULL")
+#define PROBE_WITHOUT_SCHEMA PREPARE_PROBE("$1 IN (SELECT name FROM pg_ls_waldir())")
 enum {
     FLUSHED,
     REPLAYED,

@@ -13,7 +13,7 @@
 #include "rebuild/mysql/rebuild.h"
 #include "rebuild/process.h"
 
-#define LOOK_US 500000u
+#define POLL_US 500000u
 
 /* An option file for mysqlbinlog in memory: a password on a command line is for all to see. -1: none. */
 static int make_options(const struct rebuild_run *run, bool mariadb)
@@ -89,7 +89,7 @@ static enum error_code run_binlog(struct rebuild_run *run, struct save_place *pl
 
     while (code == ERR_OK && !ended) {
         struct stat st;
-        code = run_wait_until(run, process.child.pidfd, POLLIN, clock_now_us() + LOOK_US, &ended, err);
+        code = run_wait_until(run, process.child.pidfd, POLLIN, clock_now_us() + POLL_US, &ended, err);
         if (fstat(place->events_fd, &st) == 0)
             run_progress(run, (uint64_t)st.st_size, 0);
     }

@@ -46,8 +46,8 @@
 /* On a server that may be closed, and without a transaction that only it has. */
 #define UNLOGGED "SET GLOBAL super_read_only = 0; SET sql_log_bin = 0; "
 #define LOGGED_AGAIN "; SET sql_log_bin = 1"
-#define LOOK_US 500000u
-#define LOOK_READ_S 30u
+#define POLL_US 500000u
+#define PROGRESS_READ_S 30u
 #define DONOR_GONE_US 10000000u
 
 struct clone {
@@ -55,8 +55,8 @@ struct clone {
     const char *host;    /* what the server dials: the donor, or the relay */
     unsigned port;
     struct query sql;
-    struct query look; /* asks how far it is; mysql NULL: not connected */
-    const char *phase; /* as the agent was told last */
+    struct query monitor; /* asks how far it is; mysql NULL: not connected */
+    const char *phase;    /* as the agent was told last */
     char statement[2048];
     int ended_fd;
     enum error_code code;
@@ -203,7 +203,7 @@ static enum error_code prepare(struct receive *receive, const struct clone *clon
     if (!query_quote(own, donors, quoted, sizeof quoted))
         return error_set(err, ERR_INVALID, "the donor's address is too long");
     if (code == ERR_OK)
-        code = receive_look_again(receive, err);
+        code = receive_recheck(receive, err);
     if (code == ERR_OK)
         code = query_run(own, err, "SET GLOBAL clone_valid_donor_list = %s", quoted);
     if (code == ERR_OK) /* no limit of the server's own besides the order's */
@@ -239,16 +239,16 @@ static enum error_code ask_progress(struct receive *receive, struct clone *clone
 {
     enum error_code code = ERR_OK;
 
-    if (!clone->look.mysql)
-        code = query_connect_own(&clone->look, &receive->run->settings->database, LOOK_READ_S, err);
+    if (!clone->monitor.mysql)
+        code = query_connect_own(&clone->monitor, &receive->run->settings->database, PROGRESS_READ_S, err);
     if (code == ERR_OK)
         code = query_ask(
-            &clone->look, false, result, err,
+            &clone->monitor, false, result, err,
             "SELECT COALESCE(SUM(DATA), 0), COALESCE(SUM(ESTIMATE), 0), COALESCE(MAX(IF(STATE = 'In "
             "Progress', STAGE, NULL)), '') FROM performance_schema.clone_progress WHERE STAGE IN ('DROP "
             "DATA', 'FILE COPY', 'PAGE COPY', 'REDO COPY', 'FILE SYNC') HAVING COUNT(*) > 0");
     if (code != ERR_OK)
-        query_close(&clone->look);
+        query_close(&clone->monitor);
     return code;
 }
 
@@ -271,7 +271,7 @@ static void tell_phase(struct rebuild_run *run, struct clone *clone, const char 
 /* Bytes that have arrived and that are expected. What the server tells needs performance_schema, begins late,
  * and can stand still for twenty seconds of a slow copy that goes on (tried on 9.7); what the relay has
  * carried is better known. */
-static void look_at_progress(struct receive *receive, struct clone *clone)
+static void poll_progress(struct receive *receive, struct clone *clone)
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
@@ -326,10 +326,10 @@ static enum error_code watch_clone(struct receive *receive, struct clone *clone,
     enum error_code code = ERR_OK;
 
     while (code == ERR_OK && !ended) {
-        code = run_wait_until(receive->run, clone->ended_fd, POLLIN, clock_now_us() + LOOK_US, &ended, err);
+        code = run_wait_until(receive->run, clone->ended_fd, POLLIN, clock_now_us() + POLL_US, &ended, err);
         if (code != ERR_OK || ended)
             continue;
-        look_at_progress(receive, clone);
+        poll_progress(receive, clone);
         if (donor_is_gone(receive, &gone_since_us))
             code = error_set(err, ERR_IO, "the donor's database is no longer reachable");
     }
@@ -388,7 +388,7 @@ static enum error_code copy(struct receive *receive, struct clone *clone, struct
                                  : "");
     }
     explicit_bzero(clone->statement, sizeof clone->statement);
-    query_close(&clone->look);
+    query_close(&clone->monitor);
     query_close(&clone->sql);
     io_close(&clone->ended_fd);
     return code;

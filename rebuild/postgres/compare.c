@@ -25,7 +25,7 @@ static enum error_code make_standby(struct rebuild_run *run, struct query *own, 
 
     log_notice("the server is not a standby; restarting it as one");
     code = restart(run, own, err);
-    if (code == ERR_OK && !own->look.standby)
+    if (code == ERR_OK && !own->probe.standby)
         code = error_set(err, ERR_REFUSED,
                          "the server does not start as a standby; database.start must run "
                          "postgresql-before-start first");
@@ -41,7 +41,7 @@ static enum error_code find_obstacle(struct query *own, char *out, size_t size, 
                  "WHERE name ~ '^recovery_target(_lsn|_name|_time|_xid)?$' AND setting <> ''",
                  NULL, out, size, err);
 
-    if (code == ERR_OK && !out[0] && own->look.starting)
+    if (code == ERR_OK && !out[0] && own->probe.starting)
         snprintf(out, size, "has paused before the end of its own WAL");
     return code;
 }
@@ -70,13 +70,13 @@ struct quieting {
     struct query *own;
 };
 
-static enum error_code next_look(void *context, struct pg_probe *look, struct error *err)
+static enum error_code next_decide(void *context, struct pg_probe *probe, struct error *err)
 {
     const struct quieting *quieting = context;
     struct query *own = quieting->own;
     enum error_code code = run_pause(quieting->run, POLL_US, err);
 
-    return code == ERR_OK ? pg_probe(pg_query_session(own), &own->known, look, err) : code;
+    return code == ERR_OK ? pg_probe(pg_query_session(own), &own->known, probe, err) : code;
 }
 
 enum error_code pg_compare_quiet(struct rebuild_run *run, struct query *own, struct error *err)
@@ -88,14 +88,14 @@ enum error_code pg_compare_quiet(struct rebuild_run *run, struct query *own, str
                NULL, err);
 
     if (code == ERR_OK)
-        code = pg_query_look(own, err);
-    if (code == ERR_OK && !own->look.standby && !own->look.empty)
+        code = pg_query_probe(own, err);
+    if (code == ERR_OK && !own->probe.standby && !own->probe.empty)
         code = make_standby(run, own, err);
-    if (code == ERR_OK && own->look.standby)
+    if (code == ERR_OK && own->probe.standby)
         code = clear_obstacle(run, own, err);
-    if (code == ERR_OK && (own->look.has_receiver || own->look.conninfo[0]))
-        code =
-            pg_end_receiver(pg_query_session(own), &own->look, next_look, &(struct quieting){run, own}, err);
+    if (code == ERR_OK && (own->probe.has_receiver || own->probe.conninfo[0]))
+        code = pg_end_receiver(pg_query_session(own), &own->probe, next_decide, &(struct quieting){run, own},
+                               err);
     return code;
 }
 
@@ -110,10 +110,10 @@ enum error_code pg_compare_own_part(struct receive *receive, const struct positi
                                     struct position *out, struct error *err)
 {
     bool is_ahead = known->count > 0 && is_same_system(receive) && position_contains(&receive->mine, known) &&
-                    receive->own->look.history.timeline == known->timelines[known->count - 1].timeline;
+                    receive->own->probe.history.timeline == known->timelines[known->count - 1].timeline;
 
     (void)err;
-    *out = is_ahead && receive->donor->look.standby ? receive->mine : *known;
+    *out = is_ahead && receive->donor->probe.standby ? receive->mine : *known;
     return ERR_OK;
 }
 
@@ -155,7 +155,7 @@ enum error_code pg_compare_narrow(struct receive *receive, struct position *thei
         return err->code;
     if (!here[0] || !there[0] || strcmp(here, there) == 0)
         return ERR_OK;
-    timeline = timeline_at(&receive->own->look.history, shared);
+    timeline = timeline_at(&receive->own->probe.history, shared);
     log_warning("this server's timeline %" PRIu32 " differs from the donor's timeline of that number",
                 timeline);
     while (theirs->count > 0 && theirs->timelines[theirs->count - 1].timeline >= timeline)
@@ -167,7 +167,7 @@ enum error_code pg_compare_foreign(struct receive *receive, struct error *err)
 {
     char databases[256];
 
-    if (receive->own->look.empty)
+    if (receive->own->probe.empty)
         return ERR_OK;
     if (pg_value(
             pg_query_session(receive->own),

@@ -34,7 +34,7 @@ static enum error_code has_checkpoint(struct query *donor, bool *has, struct err
     enum error_code code = pg_number(pg_query_session(donor),
                                      "SELECT timeline_id FROM pg_control_checkpoint()", NULL, &timeline, err);
 
-    *has = timeline >= timeline_at(&donor->look.history, donor->look.received);
+    *has = timeline >= timeline_at(&donor->probe.history, donor->probe.received);
     return code;
 }
 
@@ -64,11 +64,11 @@ static enum error_code checkpoint_donor(struct receive *receive, struct error *e
 {
     struct query *donor = receive->donor;
     bool has = false;
-    enum error_code code = pg_query_look(donor, err);
+    enum error_code code = pg_query_probe(donor, err);
 
     if (code == ERR_OK)
         code = has_checkpoint(donor, &has, err);
-    if (code == ERR_OK && !has && donor->look.standby)
+    if (code == ERR_OK && !has && donor->probe.standby)
         code = checkpoint_primary(receive, err);
     for (unsigned tries = 0; code == ERR_OK && !has; tries++) {
         uint64_t progress_us = receive->run->progress_us;
@@ -134,7 +134,7 @@ static enum error_code consider_rewind(struct copy *copy, struct error *err)
         log_notice("the donor no longer has its WAL from the fork on (%s), so a full copy is made", file);
         return ERR_OK;
     }
-    lsn_format(donor->look.received, lsn, sizeof lsn);
+    lsn_format(donor->probe.received, lsn, sizeof lsn);
     text_add(&copy->request, "rewind %s %s\n", lsn, file);
     copy->may_rewind = true;
     return ERR_OK;
@@ -246,7 +246,7 @@ static enum error_code stream_until_ready(struct receive *receive, struct error 
     name_donor(run, &request);
     code = pg_command_run(run, &request, "stream", NULL, err);
     text_free(&request);
-    while (code == ERR_OK && (code = server_look(run, receive->own, err)) == ERR_IO &&
+    while (code == ERR_OK && (code = server_probe(run, receive->own, err)) == ERR_IO &&
            (receive->own->session.not_ready || pg_query_is_connected(receive->own)))
         code = run_pause(run, POLL_US, err);
     if (code == ERR_TIMEOUT)
@@ -266,7 +266,7 @@ static enum error_code start(struct receive *receive, struct error *err)
     receive->own->timeout_us = 0;
     if (code == ERR_TIMEOUT && receive->own->not_ready_us)
         code = stream_until_ready(receive, err);
-    else if (code == ERR_OK && receive->own->look.starting)
+    else if (code == ERR_OK && receive->own->probe.starting)
         return pg_compare_quiet(receive->run, receive->own, err);
     if (code == ERR_REFUSED)
         return error_prefix(err, "after the copy, the donor's accounts apply here too: give the agent's "
@@ -304,7 +304,7 @@ static enum error_code prepare(struct copy *copy, struct error *err)
         code = check(copy, err);
     if (code == ERR_OK)
         code = limit_rate(copy, err);
-    return code == ERR_OK && !receive->unfinished ? receive_look_again(receive, err) : code;
+    return code == ERR_OK && !receive->unfinished ? receive_recheck(receive, err) : code;
 }
 
 enum error_code copy_postgresql(struct receive *receive, struct error *err)

@@ -55,8 +55,8 @@ enum error_code pg_query_connect_own(struct query *own, const struct db_settings
     (void)read_s;
     own->own = true;
     if (code == ERR_OK)
-        code = pg_query_look(own, err);
-    if (code == ERR_OK && own->look.starting && !own->look.paused)
+        code = pg_query_probe(own, err);
+    if (code == ERR_OK && own->probe.starting && !own->probe.paused)
         return error_set(err, ERR_IO, "it is still replaying its WAL");
     if (code == ERR_OK || !own->session.not_ready)
         own->not_ready_us = 0;
@@ -91,7 +91,7 @@ enum error_code pg_query_with_timeout(struct rebuild_run *run, struct query *que
 }
 
 /* A history file is there before the first record of its timeline, so it is read after the position. */
-static enum error_code look_at_other(struct query *other, struct error *err)
+static enum error_code probe_other(struct query *other, struct error *err)
 {
     static const char question[] =
         "WITH place AS MATERIALIZED (SELECT pg_is_in_recovery() AS standby, CASE WHEN pg_is_in_recovery() "
@@ -102,41 +102,41 @@ static enum error_code look_at_other(struct query *other, struct error *err)
         "(SELECT name, encode(pg_read_binary_file('pg_wal/' || name, 0, 10000000, true), 'escape') AS text "
         "FROM place, pg_ls_dir('pg_wal', false, false) name WHERE name ~ '^[0-9A-F]{8}\\.history$') files "
         "WHERE text ~ '(?n)^[0-9]' ORDER BY name COLLATE \"C\" DESC LIMIT 1) newest ON true";
-    struct pg_probe *look = &other->look;
+    struct pg_probe *probe = &other->probe;
     PGresult *result;
     bool read;
 
     if (pg_query(pg_query_session(other), question, NULL, &result, err) != ERR_OK)
         return error_prefix(err, "the donor's position");
-    look->standby = PQgetvalue(result, 0, 0)[0] == 't';
+    probe->standby = PQgetvalue(result, 0, 0)[0] == 't';
     other->known.system_identifier = (uint64_t)strtoll(PQgetvalue(result, 0, 2), NULL, 10);
     other->known.segment_bytes = strtoull(PQgetvalue(result, 0, 3), NULL, 10);
-    look->history = (struct timeline_history){.timeline = 1};
-    read = lsn_parse(PQgetvalue(result, 0, 1), &look->received) && other->known.segment_bytes > 0 &&
+    probe->history = (struct timeline_history){.timeline = 1};
+    read = lsn_parse(PQgetvalue(result, 0, 1), &probe->received) && other->known.segment_bytes > 0 &&
            (PQgetisnull(result, 0, 4) ||
             timeline_parse_history((uint32_t)strtoul(PQgetvalue(result, 0, 4), NULL, 16),
-                                   PQgetvalue(result, 0, 5), &look->history));
+                                   PQgetvalue(result, 0, 5), &probe->history));
     PQclear(result);
     return read ? ERR_OK : error_set(err, ERR_CORRUPT, "the donor's position or history cannot be read");
 }
 
-enum error_code pg_query_look(struct query *query, struct error *err)
+enum error_code pg_query_probe(struct query *query, struct error *err)
 {
-    return query->own ? pg_probe(pg_query_session(query), &query->known, &query->look, err)
-                      : look_at_other(query, err);
+    return query->own ? pg_probe(pg_query_session(query), &query->known, &query->probe, err)
+                      : probe_other(query, err);
 }
 
 enum error_code pg_query_position(struct query *query, struct position *out, struct error *err)
 {
     char text[PG_POSITION_BYTES] = "";
-    enum error_code code = pg_query_look(query, err);
+    enum error_code code = pg_query_probe(query, err);
 
     if (code != ERR_OK)
         return code;
-    if (query->look.starting)
+    if (query->probe.starting)
         return error_set(err, ERR_IO, "the server was restarted in the meantime");
-    if (!query->look.empty)
-        timeline_position(&query->look.history, query->look.received, text, sizeof text);
+    if (!query->probe.empty)
+        timeline_position(&query->probe.history, query->probe.received, text, sizeof text);
     return position_parse(text, out) ? ERR_OK
                                      : error_set(err, ERR_CORRUPT, "\"%s\" is not a valid position", text);
 }
@@ -147,6 +147,6 @@ void pg_query_wal_file(const struct query *query, uint64_t lsn, char name[TIMELI
     uint64_t size = query->known.segment_bytes, end = lsn - lsn % size + size;
 
     timeline_wal_file(
-        timeline_at(&query->look.history, end < query->look.received ? end : query->look.received), lsn, size,
-        name);
+        timeline_at(&query->probe.history, end < query->probe.received ? end : query->probe.received), lsn,
+        size, name);
 }

@@ -19,7 +19,7 @@ struct query {
     /* As of the last pg_query_position. The replication account may see less than the agent's: of another
      * server only `system_identifier`, `segment_bytes`, `standby`, `history` and `received` are known. */
     struct pg_known known;
-    struct pg_probe look;
+    struct pg_probe probe;
     struct tail tail; /* the own server's, between finding and writing */
 };
 
@@ -41,8 +41,8 @@ struct pg_session *pg_query_session(struct query *query);
 /* A statement that may take long, within the run's limits. `result` may be NULL. */
 enum error_code pg_query_with_timeout(struct rebuild_run *run, struct query *query, const char *statement,
                                       PGresult **result, struct error *err);
-/* Renews `known` and `look`. */
-enum error_code pg_query_look(struct query *query, struct error *err);
+/* Renews `known` and `probe`. */
+enum error_code pg_query_probe(struct query *query, struct error *err);
 /* All that is on its disk, replayed or not. */
 enum error_code pg_query_position(struct query *query, struct position *out, struct error *err);
 /* The file in which it has the byte at `lsn`, as of its last probe. */

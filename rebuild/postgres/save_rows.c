@@ -23,29 +23,29 @@
 /* No query shows what has not been replayed. Readers can hold replay up. */
 static enum error_code replay_all(struct rebuild_run *run, struct query *own, struct error *err)
 {
-    enum error_code code = pg_query_look(own, err);
+    enum error_code code = pg_query_probe(own, err);
 
-    if (code != ERR_OK || own->look.drained)
+    if (code != ERR_OK || own->probe.drained)
         return code;
     if (own->known.recovery_target[0]) /* to resume replay at it would end recovery */
         return error_set(err, ERR_REFUSED,
                          "%s is set, so the server cannot replay its errant transactions; remove that "
                          "setting, and restart the server",
                          own->known.recovery_target);
-    if (own->look.delay_ms > 0) {
+    if (own->probe.delay_ms > 0) {
         log_notice("recovery_min_apply_delay is set to 0, to find this server's errant transactions");
         code = pg_run(pg_query_session(own), "ALTER SYSTEM SET recovery_min_apply_delay = 0", NULL, err);
     }
     if (code == ERR_OK)
         code = pg_run(pg_query_session(own),
                       "SELECT pg_reload_conf(), pg_wal_replay_resume(), mha4rdb.end_sessions()", NULL, err);
-    while (code == ERR_OK && !own->look.drained) {
-        uint64_t replayed = own->look.replayed;
+    while (code == ERR_OK && !own->probe.drained) {
+        uint64_t replayed = own->probe.replayed;
 
         code = run_pause(run, POLL_US, err);
         if (code == ERR_OK)
-            code = pg_query_look(own, err);
-        if (own->look.replayed != replayed)
+            code = pg_query_probe(own, err);
+        if (own->probe.replayed != replayed)
             run_lives(run);
     }
     return code == ERR_TIMEOUT ? error_prefix(err, "the server does not replay its errant transactions")
@@ -55,7 +55,7 @@ static enum error_code replay_all(struct rebuild_run *run, struct query *own, st
 /* From where on the server has all of its WAL. */
 static enum error_code find_oldest(struct query *own, uint64_t *oldest, struct error *err)
 {
-    uint64_t size = own->known.segment_bytes, end = own->look.replayed;
+    uint64_t size = own->known.segment_bytes, end = own->probe.replayed;
     PGresult *files;
     int row = 0;
 
@@ -110,12 +110,12 @@ static enum error_code read_records(struct rebuild_run *run, struct query *own, 
     uint64_t size = own->known.segment_bytes;
     char name[TIMELINE_FILE_BYTES], first[20], last[20];
 
-    for (uint64_t at = from - from % size; at < own->look.replayed; at += size) {
+    for (uint64_t at = from - from % size; at < own->probe.replayed; at += size) {
         pg_query_wal_file(own, at, name);
         text_add(&request, "file %s\n", name);
     }
     lsn_format(from, first, sizeof first);
-    lsn_format(own->look.replayed, last, sizeof last);
+    lsn_format(own->probe.replayed, last, sizeof last);
     text_add(&request, "from %s\nto %s\n", first, last);
     return ask(run, own, &request, "records", &(struct command_listener){&reading, hear_reading, NULL}, err);
 }
@@ -178,7 +178,7 @@ enum error_code save_rows_find(struct rebuild_run *run, struct query *own, const
     if (fork == 0) /* foreign data, which the operator has given up */
         return ERR_OK;
     code = replay_all(run, own, err);
-    if (code != ERR_OK || own->look.replayed <= fork)
+    if (code != ERR_OK || own->probe.replayed <= fork)
         return code;
     code = find_oldest(own, &oldest, err);
     if (code == ERR_OK && oldest > fork)
@@ -202,7 +202,7 @@ enum error_code save_rows_find(struct rebuild_run *run, struct query *own, const
         return error_set(err, ERR_NO_MEMORY, "no memory");
     parts->count = 1;
     parts->list->first = tail->first_lsn && tail->first_lsn < fork ? tail->first_lsn : fork;
-    parts->list->end = own->look.replayed;
+    parts->list->end = own->probe.replayed;
     pg_query_wal_file(own, parts->list->first, parts->list->file);
     return ERR_OK;
 }
@@ -254,7 +254,8 @@ static enum error_code copy_file(struct rebuild_run *run, struct query *own, con
         io_close(&fd);
         return code;
     }
-    for (uint64_t at = 0; code == ERR_OK && at < size && begin + at < own->look.replayed; at += CHUNK_BYTES) {
+    for (uint64_t at = 0; code == ERR_OK && at < size && begin + at < own->probe.replayed;
+         at += CHUNK_BYTES) {
         run_lives(run);
         code = run_check(run, err);
         if (code == ERR_OK)

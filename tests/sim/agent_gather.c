@@ -52,7 +52,7 @@ void agent_tell_settings(struct cluster *cluster, unsigned host)
     step->facts.feature_level = cluster->hosts[host].program_level;
 }
 
-static void look_at_vip(struct cluster *cluster, unsigned host)
+static void gather_vip(struct cluster *cluster, unsigned host)
 {
     const struct vip_known *vip = vip_client_state(cluster, host);
     struct agent_model *agent = agent_of(cluster, host);
@@ -68,7 +68,7 @@ static void look_at_vip(struct cluster *cluster, unsigned host)
     agent->step.facts.vip_released_epoch = vip->released_epoch;
 }
 
-static void look_here(struct cluster *cluster, unsigned host)
+static void gather_local(struct cluster *cluster, unsigned host)
 {
     const struct rebuild_model *rebuild = &cluster->hosts[host].rebuild;
     struct agent_model *agent = agent_of(cluster, host);
@@ -86,7 +86,7 @@ static void look_here(struct cluster *cluster, unsigned host)
     facts->db = agent->newest ? agent->newest->observation : NULL;
     facts->server_command = agent->server_command;
     if (cluster->config.has_vip)
-        look_at_vip(cluster, host);
+        gather_vip(cluster, host);
     mha__rebuild_state__init(&agent->rebuild_state);
     agent->rebuild_state.phase = (char *)(rebuild->running ? "copying" : "");
     agent->rebuild_state.failed = agent->rebuild_error;
@@ -96,7 +96,7 @@ static void look_here(struct cluster *cluster, unsigned host)
     facts->set_aside = "";
 }
 
-static void look_at_members(struct cluster *cluster, unsigned host)
+static void gather_members(struct cluster *cluster, unsigned host)
 {
     struct agent_model *agent = agent_of(cluster, host);
     struct step_facts *facts = &agent->step.facts;
@@ -134,8 +134,8 @@ static void look_at_members(struct cluster *cluster, unsigned host)
 
 void agent_gather(struct cluster *cluster, unsigned host)
 {
-    look_here(cluster, host);
-    look_at_members(cluster, host);
+    gather_local(cluster, host);
+    gather_members(cluster, host);
     step_gather(&agent_of(cluster, host)->step);
 }
 
@@ -186,7 +186,7 @@ void agent_send_report(struct cluster *cluster, unsigned host)
     struct agent_model *agent = agent_of(cluster, host);
     struct report report;
 
-    look_here(cluster, host);
+    gather_local(cluster, host);
     step_report(&agent->step);
     fill_report(cluster, host, &report);
     for (unsigned i = 0; i < cluster->data_count; i++)

@@ -63,7 +63,7 @@ static void on_probe_timer(struct cluster *cluster, unsigned host, const void *d
     worker_probe(cluster, host);
 }
 
-static void look_at(struct cluster *cluster, unsigned host, uint64_t at_us)
+static void schedule_check(struct cluster *cluster, unsigned host, uint64_t at_us)
 {
     worker_set_timer(cluster, host, &worker_of(cluster, host)->probe_timer, at_us, on_probe_timer);
 }
@@ -106,7 +106,7 @@ void worker_server_gone(struct cluster *cluster, unsigned host)
     set_state(cluster, host, MHA__DB_STATE__DB_DOWN, "its process has ended");
     worker_judge(cluster, host);
     worker_report(cluster, host, now_us);
-    look_at(cluster, host, now_us + DOWN_INTERVAL_US);
+    schedule_check(cluster, host, now_us + DOWN_INTERVAL_US);
     worker_end_if_done(cluster, host);
 }
 
@@ -259,7 +259,7 @@ static void on_probe_done(struct cluster *cluster, unsigned host, const void *da
         if (worker->probe_again)
             worker_probe(cluster, host);
         else
-            look_at(cluster, host, now_us + DOWN_INTERVAL_US);
+            schedule_check(cluster, host, now_us + DOWN_INTERVAL_US);
         return;
     }
     if (worker_is_shut_out(cluster, host))
@@ -272,7 +272,7 @@ static void on_probe_done(struct cluster *cluster, unsigned host, const void *da
     if (worker->probe_again)
         worker_probe(cluster, host);
     else if (!worker->probing)
-        look_at(cluster, host, worker->probe_began_us + interval_us(cluster, host, now_us));
+        schedule_check(cluster, host, worker->probe_began_us + interval_us(cluster, host, now_us));
 }
 
 /* The question is answered by the server, once it runs and its disk writes. */
@@ -336,7 +336,7 @@ void worker_probe(struct cluster *cluster, unsigned host)
     }
     worker->probe_again = false;
     if (!worker_locate(cluster, host)) {
-        look_at(cluster, host, now_us + DOWN_INTERVAL_US);
+        schedule_check(cluster, host, now_us + DOWN_INTERVAL_US);
         if (worker->state != MHA__DB_STATE__DB_DOWN || worker->answering.id) {
             worker_server_gone(cluster, host);
         } else if (now_us >= worker->view_us + interval_us(cluster, host, now_us)) {

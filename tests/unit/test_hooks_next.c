@@ -9,16 +9,16 @@ static struct next_wait waiting;
 static struct next next;
 
 /* `ms` after the beginning; the agent has just spoken. */
-static enum hook_kind look_at(unsigned ms)
+static enum hook_kind schedule_check(unsigned ms)
 {
     view.now_us = view.heard_us = NOW_US + ms * 1000;
-    next = next_look(&told, &waiting, &view);
+    next = next_decide(&told, &waiting, &view);
     return next.kind;
 }
 
 static void expect(unsigned ms, enum hook_kind kind, uint64_t epoch)
 {
-    CU_ASSERT_EQUAL(look_at(ms), kind);
+    CU_ASSERT_EQUAL(schedule_check(ms), kind);
     if (next.kind != kind)
         fprintf(stderr, "at %u ms: \"%s\" instead of \"%s\"\n", ms, hook_names[next.kind], hook_names[kind]);
     CU_ASSERT_EQUAL(next.epoch, epoch);
@@ -184,17 +184,17 @@ static void a_silent_agent(void)
     CU_ASSERT_EQUAL(next.again_us, NOW_US + 1000000);
     view.now_us = NOW_US + 900000;
     it.database[0].open = false; /* its database is being started again, and the right stays */
-    next = next_look(&told, &waiting, &view);
+    next = next_decide(&told, &waiting, &view);
     CU_ASSERT_EQUAL(next.kind, HOOK_NONE);
     CU_ASSERT_EQUAL(next.again_us, NOW_US + 1000000);
 
     /* this program has stood still, too: the agent gets time to say more */
     view.now_us = NOW_US + 5000000;
-    next = next_look(&told, &waiting, &view);
+    next = next_decide(&told, &waiting, &view);
     CU_ASSERT_EQUAL(next.kind, HOOK_NONE);
     CU_ASSERT_EQUAL(next.again_us, NOW_US + 5000000 + NEXT_FENCED_US);
     view.now_us = next.again_us;
-    CU_ASSERT_EQUAL(next_look(&told, &waiting, &view).kind, HOOK_FENCED);
+    CU_ASSERT_EQUAL(next_decide(&told, &waiting, &view).kind, HOOK_FENCED);
 }
 
 static void a_failover_that_fails(void)
@@ -244,13 +244,13 @@ static void a_role_that_was_told_in_part(void)
 {
     begin_beside(1);
     promote_db2(MHA__CHANGE_KIND__CHANGE_SWITCHOVER, true);
-    CU_ASSERT_EQUAL(look_at(100), HOOK_PROMOTED);
+    CU_ASSERT_EQUAL(schedule_check(100), HOOK_PROMOTED);
     next_begun(&told, &next);
-    CU_ASSERT_EQUAL(look_at(200), HOOK_PROMOTED); /* again, while it is so */
+    CU_ASSERT_EQUAL(schedule_check(200), HOOK_PROMOTED); /* again, while it is so */
     it.database[1].open = false;
     it.status.primary_until_us = 0;
     expect(300, HOOK_NONE, 0);
-    CU_ASSERT_EQUAL(look_at(800), HOOK_FENCED);
+    CU_ASSERT_EQUAL(schedule_check(800), HOOK_FENCED);
     CU_ASSERT_EQUAL(next.epoch, 8);
     stand_beside(1);
     it.primary.epoch = 9;
@@ -260,9 +260,9 @@ static void a_role_that_was_told_in_part(void)
     begin_beside(0);
     close_db1(MHA__DB_STATE__DB_UP);
     expect(0, HOOK_NONE, 0);
-    CU_ASSERT_EQUAL(look_at(500), HOOK_FENCED);
+    CU_ASSERT_EQUAL(schedule_check(500), HOOK_FENCED);
     next_begun(&told, &next);
-    CU_ASSERT_EQUAL(look_at(550), HOOK_FENCED);
+    CU_ASSERT_EQUAL(schedule_check(550), HOOK_FENCED);
     stand_beside(0);
     expect(600, HOOK_PROMOTED, 7);
 }

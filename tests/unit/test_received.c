@@ -31,7 +31,7 @@ static uint64_t look(enum db_op op, uint64_t receiver, uint64_t applier)
     db.incarnation = START;
     db.receiver_thread = receiver;
     db.applier_thread = applier;
-    received_look(&memory, op, &member, &db);
+    received_update(&memory, op, &member, &db);
     return db.incarnation;
 }
 
@@ -190,7 +190,7 @@ static void test_another_start(void)
     db.incarnation = 5000;
     db.receiver_thread = 5;
     db.applier_thread = 6;
-    received_look(&memory, DB_OP_NONE, &member, &db);
+    received_update(&memory, DB_OP_NONE, &member, &db);
     CU_ASSERT_EQUAL(db.incarnation, 5000);
 }
 
@@ -205,7 +205,7 @@ static void test_not_seen(void)
     CU_ASSERT_EQUAL(look(DB_OP_NONE, 12, 13), START + 1);
     db.state = MHA__DB_STATE__DB_DOWN;
     db.incarnation = 0;
-    received_look(&memory, DB_OP_NONE, &member, &db);
+    received_update(&memory, DB_OP_NONE, &member, &db);
     CU_ASSERT_EQUAL(db.incarnation, 0);
 }
 
@@ -249,7 +249,7 @@ static void starts_anew(uint64_t incarnation, bool durable)
 {
     db.incarnation = incarnation;
     db.received_is_durable = durable;
-    received_look(&memory, DB_OP_NONE, &member, &db);
+    received_update(&memory, DB_OP_NONE, &member, &db);
 }
 
 /* relay_log_recovery = ON dropped what it had; a later start without it does not bring that back. */
@@ -280,10 +280,10 @@ static void test_note(void)
     db.incarnation = START;
     db.receiver_thread = 10;
     db.applier_thread = 11;
-    CU_ASSERT_TRUE(received_look(&memory, DB_OP_NONE, &member, &db));
+    CU_ASSERT_TRUE(received_update(&memory, DB_OP_NONE, &member, &db));
     db.incarnation = START;
     db.received = (char *)"0-1-11";
-    CU_ASSERT_FALSE(received_look(&memory, DB_OP_NONE, &member, &db)); /* not for each transaction */
+    CU_ASSERT_FALSE(received_update(&memory, DB_OP_NONE, &member, &db)); /* not for each transaction */
     look(DB_OP_NONE, 12, 13);
     received_write(&memory, text);
     CU_ASSERT_STRING_EQUAL(text, "1000 12 13 0 1 0 0\n0-1-11");

@@ -22,7 +22,7 @@
 #define GTID_COMPLETED_XA 0x80 /* one XA COMMIT or XA ROLLBACK */
 /* What is looked at of an event: a statement's text stands behind 64 KiB of its session's settings at most.
  */
-#define LOOK_BYTES (72u * 1024)
+#define READ_MAX (72u * 1024)
 #define WINDOW_BYTES (1024u * 1024)
 
 enum event_type {
@@ -60,7 +60,7 @@ struct log {
 struct event {
     uint32_t size;
     uint8_t type;
-    const uint8_t *bytes; /* of the whole event, LOOK_BYTES at most; until the next event is read */
+    const uint8_t *bytes; /* of the whole event, READ_MAX at most; until the next event is read */
     size_t known;         /* how many */
 };
 
@@ -73,7 +73,8 @@ static uint32_t number(const uint8_t *bytes)
 }
 
 /* At least `size` bytes at `at`, which the file has. */
-static enum error_code look(struct log *log, uint64_t at, size_t size, const uint8_t **out, struct error *err)
+static enum error_code read_at(struct log *log, uint64_t at, size_t size, const uint8_t **out,
+                               struct error *err)
 {
     if (at < log->at || at + size > log->at + log->have) {
         log->at = at;
@@ -104,10 +105,10 @@ static bool is_blank(struct log *log, uint64_t at)
 {
     while (at < log->size) {
         uint64_t left = log->size - at;
-        size_t part = left < LOOK_BYTES ? (size_t)left : LOOK_BYTES;
+        size_t part = left < READ_MAX ? (size_t)left : READ_MAX;
         const uint8_t *bytes;
 
-        if (look(log, at, part, &bytes, NULL) != ERR_OK || bytes[0] ||
+        if (read_at(log, at, part, &bytes, NULL) != ERR_OK || bytes[0] ||
             memcmp(bytes, bytes + 1, part - 1) != 0)
             return false;
         at += part;
@@ -122,7 +123,7 @@ static enum error_code read_event(struct log *log, uint64_t at, struct event *ev
     uint64_t left = log->size - at;
     size_t known = left < HEADER_BYTES ? (size_t)left : HEADER_BYTES;
     const uint8_t *bytes;
-    enum error_code code = look(log, at, known, &bytes, err);
+    enum error_code code = read_at(log, at, known, &bytes, err);
     uint32_t next; /* where it says that it ends, the lower 32 bits; since 11.8 0 within a transaction */
 
     *event = (struct event){0};
@@ -139,8 +140,8 @@ static enum error_code read_event(struct log *log, uint64_t at, struct event *ev
     *whole = event->size <= left;
     if (!*whole)
         return log->encrypted || !next || next == (uint32_t)(at + event->size) ? ERR_OK : no_event(at, err);
-    event->known = event->size < LOOK_BYTES ? event->size : LOOK_BYTES;
-    return look(log, at, event->known, &event->bytes, err);
+    event->known = event->size < READ_MAX ? event->size : READ_MAX;
+    return read_at(log, at, event->known, &event->bytes, err);
 }
 
 /* Whether the bytes, `size` of them, begin with an event that begins a transaction. */
@@ -159,9 +160,9 @@ static enum error_code find_gtid(struct log *log, uint64_t at, bool *found, stru
     *found = false;
     while (!*found && at + GTID_BYTES_MIN <= log->size) {
         uint64_t left = log->size - at;
-        size_t part = left < LOOK_BYTES ? (size_t)left : LOOK_BYTES;
+        size_t part = left < READ_MAX ? (size_t)left : READ_MAX;
         const uint8_t *bytes, *type;
-        enum error_code code = look(log, at, part, &bytes, err);
+        enum error_code code = read_at(log, at, part, &bytes, err);
 
         if (code != ERR_OK)
             return code;
@@ -242,7 +243,7 @@ static enum error_code read_head(struct log *log, bool *in_use, struct error *er
     *in_use = false;
     if (log->size < MAGIC_BYTES + HEADER_BYTES)
         return ERR_OK; /* killed while it made it */
-    code = look(log, 0, MAGIC_BYTES, &magic, err);
+    code = read_at(log, 0, MAGIC_BYTES, &magic, err);
     if (code != ERR_OK || memcmp(magic, MAGIC, MAGIC_BYTES) != 0)
         return code;
     code = read_event(log, MAGIC_BYTES, &event, &whole, err);
