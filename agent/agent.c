@@ -175,7 +175,7 @@ static enum error_code open_trace(struct agent *agent, struct error *err)
 }
 
 /* What of the settings the step wants to know. */
-static void tell_settings(struct agent *agent)
+static void pass_settings(struct agent *agent)
 {
     const struct agent_settings *settings = agent->settings;
     struct step_facts *facts = &agent->step.facts;
@@ -228,7 +228,7 @@ enum error_code agent_start(struct agent *agent, struct event_base *base,
     agent->config_path = config_path;
     agent->dbworker_program = dbworker_program;
     step_init(&agent->step);
-    tell_settings(agent);
+    pass_settings(agent);
     snprintf(agent->dbworker_lock, sizeof agent->dbworker_lock, "%s/dbworker.lock", settings->data_dir);
     snprintf(agent->received_path, sizeof agent->received_path, "%s/" RECEIVED_FILE, settings->data_dir);
     note_read(agent->received_path, text, sizeof text);

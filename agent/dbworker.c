@@ -328,7 +328,7 @@ enum error_code dbworker_fence(struct dbworker *worker, const char *reason, uint
 }
 
 /* A request without an id: nothing waits for its reply. */
-static bool tell(struct dbworker *worker, const ProtobufCMessage *body)
+static bool send_notice(struct dbworker *worker, const ProtobufCMessage *body)
 {
     Mha__DbRequest request = MHA__DB_REQUEST__INIT;
 
@@ -343,7 +343,7 @@ bool dbworker_lease(struct dbworker *worker, uint64_t epoch, uint64_t deadline_u
     lease.epoch = epoch;
     lease.deadline_us = deadline_us;
     lease.paused = paused;
-    return tell(worker, &lease.base);
+    return send_notice(worker, &lease.base);
 }
 
 bool dbworker_watch(struct dbworker *worker, uint64_t interval_us, uint64_t duration_us)
@@ -352,7 +352,7 @@ bool dbworker_watch(struct dbworker *worker, uint64_t interval_us, uint64_t dura
 
     watch.interval_us = interval_us;
     watch.duration_us = duration_us;
-    return tell(worker, &watch.base);
+    return send_notice(worker, &watch.base);
 }
 
 bool dbworker_timeouts(struct dbworker *worker, unsigned probe_ms, unsigned standstill_ms)
@@ -361,7 +361,7 @@ bool dbworker_timeouts(struct dbworker *worker, unsigned probe_ms, unsigned stan
 
     timeouts.probe_timeout_ms = probe_ms;
     timeouts.standstill_timeout_ms = standstill_ms;
-    return tell(worker, &timeouts.base);
+    return send_notice(worker, &timeouts.base);
 }
 
 bool dbworker_members(struct dbworker *worker, const char *const *names, size_t count)
@@ -375,7 +375,7 @@ bool dbworker_members(struct dbworker *worker, const char *const *names, size_t 
         return true;
     members.n_names = count;
     members.names = (char **)names;
-    if (!tell(worker, &members.base))
+    if (!send_notice(worker, &members.base))
         return false;
     strcpy(worker->members, text);
     return true;
@@ -385,5 +385,5 @@ bool dbworker_stop(struct dbworker *worker)
 {
     Mha__DbStop stop = MHA__DB_STOP__INIT;
 
-    return tell(worker, &stop.base);
+    return send_notice(worker, &stop.base);
 }

@@ -50,7 +50,7 @@ static void check_nodes(struct config_file *file, const config_setting_t *root,
         config_fail(file, config_setting_get_member(root, "nodes"),
                     "a cluster of %s has %u data nodes at most, not %u", out->database.kind->words.product,
                     out->database.kind->data_nodes_max, data);
-    if (data > 2 && !db_tells_nodes_apart(&out->database))
+    if (data > 2 && !db_distinguishes_nodes(&out->database))
         config_fail(file, database_member(root, "replication_user"),
                     "with %u data nodes each needs a replication account of its own; write %%n for the "
                     "node's name, as in replication_user = \"mha4rdb_%%n\"",
@@ -292,12 +292,12 @@ bool agent_settings_copies(const struct agent_settings *settings)
            is_packaged(settings->rebuild.receive, "mariadb-receive");
 }
 
-/* All of it that must be the same on all data nodes, as group_settings_tell does; of the settings that can
+/* All of it that must be the same on all data nodes, as group_settings_describe does; of the settings that can
  * be replicated, those `in_force`. */
-static void agent_settings_tell(const struct agent_settings *settings, const struct policy_settings *in_force,
-                                struct text *out)
+static void agent_settings_describe(const struct agent_settings *settings,
+                                    const struct policy_settings *in_force, struct text *out)
 {
-    group_settings_tell(&settings->group, out);
+    group_settings_describe(&settings->group, out);
     if (settings->vip_address[0])
         text_add(out, "vip={ address = \"%s\"; }\n", settings->vip_address);
     else
@@ -321,8 +321,8 @@ enum error_code agent_settings_read(const char *path, struct agent_settings *out
     return config_file_close(&file);
 }
 
-void agent_settings_tell_now(const struct agent_settings *settings, const struct policy_settings *in_force,
-                             const char *path, struct text *out)
+void agent_settings_describe_now(const struct agent_settings *settings,
+                                 const struct policy_settings *in_force, const char *path, struct text *out)
 {
     struct agent_settings *now = malloc(sizeof *now), *told = malloc(sizeof *told);
     struct error err;
@@ -333,7 +333,7 @@ void agent_settings_tell_now(const struct agent_settings *settings, const struct
         memcpy(told->group.nodes, now->group.nodes, sizeof told->group.nodes);
         settings = told;
     }
-    agent_settings_tell(settings, in_force, out);
+    agent_settings_describe(settings, in_force, out);
     if (now)
         explicit_bzero(now, sizeof *now);
     if (told)

@@ -44,8 +44,8 @@ bool agent_settings_copies(const struct agent_settings *settings);
 
 /* Likewise, with `nodes` as the file has them now: they count at the next start, and `mhactl member save`
  * writes them while the agent runs. */
-void agent_settings_tell_now(const struct agent_settings *settings, const struct policy_settings *in_force,
-                             const char *path, struct text *out);
+void agent_settings_describe_now(const struct agent_settings *settings,
+                                 const struct policy_settings *in_force, const char *path, struct text *out);
 
 /* ERR_INVALID or ERR_IO with "file:line: problem; remedy". */
 enum error_code agent_settings_read(const char *path, struct agent_settings *out, struct error *err);

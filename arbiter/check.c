@@ -30,7 +30,7 @@ static void send_answer(const struct arbiter_cluster *cluster, uint64_t to, uint
 
 /* With `nodes` as the file has them now: they count at the next start, and are written while this program
  * runs. */
-static void tell_settings(const struct arbiter_cluster *cluster, struct text *out)
+static void pass_settings(const struct arbiter_cluster *cluster, struct text *out)
 {
     struct group_settings told = *cluster->settings;
     struct arbiter_settings now;
@@ -42,7 +42,7 @@ static void tell_settings(const struct arbiter_cluster *cluster, struct text *ou
                 told.node_count = now.clusters[i].node_count;
                 memcpy(told.nodes, now.clusters[i].nodes, sizeof told.nodes);
             }
-    group_settings_tell(&told, out);
+    group_settings_describe(&told, out);
     arbiter_settings_free(&now);
     explicit_bzero(&told, sizeof told);
 }
@@ -54,8 +54,8 @@ static void answer_check(const struct arbiter_cluster *cluster, uint64_t to, uin
     struct group_facts told = {0};
     struct text settings = {0};
 
-    group_tell_facts(cluster->group, regular ? NULL : cluster->arbiter->settings->data_dir, &told, &facts);
-    tell_settings(cluster, &settings);
+    group_report_facts(cluster->group, regular ? NULL : cluster->arbiter->settings->data_dir, &told, &facts);
+    pass_settings(cluster, &settings);
     facts.node = (char *)cluster->settings->node;
     if (settings.data)
         facts.settings = settings.data;

@@ -64,7 +64,7 @@ bool db_replication_node(const struct db_settings *settings, const char *user, c
 bool db_accounts_per_node(const struct db_settings *settings);
 /* The primary can tell one replica's acknowledgements from another's: by their accounts, or by their names.
  */
-static inline bool db_tells_nodes_apart(const struct db_settings *settings)
+static inline bool db_distinguishes_nodes(const struct db_settings *settings)
 {
     return settings->kind->waits == DB_WAITS_NAMED || db_accounts_per_node(settings);
 }

@@ -127,7 +127,7 @@ static void remember(struct worker *worker)
     memcpy(gtid_reset->executed, probed->executed, sizeof gtid_reset->executed);
 }
 
-static void tell_mark(struct worker *worker)
+static void report_mark(struct worker *worker)
 {
     if (worker->gtid_reset.since_us)
         worker->probed.numbers_since_us = worker->gtid_reset.since_us;
@@ -176,7 +176,7 @@ void worker_see_gtid_reset(struct worker *worker)
      * record may have been written, or have come by replication, after the position was read. */
     gtid_reset->empty_probes = gtid_reset->seen || probed->logged ? 0 : gtid_reset->empty_probes + 1;
     if (gtid_reset->empty_probes && gtid_reset->empty_probes < EMPTY_PROBES) {
-        tell_mark(worker);
+        report_mark(worker);
         return;
     }
     if (was_reset(worker)) {
@@ -190,7 +190,7 @@ void worker_see_gtid_reset(struct worker *worker)
     } else if (probed->numbers_since_us == gtid_reset->since_us) {
         gtid_reset->since_us = 0; /* it is noted */
     }
-    tell_mark(worker);
+    report_mark(worker);
     keep_notes(worker);
     remember(worker);
     worker->kind->note_gtid_reset(worker->adapter, probed->numbers_since_us,

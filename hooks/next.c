@@ -22,14 +22,14 @@ static const Mha__Primary *primary_of(const Mha__StatusReply *status)
     return status && status->state && status->state->primary ? status->state->primary : &none;
 }
 
-static void tell(struct decision *decision, enum hook_kind kind, uint64_t epoch)
+static void fire(struct decision *decision, enum hook_kind kind, uint64_t epoch)
 {
     decision->next = (struct next){.kind = kind, .epoch = epoch};
 }
 
 /* Tells it once it has been seen for `length_us`. Not: once it has been so for that long, as the last
  * snapshot is old when this program, or the machine, has stood still, and a newer one is about to be read. */
-static void tell_if_it_lasts(struct decision *decision, enum hook_kind kind, uint64_t epoch,
+static void fire_if_it_lasts(struct decision *decision, enum hook_kind kind, uint64_t epoch,
                              uint64_t length_us)
 {
     bool known = decision->before.kind == kind && decision->before.epoch == epoch;
@@ -37,7 +37,7 @@ static void tell_if_it_lasts(struct decision *decision, enum hook_kind kind, uin
     decision->after = (struct next_wait){
         .kind = kind, .epoch = epoch, .since_us = known ? decision->before.since_us : decision->view->now_us};
     if (decision->view->now_us >= decision->after.since_us + length_us)
-        tell(decision, kind, epoch);
+        fire(decision, kind, epoch);
     else
         decision->next.again_us = decision->after.since_us + length_us;
 }
@@ -63,13 +63,13 @@ static void detect_promotion(struct decision *decision)
     uint64_t epoch = decision->primary->epoch;
 
     if (!change || change->epoch != epoch) {
-        tell(decision, HOOK_PROMOTED, epoch);
+        fire(decision, HOOK_PROMOTED, epoch);
         return;
     }
     if (failed_over_from(decision, state->n_history - 1) > decision->told->begun)
-        tell(decision, HOOK_FAILOVER_BEGUN, failed_over_from(decision, state->n_history - 1));
+        fire(decision, HOOK_FAILOVER_BEGUN, failed_over_from(decision, state->n_history - 1));
     else
-        tell_if_it_lasts(decision, HOOK_PROMOTED, epoch, change->complete ? 0 : NEXT_ANNOUNCED_US);
+        fire_if_it_lasts(decision, HOOK_PROMOTED, epoch, change->complete ? 0 : NEXT_ANNOUNCED_US);
 }
 
 /* ---- the old one ---- */
@@ -88,7 +88,7 @@ static void detect_loss(struct decision *decision)
 
     if (decision->primary->node != decision->self->id) {
         if (decision->primary->epoch > decision->told->epoch && is_closed(decision))
-            tell(decision, HOOK_DEMOTED, decision->primary->epoch);
+            fire(decision, HOOK_DEMOTED, decision->primary->epoch);
         return;
     }
     if (decision->told->role == HOOK_FENCED || (switchover && switchover->from == decision->self->id))
@@ -96,7 +96,7 @@ static void detect_loss(struct decision *decision)
     if (until_us > decision->view->now_us) /* its server is being started again, in a pause, say */
         decision->next.again_us = until_us;
     else
-        tell_if_it_lasts(decision, HOOK_FENCED, decision->told->epoch, NEXT_FENCED_US);
+        fire_if_it_lasts(decision, HOOK_FENCED, decision->told->epoch, NEXT_FENCED_US);
 }
 
 /* ---- the leader, while nobody serves ---- */
@@ -118,9 +118,9 @@ static void detect_failover(struct decision *decision)
         return;
     if (decision->primary->node != decision->self->id && decision->self->promotable &&
         decision->told->begun < epoch)
-        tell(decision, HOOK_FAILOVER_BEGUN, epoch);
+        fire(decision, HOOK_FAILOVER_BEGUN, epoch);
     else if (!serves(decision) && decision->told->failed < epoch)
-        tell_if_it_lasts(decision, HOOK_FAILOVER_FAILED, epoch, NEXT_FAILED_US);
+        fire_if_it_lasts(decision, HOOK_FAILOVER_FAILED, epoch, NEXT_FAILED_US);
 }
 
 /* ---- all of it ---- */

@@ -195,7 +195,7 @@ enum error_code donate_run(struct rebuild_run *run, struct error *err)
     code = net_stream_listen(address, &listener, &port, err);
     if (code != ERR_OK)
         return code;
-    run_say(&offer);
+    run_report(&offer);
     code = meet(run, listener, token, &timeout, &waiter, &stream, err);
     close(listener);
     if (code == ERR_OK)

@@ -34,7 +34,7 @@ static int finish(const struct rebuild_run *run, enum error_code code, const str
             last.why = text = "cancelled";
         log_error("%s", text);
     }
-    run_say(&last);
+    run_report(&last);
     return code == ERR_OK ? 0 : 1;
 }
 

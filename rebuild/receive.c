@@ -136,7 +136,7 @@ static enum error_code save(struct receive *receive, struct error *err)
     if (errant.count > 0)
         code = save_errant(run, receive->own, &errant, text, receive->saved, err);
     if (code == ERR_OK && !receive->saved[0])
-        run_say(&(struct rebuild_line){.verb = REBUILD_SAVED});
+        run_report(&(struct rebuild_line){.verb = REBUILD_SAVED});
     return code;
 }
 

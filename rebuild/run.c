@@ -8,7 +8,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 
-#define TELL_US 200000u
+#define REPORT_US 200000u
 
 static enum error_code cancelled(struct error *err)
 {
@@ -124,7 +124,7 @@ void run_clean_up(struct rebuild_run *run)
     run_lives(run);
 }
 
-void run_say(const struct rebuild_line *line)
+void run_report(const struct rebuild_line *line)
 {
     struct text text = {0};
     size_t done = 0;
@@ -147,7 +147,7 @@ void run_phase(struct rebuild_run *run, const char *name)
     run->done_bytes = 0;
     run->told_us = 0;
     run_lives(run);
-    run_say(&line);
+    run_report(&line);
 }
 
 void run_progress(struct rebuild_run *run, uint64_t done_bytes, uint64_t total_bytes)
@@ -160,10 +160,10 @@ void run_progress(struct rebuild_run *run, uint64_t done_bytes, uint64_t total_b
         return;
     run->done_bytes = done_bytes;
     run->progress_us = now_us;
-    if (now_us < run->told_us + TELL_US)
+    if (now_us < run->told_us + REPORT_US)
         return;
     run->told_us = now_us;
-    run_say(&line);
+    run_report(&line);
 }
 
 void run_lives(struct rebuild_run *run)

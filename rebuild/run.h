@@ -56,7 +56,7 @@ enum error_code run_ask(struct rebuild_run *run, struct rebuild_line *line, stru
 /* From now on the run only cleans up: it is not cancelled again, and its timeout restarts. */
 void run_clean_up(struct rebuild_run *run);
 
-void run_say(const struct rebuild_line *line);
+void run_report(const struct rebuild_line *line);
 void run_phase(struct rebuild_run *run, const char *name);
 /* Counts as progress if `done_bytes` differs from before; reported a few times a second at most. */
 void run_progress(struct rebuild_run *run, uint64_t done_bytes, uint64_t total_bytes);

@@ -175,7 +175,7 @@ enum error_code save_errant(struct rebuild_run *run, struct query *own, const st
         io_sync_folder_of(place.top);
         snprintf(folder, SAVE_PATH_BYTES, "%s", place.shown);
         saved.transactions = parts.transactions;
-        run_say(&saved);
+        run_report(&saved);
     } else if (made) {
         remove_folder(place.dir);
     }

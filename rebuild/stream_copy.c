@@ -42,7 +42,7 @@ static enum error_code dial(struct receive *receive, const struct net_stream_wai
     struct words words = {0};
     enum error_code code;
 
-    run_say(&want);
+    run_report(&want);
     code = run_ask(receive->run, &offer, &words, err);
     if (code == ERR_OK && (offer.verb != REBUILD_OFFER || !offer.address[0]))
         code = error_set(err, ERR_REFUSED, "the donor's agent: %s",

@@ -404,10 +404,10 @@ void address_list_clients(struct address *address, bool wanted, bool afresh)
     address->listed = listed;
 }
 
-void address_tell_clients(const struct address *address, const uint64_t *clients, unsigned count)
+void address_notify_clients(const struct address *address, const uint64_t *clients, unsigned count)
 {
     if (address->lease.held && address->lease.deadline_us)
-        clients_tell(address->clients, address->number, clients, count);
+        clients_notify(address->clients, address->number, clients, count);
 }
 
 void address_describe(const struct address *address, struct address_state *out)

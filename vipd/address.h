@@ -81,7 +81,7 @@ uint64_t address_first_removal_us(const struct address *addresses, unsigned coun
  */
 void address_list_clients(struct address *address, bool wanted, bool afresh);
 /* They were connected to it on another host. Nothing if it is not here. */
-void address_tell_clients(const struct address *address, const uint64_t *clients, unsigned count);
+void address_notify_clients(const struct address *address, const uint64_t *clients, unsigned count);
 
 void address_describe(const struct address *address, struct address_state *out);
 /* True when something but the deadline has changed since the last call. */

@@ -23,12 +23,12 @@
 
 #define ARRIVALS_AT_ONCE 64
 
-enum order_kind { ORDER_LEFT, ORDER_TELL, ORDER_LIST, ORDER_LIST_NO_MORE };
+enum order_kind { ORDER_LEFT, ORDER_NOTIFY, ORDER_LIST, ORDER_LIST_NO_MORE };
 
 /* From vipd; as many clients as the packet has. */
 struct order {
     uint8_t kind, address;
-    uint64_t clients[CLIENTS_TELL_MAX];
+    uint64_t clients[CLIENTS_NOTIFY_MAX];
 };
 
 /* To vipd. */
@@ -95,7 +95,7 @@ static void tickle_found(void *context, const struct inet_diag_msg *found)
     tickle(context, &ends);
 }
 
-static void tell(struct helper *helper, unsigned address, const uint64_t *clients, size_t count)
+static void notify(struct helper *helper, unsigned address, const uint64_t *clients, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         tickle(helper, &(struct segment_ends){.from = helper->settings->addresses[address].address,
@@ -118,9 +118,9 @@ static bool obey(struct helper *helper)
         diag_list(helper->settings->addresses[order.address].address, DIAG_STATES_OPEN | 1u << TCP_SYN_RECV,
                   tickle_found, helper);
         break;
-    case ORDER_TELL:
-        tell(helper, order.address, order.clients,
-             ((size_t)size - offsetof(struct order, clients)) / sizeof order.clients[0]);
+    case ORDER_NOTIFY:
+        notify(helper, order.address, order.clients,
+               ((size_t)size - offsetof(struct order, clients)) / sizeof order.clients[0]);
         break;
     case ORDER_LIST:
     case ORDER_LIST_NO_MORE:
@@ -277,9 +277,9 @@ void clients_left(struct clients *clients, unsigned address)
     give_order(clients, &(struct order){.kind = ORDER_LEFT, .address = (uint8_t)address}, 0);
 }
 
-void clients_tell(struct clients *clients, unsigned address, const uint64_t *who, unsigned count)
+void clients_notify(struct clients *clients, unsigned address, const uint64_t *who, unsigned count)
 {
-    struct order order = {.kind = ORDER_TELL, .address = (uint8_t)address};
+    struct order order = {.kind = ORDER_NOTIFY, .address = (uint8_t)address};
 
     memcpy(order.clients, who, count * sizeof who[0]);
     give_order(clients, &order, count);

@@ -32,7 +32,7 @@
 /* By then every client has heard the next holder, or there is none. */
 #define CLIENTS_REFUSE_US (10u * 1000000u)
 
-#define CLIENTS_TELL_MAX 480    /* in one request */
+#define CLIENTS_NOTIFY_MAX 480  /* in one request */
 #define CLIENTS_LIST_BYTES 3072 /* of an encoded VipClients */
 
 /* What both processes see of an address. */
@@ -60,7 +60,7 @@ void clients_left(struct clients *clients, unsigned address);
 /* It is about to be here: the kernel answers. */
 void clients_accept(struct clients *clients, unsigned address);
 /* It is here, and these were connected to it on another host; as in VipClientsPart. */
-void clients_tell(struct clients *clients, unsigned address, const uint64_t *who, unsigned count);
+void clients_notify(struct clients *clients, unsigned address, const uint64_t *who, unsigned count);
 
 /* Whether its clients are to be listed now; each call with true begins with all of them. */
 void clients_list(struct clients *clients, unsigned address, bool on);

@@ -179,7 +179,7 @@ static uint64_t run_addresses(void)
     }
     for (unsigned i = 0; i < vipd.settings.address_count; i++)
         if (address_changed(&vipd.addresses[i]))
-            server_tell(&vipd.server, i);
+            server_send_state(&vipd.server, i);
     server_list_clients(&vipd.server);
     return wake_us;
 }

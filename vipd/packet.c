@@ -71,8 +71,8 @@ bool packet_parse(const uint8_t *data, size_t size, struct packet_request *out)
         out->wants_clients = request->query->clients;
         return copy_address(request->query->address, out);
     case MHA__VIP_REQUEST__BODY_TELL:
-        out->kind = PACKET_TELL;
-        if (request->tell->n_clients > CLIENTS_TELL_MAX)
+        out->kind = PACKET_NOTIFY;
+        if (request->tell->n_clients > CLIENTS_NOTIFY_MAX)
             return false;
         out->client_count = (unsigned)request->tell->n_clients;
         if (out->client_count)

@@ -14,7 +14,7 @@
 
 #define PACKET_BYTES_MAX 4096
 
-enum packet_kind { PACKET_LEASE, PACKET_RELEASE, PACKET_QUERY, PACKET_TELL };
+enum packet_kind { PACKET_LEASE, PACKET_RELEASE, PACKET_QUERY, PACKET_NOTIFY };
 
 struct packet_request {
     enum packet_kind kind;
@@ -24,7 +24,7 @@ struct packet_request {
     uint64_t deadline_us;
     bool wants_clients;    /* query */
     unsigned client_count; /* of a VipTell */
-    uint64_t clients[CLIENTS_TELL_MAX];
+    uint64_t clients[CLIENTS_NOTIFY_MAX];
 };
 
 /* false: not a request. */

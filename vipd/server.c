@@ -208,8 +208,8 @@ static void handle(struct server *server, struct server_connection *connection,
         connection->wants_clients[which] = true;
         address_list_clients(address, true, true);
     }
-    if (request->kind == PACKET_TELL)
-        address_tell_clients(address, request->clients, request->client_count);
+    if (request->kind == PACKET_NOTIFY)
+        address_notify_clients(address, request->clients, request->client_count);
     if (request->kind == PACKET_LEASE)
         address_lease(address, clock_now_us(), request->epoch, request->deadline_us, trouble);
     else if (request->kind == PACKET_RELEASE)
@@ -283,7 +283,7 @@ void server_pass_clients(const struct server *server, unsigned address, const ui
             send(server->connections[i].fd, packet, packet_size, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-void server_tell(struct server *server, unsigned address)
+void server_send_state(struct server *server, unsigned address)
 {
     struct address_state state;
 

@@ -56,6 +56,6 @@ void server_list_clients(struct server *server);
 /* An encoded part of the list, to those. */
 void server_pass_clients(const struct server *server, unsigned address, const uint8_t *clients, size_t size);
 /* Sends every client the state of this address. */
-void server_tell(struct server *server, unsigned address);
+void server_send_state(struct server *server, unsigned address);
 
 #endif

@@ -49,7 +49,7 @@ static bool may_join(const struct agent *agent, const char *name, char *error, s
                      non_members[i].arbiter ? 1 : AGENT_DATA_NODES_MAX);
             return false;
         }
-        if (!non_members[i].arbiter && data >= 2 && !db_tells_nodes_apart(&agent->settings->database)) {
+        if (!non_members[i].arbiter && data >= 2 && !db_distinguishes_nodes(&agent->settings->database)) {
             snprintf(error, size,
                      "%s would be the third data node, but all nodes replicate with one account, \"%s\", so "
                      "their acknowledgements could not be told apart. First create an account for each node, "

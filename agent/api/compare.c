@@ -108,8 +108,8 @@ static uint64_t free_server_id(const struct compare_input *input)
 }
 
 /* Of two, the one that is cheaper to restart: not the primary. */
-static void tell_server_id(const struct compare_input *input, const struct compare_node *node,
-                           const struct compare_node *other, struct findings *out)
+static void report_server_id(const struct compare_input *input, const struct compare_node *node,
+                             const struct compare_node *other, struct findings *out)
 {
     bool swap = strcmp(node->name, input->primary) == 0;
     char remedy[REMEDY_BYTES];
@@ -133,7 +133,7 @@ static void compare_server_ids(const struct compare_input *input, struct finding
             const Mha__CheckFacts *other = facts_of(&input->nodes[k]);
             if (!other || other->server_id != facts->server_id)
                 continue;
-            tell_server_id(input, &input->nodes[i], &input->nodes[k], out);
+            report_server_id(input, &input->nodes[i], &input->nodes[k], out);
             break;
         }
     }
@@ -343,7 +343,7 @@ static int64_t told_ahead_us(const struct compare_node *node)
     return node->self ? 0 : clock_ahead_us(node, facts_of(node));
 }
 
-static bool tells_time(const struct compare_node *node)
+static bool has_clock(const struct compare_node *node)
 {
     return facts_of(node) && facts_of(node)->wall_clock_us;
 }
@@ -365,8 +365,8 @@ static const struct compare_node *usual_clock(const struct compare_input *input,
     for (unsigned i = 0; i < input->count; i++) {
         const struct compare_node *node = &input->nodes[i];
         unsigned same = 0;
-        for (unsigned k = 0; tells_time(node) && k < input->count; k++)
-            same += tells_time(&input->nodes[k]) && apart_us(node, &input->nodes[k]) == 0;
+        for (unsigned k = 0; has_clock(node) && k < input->count; k++)
+            same += has_clock(&input->nodes[k]) && apart_us(node, &input->nodes[k]) == 0;
         if (same > *agreeing || (same && same == *agreeing && node->self)) {
             usual = node;
             *agreeing = same;
@@ -382,7 +382,7 @@ static void compare_clocks(const struct compare_input *input, struct findings *o
 
     for (unsigned i = 0; i < input->count; i++) {
         const struct compare_node *node = &input->nodes[i];
-        int64_t ahead = tells_time(node) ? apart_us(node, usual) : 0;
+        int64_t ahead = has_clock(node) ? apart_us(node, usual) : 0;
         if (ahead == 0)
             continue;
         findings_add(

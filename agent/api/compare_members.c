@@ -39,7 +39,7 @@ static bool has_odd_key(const struct compare_input *input, const struct keys *ke
     return keys->self && keys->others * 2 > input->count;
 }
 
-static void tell_own_key(const struct compare_input *input, const struct keys *keys, struct findings *out)
+static void report_own_key(const struct compare_input *input, const struct keys *keys, struct findings *out)
 {
     char remedy[REMEDY_BYTES];
 
@@ -51,8 +51,8 @@ static void tell_own_key(const struct compare_input *input, const struct keys *k
         keys->others, input->count);
 }
 
-static void tell_other_key(const struct compare_input *input, const struct keys *keys,
-                           const struct compare_node *node, struct findings *out)
+static void report_other_key(const struct compare_input *input, const struct keys *keys,
+                             const struct compare_node *node, struct findings *out)
 {
     char remedy[REMEDY_BYTES];
 
@@ -68,7 +68,7 @@ static void tell_other_key(const struct compare_input *input, const struct keys 
                  "it does not respond and was not checked: %s", node->trouble);
 }
 
-static void tell_silence(const struct compare_node *node, struct findings *out)
+static void report_silence(const struct compare_node *node, struct findings *out)
 {
     char remedy[REMEDY_BYTES];
 
@@ -85,7 +85,7 @@ static void compare_presence(const struct compare_input *input, struct findings 
     bool odd = has_odd_key(input, &keys);
 
     if (odd)
-        tell_own_key(input, &keys, out);
+        report_own_key(input, &keys, out);
     for (unsigned i = 0; i < input->count; i++) {
         const struct compare_node *node = &input->nodes[i];
         if (node->reply && node->reply->error[0])
@@ -94,9 +94,9 @@ static void compare_presence(const struct compare_input *input, struct findings 
                 "mhactl check   (once more; if it persists, journalctl -n 50 -u mha4rdb-agent there)",
                 "it could not be checked: %s", node->reply->error);
         else if (!node->reply && !node->other_key)
-            tell_silence(node, out);
+            report_silence(node, out);
         else if (!node->reply && !odd)
-            tell_other_key(input, &keys, node, out);
+            report_other_key(input, &keys, node, out);
     }
 }
 

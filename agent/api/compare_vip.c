@@ -82,8 +82,8 @@ static void compare_prefixes(const struct compare_input *input, struct findings 
 
 /* `holder`: the other one that has it, and is to keep it; NULL: the primary lacks it. Nodes answer at
  * different moments, so during a switchover this can be the new primary: hence the second check. */
-static void tell_wrong_holder(const struct compare_input *input, const struct compare_node *node,
-                              const struct compare_node *holder, struct findings *out)
+static void report_wrong_holder(const struct compare_input *input, const struct compare_node *node,
+                                const struct compare_node *holder, struct findings *out)
 {
     const Mha__CheckFacts *facts = facts_of(node);
     char remedy[REMEDY_BYTES] = "systemctl restart mha4rdb-vipd   (if the next check reports it again; first "
@@ -119,7 +119,7 @@ static void compare_holders(const struct compare_input *input, struct findings *
         if (node == primary || !has_vip(node))
             continue;
         if (astray || holder)
-            tell_wrong_holder(input, node, astray ? NULL : holder, out);
+            report_wrong_holder(input, node, astray ? NULL : holder, out);
         if (!holder)
             holder = node;
     }

@@ -96,7 +96,7 @@ static bool is_postgresql(const struct agent *agent)
 }
 
 /* Why, as far as its worker knows; the rest stands in the server's own journal. */
-static void tell_down(struct local_check *check)
+static void report_down(struct local_check *check)
 {
     const struct agent *agent = check->agent;
     const Mha__DbObservation *db = agent->step.input.db;
@@ -146,7 +146,7 @@ static void take_result(struct local_check *check, const Mha__DbReply *reply, co
         snprintf(check->limits, sizeof check->limits, "%s", reply->limits);
         snprintf(check->server_settings, sizeof check->server_settings, "%s", reply->settings);
     } else if (check->agent->step.input.db && check->agent->step.input.db->state == MHA__DB_STATE__DB_DOWN) {
-        tell_down(check);
+        report_down(check);
     } else {
         findings_add(&check->findings, "", true, FINDING_SERVER_NOT_CHECKED,
                      "mhactl check   (once more; if it persists, journalctl -n 50 -u mha4rdb-agent there)",
@@ -255,8 +255,8 @@ static void judge_gtid_reset(struct local_check *check)
                      "GTIDs name different transactions, so this node can neither replicate nor take over");
 }
 
-static void tell_vip(const struct local_check *check, Mha__CheckFacts *facts, Mha__VipState *state,
-                     char *text, size_t size)
+static void report_vip(const struct local_check *check, Mha__CheckFacts *facts, Mha__VipState *state,
+                       char *text, size_t size)
 {
     const struct agent *agent = check->agent;
     const struct vip_state *vip = agent->vip ? vip_get_state(agent->vip) : NULL;
@@ -276,7 +276,7 @@ static void tell_vip(const struct local_check *check, Mha__CheckFacts *facts, Mh
 }
 
 /* `facts` points into `place` afterwards. */
-static void tell_vip_place(const struct agent *agent, Mha__CheckFacts *facts, struct vip_place *place)
+static void report_vip_place(const struct agent *agent, Mha__CheckFacts *facts, struct vip_place *place)
 {
     if (!agent->vip || (facts->vip_state && facts->vip_state->held) ||
         !vip_place_find(agent->settings->vip_address, place))
@@ -311,8 +311,8 @@ static void answer(struct local_check *check)
     struct text settings = {0};
     char vip_text[VIP_ADDRESS_BYTES + VIP_INTERFACE_BYTES + 16];
 
-    group_tell_facts(agent->group, check->regular ? NULL : agent->settings->data_dir, &told, &facts);
-    agent_settings_tell_now(agent->settings, &agent->step.input.settings, agent->config_path, &settings);
+    group_report_facts(agent->group, check->regular ? NULL : agent->settings->data_dir, &told, &facts);
+    agent_settings_describe_now(agent->settings, &agent->step.input.settings, agent->config_path, &settings);
     facts.node = (char *)agent->settings->group.node;
     facts.server_id = check->server_id;
     facts.server_limits = check->limits;
@@ -323,8 +323,8 @@ static void answer(struct local_check *check)
     }
     if (settings.data)
         facts.settings = settings.data;
-    tell_vip(check, &facts, &vip, vip_text, sizeof vip_text);
-    tell_vip_place(agent, &facts, &place);
+    report_vip(check, &facts, &vip, vip_text, sizeof vip_text);
+    report_vip_place(agent, &facts, &place);
     facts.took_us = clock_now_us() - check->began_us;
     reply.facts = &facts;
     reply.n_findings = check->findings.count;

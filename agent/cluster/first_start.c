@@ -74,7 +74,7 @@ static const struct policy_node *awaited_node(const struct policy_input *input)
 }
 
 /* Why none is chosen: what only each node has. */
-static void tell_both_sides(const struct policy_input *input, struct policy_output *output)
+static void explain_divergence(const struct policy_input *input, struct policy_output *output)
 {
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i], *other;
@@ -146,7 +146,7 @@ static const struct policy_node *choose(const struct policy_input *input, struct
             chosen = node; /* of several that hold the same, rather this one */
     }
     if (!chosen)
-        tell_both_sides(input, output);
+        explain_divergence(input, output);
     return chosen;
 }
 

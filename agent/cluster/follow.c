@@ -106,7 +106,7 @@ static void start_server(struct policy_tracker *tracker, const struct policy_inp
  * rule is old: until that is settled it stands by, too. (With named waits it is enough not to be named.) */
 static bool stands_by(const struct policy_input *input, const Mha__DbObservation *primary)
 {
-    if (!policy_tells_nodes_apart(input, primary))
+    if (!policy_distinguishes_nodes(input, primary))
         return false;
     if (cluster_exclusion_find(input->state, input->self->id) &&
         !cluster_sync_find(&input->state->sync, input->self->id))
@@ -190,8 +190,8 @@ void policy_apply_again(struct policy_tracker *tracker, const struct policy_inpu
     wait_longer(tracker, input);
 }
 
-static void tell_to_follow(const struct policy_input *input, struct policy_output *output,
-                           const struct policy_node *primary, bool standing_by)
+static void order_follow(const struct policy_input *input, struct policy_output *output,
+                         const struct policy_node *primary, bool standing_by)
 {
     policy_db_op(input, output, DB_OP_FOLLOW);
     snprintf(output->order.host, sizeof output->order.host, "%s", primary->report->database_host);
@@ -215,10 +215,10 @@ static void change_over(struct policy_tracker *tracker, const struct policy_inpu
 
     /* One that is not connected tells only by which account it is to be: the server itself retries a lost
      * connection. */
-    if (!again && (!policy_tells_nodes_apart(input, theirs) ||
+    if (!again && (!policy_distinguishes_nodes(input, theirs) ||
                    (db->receiving ? db->standing_by : db->standby_account) == standing_by))
         return;
-    tell_to_follow(input, output, primary, standing_by);
+    order_follow(input, output, primary, standing_by);
     if (again) {
         was_told_again(tracker, input, output);
         policy_set_reason(output, "restarting replication from %s: the %s had stopped", primary->name,
@@ -351,7 +351,7 @@ static bool goes_on(struct policy_tracker *tracker, const struct policy_input *i
     if (!tracker->own_mark_us)
         tracker->own_mark_us = input->now_us;
     if (position_contains(&there, &tracker->own_mark)) {
-        tell_to_follow(input, output, primary, stands_by(input, theirs));
+        order_follow(input, output, primary, stands_by(input, theirs));
         return true;
     }
     until_us = tracker->own_mark_us + input->settings.election_us / 2;
@@ -394,7 +394,7 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
         return;
     if (told && db->frozen_term == input->raft->term)
         told = false; /* it was drained where the nodes are not told apart */
-    if (!policy_tells_nodes_apart(input, theirs) && cluster_exclusion_find(input->state, input->self->id) &&
+    if (!policy_distinguishes_nodes(input, theirs) && cluster_exclusion_find(input->state, input->self->id) &&
         !cluster_sync_find(&input->state->sync, input->self->id)) {
         if (policy_freeze(input, output))
             policy_set_reason(output, "drained: it no longer replicates");
@@ -459,7 +459,7 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
                           primary->name);
         return;
     }
-    tell_to_follow(input, output, primary, stands_by(input, theirs));
+    order_follow(input, output, primary, stands_by(input, theirs));
 }
 
 void policy_follow(struct policy_tracker *tracker, const struct policy_input *input,

@@ -68,7 +68,7 @@ const Mha__DbObservation *policy_eligible_replica(const struct policy_input *inp
 /* It does so already. */
 bool policy_acknowledges(const struct policy_input *input, const struct policy_node *node);
 /* The server reports whose acknowledgements count there, and each node has its own account for them. */
-bool policy_tells_nodes_apart(const struct policy_input *input, const Mha__DbObservation *db);
+bool policy_distinguishes_nodes(const struct policy_input *input, const Mha__DbObservation *db);
 bool policy_counts_there(const Mha__DbObservation *db, const char *name); /* its acknowledgements */
 /* So many replicas of the cluster may be acknowledging to the own server; more: one is none of the cluster's.
  */

@@ -186,7 +186,7 @@ bool policy_acknowledges(const struct policy_input *input, const struct policy_n
     return db && db->acknowledging;
 }
 
-bool policy_tells_nodes_apart(const struct policy_input *input, const Mha__DbObservation *db)
+bool policy_distinguishes_nodes(const struct policy_input *input, const Mha__DbObservation *db)
 {
     return !policy_rule_names(input) && db->acknowledgers_known;
 }
@@ -361,7 +361,7 @@ const char *policy_node_role(const struct policy_input *input, const struct poli
 bool policy_holds_durably(const struct policy_input *input, const Mha__DbObservation *db)
 {
     return db->acknowledging || input->settings.kind->waits != DB_WAITS_COUNT ||
-           !policy_tells_nodes_apart(input, input->db);
+           !policy_distinguishes_nodes(input, input->db);
 }
 
 bool policy_stopped_to_close(const struct policy_tracker *tracker, const struct policy_input *input)

@@ -107,8 +107,8 @@ static void own_transactions(const struct policy_input *input, char text[CLUSTER
 
 /* Nobody else is sure to hold what is acknowledged now. If this node is lost with it, an operator is to know
  * how much it was (explain.c), and the others' agents may have restarted by then. */
-static void tell_written(struct policy_tracker *tracker, const struct policy_input *input,
-                         struct policy_output *output)
+static void publish_written(struct policy_tracker *tracker, const struct policy_input *input,
+                            struct policy_output *output)
 {
     char text[CLUSTER_POSITION_BYTES];
 
@@ -371,5 +371,5 @@ void policy_serve(struct policy_tracker *tracker, const struct policy_input *inp
         policy_set_reason(output, "%s, and no other node may be promoted", trouble);
     report_phases(tracker, input, output);
     if (db->open)
-        tell_written(tracker, input, output);
+        publish_written(tracker, input, output);
 }

@@ -254,7 +254,7 @@ static bool prepared(const struct policy_tracker *tracker, const struct policy_i
     if (input->db->acks > 0 && replica && policy_holds_durably(input, replica))
         return true; /* they do already */
     output->db_watch = true;
-    if (policy_tells_nodes_apart(input, input->db)) {
+    if (policy_distinguishes_nodes(input, input->db)) {
         if (!policy_acknowledgers_are(input, output, who))
             return false;
         /* A receiver says so from its login on. Until its source counts it, it can still be held up there by

@@ -120,7 +120,7 @@ void policy_trace_report(struct policy_tracer *tracer, uint64_t now_us, unsigned
     end_part(tracer, now_us, TRACE_REPORTS + i);
 }
 
-static void tell_parts(struct policy_tracer *tracer, const struct policy_input *input)
+static void write_parts(struct policy_tracer *tracer, const struct policy_input *input)
 {
     uint64_t now_us = input->now_us;
     policy_trace_settings(tracer, now_us, &input->settings);
@@ -159,7 +159,7 @@ static void add_command(struct text *text, const struct cluster_command *command
     add_sync(text, "command.", &command->sync);
 }
 
-static void tell_output(struct policy_tracer *tracer, uint64_t now_us, const struct policy_output *output)
+static void write_output(struct policy_tracer *tracer, uint64_t now_us, const struct policy_output *output)
 {
     begin(tracer, "-> do");
     fields_write(&tracer->text, "db_", policy_trace_order_fields, &output->order);
@@ -177,7 +177,7 @@ void policy_trace_decide(struct policy_tracer *tracer, struct policy_tracker *tr
                          const struct policy_input *input, struct policy_output *output)
 {
     if (tracer->line != NULL) {
-        tell_parts(tracer, input);
+        write_parts(tracer, input);
         begin(tracer, "decide");
         add_rest(&tracer->text, input);
         end(tracer, input->now_us);
@@ -185,7 +185,7 @@ void policy_trace_decide(struct policy_tracer *tracer, struct policy_tracker *tr
     policy_track(tracker, input);
     policy_decide(tracker, input, output);
     if (tracer->line != NULL)
-        tell_output(tracer, input->now_us, output);
+        write_output(tracer, input->now_us, output);
 }
 
 void policy_trace_request(struct policy_tracer *tracer, const struct policy_input *input,
@@ -194,7 +194,7 @@ void policy_trace_request(struct policy_tracer *tracer, const struct policy_inpu
 {
     if (tracer->line == NULL || request->kind == POLICY_REQUEST_NONE)
         return;
-    tell_parts(tracer, input);
+    write_parts(tracer, input);
     begin(tracer, "request");
     fields_write(&tracer->text, "", policy_trace_request_fields, request);
     add_rest(&tracer->text, input);

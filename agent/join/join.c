@@ -296,7 +296,7 @@ static void on_closed(void *context, struct net_conn *conn, const char *why)
 
 /* ---- for the control socket ---- */
 
-static void tell_address(const struct agent *agent, char *out, size_t size)
+static void describe_address(const struct agent *agent, char *out, size_t size)
 {
     const struct group_settings *group = &agent->settings->group;
     size_t length;
@@ -362,7 +362,7 @@ void join_invite(struct join *join, const struct requester *requester, const Mha
         return;
     }
     forget_old(join); /* sets the timer */
-    tell_address(agent, address, sizeof address);
+    describe_address(agent, address, sizeof address);
     invitation.code = text;
     invitation.address = address;
     invitation.valid_s = ADMISSION_VALID_US / 1000000;

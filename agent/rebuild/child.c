@@ -109,7 +109,7 @@ static enum error_code process_start(struct process *process, const char *verb, 
     return code;
 }
 
-static bool process_tell(struct process *process, const struct rebuild_line *line)
+static bool process_send(struct process *process, const struct rebuild_line *line)
 {
     struct text text = {0};
     bool sent;
@@ -354,7 +354,7 @@ enum error_code rebuild_child_start(struct rebuild_child *child, const struct re
     child->failed[0] = '\0';
     child->state.since_us = clock_now_us();
     set_phase(child, "saving");
-    if (!process_tell(&child->receiver, &line))
+    if (!process_send(&child->receiver, &line))
         process_hang_up(&child->receiver); /* its end says why */
     return ERR_OK;
 }
@@ -375,7 +375,7 @@ void rebuild_child_offer(struct rebuild_child *child, const char *message, const
     } else {
         line.why = "the response of the donor's agent cannot be read; install the same version everywhere";
     }
-    process_tell(&child->receiver, &line);
+    process_send(&child->receiver, &line);
 }
 
 bool rebuild_child_cancel(struct rebuild_child *child)
@@ -427,7 +427,7 @@ enum error_code rebuild_child_donate(struct rebuild_child *child, const char *to
     child->answer = answer;
     child->answer_context = context;
     log_notice("%s asks for a copy of this node's database", to);
-    if (!process_tell(&child->donation, &line))
+    if (!process_send(&child->donation, &line))
         process_hang_up(&child->donation);
     return ERR_OK;
 }

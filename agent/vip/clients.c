@@ -14,7 +14,7 @@
 #include "common/base/timer.h"
 
 #define PACKET_BYTES_MAX 4096 /* vipd.proto */
-#define TELL_MAX 480
+#define NOTIFY_MAX 480
 #define PACKETS_AT_ONCE 64
 /* vipd is dialled again so long after its end, or, if it is too old for this, ... */
 #define DIAL_AGAIN_US 1000000u
@@ -22,7 +22,7 @@
 /* They are told twice: the first segment may be lost. A client's kernel answers no two such segments within
  * half a second.
  */
-#define TELL_AGAIN_US 600000u
+#define NOTIFY_AGAIN_US 600000u
 /* What could not leave for another agent is tried again so soon. */
 #define PASS_AGAIN_US 1000u
 
@@ -74,23 +74,24 @@ static void ask_for_clients(const struct vip_clients *clients)
 }
 
 /* As many whole parts as a packet holds, from `part` on; how many. */
-static unsigned fill(const struct vip_clients *clients, unsigned part, uint64_t out[TELL_MAX], size_t *count)
+static unsigned fill(const struct vip_clients *clients, unsigned part, uint64_t out[NOTIFY_MAX],
+                     size_t *count)
 {
     const struct relay_list *others = &clients->others;
     unsigned first = part;
 
-    for (*count = 0; part < RELAY_PARTS && *count + others->counts[part] <= TELL_MAX; part++) {
+    for (*count = 0; part < RELAY_PARTS && *count + others->counts[part] <= NOTIFY_MAX; part++) {
         memcpy(out + *count, others->clients[part], others->counts[part] * sizeof out[0]);
         *count += others->counts[part];
     }
     return part - first;
 }
 
-static void tell_rest(struct vip_clients *clients)
+static void notify_rest(struct vip_clients *clients)
 {
     while (clients->told_parts < RELAY_PARTS && clients->fd >= 0) {
         Mha__VipTell tell = MHA__VIP_TELL__INIT;
-        uint64_t who[TELL_MAX];
+        uint64_t who[NOTIFY_MAX];
         unsigned parts = fill(clients, clients->told_parts, who, &tell.n_clients);
 
         tell.address = clients->address;
@@ -106,7 +107,7 @@ static void tell_rest(struct vip_clients *clients)
 static void on_writable(evutil_socket_t fd, short what, void *context)
 {
     (void)fd, (void)what;
-    tell_rest(context);
+    notify_rest(context);
 }
 
 static void on_again(void *context)
@@ -116,7 +117,7 @@ static void on_again(void *context)
     if (!clients->held)
         return;
     clients->told_parts = 0;
-    tell_rest(clients);
+    notify_rest(clients);
 }
 
 /* One message to each node at a time: the next one goes once that has left this process. */
@@ -164,8 +165,8 @@ static void on_state(struct vip_clients *clients, const Mha__VipState *state)
     if (!came)
         return;
     clients->told_parts = 0;
-    timer_set(clients->again, clock_now_us() + TELL_AGAIN_US);
-    tell_rest(clients);
+    timer_set(clients->again, clock_now_us() + NOTIFY_AGAIN_US);
+    notify_rest(clients);
 }
 
 static void on_readable(evutil_socket_t fd, short what, void *context)

@@ -17,7 +17,7 @@ static json_t *switchover_to_json(const Mha__ControlReply *reply)
 }
 
 /* What was done, or what stands in the way. */
-static enum ctl_exit tell(struct ctl *ctl, const Mha__ControlReply *reply)
+static enum ctl_exit show_outcome(struct ctl *ctl, const Mha__ControlReply *reply)
 {
     bool refused = reply->error[0] || check_is_fatal(reply);
     enum ctl_exit result = CTL_OK;
@@ -66,7 +66,7 @@ enum ctl_exit ctl_switchover(struct ctl *ctl, int argc, char **argv)
     switchover.check = check;
     result = ctl_ask_whole(ctl, &switchover.base, wait_ms, &reply);
     if (reply)
-        result = tell(ctl, reply);
+        result = show_outcome(ctl, reply);
     control_client_reply_free(reply);
     return result;
 }

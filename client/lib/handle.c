@@ -122,7 +122,7 @@ static uint64_t timeout_us(const struct mha4rdb *h)
     return lease_us > h->link.asked_us && lease_us < end_us ? lease_us : end_us;
 }
 
-static void say_silence(struct mha4rdb *h)
+static void explain_silence(struct mha4rdb *h)
 {
     why_set(
         &h->why, MHA4RDB_ETIMEOUT, "%s%s", h->endpoints.items[h->at].name,
@@ -154,7 +154,7 @@ static bool turn(struct mha4rdb *h, uint64_t now_us)
         return true;
     }
     if (now_us >= timeout_us(h)) {
-        say_silence(h);
+        explain_silence(h);
         go_on(h, now_us);
         return true;
     }

@@ -187,7 +187,7 @@ void engine_step_for_owner(struct raft_group *group)
 
 void engine_step(struct raft_group *group)
 {
-    group->output_tells = true;
+    group->output_notifies = true;
     engine_step_for_owner(group);
 }
 
@@ -198,9 +198,9 @@ void engine_take_output(struct raft_group *group)
     group->output_due = false;
     group->due_entries = 0;
     group->due_bytes = 0;
-    if (carry_out(group) || group->output_tells)
+    if (carry_out(group) || group->output_notifies)
         group->changed = true; /* the flush is under way, or comes in this turn */
-    group->output_tells = false;
+    group->output_notifies = false;
     members_follow(group);
 }
 
@@ -227,7 +227,7 @@ static void sync_writes(struct raft_group *group)
         raft_trace_persisted(&group->tracer, group->raft, clock_now_us(), writes[i].write, writes[i].index,
                              writes[i].term);
     group->write_count = 0;
-    group->output_due = group->output_tells = true;
+    group->output_due = group->output_notifies = true;
     engine_take_output(group);
 }
 

@@ -14,8 +14,8 @@ bool group_disk_free(const char *data_dir, uint64_t *mb)
     return true;
 }
 
-void group_tell_facts(const struct raft_group *group, const char *data_dir, struct group_facts *storage,
-                      Mha__CheckFacts *out)
+void group_report_facts(const struct raft_group *group, const char *data_dir, struct group_facts *storage,
+                        Mha__CheckFacts *out)
 {
     if (data_dir && group_disk_free(data_dir, &out->disk_free_mb))
         out->data_dir = (char *)data_dir;

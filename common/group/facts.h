@@ -12,8 +12,8 @@ struct group_facts {
 
 /* This program's version and what its wall clock shows, the members that it has no connection to, and the
  * room on the disk of `data_dir` (NULL: not that; some file systems take their time). */
-void group_tell_facts(const struct raft_group *group, const char *data_dir, struct group_facts *storage,
-                      Mha__CheckFacts *out);
+void group_report_facts(const struct raft_group *group, const char *data_dir, struct group_facts *storage,
+                        Mha__CheckFacts *out);
 
 /* The room on the disk of `data_dir`. false: its file system could not be asked. */
 bool group_disk_free(const char *data_dir, uint64_t *mb);

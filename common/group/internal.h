@@ -110,8 +110,8 @@ struct raft_group {
     char trace_name[2 * GROUP_NAME_BYTES];
     struct event *flush;
     struct event *sync; /* the flush that waits for the disk */
-    bool output_due;   /* raft has had inputs and its output is not taken yet: the flush comes in this turn */
-    bool output_tells; /* ... and the owner hears of a change whatever comes out */
+    bool output_due; /* raft has had inputs and its output is not taken yet: the flush comes in this turn */
+    bool output_notifies; /* ... and the owner hears of a change whatever comes out */
     unsigned due_entries; /* for which room is reserved and which are not written yet */
     size_t due_bytes;     /* of data in them */
     struct timer *timer;

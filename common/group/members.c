@@ -74,7 +74,7 @@ enum error_code members_learn(struct raft_group *group, struct error *err)
 
 /* ---- following the log ---- */
 
-static void tell_change(const struct raft_group *group, const struct group_membership *old)
+static void log_membership_change(const struct raft_group *group, const struct group_membership *old)
 {
     const struct group_membership *now = &group->membership;
 
@@ -127,7 +127,7 @@ void members_follow(struct raft_group *group)
     if (group_membership_equal(&newest, &old))
         return;
     group->membership = newest;
-    tell_change(group, &old);
+    log_membership_change(group, &old);
     if (members_learn(group, &err) != ERR_OK)
         engine_fail(group, err.text);
     engine_note_change(group);

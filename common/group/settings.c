@@ -183,7 +183,7 @@ static int by_name(const void *a, const void *b)
     return strcmp((*left)->name, (*right)->name);
 }
 
-void group_settings_tell(const struct group_settings *settings, struct text *out)
+void group_settings_describe(const struct group_settings *settings, struct text *out)
 {
     const struct group_node *nodes[GROUP_NODES_MAX];
     unsigned count = 0;

@@ -43,6 +43,6 @@ const char *group_profile_name(uint64_t heartbeat_us, uint64_t election_us);
 
 /* All of it that must be the same on all members, as "name=value" lines for CheckFacts (control.proto): the
  * values as the file has them, the nodes in the order of their names. */
-void group_settings_tell(const struct group_settings *settings, struct text *out);
+void group_settings_describe(const struct group_settings *settings, struct text *out);
 
 #endif

@@ -308,7 +308,7 @@ static bool is_up_to_date(const struct raft *raft, const struct raft_message *me
 void raft_election_receive_prevote(struct raft *raft, const struct raft_message *message)
 {
     struct raft_message reply = {.kind = RAFT_PREVOTE_REPLY, .to = message->from, .term = raft->hard.term};
-    raft_change_tell(raft, message->from);
+    raft_change_notify(raft, message->from);
     if (raft_membership_is_self_arbiter(raft) && raft->campaign_base_us < raft->now_us)
         raft->campaign_base_us = raft->now_us; /* there is someone who asks */
 

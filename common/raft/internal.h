@@ -307,7 +307,7 @@ bool raft_change_decode(const struct raft *raft, const struct raft_entry *entry,
 /* Whether the leader may append an entry with `membership` now. */
 enum raft_code raft_change_check(const struct raft *raft, const struct raft_membership *membership);
 /* A candidate that has been removed may not know that yet: the leader notifies it. */
-void raft_change_tell(struct raft *raft, uint64_t id);
+void raft_change_notify(struct raft *raft, uint64_t id);
 /* The departing member knows that its removal is committed, or has had its time. */
 void raft_change_step(struct raft *raft);
 /* As of `index`, not before the snapshot. */

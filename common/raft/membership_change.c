@@ -87,7 +87,7 @@ static void depart(struct raft *raft, const struct raft_membership *old, const s
     }
 }
 
-void raft_change_tell(struct raft *raft, uint64_t id)
+void raft_change_notify(struct raft *raft, uint64_t id)
 {
     if (raft->role != RAFT_LEADER || raft->departing != 0 || raft_peer_slot(raft, id) != RAFT_NO_SLOT)
         return;

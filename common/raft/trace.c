@@ -232,7 +232,7 @@ void raft_trace_status(struct raft_tracer *tracer, struct raft *raft, uint64_t n
 
 /* ---- outputs ---- */
 
-static void tell_send(struct raft_tracer *tracer, const struct raft_send *send)
+static void write_send(struct raft_tracer *tracer, const struct raft_send *send)
 {
     struct raft_message message = send->message;
     message.from = 0; /* itself */
@@ -243,7 +243,7 @@ static void tell_send(struct raft_tracer *tracer, const struct raft_send *send)
     end(tracer);
 }
 
-static void tell_write(struct raft_tracer *tracer, const struct raft_output *output)
+static void write_store(struct raft_tracer *tracer, const struct raft_output *output)
 {
     begin(tracer, "-> write");
     text_add(&tracer->text, " %" PRIu64, output->write);
@@ -261,9 +261,9 @@ const struct raft_output *raft_trace_take(struct raft_tracer *tracer, struct raf
     if (tracer->line == NULL)
         return output;
     for (unsigned i = 0; i < output->message_count; i++)
-        tell_send(tracer, &output->messages[i]);
+        write_send(tracer, &output->messages[i]);
     if (output->has_write)
-        tell_write(tracer, output);
+        write_store(tracer, output);
     if (output->commit_index != tracer->told_commit) {
         tracer->told_commit = output->commit_index;
         begin(tracer, "-> commit");

@@ -21,7 +21,7 @@ static bool lacks_hba_line(const struct error *err)
     return strstr(err->text, "pg_hba.conf") != NULL;
 }
 
-static void tell_refused(struct pg_check *check)
+static void report_refused(struct pg_check *check)
 {
     const struct db_settings *settings = check->session->settings;
     char remedy[PG_REMEDY_BYTES];
@@ -58,7 +58,7 @@ enum error_code pg_check_own_login(struct pg_check *check)
     explicit_bzero(password, sizeof password);
     if (code != ERR_REFUSED)
         return code;
-    tell_refused(check);
+    report_refused(check);
     return ERR_OK;
 }
 
@@ -80,8 +80,8 @@ static void seen_address(const struct pg_check *check, const struct error *err, 
     snprintf(out, DB_TEXT_BYTES, "%s", check->session->settings->host);
 }
 
-static void tell_replication_login(struct pg_check *check, const char *host, unsigned port,
-                                   enum error_code code, const struct error *err)
+static void report_replication_login(struct pg_check *check, const char *host, unsigned port,
+                                     enum error_code code, const struct error *err)
 {
     const struct db_settings *settings = check->session->settings;
     enum finding what = FINDING_REPLICATION_LOGIN;
@@ -134,7 +134,7 @@ bool pg_check_replication_login(struct pg_check *check, const char *host, unsign
     session->deadline_us = deadline_us;
     /* One that is full, starts or stops says nothing about the account. */
     if (code != ERR_OK && code != ERR_BUSY && !session->not_ready)
-        tell_replication_login(check, host, port, code, &err);
+        report_replication_login(check, host, port, code, &err);
     return code == ERR_OK;
 }
 

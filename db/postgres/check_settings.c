@@ -180,7 +180,7 @@ static void check_archive_mode(struct pg_check *check, const PGresult *rows)
 
 /* ---- what the members compare ---- */
 
-static void tell_limits(const PGresult *rows, struct db_findings *out)
+static void report_limits(const PGresult *rows, struct db_findings *out)
 {
     char names[CATALOGUE_NAMES_BYTES], *rest;
 
@@ -242,7 +242,7 @@ enum error_code pg_check_settings(struct pg_check *check, bool all)
     for (size_t i = 0; i < sizeof agents_own / sizeof agents_own[0]; i++)
         check_agents_own(check, rows, agents_own[i]);
     check_guard_role(check, rows);
-    tell_limits(rows, check->out);
+    report_limits(rows, check->out);
     if (all) {
         check_dormant_delay(check, rows);
         check_archive_mode(check, rows);

@@ -261,7 +261,7 @@ static const char *phase_of(const char *stage)
     return strcmp(stage, "FILE SYNC") == 0 ? "syncing" : "copying";
 }
 
-static void tell_phase(struct rebuild_run *run, struct clone *clone, const char *phase)
+static void report_phase(struct rebuild_run *run, struct clone *clone, const char *phase)
 {
     if (strcmp(phase, clone->phase) != 0)
         run_phase(run, phase);
@@ -285,7 +285,7 @@ static void poll_progress(struct receive *receive, struct clone *clone)
     row = mysql_fetch_row(result);
     done = row ? strtoull(row[0], NULL, 10) : 0;
     total = row ? strtoull(row[1], NULL, 10) : 0;
-    tell_phase(receive->run, clone, phase_of(row ? row[2] : ""));
+    report_phase(receive->run, clone, phase_of(row ? row[2] : ""));
     if (clone->relay) {
         done = relay_bytes(clone->relay);
         total = total && total < done ? done : total; /* they come with some words around them */

@@ -42,7 +42,7 @@ static void check_packet(const struct packet_request *request)
         message.release = &release;
         release.address = address;
         release.epoch = request->epoch;
-    } else if (request->kind == PACKET_TELL) {
+    } else if (request->kind == PACKET_NOTIFY) {
         message.body_case = MHA__VIP_REQUEST__BODY_TELL;
         message.tell = &tell;
         tell.address = address;

@@ -58,19 +58,19 @@ static void test_clients_to_tell(void)
 {
     Mha__VipTell tell = MHA__VIP_TELL__INIT;
     Mha__VipRequest message = MHA__VIP_REQUEST__INIT;
-    uint64_t clients[CLIENTS_TELL_MAX + 1];
+    uint64_t clients[CLIENTS_NOTIFY_MAX + 1];
 
-    for (unsigned i = 0; i <= CLIENTS_TELL_MAX; i++)
+    for (unsigned i = 0; i <= CLIENTS_NOTIFY_MAX; i++)
         clients[i] = i + 1;
     tell.address = (char *)"192.0.2.10";
     tell.clients = clients;
-    tell.n_clients = CLIENTS_TELL_MAX;
+    tell.n_clients = CLIENTS_NOTIFY_MAX;
     message.body_case = MHA__VIP_REQUEST__BODY_TELL;
     message.tell = &tell;
     CU_ASSERT_TRUE(packet_parse(bytes, mha__vip_request__pack(&message, bytes), &request));
-    CU_ASSERT_EQUAL(request.kind, PACKET_TELL);
-    CU_ASSERT_EQUAL(request.client_count, CLIENTS_TELL_MAX);
-    CU_ASSERT_EQUAL(request.clients[CLIENTS_TELL_MAX - 1], CLIENTS_TELL_MAX);
+    CU_ASSERT_EQUAL(request.kind, PACKET_NOTIFY);
+    CU_ASSERT_EQUAL(request.client_count, CLIENTS_NOTIFY_MAX);
+    CU_ASSERT_EQUAL(request.clients[CLIENTS_NOTIFY_MAX - 1], CLIENTS_NOTIFY_MAX);
     tell.n_clients++;
     CU_ASSERT_FALSE(packet_parse(bytes, mha__vip_request__pack(&message, bytes), &request));
 }
