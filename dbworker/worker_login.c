@@ -136,12 +136,12 @@ static void was_refused(struct worker *worker, const char *text)
 static void was_let_in(struct worker *worker)
 {
     struct fresh_login *login = &worker->login;
-    bool mended = login->refused_in_a_row || worker->state == MHA__DB_STATE__DB_REFUSED;
+    bool was_refused = login->refused_in_a_row || worker->state == MHA__DB_STATE__DB_REFUSED;
 
     login->refused_in_a_row = 0;
     login->text[0] = '\0';
     worker->starts.killed = false;
-    if (!mended)
+    if (!was_refused)
         return;
     log_notice("the server accepts the agent's account again");
     worker->kind->renew(worker->adapter);

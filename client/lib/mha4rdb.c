@@ -161,7 +161,7 @@ int mha4rdb_wait(struct mha4rdb *h, const struct mha4rdb_view *after, int timeou
             return 0;
         if (is_another(h->view, after) && handle_is_current(h, since_us, now_us))
             return 0;
-        if (h->denied >= h->endpoints.count) { /* waiting will not mend that; the next call asks again */
+        if (h->denied >= h->endpoints.count) { /* waiting will not help; the next call asks again */
             h->denied = 0;
             return MHA4RDB_EAUTH;
         }

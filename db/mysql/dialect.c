@@ -102,7 +102,8 @@ static const struct row rows[] = {
      "binlog_state, "
      "@@global.gtid_slave_pos AS slave_pos, @@global.rpl_semi_sync_master_enabled AS master_enabled, "
      "@@global.rpl_semi_sync_master_timeout AS master_timeout, "
-     "@@global.rpl_semi_sync_master_wait_no_slave AS wait_alone, @@global.rpl_semi_sync_master_wait_point AS "
+     "@@global.rpl_semi_sync_master_wait_no_slave AS wait_no_replica, "
+     "@@global.rpl_semi_sync_master_wait_point AS "
      "wait_point, "
      "@@global.rpl_semi_sync_slave_enabled AS slave_enabled, @@global.log_bin AS log_bin, @@global.server_id "
      "AS "
@@ -235,7 +236,7 @@ static const struct row rows[] = {
      "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND = 'Killed' AND TIME_MS > 2000 "
      "AND STATE = 'Waiting to finalize termination'"},
     {STATEMENT_RULE_TIMEOUT, MARIADB, "SET GLOBAL rpl_semi_sync_master_timeout = $1"},
-    {STATEMENT_RULE_WAIT_ALONE, MARIADB, "SET GLOBAL rpl_semi_sync_master_wait_no_slave = $1"},
+    {STATEMENT_RULE_WAIT_NO_REPLICA, MARIADB, "SET GLOBAL rpl_semi_sync_master_wait_no_slave = $1"},
     {STATEMENT_RULE_WAIT_POINT, MARIADB, "SET GLOBAL rpl_semi_sync_master_wait_point = 'AFTER_SYNC'"},
 
     /* 524288 is REPLICATION SLAVE; who has a role at login may have it by that. The table is locked while a
@@ -521,7 +522,7 @@ static const struct row rows[] = {
      "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%'"},
     {STATEMENT_RULE_COUNT, MYSQL, "SET GLOBAL rpl_semi_sync_source_wait_for_replica_count = $1"},
     {STATEMENT_RULE_TIMEOUT, MYSQL, "SET GLOBAL rpl_semi_sync_source_timeout = $1"},
-    {STATEMENT_RULE_WAIT_ALONE, MYSQL, "SET GLOBAL rpl_semi_sync_source_wait_no_replica = $1"},
+    {STATEMENT_RULE_WAIT_NO_REPLICA, MYSQL, "SET GLOBAL rpl_semi_sync_source_wait_no_replica = $1"},
     {STATEMENT_RULE_WAIT_POINT, MYSQL, "SET GLOBAL rpl_semi_sync_source_wait_point = 'AFTER_SYNC'"},
 
     {STATEMENT_REPLICATION_ACCOUNTS, MYSQL, "SELECT /*+ MAX_EXECUTION_TIME(500) */ " MYSQL_ACCOUNTS},
@@ -665,11 +666,11 @@ static const struct row rows[] = {
 bool dialect_cuts_when_acknowledging(struct dialect dialect)
 {
     /* the first version of each series that does not; later series never did */
-    static const unsigned long mended[] = {100619, 101109, 110106, 110205, 110403};
+    static const unsigned long fixed_in[] = {100619, 101109, 110106, 110205, 110403};
 
-    for (size_t i = 0; i < sizeof mended / sizeof mended[0]; i++)
-        if (dialect.version / 100 == mended[i] / 100)
-            return dialect.kind == DIALECT_MARIADB && dialect.version < mended[i];
+    for (size_t i = 0; i < sizeof fixed_in / sizeof fixed_in[0]; i++)
+        if (dialect.version / 100 == fixed_in[i] / 100)
+            return dialect.kind == DIALECT_MARIADB && dialect.version < fixed_in[i];
     return dialect.kind == DIALECT_MARIADB && dialect.version < 110400;
 }
 

@@ -13,7 +13,7 @@ struct probe {
     struct mariadb_log_place place;
     bool log_bin;
     uint32_t server_id;
-    bool master_enabled, wait_alone, after_sync, slave_enabled;
+    bool master_enabled, wait_no_replica, after_sync, slave_enabled;
     uint64_t master_timeout;
     struct semi_sync_status status;
     struct replica_status replica;
@@ -32,7 +32,7 @@ static enum error_code probe_variables(struct session *session, struct probe *pr
     probed->read_only = sql_truth(row[1]);
     probe->master_enabled = sql_truth(row[4]);
     probe->master_timeout = row[5] ? strtoull(row[5], NULL, 10) : 0;
-    probe->wait_alone = sql_truth(row[6]);
+    probe->wait_no_replica = sql_truth(row[6]);
     probe->after_sync = row[7] && strcmp(row[7], "AFTER_SYNC") == 0;
     probe->slave_enabled = sql_truth(row[8]);
     probe->log_bin = sql_truth(row[9]);
@@ -52,7 +52,7 @@ static void judge_rule(const struct probe *probe, struct probe_result *probed)
 {
     probed->acks = probe->master_enabled && probe->master_timeout >= RULE_TIMEOUT_MS_MIN ? 1 : 0;
     probed->acks_enforced =
-        probed->acks == 0 || (probe->status.source_on && probe->wait_alone && probe->after_sync);
+        probed->acks == 0 || (probe->status.source_on && probe->wait_no_replica && probe->after_sync);
 }
 
 /* After a crash that cut off what a replica had held, its own come back by replication. One that somebody

@@ -24,7 +24,7 @@
 #define RELEASE_US 1000000
 
 struct rule {
-    bool enabled, wait_alone, after_sync, status_on;
+    bool enabled, wait_no_replica, after_sync, status_on;
     uint64_t timeout_ms;
 };
 
@@ -42,7 +42,7 @@ static enum error_code ask_rule(struct session *session, struct rule *rule, stru
         return code;
     rule->enabled = row[0] && strcmp(row[0], "1") == 0;
     rule->timeout_ms = row[1] ? strtoull(row[1], NULL, 10) : 0;
-    rule->wait_alone = row[2] && strcmp(row[2], "1") == 0;
+    rule->wait_no_replica = row[2] && strcmp(row[2], "1") == 0;
     rule->after_sync = row[3] && strcmp(row[3], "AFTER_SYNC") == 0;
     rule->status_on = status.source_on;
     mysql_free_result(result);
@@ -54,15 +54,15 @@ static bool in_force(const struct rule *rule, unsigned acks)
     bool waits = rule->enabled && rule->timeout_ms >= RULE_TIMEOUT_MS_MIN;
 
     if (acks == 0)
-        return rule->enabled && !waits && !rule->wait_alone && rule->after_sync;
-    return waits && rule->wait_alone && rule->after_sync && rule->status_on;
+        return rule->enabled && !waits && !rule->wait_no_replica && rule->after_sync;
+    return waits && rule->wait_no_replica && rule->after_sync && rule->status_on;
 }
 
 /* True even if they wait only with replicas, or with a timeout. With k = 0 wait_no_slave is OFF. */
 static bool commits_wait(const struct rule *rule)
 {
     return rule->enabled &&
-           (rule->timeout_ms >= RULE_TIMEOUT_MS_MIN || (rule->wait_alone && rule->status_on));
+           (rule->timeout_ms >= RULE_TIMEOUT_MS_MIN || (rule->wait_no_replica && rule->status_on));
 }
 
 bool mariadb_commits_wait(struct session *session)
@@ -102,8 +102,8 @@ static enum error_code repair(struct session *session, struct rule *rule, struct
         code = session_run(session, STATEMENT_RULE_WAIT_POINT, NO_ARGUMENTS, err);
     if (code == ERR_OK && rule->timeout_ms < RULE_TIMEOUT_MS_MIN)
         code = session_run(session, STATEMENT_RULE_TIMEOUT, ARGUMENTS(RULE_TIMEOUT_MS), err);
-    if (code == ERR_OK && !rule->wait_alone)
-        code = session_run(session, STATEMENT_RULE_WAIT_ALONE, ARGUMENTS("1"), err);
+    if (code == ERR_OK && !rule->wait_no_replica)
+        code = session_run(session, STATEMENT_RULE_WAIT_NO_REPLICA, ARGUMENTS("1"), err);
     return code == ERR_OK ? ask_rule(session, rule, err) : code;
 }
 
@@ -139,7 +139,7 @@ enum error_code mariadb_rule(struct session *session, unsigned acks, struct erro
         code = session_run(session, STATEMENT_RULE_TIMEOUT,
                            ARGUMENTS(acks ? RULE_TIMEOUT_MS : RULE_NO_TIMEOUT_MS), err);
     if (code == ERR_OK)
-        code = session_run(session, STATEMENT_RULE_WAIT_ALONE, ARGUMENTS(acks ? "1" : "0"), err);
+        code = session_run(session, STATEMENT_RULE_WAIT_NO_REPLICA, ARGUMENTS(acks ? "1" : "0"), err);
     if (code == ERR_OK)
         code = session_run(session, STATEMENT_SEMI_SYNC_ON, NO_ARGUMENTS, err);
     if (code == ERR_OK)
@@ -149,6 +149,7 @@ enum error_code mariadb_rule(struct session *session, unsigned acks, struct erro
         code = error_set(err, ERR_REFUSED,
                          "the server did not accept the commit rule: enabled %d, timeout %llu ms, "
                          "wait_no_slave %d, status %d",
-                         rule.enabled, (unsigned long long)rule.timeout_ms, rule.wait_alone, rule.status_on);
+                         rule.enabled, (unsigned long long)rule.timeout_ms, rule.wait_no_replica,
+                         rule.status_on);
     return code;
 }

@@ -30,7 +30,7 @@ enum column {
     COLUMN_UUID,
     COLUMN_SOURCE_ENABLED,
     COLUMN_SOURCE_TIMEOUT,
-    COLUMN_WAIT_ALONE,
+    COLUMN_WAIT_NO_REPLICA,
     COLUMN_WAIT_POINT,
     COLUMN_WAIT_COUNT,
     COLUMN_REPLICA_ENABLED,
@@ -56,7 +56,7 @@ static void read_variables(MYSQL_ROW row, struct probe *probe, struct probe_resu
     probe->offline_mode = sql_truth(text[COLUMN_OFFLINE_MODE]);
     probe->rule.enabled = sql_truth(text[COLUMN_SOURCE_ENABLED]);
     probe->rule.timeout_ms = strtoull(text[COLUMN_SOURCE_TIMEOUT], NULL, 10);
-    probe->rule.wait_alone = sql_truth(text[COLUMN_WAIT_ALONE]);
+    probe->rule.wait_no_replica = sql_truth(text[COLUMN_WAIT_NO_REPLICA]);
     probe->rule.after_sync = strcmp(text[COLUMN_WAIT_POINT], "AFTER_SYNC") == 0;
     probe->rule.count = (unsigned)strtoul(text[COLUMN_WAIT_COUNT], NULL, 10);
     probe->replica_enabled = sql_truth(text[COLUMN_REPLICA_ENABLED]);
@@ -91,8 +91,8 @@ static enum error_code probe_variables(struct adapter *adapter, struct session *
 static void judge_rule(const struct probe *probe, struct probe_result *probed)
 {
     probed->acks = mysqld_rule_acks(&probe->rule);
-    probed->acks_enforced =
-        probed->acks == 0 || (probe->status.source_on && probe->rule.wait_alone && probe->rule.after_sync);
+    probed->acks_enforced = probed->acks == 0 || (probe->status.source_on && probe->rule.wait_no_replica &&
+                                                  probe->rule.after_sync);
     if (probe->status.waiting == 0)
         return;
     /* The server counts one of each group that commits together. */

@@ -45,7 +45,7 @@ enum error_code mysqld_try_locks(struct session *session, bool closed, const cha
 
 /* mysqld_rule.c */
 struct mysqld_rule {
-    bool enabled, wait_alone, after_sync;
+    bool enabled, wait_no_replica, after_sync;
     uint64_t timeout_ms;
     unsigned count;
 };

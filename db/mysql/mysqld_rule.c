@@ -45,7 +45,7 @@ static enum error_code ask_rule(struct session *session, struct mysqld_rule *rul
         return code;
     rule->enabled = sql_truth(row[0]);
     rule->timeout_ms = row[1] ? strtoull(row[1], NULL, 10) : 0;
-    rule->wait_alone = sql_truth(row[2]);
+    rule->wait_no_replica = sql_truth(row[2]);
     rule->after_sync = row[3] && strcmp(row[3], "AFTER_SYNC") == 0;
     rule->count = row[4] ? (unsigned)strtoul(row[4], NULL, 10) : 0;
     mysql_free_result(result);
@@ -62,8 +62,8 @@ enum error_code mysqld_suspend_rule(struct session *session, struct error *err)
     struct mysqld_rule rule;
     enum error_code code = ask_rule(session, &rule, err);
 
-    if (code == ERR_OK && rule.enabled && rule.wait_alone)
-        code = session_run(session, STATEMENT_RULE_WAIT_ALONE, ARGUMENTS("0"), err);
+    if (code == ERR_OK && rule.enabled && rule.wait_no_replica)
+        code = session_run(session, STATEMENT_RULE_WAIT_NO_REPLICA, ARGUMENTS("0"), err);
     if (code == ERR_OK && rule.enabled && rule.timeout_ms != SUSPENDED_TIMEOUT_MS)
         code = session_run(session, STATEMENT_RULE_TIMEOUT, ARGUMENTS(NAME_OF(SUSPENDED_TIMEOUT_MS)), err);
     return code;
@@ -74,7 +74,7 @@ enum error_code mysqld_release_replica(struct session *session, struct error *er
     struct mysqld_rule rule;
     enum error_code code = ask_rule(session, &rule, err);
 
-    return code == ERR_OK && rule.enabled && rule.wait_alone
+    return code == ERR_OK && rule.enabled && rule.wait_no_replica
                ? session_run(session, STATEMENT_SEMI_SYNC_OFF, NO_ARGUMENTS, err)
                : code;
 }
@@ -82,7 +82,7 @@ enum error_code mysqld_release_replica(struct session *session, struct error *er
 static enum error_code raise_from_none(struct session *session, const struct mysqld_rule *rule,
                                        const char *count, struct error *err)
 {
-    bool suspended = rule->enabled && !rule->wait_alone && rule->timeout_ms == SUSPENDED_TIMEOUT_MS;
+    bool suspended = rule->enabled && !rule->wait_no_replica && rule->timeout_ms == SUSPENDED_TIMEOUT_MS;
     enum error_code code = ERR_OK;
 
     /* Somebody else's, where commits wait for a moment at most. */
@@ -95,7 +95,7 @@ static enum error_code raise_from_none(struct session *session, const struct mys
     if (code == ERR_OK)
         code = session_run(session, STATEMENT_RULE_COUNT, ARGUMENTS(count), err);
     if (code == ERR_OK) /* of a suspended rule: it is in force from here */
-        code = session_run(session, STATEMENT_RULE_WAIT_ALONE, ARGUMENTS("1"), err);
+        code = session_run(session, STATEMENT_RULE_WAIT_NO_REPLICA, ARGUMENTS("1"), err);
     return code == ERR_OK ? session_run(session, STATEMENT_SEMI_SYNC_ON, NO_ARGUMENTS, err) : code;
 }
 
@@ -104,7 +104,7 @@ static enum error_code raise_from_none(struct session *session, const struct mys
  */
 static bool commits_wait(const struct mysqld_rule *rule)
 {
-    return mysqld_rule_acks(rule) || (rule->enabled && rule->wait_alone && rule->count);
+    return mysqld_rule_acks(rule) || (rule->enabled && rule->wait_no_replica && rule->count);
 }
 
 /* Commits wait, but a manual setting exempts them without replicas, shows them early, times out, or changes
@@ -120,8 +120,8 @@ static enum error_code repair(struct session *session, const struct mysqld_rule 
         code = session_run(session, STATEMENT_RULE_TIMEOUT, ARGUMENTS(RULE_TIMEOUT_MS), err);
     if (code == ERR_OK && rule->count != acks)
         code = session_run(session, STATEMENT_RULE_COUNT, ARGUMENTS(count), err);
-    if (code == ERR_OK && !rule->wait_alone)
-        code = session_run(session, STATEMENT_RULE_WAIT_ALONE, ARGUMENTS("1"), err);
+    if (code == ERR_OK && !rule->wait_no_replica)
+        code = session_run(session, STATEMENT_RULE_WAIT_NO_REPLICA, ARGUMENTS("1"), err);
     return code;
 }
 
@@ -164,11 +164,11 @@ static enum error_code set_rule(struct session *session, unsigned acks, struct e
         if (code == ERR_OK)
             code = session_run(session, STATEMENT_SEMI_SYNC_ON, NO_ARGUMENTS, err);
     }
-    if (code == ERR_OK && (mysqld_rule_acks(&rule) != acks || !rule.wait_alone || !rule.after_sync))
+    if (code == ERR_OK && (mysqld_rule_acks(&rule) != acks || !rule.wait_no_replica || !rule.after_sync))
         code = error_set(err, ERR_REFUSED,
                          "the server did not accept the commit rule: enabled %d, count %u, timeout %llu ms, "
                          "wait_no_replica %d",
-                         rule.enabled, rule.count, (unsigned long long)rule.timeout_ms, rule.wait_alone);
+                         rule.enabled, rule.count, (unsigned long long)rule.timeout_ms, rule.wait_no_replica);
     return code;
 }
 

@@ -71,10 +71,10 @@ void sql_check_refused(struct adapter *adapter, const struct session *session, s
                 session->last_errno, session->refusal);
 }
 
-static bool is_needed(const struct sql_privilege *right, const struct db_settings *settings, bool all)
+static bool is_needed(const struct sql_privilege *privilege, const struct db_settings *settings, bool all)
 {
-    return right->needed == FOR_NODES_ACCOUNTS ? db_accounts_per_node(settings)
-                                               : all || right->needed != FOR_REBUILDS;
+    return privilege->needed == FOR_NODES_ACCOUNTS ? db_accounts_per_node(settings)
+                                                   : all || privilege->needed != FOR_REBUILDS;
 }
 
 enum error_code sql_check_grants(struct adapter *adapter, struct session *session, bool all,
@@ -90,13 +90,13 @@ enum error_code sql_check_grants(struct adapter *adapter, struct session *sessio
     if (code != ERR_OK || grants.all)
         return code;
     for (unsigned i = 0; i < PRIVILEGES_MAX && grants.rights[i].names[0]; i++) {
-        const struct sql_privilege *right = &grants.rights[i];
-        if (grants.held[i] || !is_needed(right, adapter->settings, all))
+        const struct sql_privilege *privilege = &grants.rights[i];
+        if (grants.held[i] || !is_needed(privilege, adapter->settings, all))
             continue;
         snprintf(remedy, sizeof remedy, "%s GRANT %s ON *.* TO `%.100s`@localhost;" SQL_LOGGED_AGAIN,
-                 kind->for_accounts, right->names[0], user);
-        sql_finding(out, right->needed != FOR_REBUILDS, FINDING_RIGHT_MISSING, remedy,
-                    "the agent's account lacks %s, needed %s", right->names[0], right->what_for);
+                 kind->for_accounts, privilege->names[0], user);
+        sql_finding(out, privilege->needed != FOR_REBUILDS, FINDING_RIGHT_MISSING, remedy,
+                    "the agent's account lacks %s, needed %s", privilege->names[0], privilege->what_for);
     }
     if (!grants.own_schema) {
         snprintf(remedy, sizeof remedy, "%s GRANT ALL ON mha4rdb.* TO `%.100s`@localhost;" SQL_LOGGED_AGAIN,
@@ -183,15 +183,15 @@ static enum error_code require_account(struct session *session, const struct db_
 }
 
 /* A node that copies from here always logs in with the stand-by account. */
-static void require_donor_privilege(const struct sql_check *kind, const struct sql_donor_privilege *right,
+static void require_donor_privilege(const struct sql_check *kind, const struct sql_donor_privilege *privilege,
                                     const char *grantee, struct db_findings *out)
 {
     char remedy[512];
 
     snprintf(remedy, sizeof remedy, "%s GRANT %s ON *.* TO %.200s;" SQL_LOGGED_AGAIN "   (on every server)",
-             kind->for_accounts, right->name, grantee);
-    sql_finding(out, false, FINDING_DONOR_RIGHT_MISSING, remedy, "%.120s lacks %s: %s", grantee, right->name,
-                right->problem);
+             kind->for_accounts, privilege->name, grantee);
+    sql_finding(out, false, FINDING_DONOR_RIGHT_MISSING, remedy, "%.120s lacks %s: %s", grantee,
+                privilege->name, privilege->problem);
 }
 
 static bool holds_any(const char *held, const char *const *rights)

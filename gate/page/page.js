@@ -304,7 +304,7 @@ function showFindings(status) {
     text = "Correct the fatal findings: until then a failover can fail, or lose writes.";
   else if (findings.length)
     text = "None of these findings is fatal.";
-  if (check && !check.error) // what has just been mended stays until the members are asked again
+  if (check && !check.error) // what has just been corrected stays until the members are asked again
     text += " Checked at " + when(status.page.now_ms - check.ms_ago, true) + ".";
   put(at("checked"), text);
   // On a phone the findings are some screens further down.

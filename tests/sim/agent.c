@@ -24,7 +24,7 @@ struct agent_model *agent_model_new(void)
 static void forget(struct cluster *cluster, struct agent_model *agent)
 {
     for (unsigned i = 0; i < WORLD_NODES_MAX; i++)
-        room_give_back(&cluster->rooms, agent->heard[i].room);
+        arena_release(&cluster->arenas, agent->heard[i].arena);
     agent_forget_worker(cluster, agent);
     policy_tracer_end(&agent->tracer);
     free(agent->restored);
@@ -144,13 +144,13 @@ static void on_reply(struct cluster *cluster, unsigned host, const void *data)
 {
     struct agent_model *agent = agent_of(cluster, host);
     const struct reply *message = data;
-    struct room *room;
+    struct arena *arena;
     Mha__DbReply *reply;
 
     if (!agent->worker || agent->worker_life != message->worker_life)
         return;
-    room = room_take(&cluster->rooms);
-    reply = mha__db_reply__unpack(&room->allocator, message->size, message->bytes);
+    arena = arena_take(&cluster->arenas);
+    reply = mha__db_reply__unpack(&arena->allocator, message->size, message->bytes);
     assert(reply != NULL && reply->observation != NULL);
     agent_forget_worker(cluster, agent);
     if (step_observed(&agent->step, cluster_clock_us(cluster, host),
@@ -158,7 +158,7 @@ static void on_reply(struct cluster *cluster, unsigned host, const void *data)
                       reply->observation))
         received_write(&agent->step.received, cluster->hosts[host].received);
     agent->newest = reply;
-    agent->newest_room = room;
+    agent->newest_arena = arena;
     agent_wake(cluster, host);
     agent_send_report(cluster, host);
     agent_answered(cluster, host, reply->id, reply->error);

@@ -11,8 +11,8 @@
 
 void agent_forget_worker(struct cluster *cluster, struct agent_model *agent)
 {
-    room_give_back(&cluster->rooms, agent->newest_room);
-    agent->newest_room = NULL;
+    arena_release(&cluster->arenas, agent->newest_arena);
+    agent->newest_arena = NULL;
     agent->newest = NULL;
 }
 
@@ -144,7 +144,7 @@ void agent_gather(struct cluster *cluster, unsigned host)
 struct report { /* on its way */
     unsigned from;
     uint64_t id;
-    struct room *room;
+    struct arena *arena;
     Mha__AgentMessage *message; /* in there */
 };
 
@@ -153,9 +153,9 @@ static void on_report(struct cluster *cluster, unsigned host, const void *data)
     const struct report *report = data;
     struct heard *heard = &agent_of(cluster, host)->heard[report->from];
 
-    room_give_back(&cluster->rooms, heard->room);
+    arena_release(&cluster->arenas, heard->arena);
     heard->id = report->id;
-    heard->room = report->room;
+    heard->arena = report->arena;
     heard->message = report->message;
     heard->reported_us = cluster_clock_us(cluster, host);
     cluster->world->nodes[host].heard_us[report->from] = heard->reported_us;
@@ -176,8 +176,8 @@ static void fill_report(struct cluster *cluster, unsigned host, struct report *r
     mha__agent_message__pack(&message, bytes);
     report->from = host;
     report->id = cluster->world->nodes[host].id;
-    report->room = room_take(&cluster->rooms);
-    report->message = mha__agent_message__unpack(&report->room->allocator, size, bytes);
+    report->arena = arena_take(&cluster->arenas);
+    report->message = mha__agent_message__unpack(&report->arena->allocator, size, bytes);
     assert(report->message != NULL);
 }
 
@@ -192,11 +192,11 @@ void agent_send_report(struct cluster *cluster, unsigned host)
     for (unsigned i = 0; i < cluster->data_count; i++)
         if (i != host && cluster_linked(cluster, host, i) &&
             !world_chance(cluster->world, cluster->config.world.loss_permille)) {
-            room_hold(report.room);
+            arena_hold(report.arena);
             cluster_after(cluster, i, PROCESS_AGENT, cluster_net_delay_us(cluster), on_report, &report,
                           sizeof report);
         }
-    room_give_back(&cluster->rooms, report.room);
+    arena_release(&cluster->arenas, report.arena);
     agent->report_term = agent->raft.term;
 }
 

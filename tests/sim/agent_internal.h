@@ -10,7 +10,7 @@
 struct heard {
     uint64_t id;
     Mha__AgentMessage *message;
-    struct room *room;
+    struct arena *arena;
     uint64_t reported_us;
 };
 
@@ -24,7 +24,7 @@ struct agent_model {
     struct raft_status raft;
     struct heard heard[WORLD_NODES_MAX];
     Mha__DbReply *newest; /* of this worker */
-    struct room *newest_room;
+    struct arena *newest_arena;
     bool worker; /* there is one */
     uint64_t worker_life;
     uint64_t next_id, order_id,

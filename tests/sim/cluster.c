@@ -479,7 +479,7 @@ void cluster_free(struct cluster *cluster)
     }
     cluster_check_free(cluster->check);
     free(cluster->clients);
-    rooms_free(&cluster->rooms);
+    arenas_free(&cluster->arenas);
     world_free(cluster->world);
     free(cluster);
 }

@@ -13,7 +13,7 @@
  *   cluster.c           hosts, processes, the network between agents, faults; cluster_events.c their events
  *   clients.c           who writes and reads
  *   operator.c          what operators do: maintenance, upgrades, forced failovers, rebuilding, replacing
- *   cluster_check.c     the invariants I2 to I6 and I8 of the design; check_powers.c, check_calm.c
+ *   cluster_check.c     the invariants I2 to I6 and I8 of the design; check_leases.c, check_calm.c
  *   cluster_chaos.c     a seed's decisions; cluster_config.c its cluster; cluster_strikes.c what can happen
  *   fleet.c             many of these with one arbiter
  *
@@ -28,9 +28,9 @@
 #include "agent/cluster/policy.h"
 #include "agent/cluster/received.h"
 #include "agent/cluster/verify.h"
+#include "tests/sim/arena.h"
 #include "tests/sim/counts.h"
 #include "tests/sim/rebuild_model.h"
-#include "tests/sim/room.h"
 #include "tests/sim/world.h"
 
 enum process { PROCESS_KERNEL, PROCESS_AGENT, PROCESS_WORKER, PROCESS_VIPD, PROCESS_SERVER, PROCESS_COUNT };
@@ -142,7 +142,7 @@ struct cluster {
     bool upgrading;
     unsigned to_upgrade; /* hosts, as bits */
     struct kept *kept;
-    struct rooms rooms;
+    struct arenas arenas;
 };
 
 /* All hosts are powered off. */

@@ -1,4 +1,4 @@
-/* What the files of the checkers share: cluster_check.c (rows, rules, the replicated state), check_powers.c
+/* What the files of the checkers share: cluster_check.c (rows, rules, the replicated state), check_leases.c
  * (who may do what, and when it must have ended), check_calm.c (what must come once the faults are over). */
 #ifndef MHA_SIM_CLUSTER_CHECK_INTERNAL_H
 #define MHA_SIM_CLUSTER_CHECK_INTERNAL_H

@@ -1,4 +1,4 @@
-"""Somebody who may write under read_only does so on a replica, while it replicates: its data are others than the primary's from then on."""
+"""Somebody who may write under read_only does so on a replica, while it replicates: it has diverged from the primary."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-/* Powers and their leases: I2, I3 and I6. */
+/* Write permits, addresses and their leases: I2, I3 and I6. */
 #include "tests/sim/cluster_check_internal.h"
 #include "tests/sim/dbworker.h"
 #include "tests/sim/vip.h"

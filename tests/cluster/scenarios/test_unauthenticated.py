@@ -1,4 +1,4 @@
-"""The cluster port is open to the network: strangers, garbage and dawdlers must not be felt."""
+"""The cluster port is open to the network: unauthenticated peers, garbage and slow clients must have no effect."""
 
 import os
 import random
