@@ -9,7 +9,7 @@
 #include "db/rebuild_settings.h"
 #include "db/settings.h"
 
-/* Of data nodes, in agent.conf and in the group. */
+/* The limit on data nodes, in agent.conf and in the group. */
 #define AGENT_DATA_NODES_MAX 7
 
 struct agent_settings {

@@ -16,7 +16,7 @@
 /* The name that stands for the account whose acknowledgements never count; no node may have it. */
 #define DB_STANDBY_NAME "standby"
 
-/* Of the timeouts for hangs. */
+/* The range of the timeouts for hangs. */
 #define DB_TIMEOUT_MIN_MS 100
 #define DB_TIMEOUT_MAX_MS 600000
 

@@ -12,7 +12,7 @@
 /* So few requests in all that time are no work: the kernel has some of its own for a disk where all else
  * waits. A busy one was seen to complete a hundred and more. */
 #define MOVES_MIN 8
-/* Of a server with thousands of clients; its own, and those of the agent, are the oldest and come first. */
+/* A limit for a server with thousands of clients; its own, and those of the agent, are the oldest and come first. */
 #define THREADS_MAX 1000
 
 void standstill_forget(struct standstill *still)

@@ -37,7 +37,7 @@ enum hang_verdict {
     HANG_SETTLES,   /* it hung and answers again: it counts as up once it has for timeout_again_us */
     HANG_NONE,
 };
-/* Of a server that does not hang at this moment, was in `state` before, and was seen to hang last at
+/* Judges a server that does not hang at this moment, was in `state` before, and was seen to hang last at
  * `hung_us`. */
 enum hang_verdict timeout_judge_hang(Mha__DbState state, uint64_t unanswered_us, uint64_t hung_us,
                                      uint64_t now_us, uint64_t timeout_us);

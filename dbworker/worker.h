@@ -61,7 +61,7 @@ struct operation {
 struct check_order {
     uint64_t id;
     bool switchover, copies, regular;
-    /* Of the server, when the check was begun: check_request. */
+    /* The server's state when the check began: check_request. */
     uint64_t lost_record;
     pid_t server;
     char host[DB_TEXT_BYTES]; /* "": no login there */
@@ -123,7 +123,7 @@ struct commit_watch {
 /* What the fence's thread is busy with. */
 enum fence_job { FENCE_JOB_PREPARE, FENCE_JOB_FENCE, FENCE_JOB_EXPEL };
 
-/* Of the server's own log, as the last probe has shown it: worker_gtid_reset.c. */
+/* The state of the server's own log at the last probe: worker_gtid_reset.c. */
 struct worker_gtid_reset {
     bool seen; /* the rest is of this start of the server */
     uint64_t probed_us, logged, resets;
@@ -139,7 +139,7 @@ struct worker_gtid_reset {
     bool inherited; /* they came with another cluster's epoch records, before the server was adopted */
 };
 
-/* Of the table of epochs, in this start of the server: worker_records.c. */
+/* The state of the table of epochs since the server started: worker_records.c. */
 struct worker_records {
     uint64_t newest; /* the newest record of this cluster's that was seen; 0: none */
     bool older_data;
@@ -348,7 +348,7 @@ void worker_note_boot(struct worker *worker);
 void worker_note_record(struct worker *worker);
 /* It is open under `epoch`; 0: closed again. */
 void worker_note_open(struct worker *worker, uint64_t epoch);
-/* Of a server that lets nobody in, or was ended for that. */
+/* Reports a server that lets nobody in, or was ended for that. */
 void worker_report_refusal(const struct worker *worker, Mha__DbObservation *out);
 /* It follows as `epoch` wants it; 0: nobody. What another source said of the replicas' accounts is forgotten.
  */

@@ -42,7 +42,7 @@ struct remote {
     struct net *net;
     struct net_group *group;
     struct session_list sessions;
-    /* Of those for whom the agent has something, only the first reads: a change is news for all watchers at
+    /* Only the first client that has data from the agent reads it: a change is news for all watchers at
      * once, and their answers are better kept in the kernel than here. */
     struct session_list line;
     struct repeat complaint;

@@ -71,7 +71,7 @@ static enum error_code walk(const char *path, bool *for_all, struct error *err)
     return code;
 }
 
-/* Of these mistakes the kernel would say no more than that there is no such file. */
+/* For these mistakes the kernel would only say that there is no such file. */
 static enum error_code check_first_line(const char *path, char *line, struct error *err)
 {
     size_t mark = text_mark_size(line);

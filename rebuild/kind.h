@@ -65,7 +65,7 @@ struct rebuild_kind {
     /* ERR_REFUSED: the extent of the errant transactions is not known for certain. NULL: its position shows
      * it. */
     enum error_code (*check_errant)(struct receive *receive, const struct errant *errant, struct error *err);
-    /* Of a server that shares nothing with the cluster. ERR_REFUSED: it has data that its log may not have.
+    /* Checks a server that shares nothing with the cluster. ERR_REFUSED: it has data that its log may not have.
      */
     enum error_code (*check_foreign)(struct receive *receive, struct error *err);
 

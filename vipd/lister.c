@@ -60,7 +60,7 @@ static void add_found(void *context, const struct inet_diag_msg *found)
                 (uint64_t)ntohl(ends.to.s_addr) << 32 | (uint64_t)ends.to_port << 16 | ends.from_port);
 }
 
-/* Who is half connected is on it: a client far away may be let in at any moment. */
+/* Half-open connections are listed too: a client far away may be let in at any moment. */
 static void list_all(struct lister *lister)
 {
     uint64_t began_us = clock_now_us(), took_us;

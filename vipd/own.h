@@ -15,7 +15,7 @@
  * does not answer says nothing against them. */
 enum error_code own_check(const struct vipd_settings *settings, const char *config, struct error *err);
 
-/* The same test for one that something else has just added. Asks the kernel, and allocates. */
+/* own_check for an address that something else has just added. Asks the kernel, and allocates. */
 bool own_appeared(struct in_addr address, char interface[IFNAMSIZ]);
 
 #endif

@@ -17,7 +17,7 @@ void audit_name(long uid, const char *known, const char *claimed, char name[AUDI
 /* Pure. The command in a few words, "a switchover to db2". */
 void audit_describe(const Mha__ControlRequest *asked, char *text, size_t size);
 
-/* Of a command that came from a socket of this agent's: `by` becomes user@host, or key@address for a remote
+/* Signs a command from one of this agent's sockets: `by` becomes user@host, or key@address for a remote
  * requester, followed by the reason. Writes the first of the two lines, and gives the request the beginning
  * of the second one as its note; `quiet`: neither. false: no memory. */
 bool audit_sign(const struct agent *agent, struct control_request *request, enum role role, bool quiet,

@@ -107,7 +107,7 @@ static uint64_t free_server_id(const struct compare_input *input)
     return free;
 }
 
-/* Of two, the one that is cheaper to restart: not the primary. */
+/* Names the node that is cheaper to restart: not the primary. */
 static void report_server_id(const struct compare_input *input, const struct compare_node *node,
                              const struct compare_node *other, struct findings *out)
 {

@@ -3,7 +3,7 @@
 
 #include "agent/cluster/codec_parts.h"
 
-/* Of ClusterState. What is added has a feature level (level.h), which keeps it from those who do not know it;
+/* The format of ClusterState. What is added has a feature level (level.h), which keeps it from those who do not know it;
  * this number is for a change that could not be told apart otherwise. */
 #define STATE_FORMAT 1
 

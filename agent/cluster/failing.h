@@ -15,7 +15,7 @@
 #define FAILING_US 3000000u
 #define FAILING_FORGOTTEN_US 15000000u
 
-/* Of one kind of operation. Zeroed: it has not failed. */
+/* The failures of one kind of operation. Zeroed: it has not failed. */
 struct failing {
     uint64_t first_us, last_us; /* failures */
     uint64_t tried_us;          /* it was last seen under way */

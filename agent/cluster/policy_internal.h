@@ -271,7 +271,7 @@ void policy_track_service(struct policy_tracker *tracker, const struct policy_in
 /* The phases of this term's promotion, which is announced, and for how long nobody served. */
 void policy_measure_change(const struct policy_tracker *tracker, const struct policy_input *input,
                            struct cluster_command *command);
-/* Who requested such a change. */
+/* The requester of a change of this kind. */
 const char *policy_asked_by(const struct cluster_state *state, Mha__ChangeKind kind);
 
 /* ---- lead.c, serve.c, sync_set.c, requests.c, follow.c ---- */

@@ -9,7 +9,7 @@
 
 /* `prefix`: "" or one that ends with a dot. Numbers, booleans, enums, strings and messages. */
 void trace_message_write(struct text *text, const char *prefix, const ProtobufCMessage *message);
-/* Of one element of a repeated field. */
+/* The size of one element of a repeated field. */
 size_t trace_message_value_size(const ProtobufCFieldDescriptor *field);
 
 #endif

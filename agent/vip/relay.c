@@ -22,7 +22,7 @@ void relay_take(struct relay *relay, const Mha__VipClients *clients)
     for (size_t i = 0; i < clients->n_parts; i++) {
         uint32_t part = clients->parts[i]->part;
 
-        /* Of a part without clients the others may have some from the last holder. */
+        /* A part may be empty here while the others still have the last holder's clients in it. */
         if (part >= RELAY_PARTS || (!relay_list_take(&relay->list, clients->parts[i]) && relay->known[part]))
             continue;
         relay->known[part] = true;

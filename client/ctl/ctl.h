@@ -116,7 +116,7 @@ enum ctl_exit ctl_ask(struct ctl *ctl, const ProtobufCMessage *body, uint32_t de
 /* As above, but a reply with an error also goes to the caller, unprinted: CTL_REFUSED. */
 enum ctl_exit ctl_ask_whole(struct ctl *ctl, const ProtobufCMessage *body, uint32_t default_ms,
                             Mha__ControlReply **reply);
-/* Of all texts in a reply: control characters but newlines become spaces. A database's error message, say,
+/* In all texts of a reply, control characters but newlines become spaces. A database's error message, say,
  * may hold what a client of it made up, and must not steer an operator's terminal. ctl_ask does so for all
  * but JSON, which has escapes of its own. */
 void ctl_make_printable(ProtobufCMessage *message);

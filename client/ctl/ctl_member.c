@@ -127,7 +127,7 @@ static enum ctl_exit save_one(struct ctl *ctl, const char *socket, bool arbiter,
     return result;
 }
 
-/* Of each program that this host is set up for. */
+/* Saves the members for each program that this host is set up for. */
 static enum ctl_exit save(struct ctl *ctl, int argc, char **argv)
 {
     char cluster[SETUP_NAME_BYTES];

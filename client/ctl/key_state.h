@@ -22,7 +22,7 @@ enum key_drop { KEY_DROP_NONE, KEY_DROP_OLD, KEY_DROP_NEXT };
  * or is not connected and may have none. One that does not name its keys has the old key only. */
 enum error_code key_state_allows(const Mha__KeyState *state, const struct keyring *kept, enum key_drop drop,
                                  struct error *err);
-/* The same for --force: ERR_REFUSED only where it reaches most members now, and would not then. */
+/* key_state_allows for --force: ERR_REFUSED only where it reaches most members now, and would not then. */
 enum error_code key_state_keeps_quorum(const Mha__KeyState *state, const struct keyring *kept,
                                        enum key_drop drop, struct error *err);
 /* All that were connected `before` are so `now`. */

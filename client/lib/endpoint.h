@@ -9,7 +9,7 @@
 #include "client/lib/why.h"
 
 #define ENDPOINTS_MAX 8
-/* Of one name; each is an item of its own. */
+/* The limit on one name's addresses; each is an item of its own. */
 #define ENDPOINT_ADDRESSES_MAX 4
 
 struct key;

@@ -17,7 +17,7 @@ struct link {
     uint8_t *answer; /* what has come of it, its length first */
     size_t came, room;
     uint64_t asked_us; /* the question that is open left then, or later */
-    /* Of another machine: this host's clock was ahead of that one's by at least so much at `compared_us`. */
+    /* A remote endpoint: this host's clock was at least `ahead_us` ahead of its clock at `compared_us`. */
     bool remote;
     int64_t ahead_us;
     uint64_t compared_us; /* 0: never */

@@ -18,7 +18,7 @@ static bool will_do(const struct view *view, const struct mha4rdb_node *node, in
     return node->role == MHA4RDB_REPLICA && node->usable && (lag_most_ms < 0 || node->lag_ms <= lag_most_ms);
 }
 
-/* Of those that will do, another one each time. */
+/* Round robin over the suitable nodes. */
 static const struct mha4rdb_node *pick_in_turn(struct view *view, int64_t lag_most_ms, bool or_primary)
 {
     const struct mha4rdb_node *node = view->nodes, *end = node + view->shown.nodes;

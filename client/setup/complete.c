@@ -200,7 +200,7 @@ static enum error_code check_interface(const struct setup_spec *spec, const stru
                      spec->interface, host->interface);
 }
 
-/* Of this host's own subnet: the network's, or the broadcast address. */
+/* The network or broadcast address of this host's subnet. */
 static bool is_for_all(struct in_addr vip, const struct setup_host *host)
 {
     uint32_t mask = host->prefix ? UINT32_MAX << (32 - host->prefix) : 0;

@@ -205,7 +205,7 @@ bool conf_get(const char *text, const char *name, char *value, size_t size)
     return snprintf(value, size, "%.*s", (int)(span.end - span.begin), text + span.begin) < (int)size;
 }
 
-/* The same but for blanks and comments, and for what may stand behind the last element. */
+/* Equal except for blanks and comments, and for what may stand behind the last element. */
 static bool is_same(const char *a, struct span span, const char *b)
 {
     size_t i = span.begin, k = 0;

@@ -200,7 +200,7 @@ bool find_program(const char *root, const char *unit, char *program, size_t size
            program_in_usual_place(root, unit, program, size);
 }
 
-/* Of a unit that is loaded. A name may be a further one of another unit: Id is the unit's own. */
+/* Reads a loaded unit. A name may be an alias of another unit: Id is the unit's own. */
 static enum error_code read_unit(const char *block, struct setup_host *host, char *program, size_t size,
                                  struct error *err)
 {

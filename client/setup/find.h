@@ -4,7 +4,7 @@
 
 #include "client/setup/setup.h"
 
-/* Of "mariadbd  Ver 10.11.6-MariaDB for ...". SETUP_NO_SERVER: neither, or no such text. */
+/* Parses "mariadbd  Ver 10.11.6-MariaDB for ...". SETUP_NO_SERVER: neither, or no such text. */
 enum setup_server find_version(const char *text, char *version, size_t size);
 /* The mariadbd or mysqld that a unit starts, through whatever wrapper: the one that its ExecStart names, else
  * its main process, else the one in a usual folder. `unit`: its properties Id, ExecStart and MainPID, as

@@ -74,7 +74,7 @@ struct setup_spec {
     char interface[SETUP_NAME_BYTES]; /* that gets the address; "": the one that reaches it */
     enum setup_server server;         /* SETUP_NO_SERVER: what is there */
     char key[SETUP_SECRET_BYTES];     /* 64 hexadecimal digits; "": a new one (SETUP_FIRST only) */
-    /* Of the accounts "mha4rdb" and "mha4rdb_%n", the same on all database hosts. "": new ones (SETUP_FIRST
+    /* The passwords of "mha4rdb" and "mha4rdb_%n", the same on all database hosts. "": new ones (SETUP_FIRST
      * only), of 32 characters. */
     char agent_password[SETUP_SECRET_BYTES];
     char replication_password[SETUP_SECRET_BYTES];

@@ -102,7 +102,7 @@ static enum error_code enable(void *context, const char *unit, struct error *err
     return ERR_OK;
 }
 
-/* Of a host that was set up by hand nothing is known but what the samples say. */
+/* For a host that was set up by hand, only the samples show what to remove. */
 static void remove_manual(struct setup_plan *plan, const char *conf)
 {
     static const char *const secrets[] = {"key_file", "database.password_file",

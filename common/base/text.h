@@ -30,7 +30,7 @@ void text_append(char *buffer, size_t size, const char *format, ...) __attribute
 
 /* The value of a hexadecimal digit; -1: it is none. */
 int text_hex_digit(char c);
-/* Of a byte-order mark at the beginning, which some editors write there; 0: there is none. */
+/* The size of a byte-order mark at the beginning, which some editors write there; 0: there is none. */
 #define TEXT_MARK_BYTES 3
 size_t text_mark_size(const char *text);
 

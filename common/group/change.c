@@ -51,7 +51,7 @@ static enum error_code propose(struct raft_group *group, const struct group_memb
 
 /* ---- what the leader does of itself ---- */
 
-/* Of two members that vote neither is a majority without the other: that is worse than one. So the second
+/* With two voters neither is a majority without the other, which is worse than one. So the second
  * vote comes with the third. */
 static bool waits_for_third(const struct group_membership *now)
 {

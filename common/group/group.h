@@ -68,7 +68,7 @@ struct group_callbacks {
      * start, or of one that the leader sent. ERR_*: as for `apply`. NULL: no state. */
     enum error_code (*restore_state)(void *context, uint64_t index, const void *state, size_t size,
                                      struct error *err);
-    /* Of group_read; `done` false: the leadership is lost, and with it the read. */
+    /* The result of group_read; `done` false: the leadership is lost, and with it the read. */
     void (*read_done)(void *context, uint64_t read, bool done);
 };
 

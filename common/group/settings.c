@@ -109,7 +109,7 @@ static void read_node(struct config_file *file, const config_setting_t *setting,
     out->node_count++;
 }
 
-/* Of those that form the group. */
+/* Checks the nodes that form the group. */
 static void check_nodes(struct config_file *file, const config_setting_t *nodes,
                         const struct group_settings *out)
 {

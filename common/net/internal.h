@@ -115,7 +115,7 @@ bool net_explain(struct bufferevent *bev, short what, const struct tls_peer *pee
 /* conn.c */
 void net_conn_accept(struct net *net, int fd, const struct sockaddr *address, socklen_t size);
 void net_conn_destroy(struct net_conn *conn); /* no callback */
-/* Of an open one, after its group's keys have changed: it ends if its key is none of them. */
+/* After a group's keys have changed: ends an open connection whose key is no longer among them. */
 void net_conn_check_key(struct net_conn *conn);
 
 /* link.c */

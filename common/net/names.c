@@ -12,7 +12,7 @@
 
 #define ANSWER_MS 2000
 
-/* Of evdns, in seconds. All name servers have their turn, twice over, before ANSWER_MS is up; an answer that
+/* Options of evdns, in seconds. All name servers have their turn, twice over, before ANSWER_MS is up; an answer that
  * comes late still counts. */
 static const char *const options[][2] = {
     {"timeout:", "0.3"},

@@ -208,7 +208,7 @@ bool tls_authenticated(const SSL *ssl, const struct tls_peer *peer)
     return peer->group && SSL_session_reused(ssl) == 1 && SSL_version(ssl) == TLS1_3_VERSION;
 }
 
-/* Of a listener for people and programs on other machines. */
+/* Explains a failed handshake on a listener for people and programs on other machines. */
 static void explain_client(int reason, char why[TLS_WHY_BYTES])
 {
     if (reason == TLS_ALERT_REASON + SSL_AD_ILLEGAL_PARAMETER ||

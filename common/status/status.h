@@ -29,7 +29,7 @@ bool status_writes_hang(const Mha__StatusReply *status);
 bool status_is_serving(const Mha__StatusReply *status);
 /* The status comes from an arbiter, which sees the members but knows no database, primary or VIP. */
 bool status_is_arbiters(const Mha__StatusReply *status);
-/* Of an arbiter: the group has a leader and a quorum. Of an agent: it serves. */
+/* For an arbiter: the group has a leader and a quorum. For an agent: it serves. */
 bool status_is_fine(const Mha__StatusReply *status);
 #define STATUS_WHY_BYTES 2048
 /* After any one further failure a node would still serve. false: `why` says what is missing, for a person. */

@@ -3,7 +3,7 @@
 #ifndef MHA_STATUS_WRITES_HANG_H
 #define MHA_STATUS_WRITES_HANG_H
 
-/* Of DbObservation.acknowledgement_wait_ms. Longer than it takes to drop a lost replica from the sync set. */
+/* A bound on acknowledgement_wait_ms, longer than it takes to drop a lost replica from the sync set. */
 #define WRITES_HANG_MS 5000u
 
 #endif

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-/* Of memory per packed byte, and at least: protobuf-c keeps a slab of field positions while it parses. */
+/* Memory allowed per packed byte, and its minimum: protobuf-c keeps a slab of field positions while it parses. */
 #define BUDGET_FACTOR 4
 #define BUDGET_BYTES_MIN (64 * 1024)
 

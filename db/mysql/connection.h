@@ -35,7 +35,7 @@ const char *connection_tls_note(MYSQL *mysql);
 bool connection_needs_tls(const struct db_settings *settings, const char *host, unsigned port,
                           const char *user, unsigned timeout_s);
 
-/* Of one that is connected: its descriptor. */
+/* The descriptor of an open connection. */
 int connection_fd(MYSQL *mysql);
 /* Which server it is, by its own words. */
 struct dialect connection_server(MYSQL *mysql);

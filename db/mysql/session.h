@@ -91,7 +91,7 @@ enum error_code session_answer_to_login(unsigned number);
 /* Connects unless it is connected. ERR_IO: nothing listens or it broke; ERR_REFUSED: the account is refused,
  * or the server is too old; ERR_BUSY: too many connections (the server is up); ERR_TIMEOUT. */
 enum error_code session_connect(struct session *session, struct error *err);
-/* The same, but it gives up where the server has no connection free (session_reserve.c). */
+/* Like session_connect, but gives up where the server has no connection free (session_reserve.c). */
 enum error_code session_try_connect(struct session *session, struct error *err);
 void session_close(struct session *session);
 bool session_connected(const struct session *session);
@@ -108,14 +108,14 @@ enum error_code session_run(struct session *session, enum statement statement, c
 /* What was asked since the last call is asked again now, in one go (round.h); its answers are those of this
  * moment. Connected, and with a round. */
 void session_begin_round(struct session *session);
-/* The same with a result, freed by the caller with mysql_free_result. */
+/* Runs a statement that has a result, which the caller frees with mysql_free_result. */
 enum error_code session_ask(struct session *session, enum statement statement, const char *const *arguments,
                             MYSQL_RES **out, struct error *err);
-/* The same, with its first row; the result is the caller's only with ERR_OK. ERR_IO: no row, and the server
+/* session_ask, with the first row; the result is the caller's only with ERR_OK. ERR_IO: no row, and the server
  * is said not to have returned `what`. */
 enum error_code session_ask_row(struct session *session, enum statement statement, const char *what,
                                 MYSQL_RES **result, MYSQL_ROW *row, struct error *err);
-/* The same, with each row given to `visit`. */
+/* session_ask, with each row given to `visit`. */
 typedef void (*session_visit)(void *context, MYSQL_ROW row);
 enum error_code session_ask_rows(struct session *session, enum statement statement,
                                  const char *const *arguments, session_visit visit, void *context,
@@ -126,7 +126,7 @@ enum error_code session_ask_text(struct session *session, enum statement stateme
 enum error_code session_ask_number(struct session *session, enum statement statement,
                                    const char *const *arguments, uint64_t *out, struct error *err);
 
-/* The same in two halves: sent, and its answer taken, which blocks until it is there. In between, with
+/* A query in two halves: send it, then take its answer, which blocks until it is there. In between, with
  * nothing else done on the session, session_answered waits for it until `until_us`; true: there is an answer,
  * or the connection is lost or interrupted. */
 enum error_code session_send(struct session *session, enum statement statement, const char *const *arguments,

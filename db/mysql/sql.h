@@ -93,9 +93,9 @@ struct sql_kind {
     const struct sql_check *check;
     /* The server's executed position: the end of its own log, and what it applied. */
     enum error_code (*executed)(struct session *session, struct position *out, struct error *err);
-    /* Of the transaction that this session has just committed: canonical text. */
+    /* The GTID of the transaction that this session has just committed: canonical text. */
     enum error_code (*written)(struct session *session, char *out, size_t size, struct error *err);
-    /* Of the last transaction in the server's log: canonical text. */
+    /* The GTID of the last transaction in the server's log: canonical text. */
     enum error_code (*log_end)(struct session *session, char *out, size_t size, struct error *err);
     /* The commit rule in force when it returns. Nothing is touched if it is so already. */
     enum error_code (*rule)(struct session *session, unsigned acks, struct error *err);
@@ -260,7 +260,7 @@ void sql_refuse(struct adapter *adapter, enum adapter_connection conn, bool refu
 void sql_renew(struct adapter *adapter);
 /* A pause in a loop that asks the server again; the server offers nothing to wait on. */
 void sql_pause_us(uint64_t us);
-/* The same, and the next one is to be twice as long, up to 16 ms. */
+/* Pauses, and doubles the next pause, up to 16 ms. */
 void sql_pause_longer(uint64_t *us);
 /* ERR_BUSY with its reason when the call is to end early. */
 enum error_code sql_stopped(struct adapter_call *call, struct error *err);
@@ -298,13 +298,13 @@ enum error_code sql_probe_gtid_reset(struct adapter *adapter, struct session *se
 /* false: the probe's table has just lost its rows, as it does while a dump is loaded, whose INSERT would fail
  * over a row of ours: on the primary the load would end, on a replica the applier. */
 bool sql_probe_may_be_written(struct adapter *adapter, struct session *session);
-/* Of each row of STATEMENT_LOG_STATUS; the context is the adapter. */
+/* Visits each row of STATEMENT_LOG_STATUS; the context is the adapter. */
 void sql_read_log_file(void *context, MYSQL_ROW row);
 uint64_t sql_log_file(struct adapter *adapter);
 void sql_note_gtid_reset(struct adapter *adapter, uint64_t since_us, bool unnoted, uint64_t logged);
 /* On the ops connection: writes that down where the probe writes nothing, for the server is closed. */
 void sql_write_gtid_reset(struct adapter *adapter, struct session *session);
-/* The same between two operations. */
+/* Writes the pending notes between two operations. */
 enum error_code sql_write_notes(struct adapter *adapter, struct error *err);
 
 /* sql_probe.c */

@@ -384,7 +384,7 @@ struct senders {
     unsigned finalizing; /* of them, killed and in the state that may last for good */
 };
 
-/* Who was logging in while the account was locked may still become a session of it; or it is somebody else,
+/* A client that was logging in while the account was locked may still become a session of it; or it is somebody else,
  * an application, say: with `spare_logins` it is left to show itself. */
 static enum error_code end_senders_once(struct session *session, const char *user, bool spare_logins,
                                         struct senders *senders, struct error *err)

@@ -297,7 +297,7 @@ enum error_code sql_open(struct adapter *adapter, struct adapter_call *call, str
 
 /* ---- close ---- */
 
-/* Who keeps read_only from being switched on: asked on the session that gave up. Meanwhile writes go on, and
+/* Finds what keeps read_only from being switched on: asked on the session that gave up. Meanwhile writes go on, and
  * commits wait for a moment as they always do: only one that is as old as any statement has held it up. */
 static void describe_obstacle(struct adapter *adapter, struct session *session, struct error *err)
 {

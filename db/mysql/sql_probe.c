@@ -148,7 +148,7 @@ enum error_code sql_probe_epoch(struct adapter *adapter, struct session *session
     probed->foreign = probed->written_epoch == 0;
     if (!probed->foreign)
         strcpy(probed->record_author, tables->record_author);
-    /* Who follows it is told before the first record is written, which notes it. */
+    /* Its replicas must know of older data before the first epoch record, which notes it, is written. */
     code = probed->foreign ? session_ask_number(session, STATEMENT_USER_SCHEMAS, NO_ARGUMENTS, &schemas, err)
                            : ERR_OK;
     probed->older_data = probed->foreign ? schemas > 0 : tables->older_data;

@@ -51,7 +51,7 @@ struct gauss_probe {
     char version[GAUSS_WORD_BYTES];
     char started[GAUSS_WORD_BYTES]; /* differs after every start */
     uint64_t system_identifier;
-    /* Of pg_stat_get_stream_replications(), in the words of walreceiverfuncs.cpp (wal_get_role_string,
+    /* From pg_stat_get_stream_replications(), in the words of walreceiverfuncs.cpp (wal_get_role_string,
      * wal_get_rebuild_reason_string) and postmaster.cpp (wal_get_db_state_string). */
     char role[GAUSS_WORD_BYTES], state[GAUSS_WORD_BYTES], detail[GAUSS_WORD_BYTES];
     bool standby; /* in recovery, whatever its role */
@@ -75,7 +75,7 @@ struct gauss_probe {
     struct gauss_sender senders[GAUSS_SENDERS_MAX];
 };
 
-/* Of one start of the server. */
+/* What is remembered until the server restarts. */
 struct gauss_memory {
     char started[GAUSS_WORD_BYTES];
     struct pg_rule opening; /* the rule that a closed server is to open with */
@@ -128,7 +128,7 @@ enum error_code gauss_probe_again(struct adapter *adapter, struct adapter_call *
 enum error_code gauss_set(struct pg_session *session, const char *name, const char *value, struct error *err);
 /* A command of agent.conf, within the ops connection's deadline. ERR_REFUSED: it has failed. */
 enum error_code gauss_run(struct adapter *adapter, const char *command, struct error *err);
-/* The same for one that ends the server; returns once it has ended. */
+/* gauss_run for a command that ends the server; returns once it has ended. */
 enum error_code gauss_end_server(struct adapter *adapter, const char *command, struct error *err);
 
 /* ---- gauss_rule.c ---- */
@@ -140,7 +140,7 @@ enum error_code gauss_enforce(struct adapter *adapter, const struct gauss_probe 
 /* ---- gauss_standby.c ---- */
 
 adapter_operation gauss_freeze, gauss_drain, gauss_follow;
-/* Of a standby, after gauss_begin: until probe->frozen. */
+/* Stops a standby's receiver, after gauss_begin; waits for probe->frozen. */
 enum error_code gauss_stop_receiving(struct adapter *adapter, struct adapter_call *call,
                                      struct gauss_probe *probe, struct error *err);
 

@@ -106,7 +106,7 @@ enum error_code gauss_require_settings(struct adapter *adapter, struct error *er
     return code;
 }
 
-/* Of "localhost=192.0.2.11 localport=5433 remotehost=192.0.2.12 remoteport=5433"; "": it has none. */
+/* A value from "localhost=192.0.2.11 localport=5433 remotehost=192.0.2.12 remoteport=5433"; "": it has none. */
 static void channel_value(const char *channel, const char *key, char out[GAUSS_WORD_BYTES])
 {
     const char *at = strstr(channel, key);

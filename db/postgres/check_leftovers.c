@@ -13,7 +13,7 @@ enum column { NAME, VALUE, WHERE };
 static const char in_force[] = "SELECT name, setting, sourcefile FROM pg_settings WHERE name ~ " TARGETS
                                " AND setting <> '' AND (source = 'command line' OR $1::boolean) ORDER BY 1";
 
-/* Of several lines for one setting the last one counts. */
+/* If a setting has several lines, the last one counts. */
 static const char in_files[] =
     "SELECT * FROM (SELECT DISTINCT ON (lower(name)) lower(name), setting, sourcefile FROM " FILE_SETTINGS
     "  ORDER BY lower(name), seqno DESC) last(name, setting, sourcefile)"

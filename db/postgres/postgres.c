@@ -78,7 +78,7 @@ static uint64_t made_us(uint64_t system_identifier)
     return (system_identifier >> 32) * 1000000 + (system_identifier >> 12 & 0xfffff);
 }
 
-/* Of a login that was refused. A new session writes a file, and its error does not say why that has failed.
+/* A refused login: a new session writes a file, and its error does not say why that failed.
  */
 static bool blame_full_disk(const struct pg_session *session, const struct pg_known *known, struct error *err)
 {

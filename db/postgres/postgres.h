@@ -27,7 +27,7 @@
 #define PG_STOP_STANDBY "SELECT mha4rdb.stop_server('fast') WHERE pg_is_in_recovery()"
 #define PG_WAITING_WRITE PG_EMPTY_WRITE ", set_config('synchronous_commit', 'on', true)"
 
-/* Of one start of the server. */
+/* What is remembered until the server restarts. */
 struct pg_memory {
     uint64_t started_us;
     struct pg_rule opening; /* the rule that a closed server is to open with */
@@ -150,7 +150,7 @@ enum error_code pg_enforce(struct adapter *adapter, const struct pg_probe *probe
 /* ---- postgres_standby.c ---- */
 
 adapter_operation pg_freeze, pg_drain, pg_follow;
-/* Of pg_freeze, after pg_begin. */
+/* A step of pg_freeze, after pg_begin. */
 enum error_code pg_stop_receiving(struct adapter *adapter, struct adapter_call *call, struct pg_probe *probe,
                                   struct error *err);
 /* Now and then, after a probe on the housekeeping connection. */

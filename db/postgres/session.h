@@ -77,7 +77,7 @@ enum error_code pg_run(struct pg_session *session, const char *statement, const 
 /* The first value of the first row, cut to fit; "" for NULL and for no row. */
 enum error_code pg_value(struct pg_session *session, const char *statement, const char *const *parameters,
                          char *out, size_t size, struct error *err);
-/* The same as a number; true is 1. */
+/* pg_value as a number; true is 1. */
 enum error_code pg_number(struct pg_session *session, const char *statement, const char *const *parameters,
                           int64_t *out, struct error *err);
 /* `text` as an SQL literal, for PQfreemem. NULL: the connection is lost. */

@@ -29,7 +29,7 @@ struct timeline_history {
 bool lsn_parse(const char *text, uint64_t *lsn);
 void lsn_format(uint64_t lsn, char *text, size_t size);
 
-/* Of the text of a history file. false: it names no timeline, as that of a skipped one; or it is damaged. */
+/* Parses the text of a history file. false: it names no timeline, as that of a skipped one; or it is damaged. */
 bool timeline_parse_history(uint32_t timeline, const char *text, struct timeline_history *out);
 /* Makes it the history of its parent. false: there is none. */
 bool timeline_leave_last(struct timeline_history *history);
