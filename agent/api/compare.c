@@ -46,7 +46,7 @@ static void compare_postgresql(const struct compare_node *node, const Mha__Check
                      major, primary->name, primary_major);
     } else if (minor < primary_minor) {
         findings_add(out, node->name, false, FINDING_SERVER_OLDER, UPGRADE_IN_ORDER,
-                     "its %u.%u is older than %s, the primary's %u.%u: a standby may not understand what a "
+                     "it runs %u.%u, and %s, the primary, runs %u.%u: a standby may not understand what a "
                      "newer primary logs",
                      major, minor, primary->name, primary_major, primary_minor);
     }
@@ -78,7 +78,7 @@ static void compare_with_primary(const struct compare_node *node, const Mha__Che
         return;
     findings_add(
         out, node->name, series < primary_series, FINDING_SERVER_OLDER, UPGRADE_IN_ORDER,
-        "its %s is older than %s, the primary's %s: a replica may not understand what a newer source logs",
+        "it runs %s, and %s, the primary, runs %s: a replica may not understand what a newer source logs",
         mine->server_version, primary->name, theirs->server_version);
 }
 

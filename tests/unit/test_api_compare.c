@@ -220,7 +220,7 @@ static void test_servers(void)
 {
     make_healthy();
     facts[DB2].server_version = s("10.6.18-MariaDB");
-    EXPECT("db2", true, "server", "older than db1, the primary's 10.11.6-MariaDB-log");
+    EXPECT("db2", true, "server", "and db1, the primary, runs 10.11.6-MariaDB-log");
     facts[DB2].server_version = s("10.11.5-MariaDB");
     EXPECT("db2", false, "server", "10.11.5-MariaDB is older");
     facts[DB2].server_version = s("11.8.2-MariaDB"); /* the next step of a rolling upgrade */
@@ -252,7 +252,7 @@ static void test_postgresql_versions(void)
     make_postgresql();
     expect_nothing();
     facts[DB2].server_version = s("PostgreSQL 16.9");
-    EXPECT("db2", false, "server", "its 16.9 is older than db1, the primary's 16.10");
+    EXPECT("db2", false, "server", "it runs 16.9, and db1, the primary, runs 16.10");
     facts[DB2].server_version = s("PostgreSQL 16.11");
     expect_nothing();
     facts[DB2].server_version = s("PostgreSQL 18beta1"); /* a newer one cannot follow either */
