@@ -32,7 +32,7 @@ def on_hosts(pick, *folders):
 
 # Slice -> part -> the arguments of make.
 SLICES = {
-    **{case: {**BUILD, **on_hosts("--slice=" + case, "cluster")} for case in tiers.CASES},
+    **{case: {**BUILD, **on_hosts("--slice=" + case, "cluster")} for case in (*tiers.CASES, *tiers.SERVERS)},
     "db": {**BUILD, **on_hosts("--slice=db", "db")},
     "rebuild": {**BUILD, **on_hosts("--slice=rebuild", "rebuild"), "client-libraries": "client-libraries"},
     "tools": {**BUILD, "self": "check-self", "lint": "check-lint", **on_hosts("--slice=tools", "vip", "vip-release", "cluster"),

@@ -7,12 +7,12 @@ A test is named by its pytest id, from the top folder. Patterns are fnmatch's: *
 import fnmatch
 import pathlib
 import re
-import zlib
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 FOLDERS = ("tests/vip", "tests/db", "tests/rebuild", "tests/cluster")  # one run of pytest each, as each has a conftest.py of its own
 SCENARIOS = "tests/cluster/scenarios/"
-CASES = tuple("%s-%s" % (kind, form) for kind in ("mariadb", "mysql", "postgresql") for form in "23")
+SERVERS = ("mariadb", "mysql", "postgresql")
+CASES = tuple("%s-%s" % (kind, form) for kind in SERVERS for form in "23")
 
 # What every `make check` runs on hosts: the cases that are named here, or else the function's quick ones.
 CORE = {
@@ -189,11 +189,7 @@ def slice_of(test):
         if test.startswith("tests/%s/" % folder):
             return name
     named = re.search("|".join(CASES), case)
-    if named:
-        return named[0]
-    if server_of(test):  # shared between that server's two slices, to keep `tools` short
-        return "%s-%d" % (server_of(test), 2 + zlib.crc32(test.encode()) % 2)
-    return "tools"
+    return named[0] if named else server_of(test) or "tools"
 
 
 # ---- the plugin ----
