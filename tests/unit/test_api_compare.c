@@ -222,7 +222,7 @@ static void test_servers(void)
     facts[DB2].server_version = s("10.6.18-MariaDB");
     EXPECT("db2", true, "server", "and db1, the primary, runs 10.11.6-MariaDB-log");
     facts[DB2].server_version = s("10.11.5-MariaDB");
-    EXPECT("db2", false, "server", "10.11.5-MariaDB is older");
+    EXPECT("db2", false, "server", "it runs 10.11.5-MariaDB, and");
     facts[DB2].server_version = s("11.8.2-MariaDB"); /* the next step of a rolling upgrade */
     expect_nothing();
     facts[DB2].server_version = s("9.7.4");
