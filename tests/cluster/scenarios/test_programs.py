@@ -272,6 +272,17 @@ def tried_in_vain(node):
     return node.server.RECORD_REFUSED in node.host.log("agent")
 
 
+def kill_fit_to_return(cluster, primary, target):
+    """A MySQL that dies with a commit that `target` lacks cannot take over again (limits.md), so there the writer rests for the kill."""
+    if cluster.kind != "mysql":
+        return kill_database(primary)
+    cluster.client.signal("writer", signal.SIGSTOP)
+    wait_for("no commit is under way", lambda: not primary.server.query("SELECT ID FROM information_schema.PROCESSLIST WHERE INFO LIKE 'INSERT%'"), 20)
+    wait_for("the target has everything", lambda: target.server.position() == primary.server.position(), 20)
+    kill_database(primary)
+    cluster.client.signal("writer", signal.SIGCONT)
+
+
 @scenario(34, THIRTY_FOUR, quick=("mariadb-2",), without=dict.fromkeys(("mysql-3", "postgresql-3"), "the other replica takes it: see 34b"))
 def test_34_wrong_grants(cluster):
     """The chosen node's agent may not write its epoch record there: undone, another one takes it (the old one is back by then)."""
@@ -279,7 +290,7 @@ def test_34_wrong_grants(cluster):
     target = cluster.other(old)
     give_back = target.server.refuse_records(old.server)
     assert not tried_in_vain(target)
-    kill_database(old)
+    kill_fit_to_return(cluster, old, target)
     wait_for("the chosen node is tried, and says what failed", lambda: tried_in_vain(target), 20)
     new = cluster.wait_primary(40)
     assert new is not target
@@ -300,7 +311,7 @@ def test_34_another_eligible_node(cluster):
     assert cluster.wait_primary(40) is third
     if not tried_in_vain(target):  # the third was the first choice: now the target is
         wait_for("the target is in sync", lambda: in_sync(cluster, target), 20)
-        kill_database(third)
+        kill_fit_to_return(cluster, third, target)
         wait_for("the chosen node is tried, and says what failed", lambda: tried_in_vain(target), 20)
         assert cluster.wait_primary(40) is third
     cluster.wait_acknowledged(wire.now_ns(), 20)
