@@ -259,7 +259,7 @@ static void test_print(void)
     snprintf(line, sizeof line, "db1 of cluster shop, identity %016llx", (unsigned long long)id);
     CU_ASSERT(says(line));
     CU_ASSERT(says("6, voted for arb (000000000000004d)"));
-    CU_ASSERT(says("within 1000 ms"));
+    CU_ASSERT(says("does not vote for 1000 ms"));
     CU_ASSERT(says("up to entry 40 of term 5"));
     CU_ASSERT(says("entries 41 to 41, 1 segment"));
     CU_ASSERT(says("end of log  whole"));
