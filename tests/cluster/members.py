@@ -31,7 +31,7 @@ def wipe(node):
     node.host.start(daemon)
 
 
-def wait_stranger(cluster, node, name):
+def wait_non_member(cluster, node, name):
     wait_for("%s presents itself to %s" % (name, node.name),
              lambda: [s for s in listed(cluster, node)["strangers"] if s["name"] == name and s["let_in_by"] == "replace"], 20)
 

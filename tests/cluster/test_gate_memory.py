@@ -16,7 +16,7 @@ from bed.host import Run, wait_for
 from gate_crowds import HTTPS_PORT, HUGE_HELLO, REQUEST, client_context, client_hello, crowd, restart_with_https, ways_to_stall
 from steps import switch_over
 from test_gate import RESIDENT_KB_MAX, answer, certify, cluster_with_gates, code, dial, peak_kb
-from test_remote import Person, open_doors
+from test_remote import Person, open_listeners
 
 ROUTES = ("/primary", "/patroni", "/cluster", "/history", "/status", "/metrics", "/ui", "/api/topology/shop")
 REMOTE_PORT = 7422
@@ -172,7 +172,7 @@ def overheard_hello(cluster, person):
 
 @pytest.mark.full
 def test_the_listener_for_other_machines_stays_small(cluster):
-    open_doors(cluster)
+    open_listeners(cluster)
     cluster.begin(writer=False)
     node = cluster.data[0]  # asked first
     watchers = [Person(cluster, "observer", "program%d" % i) for i in range(OBSERVERS_MAX // SESSIONS_OF_KEY_MAX)]

@@ -9,7 +9,7 @@ import pytest
 
 from bed.host import REPOSITORY, wait_for
 from bed.server import APP_USER, SCHEMA
-from test_remote import Person, open_doors
+from test_remote import Person, open_listeners
 
 ROWS = 1500
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith(("MAKE", "MFLAGS"))}
@@ -48,7 +48,7 @@ def test_examples_follow_the_primary(make_cluster, examples):
     work, start = examples
     cluster = make_cluster()
     sockets = [os.path.join(node.host.dir, "agent-run/observe.sock") for node in cluster.data]
-    open_doors(cluster)
+    open_listeners(cluster)
     old = cluster.begin(writer=False)
     new = cluster.other(old)
     old.server.query("CREATE TABLE %s.followed (number BIGINT PRIMARY KEY, host VARCHAR(255))" % SCHEMA)

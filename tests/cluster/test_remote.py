@@ -17,7 +17,7 @@ OPERATORS = 742020  # a group, and a user outside all groups
 STRANGER = 742021
 
 
-def open_doors(cluster):
+def open_listeners(cluster):
     """The sockets of the packages' folders, and the listener on each database host; before the first start."""
     users = cluster.run.users
     client_key = os.path.join(cluster.run.dir, "client.key")
@@ -80,7 +80,7 @@ def noted(cluster, pattern):
 
 
 def test_who_may_ask_what(cluster):
-    open_doors(cluster)
+    open_listeners(cluster)
     cluster.begin(writer=False)
     if cluster.run.users.separate:
         users_of_a_database_host(cluster)

@@ -145,7 +145,7 @@ class BinlogServer(Server):
         return bool(self.query("SHOW TABLES FROM %s LIKE '%s'" % (SCHEMA, name)))
 
     def make_errant(self, name):
-        self.write_alone("CREATE DATABASE " + name)
+        self.write_errant("CREATE DATABASE " + name)
 
     def has_errant(self, name="errant"):
         return bool(self.query("SHOW DATABASES LIKE '%s'" % name))

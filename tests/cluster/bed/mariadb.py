@@ -76,7 +76,7 @@ max-connections=400
     def close_by_hand(self):
         self.query("SET GLOBAL read_only=1")
 
-    def write_alone(self, statement):
+    def write_errant(self, statement):
         """On a closed server, as root: read_only does not bind it."""
         self.query(statement)
 

@@ -102,7 +102,7 @@ max_connections=400
             super().unlogged(*statements)
             self.query("SET GLOBAL super_read_only=1")
 
-    def write_alone(self, statement):
+    def write_errant(self, statement):
         """On a closed server, as root: read_only alone does not bind it, and clients stay out."""
         with halted(self.host, "mha4rdb-dbworker"):
             self.query("SET GLOBAL super_read_only=0", "SET GLOBAL read_only=1", statement, "SET GLOBAL super_read_only=1")

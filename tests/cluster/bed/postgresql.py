@@ -476,14 +476,14 @@ max_connections = 400
             self.promote_by_hand()
         self.no_commit_rule()
 
-    def write_alone(self, statement):
+    def write_errant(self, statement):
         """A standby cannot write: it is promoted first, and clients go on waiting for the closed rule."""
         if self.standby():
             self.promote_by_hand()
         self.query("SET synchronous_commit = local", statement)
 
     def make_errant(self, name):
-        self.write_alone("INSERT INTO %s.writes VALUES (%d, %d, '%s')" % (SCHEMA, -zlib.crc32(name.encode()), self.server_id, name))
+        self.write_errant("INSERT INTO %s.writes VALUES (%d, %d, '%s')" % (SCHEMA, -zlib.crc32(name.encode()), self.server_id, name))
 
     def close_by_hand(self):
         self.host.stop(SERVICE)

@@ -2,7 +2,7 @@
 
 from bed import wire
 from bed.host import wait_for
-from members import listed, member, wait_stranger, wipe
+from members import listed, member, wait_non_member, wipe
 from scenario import scenario
 from steps import ELECTION_MS, force, in_sync, no_primary_for
 
@@ -18,7 +18,7 @@ def test_wiped_arbiter_is_replaced(cluster):
     refused = member(cluster, "replace", "arb")
     assert refused.returncode == 1 and "has connected to" in refused.stderr, refused
     wipe(cluster.arbiter)
-    wait_stranger(cluster, primary, "arb")
+    wait_non_member(cluster, primary, "arb")
     status = cluster.mhactl("status", node=primary).stdout
     assert "mhactl member replace arb" in status, status
     own = cluster.mhactl("status", node=cluster.arbiter)
@@ -45,7 +45,7 @@ def test_wiped_arbiter_does_not_vote(cluster):
     primary = cluster.begin()
     survivor = cluster.other(primary)
     wipe(cluster.arbiter)
-    wait_stranger(cluster, primary, "arb")
+    wait_non_member(cluster, primary, "arb")
     primary.power_off()
     no_primary_for(cluster, [survivor], 5 * ELECTION_MS)
     primary.power_on()
@@ -61,7 +61,7 @@ def test_wiped_agent_is_replaced(cluster):
     primary = cluster.begin(pace_ms=5)
     wiped = cluster.other(primary)
     wipe(wiped)
-    wait_stranger(cluster, primary, wiped.name)
+    wait_non_member(cluster, primary, wiped.name)
     event = wire.now_ns()
     cluster.wait_acknowledged(event, 20)
     wait_for("it is out of the sync set", lambda: not in_sync(cluster, wiped), 20)
@@ -90,7 +90,7 @@ def test_wiped_agent_of_the_last_primary(cluster):
     other.power_on()
     wait_for("its agent answers", lambda: cluster.status(other))
     wipe(last)
-    wait_stranger(cluster, other, last.name)
+    wait_non_member(cluster, other, last.name)
     wait_for("the other one leads", lambda: (cluster.status(other) or {}).get("leader") == other.name, 30)
     no_primary_for(cluster, cluster.data, 2 * ELECTION_MS)
     result = member(cluster, "replace", last.name, node=other)
