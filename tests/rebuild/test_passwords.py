@@ -2,8 +2,15 @@
 
 import pytest
 
+from clients import wait_for
 from node import diverge
 from sql_server import AGENT_PASSWORD, REPLICATION_PASSWORD
+
+
+def running(node):
+    statements = str(node.server.query("SHOW FULL PROCESSLIST"))
+    assert REPLICATION_PASSWORD not in statements
+    return statements
 
 
 @pytest.mark.full
@@ -12,10 +19,11 @@ def test_no_password_is_logged(pair):
     diverge(replica)
     for node in pair:
         node.server.log_every_statement()
-    job = replica.receive(primary, rate_mb=1).copying()
+    job = replica.receive(primary, rate_mb=1)
     if replica.kind == "mysql":  # mariadb-backup logs in without a password
-        running = str(replica.server.query("SHOW FULL PROCESSLIST"))
-        assert "CLONE INSTANCE" in running and REPLICATION_PASSWORD not in running, running
+        wait_for(lambda: "CLONE INSTANCE" in running(replica), every_s=0)  # it shows only until the old data is dropped
+        job.copying()
+        running(replica)
     job.done()
     assert replica.server.logs_with("CLONE INSTANCE") if replica.kind == "mysql" else primary.server.logs_with("BACKUP STAGE")
     for node in pair:
