@@ -7,7 +7,7 @@ MHA_MARIADB_NEW ?= $(CURDIR)/build/servers/mariadb
 MHA_POSTGRESQL_NEW ?= $(CURDIR)/build/servers/postgresql
 export MHA_MYSQL MHA_MARIADB_NEW
 
-.PHONY: servers mariadb-new postgresql-new other-mariadb other-postgresql old-versions other-versions client-libraries
+.PHONY: servers mariadb-new postgresql-new other-mariadb other-postgresql old-versions other-versions client-headers client-libraries
 
 servers: $(MHA_MYSQL)/server.cnf ## fetch MySQL for the tests into build/servers (as root)
 	@:
@@ -69,9 +69,15 @@ MYSQLCLIENT_BUILD := build/mysqlclient
 CLIENT_LIBRARY_TESTS := test_rule or without_tls or test_resend_ack or test_acknowledging or test_primary or test_check or (test_fence and (asked_for or waiting)) or \
 	(test_mysql and (hold_a_fence or any_number or stranded or own_writes or tls or server))
 
+MYSQLCLIENT_CFLAGS := -isystem $(MYSQL_USR)/include/mysql -isystem $(MYSQL_USR)/include
+
+# The part of that which is quick enough for every `make check`: each library's headers lack names that the other's have.
+client-headers: servers $(PROTO_H)
+	$(Q)$(CC) -fsyntax-only $(ALL_CFLAGS) $(MYSQLCLIENT_CFLAGS) $(wildcard db/mysql/*.c rebuild/mysql/*.c)
+
 client-libraries: servers ## build what talks to the server with MySQL's client library, too, and try it on both
 	@$(MAKE) --no-print-directory VARIANT=release BUILD=$(MYSQLCLIENT_BUILD) \
-		MYSQL_CFLAGS="-isystem $(MYSQL_USR)/include/mysql -isystem $(MYSQL_USR)/include" \
+		MYSQL_CFLAGS="$(MYSQLCLIENT_CFLAGS)" \
 		MYSQL_LIBS="-L$(MYSQL_LIBDIR) -lmysqlclient -Wl,--allow-shlib-undefined -Wl,--disable-new-dtags,-rpath,$(MYSQL_LIBDIR) \
 			-Wl,--dynamic-linker=$(firstword $(wildcard $(MYSQL_USR)/lib64/ld-linux*.so*))" \
 		$(MYSQLCLIENT_BUILD)/mha4rdb-dbworker $(MYSQLCLIENT_BUILD)/mha4rdb-rebuild

@@ -41,7 +41,7 @@ check-self:
 	@$(PYTEST) -q tests/test_*.py tests/chaos
 
 check-lint:
-	@$(MAKE) --no-print-directory -k VARIANT=san lint rules circles
+	@$(MAKE) --no-print-directory -k VARIANT=san lint rules circles client-headers
 
 # One folder's tests on hosts, of what is built already. PICK: options of pytest.
 on_hosts = @$(AS_ROOT) env MHA_VARIANT=$(1) MHA_BUILD=build/$(1) $(PYTEST) -p tiers -q -n $(JOBS) $(PICK)

@@ -26,6 +26,12 @@
 #include "db/mysql/mariadb.h"
 #include "db/position/errant.h"
 
+/* MariaDB's numbers, which MySQL's headers lack. */
+#ifndef ER_GTID_STRICT_OUT_OF_ORDER
+#define ER_GTID_STRICT_OUT_OF_ORDER 1950
+#define ER_PRIOR_COMMIT_FAILED 1964
+#endif
+
 #define PASS_US 2000000
 #define COMPARE_US 1000000
 /* A dump that is being loaded is through with the table by then; its CREATE TABLE would fail over ours. */
