@@ -236,11 +236,12 @@ static void name_session(void *context, MYSQL_ROW row)
     if (!row[0] || !row[1] || !row[2])
         return;
     /* no KILL: of one whose commit waits for an acknowledgement it would let that go */
-    sql_finding(context, false, FINDING_SESSION_WRITES,
-                "close it from its client, or leave it to the switchover   (do not KILL it: a waiting commit "
-                "could succeed without a replica's acknowledgement)",
-                "connection %s of %.60s@%.60s can write though read_only is on: a switchover ends it", row[0],
-                row[1], row[2]);
+    sql_finding(
+        context, false, FINDING_SESSION_WRITES,
+        "close it from its client, or leave it to the switchover   (ending it on the server could let a "
+        "waiting commit succeed without a replica's acknowledgement)",
+        "connection %s of %.60s@%.60s can write though read_only is on: a switchover ends it", row[0], row[1],
+        row[2]);
 }
 
 static enum error_code check_source(struct adapter *adapter, struct session *session, struct db_findings *out,
