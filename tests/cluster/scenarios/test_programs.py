@@ -277,7 +277,8 @@ def kill_fit_to_return(cluster, primary, target):
     if cluster.kind != "mysql":
         return kill_database(primary)
     cluster.client.signal("writer", signal.SIGSTOP)
-    wait_for("no commit is under way", lambda: not primary.server.query("SELECT ID FROM information_schema.PROCESSLIST WHERE INFO LIKE 'INSERT%'"), 20)
+    inserts = "SELECT ID FROM information_schema.PROCESSLIST WHERE INFO LIKE 'INSERT%'"
+    wait_for("no commit is under way", lambda: not primary.server.query(inserts), 20)
     wait_for("the target has everything", lambda: target.server.position() == primary.server.position(), 20)
     kill_database(primary)
     cluster.client.signal("writer", signal.SIGCONT)
