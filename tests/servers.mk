@@ -82,6 +82,6 @@ client-libraries: servers ## build what talks to the server with MySQL's client 
 			-Wl,--dynamic-linker=$(firstword $(wildcard $(MYSQL_USR)/lib64/ld-linux*.so*))" \
 		$(MYSQLCLIENT_BUILD)/mha4rdb-dbworker $(MYSQLCLIENT_BUILD)/mha4rdb-rebuild
 	$(Q)$(AS_ROOT) env MHA_BUILD=$(MYSQLCLIENT_BUILD) LIBMYSQL_PLUGIN_DIR=$(MYSQL_USR)/lib/mysql/plugin \
-		$(PYTEST) -q -n $(JOBS) --timeout 180 tests/db -k "$(CLIENT_LIBRARY_TESTS)"
+		$(PYTEST) -q -n $(JOBS) --timeout 180 tests/db -k "not postgresql and ($(CLIENT_LIBRARY_TESTS))"
 	$(Q)$(AS_ROOT) env MHA_BUILD=$(MYSQLCLIENT_BUILD) LIBMYSQL_PLUGIN_DIR=$(MYSQL_USR)/lib/mysql/plugin \
-		$(PYTEST) -q -n $(JOBS) --timeout 180 tests/rebuild -k "diverged_node_under_load or tls"
+		$(PYTEST) -q -n $(JOBS) --timeout 180 tests/rebuild -k "not postgresql and (diverged_node_under_load or tls)"

@@ -1,6 +1,7 @@
 """What goes over the network to a server without TLS, as a relay in between sees it."""
 
 import contextlib
+import os
 import socket
 import threading
 
@@ -64,8 +65,12 @@ def test_no_login_without_tls_where_it_is_demanded(make_server, make_worker, rel
     found = check(worker, relay)
     assert REPLICATION_PASSWORD.encode() not in relay.sent
     assert found == {"replication-tls"}
-    with open(relay.server.log, errors="replace") as log:  # a login that breaks off would count against this host
-        assert "(using password: NO)" in log.read()
+    # A login that breaks off would count against this host. MySQL's library completes it; with MariaDB's it is refused.
+    if "LIBMYSQL_PLUGIN_DIR" in os.environ:
+        assert b"mha4rdb_" in relay.sent
+    else:
+        with open(relay.server.log, errors="replace") as log:
+            assert "(using password: NO)" in log.read()
 
 
 def test_a_replica_that_receives_changes_over(make_server, make_worker):
