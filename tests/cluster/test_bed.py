@@ -126,6 +126,8 @@ def test_address_behind_a_cut_is_seen(pair):
 
 
 def test_second_writer_is_seen(pair):
+    if pair.one.KIND == "postgresql":  # a promoted standby stops acknowledging, so the first server would be no writer
+        pair.one.no_commit_rule()
     pair.two.open_by_hand()
     wait_for("two writers are seen", lambda: pair.sights().two_writers())
 
