@@ -164,7 +164,7 @@ static enum error_code begin_again(struct receive *receive, struct error *err)
 }
 
 /* Somebody has removed the binary log with its errant transactions, and the server cannot start without it:
- * there is nothing to save. This applies only if no client was told that they had committed. */
+ * there is nothing to save. This applies only if none of them was acknowledged to a client. */
 static bool has_lost_it(const struct receive *receive)
 {
     char which[256];

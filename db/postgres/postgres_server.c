@@ -90,8 +90,7 @@ enum error_code pg_alter(struct pg_session *session, const char *name, const cha
     return pg_run(session, statement, NULL, err);
 }
 
-/* A postmaster passes a signal on in one loop that never waits: once it waits again, it is done.
- */
+/* A postmaster passes a signal on in one loop that never waits: once it waits again, it is done. */
 static bool is_waiting(pid_t postmaster)
 {
     uint64_t faults;

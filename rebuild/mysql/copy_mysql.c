@@ -56,7 +56,7 @@ struct clone {
     unsigned port;
     struct query sql;
     struct query monitor; /* asks how far it is; mysql NULL: not connected */
-    const char *phase;    /* as the agent was told last */
+    const char *phase;    /* last reported to the agent */
     char statement[2048];
     int ended_fd;
     enum error_code code;

@@ -14,7 +14,7 @@
  *   disk.c    the store and its files      shadow.c what the store has promised
  *   check.c   the invariants               counts.h what took effect
  *   chaos.c   random faults                story.c  tests as readable text
- *   world_query.c   what may be asked of a world without changing it
+ *   world_query.c  what may be asked of a world without changing it
  *
  * Something can be put on top of each node (policy, database model): struct world_hooks. */
 #ifndef MHA_SIM_WORLD_H

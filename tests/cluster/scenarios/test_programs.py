@@ -8,6 +8,7 @@ from bed import wire
 from bed.cluster import sleep_ms
 from bed.faults import stands_still
 from bed.host import wait_for
+from bed.server import settle
 from scenario import NEEDS_THIRD, scenario
 from steps import ELECTION_MS, Stalls, fail_over, gap_ms, in_sync, kill_database, logs, recorded, rejoin, rewrite
 
@@ -279,7 +280,7 @@ def kill_fit_to_return(cluster, primary, target):
     cluster.client.signal("writer", signal.SIGSTOP)
     inserts = "SELECT ID FROM information_schema.PROCESSLIST WHERE INFO LIKE 'INSERT%'"
     wait_for("no commit is under way", lambda: not primary.server.query(inserts), 20)
-    wait_for("the target has everything", lambda: target.server.position() == primary.server.position(), 20)
+    settle(target.server, primary.server)
     kill_database(primary)
     cluster.client.signal("writer", signal.SIGCONT)
 
