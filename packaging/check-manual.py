@@ -136,9 +136,9 @@ def check_figures():
     runs = section("docs/figures.md", "Test runs")
     simulated = re.search(r"([\d.]+) million acknowledged writes", runs).group(1)
     real = sum(int(count.replace(",", "")) for count in re.findall(r"faults, ([\d,]+) acknowledged writes", runs))
-    shown, totals = re.findall(r"([\d.]+)\s+million", headline), [simulated, f"{real / 1e6:.1f}"]
+    shown, totals = re.findall(r"(\d[\d.,]*)(?: million acknowledged| under real)", headline), [simulated, f"{real:,}"]
     if shown != totals:
-        missing.append(f"millions of writes in the test runs: README.md has {shown}, docs/figures.md has {totals}")
+        missing.append(f"writes in the test runs: README.md has {shown}, docs/figures.md has {totals}")
 
 
 compare("the key", keys(), "mha4rdb.conf(5)", documented_keys())
