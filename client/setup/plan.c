@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/setup/arbiter.h"
 #include "client/setup/find.h"
 #include "client/setup/render.h"
 #include "client/setup/settings.h"
@@ -12,8 +13,6 @@
 #include "common/base/text.h"
 
 /* ---- files ---- */
-
-typedef void (*renderer)(const struct rendering *rendering, bool sample, struct text *text);
 
 static void render_vipd_file(const struct rendering *rendering, bool sample, struct text *text)
 {
@@ -27,10 +26,9 @@ static void render_options_file(const struct rendering *rendering, bool sample, 
         render_options(rendering, text);
 }
 
-/* The file that is there with the spec's values, or the sample with them. *content: what it will be. */
-static enum error_code plan_file(struct setup_plan *plan, const struct rendering *rendering, const char *path,
-                                 const char *sample, renderer render, const char *why, struct text *content,
-                                 struct error *err)
+enum error_code plan_file(struct setup_plan *plan, const struct rendering *rendering, const char *path,
+                          const char *sample, renderer render, const char *why, struct text *content,
+                          struct error *err)
 {
     bool there = access(path, F_OK) == 0;
     struct text text = {0}, old = {0};
@@ -222,7 +220,7 @@ static void plan_includer(struct setup_plan *plan, const struct setup_host *host
 
 /* ---- the programs ---- */
 
-static void plan_enable(struct setup_plan *plan, const char *const *units, const char *why)
+void plan_enable(struct setup_plan *plan, const char *const *units, const char *why)
 {
     char list[512] = "";
 
@@ -271,25 +269,6 @@ static enum error_code plan_database(struct setup_plan *plan, const struct rende
     if (code == ERR_OK)
         plan_enable(plan, programs, "start the services, now and at each boot");
     text_free(&options);
-    return code;
-}
-
-static enum error_code plan_arbiter(struct setup_plan *plan, const struct rendering *rendering,
-                                    struct error *err)
-{
-    static const char *const programs[] = {"mha4rdb-arbiter.service", "mha4rdb-nodes.path", NULL};
-    unsigned files = plan->count;
-    enum error_code code = plan_file(plan, rendering, FILES_ARBITER, "arbiter.conf", render_arbiter,
-                                     "the arbiter's configuration", NULL, err);
-
-    if (code == ERR_OK && plan->count > files)
-        plan_add_command(plan, STEP_COMMAND, "check the arbiter's configuration",
-                         "runuser -u mha4rdb -- mha4rdb-arbiter -t");
-    if (code == ERR_OK && plan->count > files && unit_is("mha4rdb-arbiter.service", "ActiveState", "active"))
-        plan_add_command(plan, STEP_COMMAND, "it reads its file only at startup; no cluster is affected",
-                         "systemctl restart mha4rdb-arbiter.service");
-    if (code == ERR_OK)
-        plan_enable(plan, programs, "start the service, now and at each boot");
     return code;
 }
 

@@ -38,6 +38,15 @@ void plan_add(struct setup_plan *plan, enum step_kind kind, const char *why, con
 void plan_add_command(struct setup_plan *plan, enum step_kind kind, const char *why, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 
+struct rendering; /* render.h */
+typedef void (*renderer)(const struct rendering *rendering, bool sample, struct text *text);
+/* The file that is there with the spec's values, or the sample with them. *content: what it will be. */
+enum error_code plan_file(struct setup_plan *plan, const struct rendering *rendering, const char *path,
+                          const char *sample, renderer render, const char *why, struct text *content,
+                          struct error *err);
+/* Enables and starts those of `units` (ends with NULL) that need it. */
+void plan_enable(struct setup_plan *plan, const char *const *units, const char *why);
+
 #define SETUP_STORE "/var/lib/mha4rdb/agent" /* the agent's data_dir in the sample */
 
 /* ---- what was there before (undo_log.c) ---- */
