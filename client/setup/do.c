@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/setup/certificate.h"
 #include "client/setup/plan.h"
 #include "client/setup/run.h"
 #include "client/setup/server.h"
@@ -121,6 +122,9 @@ static enum error_code do_step(const struct setup_plan *plan, const struct step 
     case STEP_FILE:
         code = undo_log_file(step->path, err);
         return code == ERR_OK ? file_write(step->path, step->text, step->manner, err) : code;
+    case STEP_CERTIFICATE:
+        code = undo_log_file(step->path, err);
+        return code == ERR_OK ? certificate_create(step->path, step->text, plan->host.node, err) : code;
     case STEP_REMOVE:
         return unlink(step->path) == 0 || errno == ENOENT
                    ? ERR_OK

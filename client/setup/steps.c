@@ -83,6 +83,9 @@ void setup_print(const struct setup_plan *plan, FILE *out)
             fprintf(out, "%s, as root:\n", plan->host.server == SETUP_MARIADB ? "mariadb" : "mysql");
             print_text(step->text, "    ", out);
             break;
+        case STEP_CERTIFICATE:
+            fprintf(out, "%s, mode 0600, owner %s\n", step->path, step->text);
+            break;
         case STEP_REMOVE:
             fprintf(out, "rm %s\n", step->path);
             break;

@@ -1,0 +1,103 @@
+#include "client/setup/certificate.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <openssl/pem.h>
+#include <openssl/rand.h>
+#include <pwd.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/io.h"
+
+/* Applications see this certificate too. Every driver supports RSA, and a longer key slows each login. */
+#define KEY_BITS 2048
+#define CLOCK_SKEW_S (24 * 3600)
+#define NO_EXPIRY "99991231235959Z" /* RFC 5280, 4.1.2.5; nothing would renew it */
+
+static const struct passwd *find_owner(const char *path, const char *user, struct error *err)
+{
+    const struct passwd *owner = getpwnam(user);
+
+    if (!owner)
+        error_set(err, ERR_REFUSED, "%s must belong to the server's user, but there is no user \"%s\"", path,
+                  user);
+    return owner;
+}
+
+enum error_code plan_certificate(struct setup_plan *plan, const char *path, const char *user,
+                                 struct error *err)
+{
+    struct text text = {0};
+
+    if (access(path, F_OK) == 0)
+        return ERR_OK;
+    if (!find_owner(path, user, err))
+        return ERR_REFUSED;
+    text_add(&text, "%s", user);
+    plan_add(plan, STEP_CERTIFICATE, "a key and a self-signed certificate, to encrypt replication", path,
+             &text);
+    return ERR_OK;
+}
+
+static bool sign(X509 *certificate, EVP_PKEY *key, const char *name)
+{
+    X509_NAME *subject = X509_get_subject_name(certificate);
+    uint64_t serial = 0;
+
+    return RAND_bytes((unsigned char *)&serial, sizeof serial) == 1 &&
+           X509_set_version(certificate, X509_VERSION_3) &&
+           ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate), serial | 1) &&
+           X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC, (const unsigned char *)name, -1, -1, 0) &&
+           X509_set_issuer_name(certificate, subject) &&
+           X509_gmtime_adj(X509_getm_notBefore(certificate), -CLOCK_SKEW_S) &&
+           ASN1_TIME_set_string_X509(X509_getm_notAfter(certificate), NO_EXPIRY) &&
+           X509_set_pubkey(certificate, key) && X509_sign(certificate, key, EVP_sha256()) > 0;
+}
+
+static enum error_code save(const char *path, const struct passwd *owner, const X509 *certificate,
+                            const EVP_PKEY *key, struct error *err)
+{
+    char scratch[SETUP_PATH_BYTES + 8];
+    enum error_code code = ERR_OK;
+    BIO *out;
+    int fd;
+
+    snprintf(scratch, sizeof scratch, "%s.new", path);
+    unlink(scratch);
+    fd = open(scratch, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    out = fd >= 0 ? BIO_new_fd(fd, BIO_NOCLOSE) : NULL;
+    if (out && PEM_write_bio_X509(out, certificate) &&
+        PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL) &&
+        fchown(fd, owner->pw_uid, owner->pw_gid) == 0 && fchmod(fd, 0600) == 0 && fsync(fd) == 0 &&
+        rename(scratch, path) == 0) {
+        io_sync_folder_of(path);
+    } else {
+        code = error_set(err, ERR_IO, "%s cannot be written: %s", path, strerror(errno));
+        unlink(scratch);
+    }
+    BIO_free(out);
+    io_close(&fd);
+    return code;
+}
+
+enum error_code certificate_create(const char *path, const char *user, const char *name, struct error *err)
+{
+    const struct passwd *owner = find_owner(path, user, err);
+    enum error_code code;
+    X509 *certificate;
+    EVP_PKEY *key;
+
+    if (!owner)
+        return ERR_REFUSED;
+    key = EVP_RSA_gen(KEY_BITS);
+    certificate = X509_new();
+    if (key && certificate && sign(certificate, key, name[0] ? name : "mha4rdb"))
+        code = save(path, owner, certificate, key, err);
+    else
+        code = error_set(err, ERR_IO, "%s: OpenSSL cannot generate a key and a certificate", path);
+    X509_free(certificate);
+    EVP_PKEY_free(key);
+    return code;
+}
