@@ -24,7 +24,7 @@ struct step {
     enum file_manner manner;
 };
 
-#define PLAN_STEPS_MAX 24
+#define PLAN_STEPS_MAX 48
 
 struct setup_plan {
     struct setup_host host;

@@ -8,6 +8,28 @@
 
 #define ASK_MS 60000
 
+/* Whatever root's environment and the role's own settings say. Statements may hold passwords, so they are not
+ * logged. */
+static enum error_code ask_postgresql(const struct setup_host *host, const char *statements,
+                                      struct text *rows, struct error *err)
+{
+    static const char options[] =
+        "PGOPTIONS=-c search_path=pg_catalog -c statement_timeout=0 -c default_transaction_read_only=off "
+        "-c default_transaction_isolation=read\\ committed -c standard_conforming_strings=on "
+        "-c client_min_messages=error -c log_statement=none -c log_min_duration_statement=-1 "
+        "-c log_min_error_statement=panic";
+    const char *name = strrchr(host->socket, '/');
+    char psql[SETUP_PATH_BYTES + 8], folder[SETUP_PATH_BYTES], port[16];
+
+    snprintf(psql, sizeof psql, "%s/psql", host->postgresql.programs);
+    snprintf(folder, sizeof folder, "%.*s", name ? (int)(name - host->socket) : 0, host->socket);
+    snprintf(port, sizeof port, "%u", host->port);
+    return run(RUN("runuser", "-u", host->postgresql.owner, "--", "env", "-i", "--chdir=/", options,
+                   "PGCONNECT_TIMEOUT=5", psql, "-XAtqw", "-F", "\t", "-v", "ON_ERROR_STOP=1", "-v",
+                   "VERBOSITY=terse", "-h", folder, "-p", port, "-d", "postgres"),
+               statements, ASK_MS, rows, err);
+}
+
 enum error_code server_ask(const struct setup_host *host, const char *statements, struct text *rows,
                            struct error *err)
 {
@@ -15,6 +37,8 @@ enum error_code server_ask(const struct setup_host *host, const char *statements
     char socket[SETUP_PATH_BYTES + 16];
     enum error_code code;
 
+    if (host->server == SETUP_POSTGRESQL)
+        return ask_postgresql(host, statements, rows, err);
     snprintf(socket, sizeof socket, "--socket=%s", host->socket);
     code = run(RUN(client, socket, "--batch", "--skip-column-names", "--connect-timeout=5"), statements,
                ASK_MS, rows, err);

@@ -18,7 +18,8 @@ struct server_facts {
 };
 
 /* Rows as lines, columns with tabs between them. ERR_REFUSED: the server or the client refused. Statements go
- * in by standard input, where no other user sees them. */
+ * in by standard input, where no other user sees them. PostgreSQL is asked as its system user, in the database
+ * postgres; psql does not escape tabs and newlines in values. */
 enum error_code server_ask(const struct setup_host *host, const char *statements, struct text *rows,
                            struct error *err);
 enum error_code setup_server_probe(const struct setup_host *host, struct server_facts *facts,

@@ -45,7 +45,7 @@ enum setup_role {
     SETUP_ARBITER,  /* knows neither passwords nor the address */
 };
 
-enum setup_server { SETUP_NO_SERVER, SETUP_MARIADB, SETUP_MYSQL };
+enum setup_server { SETUP_NO_SERVER, SETUP_MARIADB, SETUP_MYSQL, SETUP_POSTGRESQL };
 
 struct setup_node {
     char name[SETUP_NAME_BYTES];
@@ -82,6 +82,18 @@ struct setup_spec {
     struct setup_setting settings[SETUP_SETTINGS_MAX];
 };
 
+/* Where a PostgreSQL server has its files. Debian keeps the configuration outside the data directory, Red Hat
+ * inside. */
+struct setup_postgresql {
+    char owner[SETUP_NAME_BYTES];    /* the system user it runs as */
+    char programs[SETUP_PATH_BYTES]; /* the folder of postgres and psql */
+    char data[SETUP_PATH_BYTES];
+    char config_file[SETUP_PATH_BYTES]; /* postgresql.conf */
+    char hba_file[SETUP_PATH_BYTES];
+    char ident_file[SETUP_PATH_BYTES];
+    char start_file[SETUP_PATH_BYTES]; /* Debian's start.conf; "" elsewhere */
+};
+
 /* What is there. */
 struct setup_host {
     char node[SETUP_NAME_BYTES];      /* the host's name up to the first dot */
@@ -97,6 +109,7 @@ struct setup_host {
     char options_file[SETUP_PATH_BYTES]; /* where ours belongs: /etc/mysql/mariadb.conf.d/zz-mha4rdb.cnf */
     char options_includer[SETUP_PATH_BYTES]; /* a file that must include that folder first; "": it is read */
     unsigned port;
+    struct setup_postgresql postgresql; /* zeros for the other servers */
 };
 
 /* Examines this host. `toward`: an IPv4 address that the cluster uses: the virtual one, or a member's; "":
