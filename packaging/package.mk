@@ -51,7 +51,7 @@ define put_man_of_functions
 		[ $$name = $(1) ] || ln -sf $(1).3.gz "$(DESTDIR)$(MANDIR)/man3/$$name.3.gz"; done
 endef
 
-.PHONY: install-mha4rdb install-arbiter install-client install-library install-library-dev packages-check deb-library
+.PHONY: install-mha4rdb install-arbiter install-client install-library install-library-dev packages-check deb-library repository
 
 install: install-mha4rdb install-arbiter install-client install-library install-library-dev ## install everything below DESTDIR and PREFIX (/usr)
 
@@ -167,6 +167,7 @@ install-library-dev: library
 packages-check: deb rpm ## make the packages and check what they hold
 	sh tests/packaging.sh
 	sh tests/packaging-postgresql.sh
+	sh tests/packaging-repository.sh
 
 DEB := build/deb
 DEB_TREES = $(DEB)/trees
@@ -180,6 +181,9 @@ deb: programs library ## make the Debian packages (build/deb)
 	@$(MAKE) --no-print-directory deb-library
 	@sh packaging/deb/build.sh $(VERSION) $(abspath $(DEB_TREES)) $(abspath $(DEB)) mha4rdb mha4rdb-arbiter mha4rdb-client
 	@$(MAKE) --no-print-directory deb-postgresql
+
+repository: deb ## make a signed apt repository of them (build/repository; REPOSITORY_KEY= names your own GnuPG key)
+	$(Q)sh packaging/deb/repository.sh $(DEB) build/repository "$$REPOSITORY_KEY"
 
 # Those of the library alone, into the folder DEB.
 deb-library: library

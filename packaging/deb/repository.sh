@@ -1,0 +1,50 @@
+#!/bin/sh
+# repository.sh PACKAGES OUTPUT [KEY]: makes OUTPUT a flat, signed apt repository of the packages in the folder PACKAGES.
+# KEY names a secret key in the caller's keyring. Without it, one is generated in OUTPUT-key and reused from then on.
+set -eu
+umask 022 # apt reads the repository as the user _apt
+
+packages=$1
+output=$(realpath -m "$2")
+key=${3:-}
+new=$output.new
+
+if [ -n "$key" ]; then
+	trap 'rm -rf "$new"' EXIT
+	if ! gpg --list-secret-keys -- "$key" >/dev/null 2>&1; then
+		echo "repository: there is no secret key \"$key\"; gpg --list-secret-keys shows yours" >&2
+		exit 1
+	fi
+else
+	export GNUPGHOME="$output-key"
+	trap 'rm -rf "$new"; gpgconf --kill gpg-agent' EXIT
+	key="mha4rdb local repository"
+	install -d -m 700 "$GNUPGHOME"
+	if ! gpg --list-secret-keys "$key" >/dev/null 2>&1; then
+		gpg --batch --quiet --passphrase '' --quick-generate-key "$key" ed25519 sign never
+		echo "repository: generated a signing key in $GNUPGHOME; keep it to sign updates, and do not publish it"
+	fi
+fi
+
+# A name can match several keys. Hosts should trust only the one that signs.
+key=$(gpg --with-colons --list-secret-keys -- "$key" | awk -F: '$1 == "fpr" { print $10; exit }')
+
+# Built next to the old repository, which a failure leaves intact.
+rm -rf "$new"
+install -d "$new"
+install -m 644 "$packages"/*.deb "$new"
+(
+	cd "$new"
+	said=$(dpkg-scanpackages --multiversion . 2>&1 >Packages) || { echo "$said" >&2 && exit 1; }
+	cat >Release <<-END
+		Origin: mha4rdb
+		Label: mha4rdb
+		Date: $(date -Ru)
+		SHA256:
+		 $(sha256sum <Packages | cut -d' ' -f1) $(wc -c <Packages) Packages
+	END
+)
+gpg --quiet --local-user "$key" --digest-algo SHA512 --clearsign <"$new/Release" >"$new/InRelease"
+gpg --no-armor --export-options export-minimal --export "$key" >"$new/mha4rdb.gpg"
+rm -rf "$output"
+mv "$new" "$output"
