@@ -1,6 +1,6 @@
 # The packages under a real systemd: see tests/machines/machines.py. Not part of `make check`: it fetches a Debian system first.
 
-.PHONY: machines machines-ready machines-units
+.PHONY: machines machines-ready machines-operations machines-units
 
 MACHINES_PACKAGES = debootstrap systemd-container
 
@@ -24,5 +24,8 @@ machines-units: machines-ready ## what the packages do to the units of a databas
 
 machines-ready: test-deps $(if $(FROM),build/releases/$(FROM)/built) $(if $(filter mysql,$(TESTS)),servers)
 	@$(AS_ROOT) env DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends $(MACHINES_PACKAGES) >/dev/null
-	@$(MAKE) --no-print-directory deb
+	@$(MAKE) --no-print-directory repository
 	$(if $(FROM),@$(MAKE) --no-print-directory -s -C build/releases/$(FROM) CFLAGS="-Wno-error -g0" deb >/dev/null)
+
+machines-operations: machines-ready servers ## the runbooks and other operator's tasks on such machines, with each server (TESTS= picks some, as pytest's -k does)
+	@$(AS_ROOT) env MHA_DEBIAN=$(DEBIAN) $(PYTEST) -v --timeout 1200 $(if $(TESTS),-k "$(TESTS)") tests/machines

@@ -45,12 +45,13 @@ def make_base():
     systems.download(BASE, "--no-install-recommends ./*.deb")
 
 
-def make_switch():
+def make_switch(switch=None):
     """The machines' network, with an address for their clients."""
-    sh("ip", "netns", "add", SWITCH)
-    sh("ip", "-n", SWITCH, "link", "add", "br0", "type", "bridge")
-    sh("ip", "-n", SWITCH, "address", "add", "192.0.2.100/24", "dev", "br0")
-    sh("ip", "-n", SWITCH, "link", "set", "br0", "up")
+    switch = switch or SWITCH
+    sh("ip", "netns", "add", switch)
+    sh("ip", "-n", switch, "link", "add", "br0", "type", "bridge")
+    sh("ip", "-n", switch, "address", "add", "192.0.2.100/24", "dev", "br0")
+    sh("ip", "-n", switch, "link", "set", "br0", "up")
 
 
 def cgroups(name):
@@ -63,25 +64,26 @@ class Machine:
     """With the packages of the folders `debs`, the last of which are the newest."""
     client, unit = "mariadb", "mariadb.service"  # of its server
 
-    def __init__(self, name, debs):
+    def __init__(self, name, debs, switch=None, base=None, number=None):
         self.name = name
         self.debs = debs
-        self.netns = SWITCH[:-len("switch")] + name  # another test's machines may be up beside these
+        self.switch, self.base, self.number = switch or SWITCH, base or BASE, number or NUMBERS[name]
+        self.netns = self.switch[:-len("switch")] + name + str(number or "")  # another test's machines may be up beside these
         self.dir = os.path.join(PLACE, self.netns)
         self.root = self.dir + "/root"
         self.process = None
 
     def make(self):
-        number = NUMBERS[self.name]
+        self.link = "to-%d" % self.number
         sh("ip", "netns", "add", self.netns)
         sh("ip", "-n", self.netns, "link", "set", "lo", "up")
-        sh("ip", "-n", self.netns, "link", "add", "eth0", "type", "veth", "peer", "name", "to-" + self.name, "netns", SWITCH)
-        sh("ip", "-n", SWITCH, "link", "set", "to-" + self.name, "master", "br0", "up")
-        sh("ip", "-n", self.netns, "address", "add", "192.0.2.%d/24" % number, "dev", "eth0")
+        sh("ip", "-n", self.netns, "link", "add", "eth0", "type", "veth", "peer", "name", self.link, "netns", self.switch)
+        sh("ip", "-n", self.switch, "link", "set", self.link, "master", "br0", "up")
+        sh("ip", "-n", self.netns, "address", "add", "192.0.2.%d/24" % self.number, "dev", "eth0")
         sh("ip", "-n", self.netns, "link", "set", "eth0", "up")
         for part in ("upper", "work", "root"):
             os.makedirs(os.path.join(self.dir, part))
-        sh("mount", "-t", "overlay", "overlay", "-o", "lowerdir=%s,upperdir=%s/upper,workdir=%s/work" % (BASE, self.dir, self.dir), self.root)
+        sh("mount", "-t", "overlay", "overlay", "-o", "lowerdir=%s,upperdir=%s/upper,workdir=%s/work" % (self.base, self.dir, self.dir), self.root)
         with open(self.root + "/etc/hostname", "w") as f:
             f.write(self.name + "\n")
         for i, folder in enumerate(self.debs):
@@ -152,6 +154,8 @@ class Machine:
         with contextlib.suppress(OSError, IndexError, BedError):
             self.power_off()
         subprocess.run(["umount", self.root], stderr=subprocess.DEVNULL)
+        # The kernel ends a namespace later, and the next machine may need its link's name now.
+        subprocess.run(["ip", "-n", self.netns, "link", "del", "eth0"], stderr=subprocess.DEVNULL)
         subprocess.run(["ip", "netns", "del", self.netns], stderr=subprocess.DEVNULL)
         for group in cgroups(self.netns):
             for path, _dirs, _files in os.walk(group, topdown=False):

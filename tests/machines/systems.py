@@ -1,7 +1,7 @@
 """The Debian systems that the machines boot, with the updates and security updates that an operator's hosts have, and the packages for them.
 
-MHA_DEBIAN (`make machines DEBIAN=13`) chooses the release; the default is this machine's. Everything is kept in build/machines/debian-<release>.
-Packages come from the mirrors of this machine's apt, or from MIRROR and SECURITY_MIRROR.
+MHA_DEBIAN (`make machines DEBIAN=13`) chooses the release; the default is this machine's. Everything is kept in build/machines/debian-<release>,
+or below MHA_SYSTEMS. Packages come from the mirrors of this machine's apt, or from MIRROR and SECURITY_MIRROR.
 """
 
 import contextlib
@@ -23,10 +23,11 @@ from bed.host import BedError  # noqa: E402
 SUITES = {"12": "bookworm", "13": "trixie"}
 OWN_RELEASE = platform.freedesktop_os_release().get("VERSION_ID")
 RELEASE = os.environ.get("MHA_DEBIAN") or OWN_RELEASE
-PLACE = os.path.join(ROOT, "build", "machines", "debian-%s" % RELEASE)
+PLACE = os.path.join(os.environ.get("MHA_SYSTEMS") or os.path.join(ROOT, "build", "machines"), "debian-%s" % RELEASE)
 # Packages depend on the libraries of the release that they were built on.
 BUILD = os.path.join(ROOT, "build") if RELEASE == OWN_RELEASE else os.path.join(PLACE, "build")
 DEBS = os.path.join(BUILD, "deb")
+REPOSITORY = os.path.join(BUILD, "repository")
 BOOTABLE = "systemd systemd-sysv dbus polkitd libpam-systemd iproute2 procps"
 UPDATE_EVERY_S = 24 * 3600
 APT = "apt-get -q -y -o Dpkg::Options::=--force-unsafe-io "

@@ -1,0 +1,209 @@
+"""Stock Debian hosts with systemd, a database server and our packages, for tests that act as an operator does.
+
+    def test_something(hosts):
+        db1, db2, arb = hosts.add("db1", "postgresql"), hosts.add("db2", "postgresql"), hosts.add("arb")
+        db1.create_application()
+        hosts.set_up(db1, db2, arb)         # mhactl setup, invite and join
+        hosts.start_application()           # hosts.cluster("postgresql") does all of the above
+        db1.shell("mhactl switchover")
+        hosts.assert_nothing_lost()
+
+Each test has a network of its own, so tests may run side by side. `make machines-operations` builds the packages and runs them with pytest.
+"""
+
+import contextlib
+import fcntl
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+
+import machines
+import systems
+from machines import VIP, evidence, wait_for, wire
+from one_host import MySQL
+
+SERVERS = ("mariadb", "mysql", "postgresql")
+NUMBERS = {"db1": 11, "db2": 12, "arb": 13, "db3": 14}
+CLIENT = "192.0.2.100"
+MARIADB = ("mariadb", " mariadb-server mariadb-client mariadb-backup", "mha4rdb")
+# By server: the system's name, what it has from Debian, and which of our packages a host installs.
+SYSTEMS = {None: ("bare", "", "mha4rdb-arbiter mha4rdb-client"), "mariadb": MARIADB, "mysql": MARIADB,
+           "postgresql": ("postgresql-server", " postgresql", "mha4rdb-postgresql mha4rdb-postgresql-$(ls /usr/lib/postgresql)-guard")}
+
+
+def base(server):
+    """With our packages' dependencies in apt's cache, which are fetched again after each update of the system."""
+    name, packages, _ours = SYSTEMS[server]
+    os.makedirs(systems.PLACE, exist_ok=True)
+    with open(os.path.join(systems.PLACE, "hosts.lock"), "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        path = systems.system(name, systems.BOOTABLE + packages)
+        if not os.path.exists(path + ".fetched") or os.path.getmtime(path + ".fetched") < os.path.getmtime(path + ".updated"):
+            systems.download(path, "--no-install-recommends ./*.deb")
+            open(path + ".fetched", "w").close()
+    return path
+
+
+class Host(machines.Machine):
+    def __init__(self, name, server, number, switch):
+        super().__init__(name, [], switch, base(server), number)
+        self.server, self.address = server, "192.0.2.%d" % number
+        self.port = 5432 if server == "postgresql" else 3306
+
+    def write(self, path, text, mode="w"):
+        os.makedirs(os.path.dirname(self.root + path), exist_ok=True)
+        with open(self.root + path, mode) as f:
+            f.write(text)
+
+    def read(self, path):
+        with open(self.root + path) as f:
+            return f.read()
+
+    def provide(self):
+        self.make()
+        others = "".join("192.0.2.%d %s\n" % (number, name) for name, number in NUMBERS.items() if name != self.name)
+        self.write("/etc/hosts", "127.0.0.1 localhost\n127.0.1.1 %s\n%s" % (self.name, others))
+        self.write("/etc/dpkg/dpkg.cfg.d/quick", "force-unsafe-io\n")
+        if self.server == "postgresql":  # each host runs its own initdb, or all would have the same system identifier
+            self.major, = os.listdir(self.root + "/usr/lib/postgresql")
+            self.unit, self.configuration = "postgresql@%s-main.service" % self.major, "/etc/postgresql/%s/main" % self.major
+            for folder in (self.configuration, "/var/lib/postgresql/%s/main" % self.major):
+                shutil.rmtree(self.root + folder)
+        self.boot()
+        if self.server == "postgresql":
+            self.shell("pg_createcluster --locale C.UTF-8 %s main -- --no-sync; systemctl start %s" % (self.major, self.unit))
+        elif self.server == "mysql":
+            MySQL.install_on(self)
+        self.add_repository()
+        self.shell("apt-get install -q -y --no-install-recommends " + SYSTEMS[self.server][2])
+
+    def add_repository(self):
+        shutil.copytree(systems.REPOSITORY, self.root + "/srv/mha4rdb")
+        self.write("/etc/apt/sources.list.d/mha4rdb.list", "deb [signed-by=/srv/mha4rdb/mha4rdb.gpg] file:/srv/mha4rdb ./\n")
+        # Debian's mirrors are out of reach.
+        self.shell("apt-get update --error-on=any --no-list-cleanup -o Dir::Etc::SourceList=/dev/null")
+
+    def sql(self, statement, database=None):
+        """As the server's administrator."""
+        if self.server != "postgresql":
+            return self.do("timeout", "60", self.client, "-N", "-e", statement, *filter(None, [database])).strip()
+        return self.do("runuser", "-u", "postgres", "--", "env", "-C", "/", "timeout", "60", "psql", "-XAtq", "-p", str(self.port),
+                       "-d", database or "postgres", "-c", statement).strip()
+
+    def create_application(self):
+        """The account app with the password app, and its table writes in the database shop."""
+        self.sql("CREATE DATABASE shop")
+        self.sql("CREATE TABLE writes (k BIGINT PRIMARY KEY)", "shop")
+        if self.server == "postgresql":
+            self.sql("CREATE ROLE app LOGIN PASSWORD 'app'; ALTER TABLE writes OWNER TO app", "shop")
+            self.write(self.sql("SHOW hba_file"), "host shop app %s/32 scram-sha-256\n" % CLIENT, "a")
+            self.sql("SELECT pg_reload_conf()")
+        else:
+            self.sql("CREATE USER app IDENTIFIED BY 'app'; GRANT ALL ON shop.* TO app")
+
+    def status(self):
+        """None while its agent does not respond."""
+        with contextlib.suppress(ValueError):
+            return json.loads(self.try_("sh", "-c", "mhactl -o json status 2>/dev/null").stdout)
+
+
+def join_line(output):
+    return re.search(r"mhactl join \S+ --code .*", output)[0]
+
+
+class Hosts:
+    def __init__(self):
+        self.switch = "mha-%d-switch" % os.getpid()
+        self.notes = os.path.join(systems.PLACE, self.switch + ".notes")
+        self.all, self.application = [], None
+        machines.make_switch(self.switch)
+
+    def __getitem__(self, name):
+        """The newest host of that name."""
+        return next(host for host in reversed(self.all) if host.name == name)
+
+    def add(self, name, server=None, number=None):
+        """A booted host at 192.0.2.NUMBER. Without a server it has the arbiter's package."""
+        host = Host(name, server, number or NUMBERS[name], self.switch)
+        self.all.append(host)
+        host.provide()
+        return host
+
+    def destroy(self, host):
+        """With its disk. Its name and address are free afterwards."""
+        host.remove()
+        self.all.remove(host)
+
+    def set_up(self, first, *others):
+        print(first.shell("mhactl setup --cluster shop --vip " + VIP))
+        for host in others:
+            print(host.shell(join_line(first.shell("mhactl invite" + ("" if host.server else " --arbiter")))))
+
+    def cluster(self, server, names=("db1", "db2", "arb")):
+        made = [self.add(name, None if name == "arb" else server) for name in names]
+        made[0].create_application()
+        self.set_up(*made)
+        self.wait_redundant()
+        self.start_application()
+        return made
+
+    def primary(self):
+        def serving():
+            for host in self.all:
+                status = host.server and host.status()
+                if status and status["vip"] and status["vip"]["holder"] == host.name:
+                    return host
+        return wait_for("a host has the virtual IP", serving, 120, 0.5)
+
+    def wait_redundant(self):
+        """The primary, once any one member may fail."""
+        wait_for("the cluster is redundant", lambda: not self.primary().try_("mhactl", "status", "--redundant").returncode, 180, 0.5)
+        return self.primary()
+
+    def on_client(self, *command):
+        """Runs one of this machine's programs at the address CLIENT."""
+        return systems.sh("ip", "netns", "exec", self.switch, *command)
+
+    def start_application(self, *addresses):
+        """It writes until the test ends: to the first of the addresses that works, by default the virtual IP."""
+        self.stop_application()
+        host = next(host for host in self.all if host.server)
+        self.application = subprocess.Popen(["ip", "netns", "exec", self.switch, sys.executable, os.path.join(machines.HERE, "application.py"),
+                                             host.server, str(host.port), self.notes, *(addresses or [VIP])])
+        self.wait_acknowledged()
+
+    def stop_application(self):
+        if self.application:
+            self.application.kill()
+            self.application.wait()
+
+    def writes(self):
+        return evidence.Writes(self.notes)
+
+    def wait_acknowledged(self):
+        since = wire.now_ns()
+        wait_for("a write is acknowledged", lambda: self.writes().first_ack_after(since), 60, 0.2)
+
+    def assert_nothing_lost(self):
+        """The application can write, and the primary has every row that was acknowledged to it."""
+        self.wait_acknowledged()
+        acknowledged = self.writes().keys
+        missing = acknowledged - {int(k) for k in self.primary().sql("SELECT k FROM writes", "shop").split()}
+        assert not missing, "%d of %d acknowledged rows are missing" % (len(missing), len(acknowledged))
+
+    def describe(self):
+        script = ("mhactl status; mhactl check; journalctl --no-pager --no-hostname -n 40 -u 'mha4rdb-*'; "
+                  "journalctl --no-pager --no-hostname -q -n 15 -u 'postgresql*' -u mariadb -u mysql; tail -n 15 /var/log/postgresql/*.log 2>/dev/null")
+        running = ["== %s\n%s" % (host.name, host.try_("sh", "-c", script).stdout) for host in self.all if not host.ended()]
+        return "".join(running) + "== the application's last errors\n%s\n" % self.writes().failures[-2:]
+
+    def end(self):
+        self.stop_application()
+        for host in self.all:
+            host.remove()
+        systems.sh("ip", "netns", "del", self.switch)
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(self.notes)
