@@ -12,7 +12,7 @@
 #include "common/base/message.h"
 
 const struct ctl_verb ctl_verbs[] = {
-    {"setup", "--cluster NAME --vip ADDRESS [--node NAME] [--interface NAME] [--dry-run]",
+    {"setup", "--cluster NAME --vip ADDRESS [--node NAME] [--interface NAME] [--no-tls] [--yes] [--dry-run]",
      "start a new cluster on this host", ctl_setup},
     {"leave", "[--dry-run] [--removed]", "take this host out of its cluster", ctl_leave},
     {"status", "[--cluster NAME] [--confirmed] [--redundant] [--watch]", "show the state of the cluster",

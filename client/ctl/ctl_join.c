@@ -5,6 +5,7 @@
 
 #include "client/ctl/ctl.h"
 #include "client/ctl/join_exchange.h"
+#include "client/setup/notice.h"
 #include "client/setup/setup.h"
 #include "common/base/clock.h"
 
@@ -152,6 +153,8 @@ static enum ctl_exit set_up(struct joining *joining)
 
     if (!failed)
         failed = setup_plan(&joining->spec, &joining->here, &plan, &err);
+    if (!failed)
+        notice_print(plan, ctl->json ? ctl->err : ctl->out);
     if (!failed && joining->dry_run)
         setup_print(plan, ctl->out);
     else if (!failed)

@@ -3,11 +3,18 @@
 #include <unistd.h>
 
 #include "client/ctl/ctl.h"
+#include "client/setup/encryption.h"
+#include "client/setup/notice.h"
 #include "client/setup/setup.h"
 #include "common/base/clock.h"
 
 #define SERVES_US (60 * 1000000ull)
 #define ASK_INTERVAL_US 50000
+
+struct choices {
+    bool dry_run, no_tls, yes;
+    const char *prefix; /* what follows the address in --vip: "/24", or "" */
+};
 
 static enum ctl_exit fail(struct ctl *ctl, const struct error *err)
 {
@@ -56,13 +63,55 @@ static enum ctl_exit wait_until_it_serves(struct ctl *ctl)
     }
 }
 
-static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, bool dry_run)
+/* People write an address as `ip address` shows it. vipd gets /32 either way: its sample says why. */
+static enum error_code check_prefix(const char *prefix, const struct setup_spec *spec,
+                                    const struct setup_host *host, struct error *err)
+{
+    char own[16];
+
+    snprintf(own, sizeof own, "/%u", host->prefix);
+    if (!prefix[0] || strcmp(prefix, own) == 0 || strcmp(prefix, "/32") == 0)
+        return ERR_OK;
+    return error_set(err, ERR_INVALID, "this host is %s%s: give the virtual IP without %s, as --vip %s",
+                     host->address, own, prefix, spec->vip);
+}
+
+static bool confirm(struct ctl *ctl, const struct setup_host *host)
+{
+    char line[64], word[8];
+
+    fprintf(ctl->out, "This server %s data, which is kept. Continue? [y/N] ",
+            host->runs ? "holds" : "may hold");
+    fflush(ctl->out);
+    return fgets(line, sizeof line, ctl->in) && sscanf(line, "%7s", word) == 1 &&
+           (strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0);
+}
+
+static enum error_code carry_out(struct ctl *ctl, const struct setup_plan *plan,
+                                 const struct choices *choices, struct error *err)
+{
+    /* A script that captures the output may still have a terminal as its input, and would hang unseen. */
+    bool ask = plan->holds_data && !choices->yes && ctl->terminal && ctl->screen;
+    bool announced = notice_print(plan, ctl->out);
+
+    if (choices->dry_run) {
+        setup_print(plan, ctl->out);
+        return ERR_OK;
+    }
+    if (announced && ask && !confirm(ctl, &plan->host))
+        return error_set(err, ERR_REFUSED, "cancelled; nothing was changed");
+    return setup_do(plan, ctl->out, err);
+}
+
+static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, const struct choices *choices)
 {
     struct setup_host host;
     struct setup_plan *plan;
     struct error err;
     enum error_code code = setup_find(SETUP_FIRST, spec->vip, &host, &err);
 
+    if (code == ERR_OK)
+        code = check_prefix(choices->prefix, spec, &host, &err);
     if (code == ERR_OK && host.agent_configured)
         take_members(ctl, spec);
     if (code == ERR_OK)
@@ -70,15 +119,20 @@ static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, bool dry_r
     if (code == ERR_OK && !host.agent_configured)
         code = setup_check_free(spec, &err);
     if (code == ERR_OK)
+        code = encryption_choose(spec, &host, choices->no_tls, &err);
+    if (code == ERR_OK)
         code = setup_plan(spec, &host, &plan, &err);
     if (code != ERR_OK)
         return fail(ctl, &err);
+    if (!host.agent_configured)
+        plan_notice(plan,
+                    "Applications should connect to %s, because this server will not always be the primary. "
+                    "Once another database host has joined, each commit waits for a replica.",
+                    spec->vip);
     if (setup_plan_steps(plan) == 0)
         fprintf(ctl->out, "This host is already set up: nothing was changed.\n");
-    else if (dry_run)
-        setup_print(plan, ctl->out);
     else
-        code = setup_do(plan, ctl->out, &err);
+        code = carry_out(ctl, plan, choices, &err);
     setup_plan_free(plan);
     return code == ERR_OK ? CTL_OK : fail(ctl, &err);
 }
@@ -86,25 +140,30 @@ static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, bool dry_r
 enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv)
 {
     const char *cluster = "", *vip = "", *node = "", *interface = "";
-    bool dry_run = false;
-    const struct ctl_option options[] = {
-        {.name = "cluster", .value = &cluster}, {.name = "vip", .value = &vip},
-        {.name = "node", .value = &node},       {.name = "interface", .value = &interface},
-        {.name = "dry-run", .flag = &dry_run},  {0}};
+    struct choices choices = {0};
+    const struct ctl_option options[] = {{.name = "cluster", .value = &cluster},
+                                         {.name = "vip", .value = &vip},
+                                         {.name = "node", .value = &node},
+                                         {.name = "interface", .value = &interface},
+                                         {.name = "dry-run", .flag = &choices.dry_run},
+                                         {.name = "no-tls", .flag = &choices.no_tls},
+                                         {.name = "yes", .letter = 'y', .flag = &choices.yes},
+                                         {0}};
     struct setup_spec spec = {.role = SETUP_FIRST};
     enum ctl_exit result;
 
     if (!ctl_read_options(ctl, argc, argv, options))
         return CTL_USAGE;
-    if (!cluster[0] || !vip[0])
+    if (!cluster[0] || !vip[0] || vip[0] == '/')
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl setup: give the cluster's name and an unused address as its virtual IP: "
                         "mhactl setup --cluster shop --vip 192.0.2.10\n");
     snprintf(spec.cluster, sizeof spec.cluster, "%s", cluster);
-    snprintf(spec.vip, sizeof spec.vip, "%s", vip);
+    choices.prefix = strchrnul(vip, '/');
+    snprintf(spec.vip, sizeof spec.vip, "%.*s", (int)(choices.prefix - vip), vip);
     snprintf(spec.node, sizeof spec.node, "%s", node);
     snprintf(spec.interface, sizeof spec.interface, "%s", interface);
-    result = set_up(ctl, &spec, dry_run);
+    result = set_up(ctl, &spec, &choices);
     explicit_bzero(&spec, sizeof spec);
-    return result == CTL_OK && !dry_run ? wait_until_it_serves(ctl) : result;
+    return result == CTL_OK && !choices.dry_run ? wait_until_it_serves(ctl) : result;
 }

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
 #include <pwd.h>
@@ -100,4 +101,43 @@ enum error_code certificate_create(const char *path, const char *user, const cha
     X509_free(certificate);
     EVP_PKEY_free(key);
     return code;
+}
+
+static bool is_same_file(const char *a, const char *b)
+{
+    struct stat x, y;
+
+    return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+}
+
+static bool will_mention(const struct setup_plan *plan, const char *file, const char *path)
+{
+    struct text text = {0};
+    bool found;
+
+    for (unsigned i = plan->count; i-- > 0;)
+        if (is_same_file(plan->steps[i].path, file))
+            return plan->steps[i].text && strstr(plan->steps[i].text, path);
+    found = file_read(file, &text, NULL) == ERR_OK && strstr(text.data, path);
+    text_free(&text);
+    return found;
+}
+
+bool certificate_stays_in_use(const struct setup_plan *plan, const char *path)
+{
+    const char *ours = plan->host.options_file, *name = strrchr(ours, '/');
+    const char *data = plan->host.postgresql.data;
+    char pattern[3 * SETUP_PATH_BYTES];
+    bool used = false;
+    glob_t files = {0};
+
+    if (!name)
+        return false;
+    snprintf(pattern, sizeof pattern, "{%.*s/{.,..,../conf.d},%s}/*.{cnf,conf}", (int)(name - ours), ours,
+             data[0] ? data : "/etc");
+    if (glob(pattern, GLOB_BRACE, NULL, &files) == 0)
+        for (size_t i = 0; i < files.gl_pathc && !used; i++)
+            used = will_mention(plan, files.gl_pathv[i], path);
+    globfree(&files);
+    return used;
 }

@@ -17,5 +17,8 @@ enum error_code plan_certificate(struct setup_plan *plan, const char *path, cons
                                  struct error *err);
 /* Carries that step out: mode 0600, whole or not at all. `name` is the subject. ERR_REFUSED, ERR_IO. */
 enum error_code certificate_create(const char *path, const char *user, const char *name, struct error *err);
+/* For a plan that undoes setup: whether one of the server's configuration files still refers to `path` after
+ * the steps planned so far. The server would not start without it. */
+bool certificate_stays_in_use(const struct setup_plan *plan, const char *path);
 
 #endif

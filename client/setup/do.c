@@ -142,14 +142,27 @@ static enum error_code do_step(const struct setup_plan *plan, const struct step 
     return code;
 }
 
+static void print_progress(const struct setup_plan *plan, unsigned i, FILE *out)
+{
+    const struct step *step = &plan->steps[i];
+    const char *verb = step->kind == STEP_REMOVE    ? "remove"
+                       : step->kind == STEP_DISABLE ? "disable"
+                                                    : "write";
+
+    fprintf(out, "[%u/%u] ", i + 1, plan->count);
+    if (step->path[0])
+        fprintf(out, "%s %s (%s)\n", verb, step->path, step->why);
+    else
+        fprintf(out, "%s\n", step->why);
+    fflush(out);
+}
+
 enum error_code setup_do(const struct setup_plan *plan, FILE *progress, struct error *err)
 {
     for (unsigned i = 0; i < plan->count; i++) {
         const struct step *step = &plan->steps[i];
-        if (progress) {
-            fprintf(progress, "%s%s%s\n", step->path, step->path[0] ? ": " : "", step->why);
-            fflush(progress);
-        }
+        if (progress)
+            print_progress(plan, i, progress);
         if (do_step(plan, step, err) != ERR_OK)
             return err->code;
     }

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/setup/encryption.h"
 #include "client/setup/files.h"
 #include "client/setup/run.h"
 #include "common/base/io.h"
@@ -332,7 +333,7 @@ enum error_code find_check_includer(const char *root, const struct setup_host *h
 
 /* "socket    /run/mysqld/mysqld.sock" of --verbose --help: what the option files say, whether it runs or not.
  */
-static bool setting(const char *help, const char *name, char *value, size_t size)
+bool find_setting(const char *help, const char *name, char *value, size_t size)
 {
     size_t length = strlen(name);
 
@@ -355,11 +356,13 @@ static enum error_code find_settings(const char *program, struct setup_host *hos
     enum error_code code =
         run(RUN(program, "--verbose", "--help", "--skip-log-bin"), NULL, RUN_QUERY_MS, &help, err);
 
-    if (code == ERR_OK && (!setting(help.data, "socket", host->socket, sizeof host->socket) ||
-                           !setting(help.data, "port", port, sizeof port)))
+    if (code == ERR_OK && (!find_setting(help.data, "socket", host->socket, sizeof host->socket) ||
+                           !find_setting(help.data, "port", port, sizeof port)))
         code = error_set(err, ERR_REFUSED, "%s --verbose --help does not name its socket and port", program);
     if (code == ERR_OK)
         host->port = (unsigned)strtoul(port, NULL, 10);
+    if (code == ERR_OK)
+        encryption_read_options(help.data, host);
     text_free(&help);
     return code;
 }

@@ -10,6 +10,8 @@ enum setup_server find_version(const char *text, char *version, size_t size);
  * its main process, else the one in a usual folder. `unit`: its properties Id, ExecStart and MainPID, as
  * `systemctl show` prints them. Files are looked for below `root` ("" but in tests). false: there is none. */
 bool find_program(const char *root, const char *unit, char *program, size_t size);
+/* The first word of an option's value in the output of --verbose --help. false: no such option. */
+bool find_setting(const char *help, const char *name, char *value, size_t size);
 /* ERR_REFUSED: too old. */
 enum error_code find_check_version(enum setup_server server, const char *version, struct error *err);
 /* host->options_file and ->options_includer, from what stands below `root` ("" but in tests). ERR_REFUSED:

@@ -6,7 +6,9 @@
 #include <unistd.h>
 
 #include "client/setup/arbiter.h"
+#include "client/setup/encryption.h"
 #include "client/setup/find.h"
+#include "client/setup/notice.h"
 #include "client/setup/render.h"
 #include "client/setup/settings.h"
 #include "client/setup/units.h"
@@ -24,6 +26,7 @@ static void render_options_file(const struct rendering *rendering, bool sample, 
 {
     if (sample)
         render_options(rendering, text);
+    encryption_render(rendering, text);
 }
 
 enum error_code plan_file(struct setup_plan *plan, const struct rendering *rendering, const char *path,
@@ -143,7 +146,7 @@ static void plan_accounts(struct setup_plan *plan, const struct rendering *rende
                              &text, err);
     if (*code == ERR_OK) {
         render_accounts(rendering, &text);
-        plan_add(plan, STEP_STATEMENTS, "the accounts for the agent and for replication", "", &text);
+        plan_add(plan, STEP_STATEMENTS, "create the accounts for the agent and for replication", "", &text);
     }
     text_free(&text);
 }
@@ -178,15 +181,16 @@ static void plan_settings(struct setup_plan *plan, const struct rendering *rende
     plan_units(plan, host);
     if (rendering->facts->asked)
         settings_compare(options, host->server, rendering->facts, &now, &restart);
+    encryption_compare(plan, rendering, &restart);
+    notice_options(plan, options, rendering->facts);
     if (!rendering->facts->asked) {
-        plan_add_command(plan, STEP_RESTART, "the server, with its new options", "systemctl start %s",
+        plan_add_command(plan, STEP_RESTART, "start the server with its new options", "systemctl start %s",
                          host->unit);
     } else if (restart.size) {
-        snprintf(why, sizeof why, "a restart of the server, which clients will notice: %.400s", restart.data);
+        snprintf(why, sizeof why, "restart the server: %.400s", restart.data);
         plan_add_command(plan, STEP_RESTART, why, "systemctl restart %s", host->unit);
     } else if (now.size) {
-        plan_add(plan, STEP_STATEMENTS,
-                 "options that take effect now; the others wait for the server's next start", "", &now);
+        plan_add(plan, STEP_STATEMENTS, "apply the options that need no restart", "", &now);
     }
     text_free(&now);
     text_free(&restart);
@@ -256,6 +260,8 @@ static enum error_code plan_database(struct setup_plan *plan, const struct rende
     if (rendering->facts->asked)
         plan_accounts(plan, rendering, err, &code);
     if (code == ERR_OK)
+        code = encryption_plan(plan, rendering, err);
+    if (code == ERR_OK)
         code = plan_file(plan, rendering, host->options_file, mariadb ? "mariadb.cnf" : "mysql.cnf",
                          render_options_file, "the server's options", &options, err);
     plan_includer(plan, host, err, &code); /* a server that is to read a folder does not start without it */
@@ -265,7 +271,7 @@ static enum error_code plan_database(struct setup_plan *plan, const struct rende
             plan_accounts(plan, rendering, err, &code);
     }
     if (code == ERR_OK && mariadb)
-        plan_enable(plan, rebuilds, "these give a rebuild access to the server's files");
+        plan_enable(plan, rebuilds, "enable the sockets that rebuilds use");
     if (code == ERR_OK)
         plan_enable(plan, programs, "start the services, now and at each boot");
     text_free(&options);
@@ -292,6 +298,7 @@ enum error_code setup_plan(const struct setup_spec *spec, const struct setup_hos
         code = error_set(err, ERR_REFUSED, "this changes the host's files and services: run this as root");
     if (code == ERR_OK && spec->role != SETUP_ARBITER && host->runs)
         code = setup_server_probe(host, &facts, err);
+    plan->holds_data = !facts.asked || facts.databases > 0;
     if (code == ERR_OK && facts.asked)
         code = check_server(spec, host, &facts, err);
     if (code == ERR_OK)

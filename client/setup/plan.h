@@ -31,6 +31,9 @@ struct setup_plan {
     unsigned count;
     struct step steps[PLAN_STEPS_MAX];
     bool failed; /* no memory */
+
+    struct text notices; /* one on each line (notice.h) */
+    bool holds_data;     /* the server has a user's data, or could not be asked */
 };
 
 /* Takes the text over, and leaves `text` empty. */

@@ -105,6 +105,10 @@ struct setup_host {
     char version[SETUP_NAME_BYTES]; /* "10.11.6", as the program says; "": no server */
     char unit[SETUP_NAME_BYTES];    /* "mariadb.service" */
     bool runs;
+    struct {
+        bool configured, turned_off;     /* in its option files: a certificate; skip_ssl or the like */
+        char user[SETUP_NAME_BYTES];     /* who must be able to read its key */
+    } tls;                               /* of MariaDB and MySQL */
     char socket[SETUP_PATH_BYTES];       /* of the server */
     char options_file[SETUP_PATH_BYTES]; /* where ours belongs: /etc/mysql/mariadb.conf.d/zz-mha4rdb.cnf */
     char options_includer[SETUP_PATH_BYTES]; /* a file that must include that folder first; "": it is read */

@@ -45,6 +45,7 @@ void setup_plan_free(struct setup_plan *plan)
             explicit_bzero(plan->steps[i].text, strlen(plan->steps[i].text));
         free(plan->steps[i].text);
     }
+    text_free(&plan->notices);
     free(plan);
 }
 

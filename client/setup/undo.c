@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/setup/certificate.h"
 #include "client/setup/edit.h"
 #include "client/setup/plan.h"
 #include "client/setup/server.h"
@@ -42,7 +43,7 @@ static void stop_programs(struct setup_plan *plan)
  * folder, and stays. */
 static void forget_group(struct setup_plan *plan)
 {
-    static const char why[] = "this host's membership state";
+    static const char why[] = "delete this host's membership state";
 
     if (access(SETUP_STORE "/identity", F_OK) == 0)
         plan_add_command(plan, STEP_COMMAND, why, FIND_AS_MHA4RDB SETUP_STORE " -maxdepth 1 -type f -delete");
@@ -81,6 +82,8 @@ static enum error_code put_back(void *context, const char *path, const char *cop
     char next_key[SETUP_PATH_BYTES + sizeof KEYRING_NEXT_SUFFIX];
     enum error_code code = ERR_OK;
 
+    if (strcmp(path, CERTIFICATE_FILE) == 0 && certificate_stays_in_use(plan, path))
+        return ERR_OK;
     if (copy && strcmp(path, SERVER_FILE) == 0)
         return access(path, F_OK) == 0 ? take_include_out(plan, err) : ERR_OK;
     if (copy)
@@ -98,7 +101,8 @@ static enum error_code put_back(void *context, const char *path, const char *cop
 static enum error_code enable(void *context, const char *unit, struct error *err)
 {
     (void)err;
-    plan_add_command(context, STEP_COMMAND, "systemd starts the server again", "systemctl enable %s", unit);
+    plan_add_command(context, STEP_COMMAND, "let systemd start the server again", "systemctl enable %s",
+                     unit);
     return ERR_OK;
 }
 
@@ -146,8 +150,7 @@ static void open_server(struct setup_plan *plan, const struct server_facts *fact
         text_add(&text, "DROP USER IF EXISTS '%.*s'@'%.*s';\n", (int)user, line, (int)host, line + user + 1);
     }
     text_add(&text, "SET SESSION sql_log_bin = 1;\nSET GLOBAL read_only = 0;\n");
-    plan_add(plan, STEP_STATEMENTS, "the server becomes standalone and writable; its data is kept", "",
-             &text);
+    plan_add(plan, STEP_STATEMENTS, "make the server standalone and writable; its data is kept", "", &text);
 }
 
 /* ---- all of it ---- */
@@ -183,7 +186,7 @@ static enum error_code plan_undo(struct setup_plan *plan, const char *conf, stru
     if (code == ERR_OK && !undo_log_made(database ? FILES_AGENT : FILES_ARBITER))
         remove_manual(plan, conf);
     if (code == ERR_OK && database && !plan->host.runs)
-        plan_add_command(plan, STEP_COMMAND, "the server", "systemctl start %s", plan->host.unit);
+        plan_add_command(plan, STEP_COMMAND, "start the server", "systemctl start %s", plan->host.unit);
     if (code == ERR_OK && database)
         open_server(plan, &facts);
     /* By that file a leave that goes on where another one failed knows that there is a server to open. */

@@ -1,0 +1,215 @@
+#include "client/setup/encryption.h"
+
+#include <pwd.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/setup/certificate.h"
+#include "client/setup/edit.h"
+#include "client/setup/find.h"
+#include "client/setup/notice.h"
+
+#define SETTING "database.replication_tls"
+
+/* ---- what the server has ---- */
+
+static bool generates_certificate(const struct setup_host *host)
+{
+    unsigned major = 0, minor = 0;
+
+    sscanf(host->version, "%u.%u", &major, &minor);
+    return host->server == SETUP_MYSQL || major > 11 || (major == 11 && minor >= 4);
+}
+
+static bool option_is(const char *help, const char *name, const char *expected)
+{
+    char value[16];
+
+    return find_setting(help, name, value, sizeof value) && strcmp(value, expected) == 0;
+}
+
+static bool names_file(const char *help, const char *name)
+{
+    char value[16];
+
+    return find_setting(help, name, value, sizeof value) && value[0] && value[0] != '('; /* (No default) */
+}
+
+void encryption_read_options(const char *help, struct setup_host *host)
+{
+    const struct passwd *owner = NULL;
+    char folder[SETUP_PATH_BYTES];
+    struct stat facts;
+
+    host->tls.configured = names_file(help, "ssl-cert") || names_file(help, "ssl-key");
+    /* An older MariaDB says ssl = FALSE by default, until it is given a certificate. */
+    host->tls.turned_off =
+        (option_is(help, "ssl", "FALSE") && (host->tls.configured || generates_certificate(host))) ||
+        (host->server == SETUP_MYSQL && option_is(help, "tls-version", ""));
+    if (find_setting(help, "datadir", folder, sizeof folder) && stat(folder, &facts) == 0 &&
+        facts.st_uid != 0)
+        owner = getpwuid(facts.st_uid);
+    snprintf(host->tls.user, sizeof host->tls.user, "%s", owner ? owner->pw_name : "mysql");
+}
+
+static bool is_set(const struct server_facts *facts, const char *name)
+{
+    char value[8];
+
+    server_variable(facts, name, value, sizeof value);
+    return value[0] != '\0';
+}
+
+static bool offers_now(const struct setup_host *host, const struct server_facts *facts)
+{
+    bool certificate = is_set(facts, "ssl_cert") || is_set(facts, "ssl_key");
+    char have[16];
+
+    server_variable(facts, "have_ssl", have, sizeof have); /* MySQL 8.4 has dropped it */
+    if (have[0] && strcmp(have, "YES") != 0)
+        return false;
+    if (host->server == SETUP_MYSQL)
+        return certificate && is_set(facts, "tls_version");
+    return certificate || generates_certificate(host);
+}
+
+enum encryption_state encryption_state(const struct setup_host *host, const struct server_facts *facts)
+{
+    if (host->tls.turned_off)
+        return ENCRYPTION_TURNED_OFF;
+    if (facts->asked ? offers_now(host, facts) : host->tls.configured || generates_certificate(host))
+        return ENCRYPTION_OFFERED;
+    if (is_set(facts, "ssl_cert")) /* it has read the certificate, and does not use it */
+        return ENCRYPTION_TURNED_OFF;
+    if (host->tls.configured)
+        return ENCRYPTION_AFTER_RESTART;
+    return generates_certificate(host) ? ENCRYPTION_TURNED_OFF : ENCRYPTION_NO_CERTIFICATE;
+}
+
+/* ---- what the cluster wants ---- */
+
+static bool agent_has_run(const struct setup_host *host)
+{
+    return host->agent_configured && access(SETUP_STORE "/identity", F_OK) == 0;
+}
+
+static bool agent_requires_tls(void)
+{
+    struct text conf = {0};
+    char value[16];
+    bool required = file_read(FILES_AGENT, &conf, NULL) == ERR_OK &&
+                    conf_get(conf.data, SETTING, value, sizeof value) && strcasecmp(value, "true") == 0;
+
+    text_free(&conf);
+    return required;
+}
+
+static bool is_possible(const struct setup_host *host)
+{
+    struct server_facts facts = {0};
+    struct error ignored; /* the plan asks again, and reports it */
+    bool possible;
+
+    if (host->server == SETUP_POSTGRESQL)
+        return true;
+    facts.asked =
+        host->runs && server_ask(host, "SHOW GLOBAL VARIABLES;", &facts.variables, &ignored) == ERR_OK;
+    possible = encryption_state(host, &facts) != ENCRYPTION_TURNED_OFF;
+    server_facts_free(&facts);
+    return possible;
+}
+
+enum error_code encryption_choose(struct setup_spec *spec, const struct setup_host *host, bool declined,
+                                  struct error *err)
+{
+    static const struct setup_setting on = {SETTING, "true"}, off = {SETTING, "false"};
+
+    if (host->agent_configured && !agent_requires_tls())
+        return ERR_OK;
+    if (declined && agent_has_run(host))
+        return error_set(err, ERR_REFUSED,
+                         "this cluster already encrypts replication, and --no-tls applies only to a new one: "
+                         "change replication_tls in %s on all database hosts",
+                         FILES_AGENT);
+    spec->settings[spec->setting_count++] =
+        !declined && (host->agent_configured || is_possible(host)) ? on : off;
+    return ERR_OK;
+}
+
+bool encryption_is_wanted(const struct setup_spec *spec)
+{
+    for (unsigned i = 0; i < spec->setting_count; i++)
+        if (strcmp(spec->settings[i].name, SETTING) == 0)
+            return strcmp(spec->settings[i].value, "true") == 0;
+    return false;
+}
+
+/* ---- the plan ---- */
+
+/* ENCRYPTION_OFFERED also where there is nothing to do: setup does not change a member's TLS. */
+static enum encryption_state need(const struct rendering *rendering)
+{
+    return encryption_is_wanted(rendering->spec) && !agent_has_run(rendering->host)
+               ? encryption_state(rendering->host, rendering->facts)
+               : ENCRYPTION_OFFERED;
+}
+
+/* True even if the certificate has been deleted since, so that running setup again replaces it. */
+static bool uses_ours(const struct setup_host *host)
+{
+    struct text options = {0};
+    char path[SETUP_PATH_BYTES];
+    bool used = file_read(host->options_file, &options, NULL) == ERR_OK &&
+                option_get(options.data, "ssl_cert", path, sizeof path) &&
+                strcmp(path, CERTIFICATE_FILE) == 0;
+
+    text_free(&options);
+    return used;
+}
+
+enum error_code encryption_plan(struct setup_plan *plan, const struct rendering *rendering, struct error *err)
+{
+    const struct setup_host *host = rendering->host;
+    enum encryption_state state = need(rendering);
+    enum error_code code = ERR_OK;
+
+    if (state == ENCRYPTION_TURNED_OFF)
+        return error_set(err, ERR_REFUSED,
+                         "the cluster encrypts replication, but this server offers no TLS: check skip_ssl, "
+                         "tls_version and ssl_cert in its options, restart it, and run this again");
+    if (state == ENCRYPTION_NO_CERTIFICATE || uses_ours(host))
+        code = plan_certificate(plan, CERTIFICATE_FILE, host->tls.user, err);
+    if (code == ERR_OK && state == ENCRYPTION_NO_CERTIFICATE) /* before it is stopped: it would not start */
+        plan_add_command(plan, STEP_COMMAND, "check that the server can read the certificate",
+                         "runuser -u %s -- head -c 0 " CERTIFICATE_FILE, host->tls.user);
+    return code;
+}
+
+void encryption_render(const struct rendering *rendering, struct text *options)
+{
+    char path[SETUP_PATH_BYTES];
+
+    if (options->data && need(rendering) == ENCRYPTION_NO_CERTIFICATE &&
+        !option_get(options->data, "ssl_cert", path, sizeof path))
+        text_add(options, "\n# A self-signed certificate, to encrypt replication. To use your own, change "
+                          "these lines: they override earlier files.\n"
+                          "[mariadb]\nssl_cert = " CERTIFICATE_FILE "\nssl_key = " CERTIFICATE_FILE "\n");
+}
+
+void encryption_compare(struct setup_plan *plan, const struct rendering *rendering, struct text *restart)
+{
+    bool first = rendering->spec->role == SETUP_FIRST;
+
+    if (first && !encryption_is_wanted(rendering->spec) &&
+        encryption_state(rendering->host, rendering->facts) == ENCRYPTION_TURNED_OFF)
+        plan_notice(plan, "Replication will NOT be encrypted, because this server has TLS turned off.");
+    if (need(rendering) == ENCRYPTION_OFFERED)
+        return;
+    plan_notice(plan, "The server will offer TLS. Clients that prefer TLS will start using it; the others "
+                      "connect as before.");
+    if (first && rendering->facts->asked && !restart->size)
+        plan_notice(plan,
+                    "Only TLS needs the restart. --no-tls avoids it, and leaves replication unencrypted.");
+    text_add(restart, "%sit has not loaded a TLS certificate", restart->size ? ", " : "");
+}
