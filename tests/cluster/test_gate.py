@@ -73,9 +73,9 @@ def peak_kb(host):
         return int(re.search(r"VmHWM:\s+(\d+)", f.read()).group(1))
 
 
-def documented(language):
-    """The blocks of docs/monitoring.md in that language."""
-    with open(os.path.join(REPOSITORY, "docs", "monitoring.md")) as f:
+def documented(language, page="monitoring.md"):
+    """The blocks of a page of docs/ in that language."""
+    with open(os.path.join(REPOSITORY, "docs", page)) as f:
         return re.findall(r"```%s\n(.*?)```" % language, f.read(), re.S)
 
 
