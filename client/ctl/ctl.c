@@ -12,7 +12,9 @@
 #include "common/base/message.h"
 
 const struct ctl_verb ctl_verbs[] = {
-    {"setup", "--cluster NAME --vip ADDRESS [--node NAME] [--interface NAME] [--no-tls] [--yes] [--dry-run]",
+    {"setup",
+     "--cluster NAME --vip ADDRESS [--node NAME] [--interface NAME] [--server UNIT] [--no-tls] [--yes] "
+     "[--dry-run]",
      "start a new cluster on this host", ctl_setup},
     {"leave", "[--dry-run] [--removed]", "take this host out of its cluster", ctl_leave},
     {"status", "[--cluster NAME] [--confirmed] [--redundant] [--watch]", "show the state of the cluster",
@@ -36,7 +38,9 @@ const struct ctl_verb ctl_verbs[] = {
      "list or change the members", ctl_member},
     {"list", "", "the same as member list", ctl_list},
     {"invite", "[--arbiter]", "create a code that lets one new host join", ctl_invite},
-    {"join", "HOST --code CODE [--arbiter] [--node NAME] [--address ADDRESS] [--interface NAME] [--dry-run]",
+    {"join",
+     "HOST --code CODE [--arbiter] [--node NAME] [--address ADDRESS] [--interface NAME] [--server UNIT] "
+     "[--dry-run]",
      "add this host to the cluster of HOST", ctl_join},
     {"key",
      "generate [--client] [-o FILE] | derive --role ROLE --name NAME [--cluster NAME] [--from FILE] | "

@@ -18,7 +18,7 @@
 
 struct joining {
     struct ctl *ctl;
-    const char *host, *node, *address, *interface;
+    const char *host, *node, *address, *interface, *server;
     char code[2 * INVITATION_TEXT_BYTES]; /* as it was typed */
     bool arbiter, dry_run;
     struct join_listener listener;
@@ -40,8 +40,10 @@ static enum ctl_exit complain(const struct joining *joining, const struct error 
 static enum error_code ask(const struct joining *joining, Mha__JoinStep step, Mha__JoinReply **reply,
                            struct error *err)
 {
-    static const char *const kinds[] = {
-        [SETUP_NO_SERVER] = "", [SETUP_MARIADB] = "mariadb", [SETUP_MYSQL] = "mysql"};
+    static const char *const kinds[] = {[SETUP_NO_SERVER] = "",
+                                        [SETUP_MARIADB] = "mariadb",
+                                        [SETUP_MYSQL] = "mysql",
+                                        [SETUP_POSTGRESQL] = "postgresql"};
     Mha__JoinRequest request = MHA__JOIN_REQUEST__INIT;
     enum error_code failed;
 
@@ -134,7 +136,7 @@ static enum ctl_exit gather_local(struct joining *joining)
 
     spec->role = joining->arbiter ? SETUP_ARBITER : SETUP_DATABASE;
     if (join_find_listener(joining->host, joining->code, &joining->listener, &err) != ERR_OK ||
-        setup_find(spec->role, joining->listener.ip, &joining->here, &err) != ERR_OK)
+        setup_find(spec->role, joining->listener.ip, joining->server, &joining->here, &err) != ERR_OK)
         return complain(joining, &err);
     snprintf(spec->node, sizeof spec->node, "%s", joining->node[0] ? joining->node : joining->here.node);
     snprintf(spec->interface, sizeof spec->interface, "%s", joining->interface);
@@ -383,6 +385,7 @@ static bool read_arguments(struct joining *joining, int argc, char **argv)
                                          {.name = "node", .value = &joining->node},
                                          {.name = "address", .value = &joining->address},
                                          {.name = "interface", .value = &joining->interface},
+                                         {.name = "server", .value = &joining->server},
                                          {.name = "dry-run", .flag = &joining->dry_run},
                                          {0}};
 
@@ -408,7 +411,7 @@ static bool read_arguments(struct joining *joining, int argc, char **argv)
 
 enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv)
 {
-    struct joining joining = {.ctl = ctl, .node = "", .address = "", .interface = ""};
+    struct joining joining = {.ctl = ctl, .node = "", .address = "", .interface = "", .server = ""};
     char cluster[SETUP_NAME_BYTES];
     enum ctl_exit result;
 

@@ -13,6 +13,7 @@
 
 struct choices {
     bool dry_run, no_tls, yes;
+    const char *server;
     const char *prefix; /* what follows the address in --vip: "/24", or "" */
 };
 
@@ -108,7 +109,7 @@ static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, const stru
     struct setup_host host;
     struct setup_plan *plan;
     struct error err;
-    enum error_code code = setup_find(SETUP_FIRST, spec->vip, &host, &err);
+    enum error_code code = setup_find(SETUP_FIRST, spec->vip, choices->server, &host, &err);
 
     if (code == ERR_OK)
         code = check_prefix(choices->prefix, spec, &host, &err);
@@ -140,11 +141,12 @@ static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, const stru
 enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv)
 {
     const char *cluster = "", *vip = "", *node = "", *interface = "";
-    struct choices choices = {0};
+    struct choices choices = {.server = ""};
     const struct ctl_option options[] = {{.name = "cluster", .value = &cluster},
                                          {.name = "vip", .value = &vip},
                                          {.name = "node", .value = &node},
                                          {.name = "interface", .value = &interface},
+                                         {.name = "server", .value = &choices.server},
                                          {.name = "dry-run", .flag = &choices.dry_run},
                                          {.name = "no-tls", .flag = &choices.no_tls},
                                          {.name = "yes", .letter = 'y', .flag = &choices.yes},

@@ -9,7 +9,7 @@
 #include "client/ctl/ctl.h"
 #include "client/setup/edit.h"
 #include "client/setup/files.h"
-#include "client/setup/setup.h"
+#include "client/setup/postgresql.h"
 #include "common/base/secret.h"
 
 #define PASSWORD_CHARACTERS 32 /* the most that a replica of MySQL takes */
@@ -178,13 +178,16 @@ static enum error_code check_node(const struct setup_spec *spec, const struct se
  * them here nobody could follow this host once it is the primary. */
 static enum error_code check_accounts(const struct setup_spec *spec, struct error *err)
 {
+    const char *ours =
+        spec->server == SETUP_POSTGRESQL ? "\"" POSTGRESQL_REPLICATION_USER "\"" : "\"mha4rdb_%n\"";
+
     for (unsigned i = 0; i < spec->setting_count; i++)
         if (strcmp(spec->settings[i].name, "database.replication_user") == 0 &&
-            strcmp(spec->settings[i].value, "\"mha4rdb_%n\"") != 0)
+            strcmp(spec->settings[i].value, ours) != 0)
             return error_set(err, ERR_REFUSED,
                              "the cluster has replication_user = %s, but setup only creates accounts named "
-                             "\"mha4rdb_%%n\": set this host up by hand, see mha4rdb(7)",
-                             spec->settings[i].value);
+                             "%s: set this host up by hand, see mha4rdb(7)",
+                             spec->settings[i].value, ours);
     return ERR_OK;
 }
 
@@ -251,8 +254,7 @@ enum error_code setup_complete(struct setup_spec *spec, const struct setup_host 
         snprintf(spec->interface, sizeof spec->interface, "%s", host->interface);
     if (spec->server != SETUP_NO_SERVER && spec->role != SETUP_ARBITER && spec->server != host->server)
         return error_set(err, ERR_REFUSED, "the cluster runs %s, but this host has %s: they must be the same",
-                         spec->server == SETUP_MARIADB ? "MariaDB" : "MySQL",
-                         host->server == SETUP_MARIADB ? "MariaDB" : "MySQL");
+                         setup_server_name(spec->server), setup_server_name(host->server));
     spec->server = host->server;
     if (spec->node_count == 0) {
         spec->node_count = 1;

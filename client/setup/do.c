@@ -39,6 +39,8 @@ static void name_reason(const char *unit, struct error *err)
         for (const char *at = said.data; (at = strstr(at, "[ERROR]")); at += strcspn(at, "\n"))
             if (!memmem(at, strcspn(at, "\n"), "Aborting", 8))
                 reason = at + strlen("[ERROR] ");
+    for (const char *at = said.data; at && (at = strstr(at, "FATAL:  ")); at += strcspn(at, "\n"))
+        reason = at + strlen("FATAL:  "); /* PostgreSQL's */
     if (reason)
         error_set(err, err->code, "%.*s", (int)strcspn(reason, "\n"), reason);
     text_free(&said);
@@ -107,6 +109,9 @@ static enum error_code restart(const struct setup_plan *plan, const struct step 
     if (code == ERR_OK)
         return plan->host.runs ? ERR_OK : check_started(&plan->host, &visitor, err);
     name_reason(plan->host.unit, err);
+    for (const struct step *edit = step; edit > plan->steps;)
+        if ((--edit)->before)
+            file_write(edit->path, edit->before, FILE_PUBLIC, &second);
     if (undo_log_visit(&visitor, &second) != ERR_OK || !options.done ||
         run(RUN("systemctl", "restart", plan->host.unit), NULL, COMMAND_MS, NULL, &second) != ERR_OK)
         return error_prefix(err, "the server does not start, even with its old options");
@@ -131,6 +136,8 @@ static enum error_code do_step(const struct setup_plan *plan, const struct step 
                    : error_set(err, ERR_IO, "%s cannot be removed: %s", step->path, strerror(errno));
     case STEP_STATEMENTS:
         return server_ask(&plan->host, step->text, NULL, err);
+    case STEP_AT_PRIMARY:
+        return server_ask_primary(&plan->host, &plan->primary, step->text, NULL, err);
     case STEP_COMMAND:
         return run_words(step->text, err);
     case STEP_RESTART:

@@ -9,9 +9,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/setup/edit.h"
 #include "client/setup/encryption.h"
 #include "client/setup/files.h"
+#include "client/setup/postgresql.h"
 #include "client/setup/run.h"
+#include "client/setup/units.h"
 #include "common/base/io.h"
 
 /* ---- the network ---- */
@@ -101,9 +104,21 @@ enum setup_server find_version(const char *text, char *version, size_t size)
     return strstr(text, "MariaDB") ? SETUP_MARIADB : SETUP_MYSQL;
 }
 
+const char *setup_server_name(enum setup_server server)
+{
+    return server == SETUP_POSTGRESQL ? "PostgreSQL" : server == SETUP_MARIADB ? "MariaDB" : "MySQL";
+}
+
+static const char *least_version(enum setup_server server, int major)
+{
+    if (server == SETUP_POSTGRESQL)
+        return major <= 15 ? "15.13" : major == 16 ? "16.9" : "17.5";
+    return server == SETUP_MARIADB ? "10.6" : "8.0.27";
+}
+
 enum error_code find_check_version(enum setup_server server, const char *version, struct error *err)
 {
-    const char *least = server == SETUP_MARIADB ? "10.6" : "8.0.27";
+    const char *least = least_version(server, atoi(version));
     unsigned has[3] = {0}, wants[3] = {0};
 
     sscanf(version, "%u.%u.%u", &has[0], &has[1], &has[2]);
@@ -111,7 +126,7 @@ enum error_code find_check_version(enum setup_server server, const char *version
     for (int i = 0; i < 3 && has[i] <= wants[i]; i++)
         if (has[i] < wants[i])
             return error_set(err, ERR_REFUSED, "the server here is %s %s: %s or later is needed",
-                             server == SETUP_MARIADB ? "MariaDB" : "MySQL", version, least);
+                             setup_server_name(server), version, least);
     return ERR_OK;
 }
 
@@ -242,7 +257,7 @@ static enum error_code find_unit(struct setup_host *host, char *program, size_t 
     }
     code = error_set(err, ERR_REFUSED,
                      "there is no database server here: install one first, for example with `apt install "
-                     "mariadb-server mariadb-backup`, or `dnf install mariadb-server mariadb-backup`");
+                     "mariadb-server mariadb-backup` or `apt install postgresql`");
     for (const char *block = units.data; code != ERR_OK && block;) {
         const char *next = strstr(block, "\n\n");
         char state[32];
@@ -388,10 +403,85 @@ static enum error_code find_package(enum setup_role role, struct error *err)
                            "the arbiter's host, use the command with --arbiter");
 }
 
-enum error_code setup_find(enum setup_role role, const char *toward, struct setup_host *host,
-                           struct error *err)
+static enum error_code find_mysql(struct setup_host *host, struct error *err)
 {
     char program[SETUP_PATH_BYTES];
+    enum error_code code = find_unit(host, program, sizeof program, err);
+
+    if (code == ERR_OK)
+        code = find_options_folder("", host, err);
+    return code == ERR_OK ? find_settings(program, host, err) : code;
+}
+
+static enum error_code find_member_server(const char *wanted, struct setup_host *host, struct error *err)
+{
+    char kind[SETUP_NAME_BYTES] = "", start[1024] = "", unit[SETUP_NAME_BYTES] = "";
+    struct text conf = {0};
+    const char *word;
+    enum error_code code;
+
+    if (file_read(FILES_AGENT, &conf, NULL) == ERR_OK) {
+        conf_get(conf.data, "database.kind", kind, sizeof kind);
+        conf_get(conf.data, "database.start", start, sizeof start);
+    }
+    text_free(&conf);
+    if ((word = strstr(start, "systemctl")) && (word = strstr(word, "postgresql")))
+        snprintf(unit, sizeof unit, "%.*s", (int)strcspn(word, " ;&|'\\"), word);
+    if (unit[0] && !strstr(unit, ".service"))
+        text_append(unit, sizeof unit, ".service");
+    if (strcmp(kind, "postgresql") != 0)
+        code = find_mysql(host, err);
+    else if (unit[0])
+        code = postgresql_find(unit, host, err);
+    else
+        code = error_set(
+            err, ERR_REFUSED,
+            "database.start in " FILES_AGENT
+            " names no PostgreSQL unit, so this host must be managed by hand: see mha4rdb-postgresql(7)");
+    if (code == ERR_OK && strncmp(host->unit, wanted, strlen(wanted)) != 0)
+        return error_set(err, ERR_REFUSED, "this host is already set up, for %s: run `mhactl leave` first",
+                         host->unit);
+    return code;
+}
+
+/* Without our package for it, PostgreSQL is no rival to the other servers. */
+static enum error_code find_new_server(const char *wanted, struct setup_host *host, struct error *err)
+{
+    struct find_candidate candidates[32];
+    struct setup_host mysql = *host;
+    struct text units = {0};
+    enum error_code code = find_mysql(&mysql, err);
+    bool supported = access("/usr/libexec/mha4rdb/postgresql-unit", F_OK) == 0,
+         has_mysql = mysql.server != SETUP_NO_SERVER;
+    unsigned count = 0, chosen = 0;
+
+    if (has_mysql)
+        text_add(&units, "%s\n", mysql.unit);
+    if (supported || wanted[0] || !mysql.unit[0])
+        postgresql_list(&units);
+    for (char *rest = units.data, *unit;
+         count < sizeof candidates / sizeof candidates[0] && (unit = strsep(&rest, "\n")) && unit[0];
+         count++) {
+        snprintf(candidates[count].unit, sizeof candidates[count].unit, "%s", unit);
+        candidates[count].runs = unit_is(unit, "ActiveState", "active");
+    }
+    text_free(&units);
+    if (count == 0 || find_choose(candidates, count, wanted, &chosen, err) != ERR_OK)
+        return err->code;
+    if (has_mysql && chosen == 0) {
+        *host = mysql;
+        return code;
+    }
+    if (!supported)
+        return error_set(err, ERR_REFUSED,
+                         "%s is a PostgreSQL server: install the package mha4rdb-postgresql first",
+                         candidates[chosen].unit);
+    return postgresql_find(candidates[chosen].unit, host, err);
+}
+
+enum error_code setup_find(enum setup_role role, const char *toward, const char *unit,
+                           struct setup_host *host, struct error *err)
+{
     enum error_code code;
 
     *host = (struct setup_host){0};
@@ -403,8 +493,5 @@ enum error_code setup_find(enum setup_role role, const char *toward, struct setu
         code = find_address(toward, host, err);
     if (code != ERR_OK || role == SETUP_ARBITER)
         return code;
-    code = find_unit(host, program, sizeof program, err);
-    if (code == ERR_OK)
-        code = find_options_folder("", host, err);
-    return code == ERR_OK ? find_settings(program, host, err) : code;
+    return host->agent_configured ? find_member_server(unit, host, err) : find_new_server(unit, host, err);
 }

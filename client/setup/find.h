@@ -12,6 +12,14 @@ enum setup_server find_version(const char *text, char *version, size_t size);
 bool find_program(const char *root, const char *unit, char *program, size_t size);
 /* The first word of an option's value in the output of --verbose --help. false: no such option. */
 bool find_setting(const char *help, const char *name, char *value, size_t size);
+
+struct find_candidate {
+    char unit[SETUP_NAME_BYTES];
+    bool runs;
+};
+/* The server that `wanted` names; with "", the only one, or the only one that runs. Otherwise ERR_REFUSED. */
+enum error_code find_choose(const struct find_candidate *candidates, unsigned count, const char *wanted,
+                            unsigned *chosen, struct error *err);
 /* ERR_REFUSED: too old. */
 enum error_code find_check_version(enum setup_server server, const char *version, struct error *err);
 /* host->options_file and ->options_includer, from what stands below `root` ("" but in tests). ERR_REFUSED:

@@ -9,6 +9,7 @@
 #include "client/setup/encryption.h"
 #include "client/setup/find.h"
 #include "client/setup/notice.h"
+#include "client/setup/postgresql.h"
 #include "client/setup/render.h"
 #include "client/setup/settings.h"
 #include "client/setup/units.h"
@@ -235,28 +236,15 @@ void plan_enable(struct setup_plan *plan, const char *const *units, const char *
         plan_add_command(plan, STEP_COMMAND, why, "systemctl enable --now%s", list);
 }
 
-static enum error_code plan_database(struct setup_plan *plan, const struct rendering *rendering,
-                                     struct error *err)
+static enum error_code plan_mysql(struct setup_plan *plan, const struct rendering *rendering,
+                                  struct error *err)
 {
     static const char *const rebuilds[] = {"mha4rdb-donate.socket", "mha4rdb-receive.socket", NULL};
-    static const char *const programs[] = {"mha4rdb-vipd.service", "mha4rdb-agent.service",
-                                           "mha4rdb-nodes.path", NULL};
     const struct setup_host *host = rendering->host;
     bool mariadb = host->server == SETUP_MARIADB;
-    unsigned files = plan->count, changed;
     struct text options = {0};
-    enum error_code code = plan_file(plan, rendering, FILES_AGENT, "agent.conf", render_agent,
-                                     "the agent's configuration", NULL, err);
+    enum error_code code = ERR_OK;
 
-    if (code == ERR_OK)
-        code = plan_file(plan, rendering, FILES_VIPD, "vipd.conf", render_vipd_file,
-                         "the addresses that vipd may touch, and no others", NULL, err);
-    changed = plan->count - files;
-    if (code == ERR_OK && changed) {
-        plan_add_command(plan, STEP_COMMAND, "check the agent's configuration",
-                         "runuser -u mha4rdb -- mha4rdb-agent -t");
-        plan_add_command(plan, STEP_COMMAND, "check vipd's configuration", "mha4rdb-vipd -t");
-    }
     if (rendering->facts->asked)
         plan_accounts(plan, rendering, err, &code);
     if (code == ERR_OK)
@@ -272,9 +260,37 @@ static enum error_code plan_database(struct setup_plan *plan, const struct rende
     }
     if (code == ERR_OK && mariadb)
         plan_enable(plan, rebuilds, "enable the sockets that rebuilds use");
+    text_free(&options);
+    return code;
+}
+
+static enum error_code plan_database(struct setup_plan *plan, const struct rendering *rendering,
+                                     struct error *err)
+{
+    static const char *const programs[] = {"mha4rdb-vipd.service", "mha4rdb-agent.service",
+                                           "mha4rdb-nodes.path", NULL};
+    static const char *const rebuilds[] = {POSTGRESQL_RECEIVE_SOCKET, NULL};
+    bool postgresql = plan->host.server == SETUP_POSTGRESQL;
+    unsigned files = plan->count, changed;
+    enum error_code code =
+        plan_file(plan, rendering, FILES_AGENT, postgresql ? "agent-postgresql.conf" : "agent.conf",
+                  render_agent, "the agent's configuration", NULL, err);
+
+    if (code == ERR_OK)
+        code = plan_file(plan, rendering, FILES_VIPD, "vipd.conf", render_vipd_file,
+                         "the addresses that vipd may touch, and no others", NULL, err);
+    changed = plan->count - files;
+    if (code == ERR_OK && changed) {
+        plan_add_command(plan, STEP_COMMAND, "check the agent's configuration",
+                         "runuser -u mha4rdb -- mha4rdb-agent -t");
+        plan_add_command(plan, STEP_COMMAND, "check vipd's configuration", "mha4rdb-vipd -t");
+    }
+    if (code == ERR_OK)
+        code = postgresql ? postgresql_plan(plan, rendering->spec, err) : plan_mysql(plan, rendering, err);
+    if (code == ERR_OK && postgresql)
+        plan_enable(plan, rebuilds, "enable the socket that rebuilds use");
     if (code == ERR_OK)
         plan_enable(plan, programs, "start the services, now and at each boot");
-    text_free(&options);
     return code;
 }
 
@@ -296,7 +312,7 @@ enum error_code setup_plan(const struct setup_spec *spec, const struct setup_hos
                          SETUP_STORE);
     else if (geteuid() != 0)
         code = error_set(err, ERR_REFUSED, "this changes the host's files and services: run this as root");
-    if (code == ERR_OK && spec->role != SETUP_ARBITER && host->runs)
+    if (code == ERR_OK && spec->role != SETUP_ARBITER && host->server != SETUP_POSTGRESQL && host->runs)
         code = setup_server_probe(host, &facts, err);
     plan->holds_data = !facts.asked || facts.databases > 0;
     if (code == ERR_OK && facts.asked)

@@ -4,12 +4,14 @@
 #define MHA_CLIENT_SETUP_PLAN_H
 
 #include "client/setup/files.h"
+#include "client/setup/server.h"
 #include "client/setup/setup.h"
 
 enum step_kind {
     STEP_FILE,        /* `text` into `path` */
     STEP_REMOVE,      /* the file `path` */
     STEP_STATEMENTS,  /* `text` to the server */
+    STEP_AT_PRIMARY,  /* `text` to the plan's `primary` */
     STEP_COMMAND,     /* `text`: words with single blanks between them */
     STEP_RESTART,     /* likewise, for the server; if it does not start, its option file is put back first */
     STEP_DISABLE,     /* of the unit `path`: its start at boot, which is kept for setup_undo */
@@ -21,6 +23,7 @@ struct step {
     char why[512]; /* a line for people */
     char path[SETUP_PATH_BYTES];
     char *text;
+    char *before; /* what `path` holds now, to be put back if the server does not restart; NULL: not kept */
     enum file_manner manner;
 };
 
@@ -28,6 +31,7 @@ struct step {
 
 struct setup_plan {
     struct setup_host host;
+    struct server_login primary;
     unsigned count;
     struct step steps[PLAN_STEPS_MAX];
     bool failed; /* no memory */
@@ -41,6 +45,13 @@ void plan_add(struct setup_plan *plan, enum step_kind kind, const char *why, con
               struct text *text);
 void plan_add_command(struct setup_plan *plan, enum step_kind kind, const char *why, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
+
+/* What `path` will hold after the steps so far. ERR_IO. */
+enum error_code plan_read(const struct setup_plan *plan, const char *path, struct text *text,
+                          struct error *err);
+/* As plan_add with STEP_FILE, for an edit of the operator's file: no step if nothing changes, and a dry run
+ * shows only the lines that do. */
+void plan_write(struct setup_plan *plan, const char *why, const char *path, struct text *text);
 
 struct rendering; /* render.h */
 typedef void (*renderer)(const struct rendering *rendering, bool sample, struct text *text);

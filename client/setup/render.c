@@ -72,7 +72,8 @@ static void set_database(const struct setup_host *host, struct text *text)
     char port[16];
 
     snprintf(port, sizeof port, "%u", host->port);
-    conf_set_string(text, "database.kind", host->server == SETUP_MARIADB ? "mariadb" : "mysql");
+    if (host->server != SETUP_POSTGRESQL) /* which has a sample of its own */
+        conf_set_string(text, "database.kind", host->server == SETUP_MARIADB ? "mariadb" : "mysql");
     conf_set_string(text, "database.socket", host->socket);
     conf_set_string(text, "database.host", host->address);
     conf_set(text, "database.port", port);

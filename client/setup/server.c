@@ -2,11 +2,31 @@
 
 #include <netinet/tcp.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "client/setup/run.h"
 
 #define ASK_MS 60000
+#define READY_POLL_MS 200
+
+/* Its unit is active before a server that replays WAL lets anybody in. pg_isready exits with 1 meanwhile. */
+static void wait_until_ready(const struct setup_host *host, const char *folder, const char *port)
+{
+    char program[SETUP_PATH_BYTES + 16];
+    struct error why;
+
+    snprintf(program, sizeof program, "%s/pg_isready", host->postgresql.programs);
+    for (unsigned waited_ms = 0; waited_ms < ASK_MS; waited_ms += READY_POLL_MS) {
+        if (run(RUN("runuser", "-u", host->postgresql.owner, "--", "env", "-i", "--chdir=/", program, "-h",
+                    folder, "-p", port, "-d", "postgres"),
+                NULL, RUN_QUERY_MS, NULL, &why) == ERR_OK ||
+            !strstr(why.text, "status 1"))
+            return;
+        usleep(READY_POLL_MS * 1000);
+    }
+}
 
 /* Whatever root's environment and the role's own settings say. Statements may hold passwords, so they are not
  * logged. */
@@ -24,10 +44,30 @@ static enum error_code ask_postgresql(const struct setup_host *host, const char 
     snprintf(psql, sizeof psql, "%s/psql", host->postgresql.programs);
     snprintf(folder, sizeof folder, "%.*s", name ? (int)(name - host->socket) : 0, host->socket);
     snprintf(port, sizeof port, "%u", host->port);
+    wait_until_ready(host, folder, port);
     return run(RUN("runuser", "-u", host->postgresql.owner, "--", "env", "-i", "--chdir=/", options,
                    "PGCONNECT_TIMEOUT=5", psql, "-XAtqw", "-F", "\t", "-v", "ON_ERROR_STOP=1", "-v",
                    "VERBOSITY=terse", "-h", folder, "-p", port, "-d", "postgres"),
                statements, ASK_MS, rows, err);
+}
+
+enum error_code server_ask_primary(const struct setup_host *host, const struct server_login *login,
+                                   const char *statements, struct text *rows, struct error *err)
+{
+    static const char connection[] =
+        "dbname=postgres replication=database connect_timeout=5 sslmode=prefer "
+        "sslrootcert=/nonexistent gssencmode=disable options=-csearch_path=pg_catalog";
+    char psql[SETUP_PATH_BYTES + 8], port[16];
+    enum error_code code;
+
+    snprintf(psql, sizeof psql, "%s/psql", host->postgresql.programs);
+    snprintf(port, sizeof port, "%u", login->port);
+    setenv("PGPASSWORD", login->password, 1); /* other users can read arguments, but not this */
+    code = run(RUN(psql, "-XAtqw", "-F", "\t", "-v", "ON_ERROR_STOP=1", "-h", login->address, "-p", port,
+                   "-U", login->user, "-d", connection),
+               statements, ASK_MS, rows, err);
+    unsetenv("PGPASSWORD");
+    return code;
 }
 
 enum error_code server_ask(const struct setup_host *host, const char *statements, struct text *rows,
@@ -135,7 +175,7 @@ void server_facts_free(struct server_facts *facts)
     text_free(&facts->named);
 }
 
-void server_variable(const struct server_facts *facts, const char *name, char *value, size_t size)
+bool server_variable(const struct server_facts *facts, const char *name, char *value, size_t size)
 {
     size_t length = strlen(name);
 
@@ -144,10 +184,11 @@ void server_variable(const struct server_facts *facts, const char *name, char *v
         size_t end = strcspn(line, "\n");
         if (strncmp(line, name, length) == 0 && line[length] == '\t') {
             snprintf(value, size, "%.*s", (int)(end - length - 1), line + length + 1);
-            return;
+            return true;
         }
         line += end + (line[end] == '\n');
     }
+    return false;
 }
 
 bool server_has_account(const struct server_facts *facts, const char *user)

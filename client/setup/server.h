@@ -22,11 +22,23 @@ struct server_facts {
  * postgres; psql does not escape tabs and newlines in values. */
 enum error_code server_ask(const struct setup_host *host, const char *statements, struct text *rows,
                            struct error *err);
+
+/* How a PostgreSQL host reaches its cluster's primary: as the replication role, at the virtual IP. */
+struct server_login {
+    char address[SETUP_NAME_BYTES];
+    unsigned port;
+    char user[SETUP_NAME_BYTES];
+    char password[SETUP_SECRET_BYTES];
+};
+/* As server_ask, and takes replication commands too. */
+enum error_code server_ask_primary(const struct setup_host *host, const struct server_login *login,
+                                   const char *statements, struct text *rows, struct error *err);
+
 enum error_code setup_server_probe(const struct setup_host *host, struct server_facts *facts,
                                    struct error *err);
 void server_facts_free(struct server_facts *facts);
-/* "" where the server has no such variable. */
-void server_variable(const struct server_facts *facts, const char *name, char *value, size_t size);
+/* false and "" where the server has no such variable. */
+bool server_variable(const struct server_facts *facts, const char *name, char *value, size_t size);
 bool server_has_account(const struct server_facts *facts, const char *user);
 
 #endif

@@ -47,6 +47,8 @@ enum setup_role {
 
 enum setup_server { SETUP_NO_SERVER, SETUP_MARIADB, SETUP_MYSQL, SETUP_POSTGRESQL };
 
+const char *setup_server_name(enum setup_server server); /* "MariaDB" */
+
 struct setup_node {
     char name[SETUP_NAME_BYTES];
     char address[SETUP_ADDRESS_BYTES]; /* host:port, where the other members dial it */
@@ -118,9 +120,9 @@ struct setup_host {
 
 /* Examines this host. `toward`: an IPv4 address that the cluster uses: the virtual one, or a member's; "":
  * the network does not matter. ERR_INVALID, ERR_REFUSED: something is missing for this role, a package say;
- * the text names the remedy. An arbiter's host needs no server. Needs no privilege. */
-enum error_code setup_find(enum setup_role role, const char *toward, struct setup_host *host,
-                           struct error *err);
+ * the text names the remedy. An arbiter's host needs no server. `unit`: the server's, from --server; "": the one in agent.conf, or the obvious one. */
+enum error_code setup_find(enum setup_role role, const char *toward, const char *unit,
+                           struct setup_host *host, struct error *err);
 
 /* Fills in what a spec left open, from what was found and with new secrets, and checks all of it. Where the
  * cluster is set up here already, its key and passwords are read from its files instead. */

@@ -36,6 +36,31 @@ void plan_add_command(struct setup_plan *plan, enum step_kind kind, const char *
     plan_add(plan, kind, why, "", &text);
 }
 
+enum error_code plan_read(const struct setup_plan *plan, const char *path, struct text *text,
+                          struct error *err)
+{
+    for (unsigned i = plan->count; i-- > 0;)
+        if (plan->steps[i].kind == STEP_FILE && strcmp(plan->steps[i].path, path) == 0) {
+            text_add(text, "%s", plan->steps[i].text);
+            return ERR_OK;
+        }
+    return file_read(path, text, err);
+}
+
+void plan_write(struct setup_plan *plan, const char *why, const char *path, struct text *text)
+{
+    struct text before = {0};
+    bool there = plan_read(plan, path, &before, NULL) == ERR_OK && !before.failed;
+
+    if (!there || text->failed || strcmp(before.data, text->data) != 0) {
+        plan_add(plan, STEP_FILE, why, path, text);
+        if (there && !plan->failed)
+            plan->steps[plan->count - 1].before = strdup(before.data);
+    }
+    text_free(&before);
+    text_free(text);
+}
+
 void setup_plan_free(struct setup_plan *plan)
 {
     if (!plan)
@@ -44,8 +69,10 @@ void setup_plan_free(struct setup_plan *plan)
         if (plan->steps[i].text)
             explicit_bzero(plan->steps[i].text, strlen(plan->steps[i].text));
         free(plan->steps[i].text);
+        free(plan->steps[i].before);
     }
     text_free(&plan->notices);
+    explicit_bzero(&plan->primary, sizeof plan->primary);
     free(plan);
 }
 
@@ -69,6 +96,28 @@ static void print_text(const char *text, const char *indent, FILE *out)
     free(shown);
 }
 
+static bool has_line(const char *text, const char *line)
+{
+    for (const char *at = text; (at = strstr(at, line)); at++)
+        if ((at == text || at[-1] == '\n') && strchr("\n", at[strlen(line)]))
+            return true;
+    return false;
+}
+
+/* The lines of `text` that `other` lacks. Rules for LDAP and RADIUS hold secrets that we do not know. */
+static void print_difference(const char *text, const char *other, const char *indent, FILE *out)
+{
+    char *copy = strdup(text);
+
+    for (char *rest = copy, *line; (line = strsep(&rest, "\n"));)
+        if (line[0] && !has_line(other, line))
+            print_text(strcasestr(line, "passw") || strcasestr(line, "secret")
+                           ? "(a line that may hold a secret)"
+                           : line,
+                       indent, out);
+    free(copy);
+}
+
 void setup_print(const struct setup_plan *plan, FILE *out)
 {
     for (unsigned i = 0; i < plan->count; i++) {
@@ -76,12 +125,25 @@ void setup_print(const struct setup_plan *plan, FILE *out)
         fprintf(out, "%s# %s\n", i ? "\n" : "", step->why);
         switch (step->kind) {
         case STEP_FILE:
+            if (step->before) {
+                fprintf(out, "%s:\n", step->path);
+                print_difference(step->before, step->text, "  - ", out);
+                print_difference(step->text, step->before, "  + ", out);
+                break;
+            }
             fprintf(out, "%s, %s:\n", step->path,
                     step->manner == FILE_SECRET ? "mode 0640, group mha4rdb" : "mode 0644");
             print_text(step->text, "    ", out);
             break;
+        case STEP_AT_PRIMARY:
+            fprintf(out, "psql, at %s as %s:\n", plan->primary.address, plan->primary.user);
+            print_text(step->text, "    ", out);
+            break;
         case STEP_STATEMENTS:
-            fprintf(out, "%s, as root:\n", plan->host.server == SETUP_MARIADB ? "mariadb" : "mysql");
+            if (plan->host.server == SETUP_POSTGRESQL)
+                fprintf(out, "psql, as %s:\n", plan->host.postgresql.owner);
+            else
+                fprintf(out, "%s, as root:\n", plan->host.server == SETUP_MARIADB ? "mariadb" : "mysql");
             print_text(step->text, "    ", out);
             break;
         case STEP_CERTIFICATE:

@@ -7,6 +7,7 @@
 #include "client/setup/certificate.h"
 #include "client/setup/edit.h"
 #include "client/setup/plan.h"
+#include "client/setup/postgresql.h"
 #include "client/setup/server.h"
 #include "client/setup/units.h"
 #include "common/base/text.h"
@@ -18,13 +19,10 @@
 
 static void stop_programs(struct setup_plan *plan)
 {
-    static const char *const units[] = {"mha4rdb-agent.service",
-                                        "mha4rdb-vipd.service",
-                                        "mha4rdb-arbiter.service",
-                                        "mha4rdb-donate.socket",
-                                        "mha4rdb-receive.socket",
-                                        "mha4rdb-nodes.path",
-                                        NULL};
+    static const char *const units[] = {"mha4rdb-agent.service",   "mha4rdb-vipd.service",
+                                        "mha4rdb-arbiter.service", "mha4rdb-donate.socket",
+                                        "mha4rdb-receive.socket",  POSTGRESQL_RECEIVE_SOCKET,
+                                        "mha4rdb-nodes.path",      NULL};
     char list[512] = "";
 
     for (const char *const *unit = units; *unit; unit++)
@@ -84,6 +82,9 @@ static enum error_code put_back(void *context, const char *path, const char *cop
 
     if (strcmp(path, CERTIFICATE_FILE) == 0 && certificate_stays_in_use(plan, path))
         return ERR_OK;
+    if (plan->host.server == SETUP_POSTGRESQL && !strstr(path, FILES_CONFIGURATION "/") &&
+        !strstr(path, "/etc/systemd/"))
+        return ERR_OK; /* the server's own files: postgresql_plan_open */
     if (copy && strcmp(path, SERVER_FILE) == 0)
         return access(path, F_OK) == 0 ? take_include_out(plan, err) : ERR_OK;
     if (copy)
@@ -120,7 +121,7 @@ static void remove_manual(struct setup_plan *plan, const char *conf)
     for (unsigned i = 0; i < sizeof files / sizeof files[0]; i++)
         if (files[i][0] && access(files[i], F_OK) == 0)
             put_back(plan, files[i], NULL, NULL);
-    if (plan->host.unit[0])
+    if (plan->host.unit[0] && plan->host.server != SETUP_POSTGRESQL)
         enable(plan, plan->host.unit, NULL);
 }
 
@@ -174,20 +175,24 @@ static enum error_code plan_undo(struct setup_plan *plan, const char *conf, stru
     const struct undo_log_visitor visitor = {put_back, enable, plan};
     struct server_facts facts = {0};
     enum error_code code = ERR_OK;
-    bool database = conf != NULL;
+    bool database = conf != NULL, postgresql = plan->host.server == SETUP_POSTGRESQL;
 
-    if (database && plan->host.runs)
+    if (postgresql)
+        postgresql_plan_close(plan);
+    else if (database && plan->host.runs)
         code = setup_server_probe(&plan->host, &facts, err);
     stop_programs(plan);
+    if (postgresql)
+        code = postgresql_plan_open(plan, conf, err);
     forget_group(plan);
     if (code == ERR_OK && access(SETUP_UNDO_LOG, F_OK) == 0)
         code = undo_log_visit(&visitor, err);
     /* Also where setup came later, and kept only what it has changed then. */
     if (code == ERR_OK && !undo_log_made(database ? FILES_AGENT : FILES_ARBITER))
         remove_manual(plan, conf);
-    if (code == ERR_OK && database && !plan->host.runs)
+    if (code == ERR_OK && database && !postgresql && !plan->host.runs)
         plan_add_command(plan, STEP_COMMAND, "start the server", "systemctl start %s", plan->host.unit);
-    if (code == ERR_OK && database)
+    if (code == ERR_OK && database && !postgresql)
         open_server(plan, &facts);
     /* By that file a leave that goes on where another one failed knows that there is a server to open. */
     move_to_end(plan, FILES_AGENT);
@@ -209,7 +214,9 @@ enum error_code setup_undo(bool dry_run, FILE *out, struct error *err)
     if (database)
         code = file_read(FILES_AGENT, &conf, err);
     if (code == ERR_OK && database)
-        code = setup_find(SETUP_DATABASE, "", &plan->host, err);
+        code = setup_find(SETUP_DATABASE, "", "", &plan->host, err);
+    if (plan->host.server == SETUP_POSTGRESQL && !plan->host.postgresql.config_file[0])
+        code = ERR_OK; /* the server has been dropped */
     if (code == ERR_OK)
         code = plan_undo(plan, database ? conf.data : NULL, err);
     if (code == ERR_OK && dry_run && out)

@@ -5,17 +5,24 @@
 
 #include "client/setup/run.h"
 
-bool unit_is(const char *unit, const char *property, const char *value)
+void unit_property(const char *unit, const char *property, char *value, size_t size)
 {
     char argument[64];
     struct text out = {0};
-    bool same = false;
 
+    value[0] = '\0';
     snprintf(argument, sizeof argument, "--property=%s", property);
     if (run(RUN("systemctl", "show", argument, "--value", unit), NULL, RUN_QUERY_MS, &out, NULL) == ERR_OK)
-        same = strncmp(out.data, value, strlen(value)) == 0 && strchr("\n", out.data[strlen(value)]);
+        snprintf(value, size, "%.*s", (int)strcspn(out.data, "\n"), out.data);
     text_free(&out);
-    return same;
+}
+
+bool unit_is(const char *unit, const char *property, const char *value)
+{
+    char actual[64];
+
+    unit_property(unit, property, actual, sizeof actual);
+    return strcmp(actual, value) == 0;
 }
 
 bool unit_is_in_use(const char *unit)

@@ -1,0 +1,202 @@
+/* A member's PostgreSQL server becomes standalone. Each step can be repeated. */
+#include <arpa/inet.h>
+#include <ifaddrs.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/setup/certificate.h"
+#include "client/setup/edit.h"
+#include "client/setup/postgresql.h"
+#include "common/base/secret.h"
+#include "db/postgres/rule.h"
+
+#define IN_AUTO_CONF "sourcefile LIKE '%/postgresql.auto.conf'"
+
+/* A promotion replays all that was received. Limits with a plus sign are postgresql-before-start's. A rule
+ * from before the cluster would make commits wait for a standby that is gone. */
+static const char promote[] =
+    "ALTER SYSTEM RESET primary_conninfo;\n"
+    "ALTER SYSTEM RESET primary_slot_name;\n"
+    "ALTER SYSTEM RESET synchronous_standby_names;\n"
+    "SELECT 'ALTER SYSTEM SET synchronous_standby_names = ''''' FROM pg_file_settings\n"
+    "    WHERE lower(name) = 'synchronous_standby_names' AND setting <> '' \\gexec\n"
+    "SELECT pg_reload_conf();\n"
+    "SELECT pg_promote(true, 86400) WHERE pg_is_in_recovery();\n"
+    "SELECT format('ALTER SYSTEM RESET %I', name) FROM pg_file_settings\n"
+    "    WHERE " IN_AUTO_CONF " AND name ~ '^max_' AND setting ~ '^[+]' \\gexec\n";
+
+/* What setup may have put into postgresql.auto.conf, and what would need our files at the next start. */
+static const char unload[] =
+    "SELECT 'ALTER SYSTEM SET shared_preload_libraries = ' || coalesce(string_agg(quote_literal(library), ', "
+    "')\n"
+    "        FILTER (WHERE library !~ '" POSTGRESQL_GUARD "'), 'DEFAULT')\n"
+    "    FROM pg_file_settings, string_to_table(setting, ',') element, btrim(element, ' \"') library\n"
+    "    WHERE " IN_AUTO_CONF " AND name = 'shared_preload_libraries' HAVING count(*) > 0 \\gexec\n"
+    "SELECT 'ALTER SYSTEM RESET ' || unnest('{ssl, ssl_cert_file, ssl_key_file}'::text[])\n"
+    "    WHERE current_setting('ssl_key_file') = '" CERTIFICATE_FILE "' \\gexec\n"
+    "SELECT pg_reload_conf();\n";
+
+/* The schema goes too: a later cluster counts its epochs from the beginning. A role that has been given
+ * privileges in another database cannot be dropped from here. */
+static const char clean_up[] =
+    "SET synchronous_commit = local;\n"
+    "DROP SCHEMA IF EXISTS mha4rdb CASCADE;\n"
+    "DO $$ DECLARE name text; BEGIN\n"
+    "    FOR name IN SELECT rolname FROM pg_roles WHERE rolname IN ('mha4rdb', '" POSTGRESQL_REPLICATION_USER
+    "') LOOP\n"
+    "        EXECUTE format('ALTER ROLE %1$I NOLOGIN; REASSIGN OWNED BY %1$I TO CURRENT_USER; DROP OWNED BY "
+    "%1$I', name);\n"
+    "        BEGIN EXECUTE format('DROP ROLE %I', name); EXCEPTION WHEN dependent_objects_still_exist THEN "
+    "END;\n"
+    "    END LOOP;\n"
+    "END $$;\n"
+    "SELECT pg_terminate_backend(active_pid, 10000) FROM pg_replication_slots WHERE slot_name ~ "
+    "'^mha4rdb_';\n"
+    "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name ~ '^mha4rdb_';\n";
+
+/* Not if it was dropped, or a rebuild was cut off half way. */
+static bool has_database(const struct setup_host *host)
+{
+    char path[2 * SETUP_PATH_BYTES];
+
+    snprintf(path, sizeof path, "%s/global/pg_control", host->postgresql.data);
+    return host->postgresql.data[0] && access(path, F_OK) == 0;
+}
+
+/* The restart ends any commit that still waits for a standby, which lifting the rule would acknowledge. It
+ * comes while the unit still runs postgresql-before-start, without which a standby may not start. */
+void postgresql_plan_close(struct setup_plan *plan)
+{
+    if (!has_database(&plan->host))
+        return;
+    if (access(SETUP_STORE "/identity", F_OK) != 0) {
+        if (!plan->host.runs)
+            plan_add_command(plan, STEP_COMMAND, "start the server", "systemctl start %s", plan->host.unit);
+        return;
+    }
+    plan_add_command(plan, STEP_COMMAND, "stop the agent", "systemctl stop mha4rdb-agent.service");
+    plan_add_command(plan, STEP_COMMAND, "restart the server", "systemctl restart %s", plan->host.unit);
+}
+
+static bool is_own_address(const char *address)
+{
+    struct ifaddrs *all = NULL;
+    struct sockaddr_in own;
+    bool found = false;
+
+    if (getifaddrs(&all) != 0)
+        return false;
+    for (const struct ifaddrs *at = all; at && !found; at = at->ifa_next)
+        if (at->ifa_addr && at->ifa_addr->sa_family == AF_INET) {
+            memcpy(&own, at->ifa_addr, sizeof own);
+            found = own.sin_addr.s_addr == inet_addr(address);
+        }
+    freeifaddrs(all);
+    return found;
+}
+
+/* Whether the cluster goes on without this host. If its primary is merely out of reach, that drops our slot
+ * itself, at max_slot_wal_keep_size. */
+static bool find_primary(struct setup_plan *plan, const char *conf)
+{
+    struct server_login *login = &plan->primary;
+    char path[SETUP_PATH_BYTES];
+
+    if (!conf_get(conf, "vip.address", login->address, sizeof login->address) ||
+        !conf_get(conf, "database.replication_user", login->user, sizeof login->user) ||
+        !conf_get(conf, "database.replication_password_file", path, sizeof path) ||
+        file_read_line(path, login->password, sizeof login->password, NULL) != ERR_OK)
+        return false;
+    login->port = plan->host.port;
+    secret_keep(login->password);
+    return !is_own_address(login->address) &&
+           server_ask_primary(&plan->host, login, "", NULL, &(struct error){0}) == ERR_OK;
+}
+
+static void plan_statements(struct setup_plan *plan, const char *why, const char *statements)
+{
+    struct text text = {0};
+
+    text_add(&text, "%s", statements);
+    plan_add(plan, STEP_STATEMENTS, why, "", &text);
+}
+
+static void plan_standalone(struct setup_plan *plan, const char *conf)
+{
+    char node[SETUP_NAME_BYTES], slot[DB_NODE_BYTES];
+    bool goes_on = conf_get(conf, "node", node, sizeof node) && find_primary(plan, conf);
+
+    if (goes_on) {
+        pg_slot_name(node, slot);
+        postgresql_plan_drop_slot(plan, slot);
+    }
+    if (!has_database(&plan->host))
+        return;
+    /* Its next timeline has a number that the cluster will use too. */
+    if (goes_on)
+        plan_statements(plan, "keep this server out of the cluster's WAL archive, if there is one",
+                        "SELECT unnest(ARRAY['ALTER SYSTEM SET archive_mode = off', 'ALTER SYSTEM SET "
+                        "archive_library = ''''',\n"
+                        "    'ALTER SYSTEM SET archive_command = ''true''']) WHERE "
+                        "current_setting('archive_mode') <> 'off' \\gexec\n");
+    plan_statements(plan, "make the server standalone and writable; its data is kept", promote);
+}
+
+static void plan_remove(struct setup_plan *plan, const char *why, const char *folder, int length,
+                        const char *name)
+{
+    char path[2 * SETUP_PATH_BYTES];
+
+    snprintf(path, sizeof path, "%.*s/%s", length, folder, name);
+    if (access(path, F_OK) == 0)
+        plan_add(plan, STEP_REMOVE, why, path, &(struct text){0});
+}
+
+static enum error_code plan_files(struct setup_plan *plan, struct error *err)
+{
+    const struct setup_postgresql *server = &plan->host.postgresql;
+    const char *const marked[] = {server->config_file, server->hba_file};
+    int folder = (int)(strrchr(server->config_file, '/') - server->config_file);
+    struct text text = {0};
+
+    for (unsigned i = 0; i < sizeof marked / sizeof marked[0]; i++) {
+        if (plan_read(plan, marked[i], &text, err) != ERR_OK)
+            return err->code;
+        postgresql_remove_marked(&text);
+        plan_write(plan, "without the lines that setup added", marked[i], &text);
+    }
+    plan_remove(plan, "the cluster's settings", server->config_file, folder, "mha4rdb.conf");
+    plan_remove(plan, "the cluster's settings", server->config_file, folder, "conf.d/mha4rdb.conf");
+    plan_remove(plan, "the replication password", server->data, SETUP_PATH_BYTES, "mha4rdb.pgpass");
+    if (server->start_file[0]) {
+        file_read(server->start_file, &text, NULL);
+        postgresql_render_start("auto", &text);
+        plan_write(plan, "start the server at boot", server->start_file, &text);
+    } else {
+        plan_add_command(plan, STEP_COMMAND, "start the server at boot", "systemctl enable %s",
+                         plan->host.unit);
+    }
+    return ERR_OK;
+}
+
+enum error_code postgresql_plan_open(struct setup_plan *plan, const char *agent_conf, struct error *err)
+{
+    struct text text = {0};
+
+    if (!plan->host.postgresql.data[0])
+        return ERR_OK;
+    /* A standby whose join never got as far as the agent stays a standby. */
+    if (access(SETUP_STORE "/identity", F_OK) == 0)
+        plan_standalone(plan, agent_conf);
+    if (plan_files(plan, err) != ERR_OK)
+        return err->code;
+    if (has_database(&plan->host)) {
+        text_add(&text, "%sSELECT NOT pg_is_in_recovery() AS writable \\gset\n\\if :writable\n%s\\endif\n",
+                 unload, clean_up);
+        plan_add(plan, STEP_STATEMENTS, "drop the cluster's roles, schema and slots", "", &text);
+    }
+    plan_add_command(plan, STEP_COMMAND, "release the server's unit",
+                     "systemctl stop mha4rdb-member.service");
+    plan_add_command(plan, STEP_COMMAND, "reload systemd", "systemctl daemon-reload");
+    return ERR_OK;
+}
