@@ -39,6 +39,8 @@ struct rebuild_kind {
      * long a statement may take; 0: without limit. */
     enum error_code (*connect_own)(struct query *own, const struct db_settings *settings, unsigned read_s,
                                    struct error *err);
+    /* Optional. true: the own server, started at `started_us`, has ended, and `cause` has its reason. */
+    bool (*start_failure)(struct rebuild_run *run, uint64_t started_us, struct error *cause);
     /* host:port by the standby replication account; `who` is for errors. */
     enum error_code (*connect_other)(struct query *other, const struct db_settings *settings,
                                      const char *host, unsigned port, const char *who, struct error *err);

@@ -10,6 +10,7 @@
 #define POLL_US 50000u
 #define READ_S 120u
 #define LOST_LOG_US 3000000u
+#define FAILURE_US 3000000u
 #define STOP_US 5000000u
 
 static uint64_t command_limit_us(const struct rebuild_run *run)
@@ -46,7 +47,7 @@ enum error_code server_start(struct rebuild_run *run, struct query *own, struct 
 {
     const struct db_settings *settings = &run->settings->database;
     char text[ERROR_TEXT_BYTES] = "";
-    uint64_t until_us = command_limit_us(run), started_us = 0;
+    uint64_t until_us = command_limit_us(run), started_us = 0, ask_us = UINT64_MAX;
     enum error_code code;
     pid_t pid;
 
@@ -57,6 +58,7 @@ enum error_code server_start(struct rebuild_run *run, struct query *own, struct 
             code = run_command(run, settings->start, text, sizeof text, err);
             if (code != ERR_OK)
                 return code;
+            ask_us = clock_now_us() + (text[0] ? 0 : FAILURE_US);
             if (!text[0] || clock_now_us() >= until_us)
                 until_us = clock_now_us() + (uint64_t)run->settings->rebuild.timeout_s * 1000000u;
         }
@@ -66,6 +68,11 @@ enum error_code server_start(struct rebuild_run *run, struct query *own, struct 
         if (started_us && clock_now_us() >= started_us + LOST_LOG_US &&
             server_process_lost_log(settings->socket, text, sizeof text))
             return error_set(err, ERR_IO, "the server cannot start without its binary log: %s", text);
+        if (run->kind->start_failure && clock_now_us() >= ask_us) {
+            if (run->kind->start_failure(run, started_us, err))
+                return error_prefix(err, "the server does not start");
+            ask_us = clock_now_us() + FAILURE_US;
+        }
         if (run_pause(run, POLL_US, err) != ERR_OK)
             return err->code;
     }

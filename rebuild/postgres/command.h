@@ -14,6 +14,8 @@
  *   go copy       the same, and `host`, `port`, `user`, `password`, `sslmode`, `rate_kb`. With `rewind LSN
  *                 FILE` pg_rewind is tried first: the donor is at LSN now, and FILE is its WAL at the
  *                 fork. `relay PORT`: pg_rewind reaches the donor there, on 127.0.0.1
+ *   go failure    why a server that was started at `since SECONDS` (Unix time) has ended, in its own words;
+ *                 nothing if it runs, or no cause is found
  *
  * Each may have `directory PATH`, where the server says that its data are.
  *

@@ -4,7 +4,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
+#include "common/base/clock.h"
 #include "common/base/log.h"
 #include "rebuild/postgres/command.h"
 #include "rebuild/postgres/rebuild.h"
@@ -229,6 +231,28 @@ static enum error_code replace(struct copy *copy, struct error *err)
     if (code == ERR_OK && copy->old != OLD_REPLACED)
         code = error_set(err, ERR_IO, "rebuild.receive exited without a copy; is it postgresql-receive?");
     return code == ERR_IO ? error_prefix(err, "the copy cannot be put in place") : code;
+}
+
+static enum error_code hear_cause(void *context, const char *line, struct error *err)
+{
+    (void)err;
+    if (line[0] == '>')
+        error_set(context, ERR_IO, "%s", line + 1);
+    return ERR_OK;
+}
+
+bool pg_start_failure(struct rebuild_run *run, uint64_t started_us, struct error *cause)
+{
+    const struct command_listener listener = {.context = cause, .hear = hear_cause};
+    struct text request = {0};
+    struct error ignored;
+
+    cause->code = ERR_OK;
+    text_add(&request, "since %" PRIu64 "\n",
+             (uint64_t)time(NULL) - (clock_now_us() - started_us) / 1000000 - 1);
+    pg_command_run(run, &request, "failure", &listener, &ignored);
+    text_free(&request);
+    return cause->code != ERR_OK;
 }
 
 /* ---- the course ---- */

@@ -6,6 +6,7 @@ const struct rebuild_kind rebuild_postgresql = {
     .open = pg_query_open,
     .free = pg_query_free,
     .connect_own = pg_query_connect_own,
+    .start_failure = pg_start_failure,
     .connect_other = pg_query_connect_other,
     .is_connected = pg_query_is_connected,
     .close = pg_query_close,

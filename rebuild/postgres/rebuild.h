@@ -68,6 +68,7 @@ void save_rows_explain(struct text *text, const struct save_parts *parts, const 
 
 /* ---- copy.c ---- */
 
+bool pg_start_failure(struct rebuild_run *run, uint64_t started_us, struct error *cause);
 enum error_code copy_postgresql(struct receive *receive, struct error *err);
 
 #endif
