@@ -1,5 +1,6 @@
 /* The preflight's order, what it looks for in the server's contents and sessions, and the check before a
  * switchover. */
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -53,6 +54,16 @@ static bool check_version(struct pg_check *check)
     return true;
 }
 
+/* Only the unit that agent.conf names gets this drop-in, which runs postgresql-before-start. */
+static bool next_start_is_closed(void)
+{
+    glob_t found = {0};
+    bool there = glob("/run/systemd/generator/postgresql*.service.d/50-mha4rdb.conf", 0, NULL, &found) == 0;
+
+    globfree(&found);
+    return there;
+}
+
 /* A server that was taken over while it served was started before there was a cluster. Old rows
  * that it lacked when we first saw it have come from a dump. */
 static enum error_code check_start(struct pg_check *check)
@@ -69,6 +80,8 @@ static enum error_code check_start(struct pg_check *check)
                          NULL, &in_cluster, check->err);
     if (code != ERR_OK && code != ERR_REFUSED) /* locked; or missing, which has been named */
         return code;
+    if (code == ERR_OK && !in_cluster && next_start_is_closed())
+        return ERR_OK;
     pg_finding(check, in_cluster, FINDING_BOOTS_WRITABLE, "start",
                "start it only by its unit, or after /usr/libexec/mha4rdb/postgresql-before-start DATADIR   "
                "(systemctl cat shows whether the unit runs that; this finding stays until the next start)",
