@@ -118,6 +118,8 @@ static void run_step(evutil_socket_t fd, short what, void *context)
     agent_pass_members(agent);
     step_decide(&agent->step, &agent->tracer);
     agent_carry_out(agent);
+    if (agent->vip)
+        agent_follow_vip(agent);
     trace_flush(agent->trace);
     if (agent->raft.term != agent->report_term)
         agent_send_report(agent);
@@ -198,9 +200,9 @@ static void pass_settings(struct agent *agent)
     facts->feature_level = LEVEL_NEWEST;
 }
 
-enum error_code agent_start(struct agent *agent, struct event_base *base,
-                            const struct agent_settings *settings, const char *config_path,
-                            const char *dbworker_program, const char *rebuild_program, struct error *err)
+enum error_code agent_start(struct agent *agent, struct event_base *base, struct agent_settings *settings,
+                            const char *config_path, const char *dbworker_program,
+                            const char *rebuild_program, struct error *err)
 {
     static const struct group_callbacks callbacks = {.apply = agent_apply,
                                                      .changed = on_changed,
@@ -225,6 +227,7 @@ enum error_code agent_start(struct agent *agent, struct event_base *base,
     memset(agent, 0, sizeof *agent);
     agent->base = base;
     agent->settings = settings;
+    agent->vip_address = settings->vip_address;
     agent->config_path = config_path;
     agent->dbworker_program = dbworker_program;
     step_init(&agent->step);
@@ -278,6 +281,7 @@ void agent_free(struct agent *agent)
     }
     command_free(agent->server_command);
     rebuild_child_free(agent->rebuild);
+    vip_editor_close(&agent->vip_editor);
     vip_free(agent->vip);
     vip_clients_free(agent->vip_clients);
     group_close(agent->group);

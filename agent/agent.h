@@ -22,7 +22,9 @@
 #include "agent/dbworker.h"
 #include "agent/rebuild/child.h"
 #include "agent/settings.h"
+#include "agent/vip/change.h"
 #include "agent/vip/clients.h"
+#include "agent/vip/editor.h"
 #include "agent/vip/vip.h"
 #include "common/base/repeat.h"
 #include "common/base/timer.h"
@@ -48,6 +50,9 @@ struct agent {
     struct dbworker *worker; /* NULL between two */
     struct vip *vip;         /* NULL: no virtual IP configured */
     struct vip_clients *vip_clients;
+    char *vip_address; /* that of `settings`: the one setting that follows its file without a restart */
+    struct vip_change vip_change;
+    struct vip_editor vip_editor;
     struct event *turn;  /* the next turn's step, coalesced */
     struct timer *timer; /* the policy's deadline */
     struct event *report_timer;
@@ -93,9 +98,9 @@ struct agent {
     int exit_status;
 };
 
-enum error_code agent_start(struct agent *agent, struct event_base *base,
-                            const struct agent_settings *settings, const char *config_path,
-                            const char *dbworker_program, const char *rebuild_program, struct error *err);
+enum error_code agent_start(struct agent *agent, struct event_base *base, struct agent_settings *settings,
+                            const char *config_path, const char *dbworker_program,
+                            const char *rebuild_program, struct error *err);
 /* Gives up what it holds, hands over, and ends the loop; bounded in time. */
 void agent_stop(struct agent *agent);
 void agent_free(struct agent *agent);
@@ -119,6 +124,12 @@ const char *agent_node_name(const struct agent *agent, uint64_t id);
 /* ---- carry_out.c ---- */
 enum error_code agent_open_rebuild(struct agent *agent, const char *program, struct error *err);
 void agent_carry_out(struct agent *agent);
+
+/* ---- follow_vip.c ---- */
+/* After agent_gather, where there is a virtual IP. */
+void agent_follow_vip(struct agent *agent);
+/* vip_editor_check for this host; the answer wakes the agent. */
+void agent_check_vip(struct agent *agent, struct vip_editor *editor, const char *address, bool in_service);
 
 /* ---- worker.c ---- */
 /* Unless one is there, or a rebuild has the database. */

@@ -125,6 +125,10 @@ static void log_command(const struct agent *agent, const struct cluster_command 
     case COMMAND_SETTINGS:
         log_settings(command);
         break;
+    case COMMAND_VIP:
+        if (!command->vip.id)
+            log_notice("the virtual IP is being changed to %s", command->vip.address);
+        break;
     case COMMAND_LEVEL:
         log_notice(
             "feature level %u is in force: all data members understand it, and programs that do not are "

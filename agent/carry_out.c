@@ -280,7 +280,8 @@ static bool carry_out(struct agent *agent, const struct step_action *action)
     case STEP_LEASE:
         return dbworker_lease(agent->worker, action->epoch, action->until_us, action->paused);
     case STEP_VIP_LEASE:
-        vip_lease(agent->vip, action->epoch, action->until_us);
+        if (!vip_change_releases(&agent->vip_change))
+            vip_lease(agent->vip, action->epoch, action->until_us);
         return true;
     case STEP_VIP_RELEASE:
         vip_release(agent->vip, action->epoch);

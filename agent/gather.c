@@ -48,6 +48,10 @@ static void gather_vip(struct agent *agent)
     state->interface = (char *)vip->interface;
     state->prefix_length = vip->prefix_length;
     state->trouble = (char *)(vip->connected ? vip->trouble : vip->reason);
+    state->change = agent->vip_change.id;
+    state->progress = vip_change_progress(&agent->vip_change);
+    if (state->progress == MHA__VIP_PROGRESS__VIP_FAILED && vip->connected)
+        state->trouble = agent->vip_change.trouble;
     facts->vip = state;
     facts->vip_connected = vip->connected;
     facts->vip_released_epoch = vip->released_epoch;

@@ -47,7 +47,7 @@ static const char *beside_this_program(const char *name, char path[PATH_MAX])
     return path;
 }
 
-static int run(const struct agent_settings *settings, const char *config_path, const char *dbworker,
+static int run(struct agent_settings *settings, const char *config_path, const char *dbworker,
                const char *rebuild)
 {
     static struct agent agent;

@@ -9,7 +9,7 @@
 
 static void read_vip(struct config_file *file, const config_setting_t *root, struct agent_settings *out)
 {
-    static const char *const keys[] = {"address", "socket", NULL};
+    static const char *const keys[] = {"address", "socket", "change_socket", NULL};
     const config_setting_t *vip = config_get_group(file, root, "vip", false);
     struct in_addr binary;
 
@@ -18,6 +18,8 @@ static void read_vip(struct config_file *file, const config_setting_t *root, str
     config_get_string(file, vip, "address", NULL, out->vip_address, sizeof out->vip_address);
     config_get_string(file, vip, "socket", "/run/mha4rdb-vipd/vipd.sock", out->vip_socket,
                       sizeof out->vip_socket);
+    config_get_string(file, vip, "change_socket", "/run/mha4rdb-vip.sock", out->vip_change_socket,
+                      sizeof out->vip_change_socket);
     if (!file->failed && inet_pton(AF_INET, out->vip_address, &binary) != 1)
         config_fail(file, config_setting_get_member(vip, "address"),
                     "\"%s\" is not an IPv4 address; write it without a prefix length, as in \"192.0.2.10\"",

@@ -26,6 +26,7 @@ struct agent_settings {
     enum log_level log_level;
     char vip_address[VIP_ADDRESS_BYTES]; /* "": no virtual IP */
     char vip_socket[GROUP_PATH_BYTES];
+    char vip_change_socket[GROUP_PATH_BYTES];
     struct db_settings database;
     unsigned switchover_timeout_ms; /* 100 .. 600000, default 10000 */
     bool durability_available;      /* "quorum", the default, or "available" */

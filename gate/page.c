@@ -170,6 +170,7 @@ uint64_t page_digest(const struct status_view *view)
     digest = digest_number(digest, status_is_serving(status));
     digest = digest_number(digest, status->applied_index);
     digest = digest_text(digest, status->leader);
+    digest = digest_text(digest, status->vip);
     digest = digest_text(digest, status->vip_holder);
     for (size_t i = 0; i < status->n_nodes; i++) {
         digest = digest_text(digest, status->nodes[i]->role);

@@ -71,6 +71,8 @@ install-mha4rdb: programs
 	$(call put,644,packaging/systemd/mha4rdb-receive.socket,$(UNITDIR)/mha4rdb-receive.socket)
 	$(call put,644,packaging/systemd/mha4rdb-receive@.service,$(UNITDIR)/mha4rdb-receive@.service)
 	$(call put,644,packaging/systemd/mha4rdb-agent.service,$(UNITDIR)/mha4rdb-agent.service)
+	$(call put,644,packaging/systemd/mha4rdb-vip.socket,$(UNITDIR)/mha4rdb-vip.socket)
+	$(call put,644,packaging/systemd/mha4rdb-vip@.service,$(UNITDIR)/mha4rdb-vip@.service)
 	$(call put,644,packaging/systemd/mha4rdb-vipd.service,$(UNITDIR)/mha4rdb-vipd.service)
 	$(call put,644,packaging/systemd/mha4rdb-gate.service,$(UNITDIR)/mha4rdb-gate.service)
 	$(call put,644,packaging/systemd/mha4rdb-hooks.service,$(UNITDIR)/mha4rdb-hooks.service)

@@ -43,6 +43,8 @@ host_files() {
 		/usr/lib/systemd/system/mha4rdb-receive.socket
 		/usr/lib/systemd/system/mha4rdb-receive@.service
 		/usr/lib/systemd/system/mha4rdb-remote.service
+		/usr/lib/systemd/system/mha4rdb-vip.socket
+		/usr/lib/systemd/system/mha4rdb-vip@.service
 		/usr/lib/systemd/system/mha4rdb-vipd.service
 		/usr/lib/sysusers.d/mha4rdb.conf
 		/usr/lib/tmpfiles.d/mha4rdb.conf

@@ -42,7 +42,7 @@ SUITES = {
     "mysql": ("db/",),  # without the cases on PostgreSQL and openGauss
     "postgres": ("db/",),  # without those on MariaDB and MySQL
     "rebuild": ("rebuild/", "cluster/scenarios/test_rejoin.py", "cluster/test_operator.py::test_rebuild_"),
-    "vipd": ("vip/", "cluster/test_idle_clients.py", "cluster/scenarios/*::test_08_", "cluster/scenarios/*::test_2[56]_",
+    "vipd": ("vip/", "cluster/test_vip_set.py", "cluster/test_idle_clients.py", "cluster/scenarios/*::test_08_", "cluster/scenarios/*::test_2[56]_",
              "cluster/scenarios/*::test_3[23]_"),
     "gate": ("cluster/test_gate", "cluster/test_haproxy.py", "cluster/test_page.py", "cluster/test_prometheus.py", "cluster/test_remote.py"),
     "hooks": ("cluster/test_hooks.py",),

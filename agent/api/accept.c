@@ -1,6 +1,7 @@
 #include "agent/api/accept.h"
 #include "agent/api/audit.h"
 #include "agent/api/config.h"
+#include "agent/cluster/vip.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -226,6 +227,9 @@ void api_accept(struct agent *agent, const Mha__ControlRequest *asked, char *err
             agent_wake(agent);
             return;
         }
+        break;
+    case MHA__CONTROL_REQUEST__BODY_VIP:
+        sound = policy_request_vip(&agent->step.input, asked->vip->address, &command, error, size);
         break;
     case MHA__CONTROL_REQUEST__BODY_INIT:
         if (!accept_to(agent, asked->init->primary, &to, error, size))

@@ -12,6 +12,7 @@
 #include "agent/api/local_check.h"
 #include "agent/api/outcome.h"
 #include "agent/api/reach.h"
+#include "agent/api/vip_set.h"
 #include "agent/api/watch.h"
 #include "agent/join/join.h"
 #include "common/base/clock.h"
@@ -65,6 +66,7 @@ struct api {
     struct donor *donor;
     struct join *join;
     struct watch *watch;
+    struct vip_set vip_set;
     struct pending pending[PENDING_MAX];
 };
 
@@ -200,6 +202,7 @@ static void on_step(void *context)
         api->leaving.name[0] = '\0';
     forward_step(&api->forwards);
     checks_step(api->checks);
+    vip_set_step(&api->vip_set);
     watch_step(api->watch);
 }
 
@@ -245,8 +248,8 @@ static void accept_here(struct api *api, const struct requester *requester, cons
     }
 }
 
-static void on_hooks_asked(void *context, const struct requester *requester, const Mha__ControlRequest *asked,
-                           const char *refusal)
+static void on_cleared(void *context, const struct requester *requester, const Mha__ControlRequest *asked,
+                       const char *refusal)
 {
     struct api *api = context;
 
@@ -310,7 +313,9 @@ static void lead_command(struct api *api, const struct requester *requester, con
 
     if (refuse_too_old(api, requester))
         return;
-    if (asked->body_case != MHA__CONTROL_REQUEST__BODY_SWITCHOVER)
+    if (asked->body_case == MHA__CONTROL_REQUEST__BODY_VIP)
+        vip_set_check(&api->vip_set, requester, asked);
+    else if (asked->body_case != MHA__CONTROL_REQUEST__BODY_SWITCHOVER)
         accept_here(api, requester, asked);
     else if (api_switchover_target(api->agent, asked->switchover, &target, error, sizeof error))
         checks_switchover(api->checks, requester, asked, target);
@@ -339,7 +344,8 @@ static void forward_command(struct api *api, struct control_request *request, Mh
 {
     struct agent *agent = api->agent;
     struct pending *pending = new_pending(api, request, asked);
-    bool checked = asked->body_case == MHA__CONTROL_REQUEST__BODY_SWITCHOVER;
+    bool checked = asked->body_case == MHA__CONTROL_REQUEST__BODY_SWITCHOVER ||
+                   asked->body_case == MHA__CONTROL_REQUEST__BODY_VIP;
 
     if (!pending)
         return;
@@ -552,8 +558,10 @@ enum error_code api_start(struct agent *agent, struct api **out, struct error *e
         return error_set(err, ERR_NO_MEMORY, "no memory for the control socket");
     api->agent = agent;
     api->forwards.agent = agent;
+    api->vip_set =
+        (struct vip_set){.agent = agent, .forwards = &api->forwards, .checked = on_cleared, .context = api};
     api->checks = checks_new(agent, &api->forwards, on_switchover_checked, api);
-    api->switchover_hooks = switchover_hooks_new(agent, on_hooks_asked, api);
+    api->switchover_hooks = switchover_hooks_new(agent, on_cleared, api);
     api->donor = donor_new(agent, &api->forwards);
     api->join = join_new(agent, &api->forwards);
     api->watch = watch_new(agent);
@@ -581,6 +589,7 @@ void api_free(struct api *api)
     for (unsigned i = 0; i < PENDING_MAX; i++)
         if (api->pending[i].kind != PENDING_NONE)
             finish(&api->pending[i], "the agent is being stopped", "");
+    vip_set_stop(&api->vip_set);
     checks_free(api->checks);
     switchover_hooks_free(api->switchover_hooks);
     donor_free(api->donor);

@@ -94,6 +94,9 @@ void audit_describe(const Mha__ControlRequest *asked, char *text, size_t size)
     case MHA__CONTROL_REQUEST__BODY_MEMBER:
         describe_member(asked->member, text, size);
         break;
+    case MHA__CONTROL_REQUEST__BODY_VIP:
+        snprintf(text, size, "a change of the virtual IP to %s", asked->vip->address);
+        break;
     case MHA__CONTROL_REQUEST__BODY_INIT:
         snprintf(text, size, "the first start with %s", asked->init->primary);
         break;

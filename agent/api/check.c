@@ -9,6 +9,7 @@
 #include "agent/api/local_check.h"
 #include "agent/api/regular.h"
 #include "agent/api/server_places.h"
+#include "agent/cluster/vip.h"
 #include "common/base/clock.h"
 #include "common/base/message.h"
 
@@ -194,7 +195,6 @@ static void compare(const struct gathering *gathering, struct findings *out)
     struct compare_input input = {.count = gathering->count,
                                   .nodes = nodes,
                                   .primary = "",
-                                  .vip = settings->vip_address,
                                   .port = settings->database.port,
                                   .cluster = settings->group.cluster,
                                   .key_file = settings->group.key_file};
@@ -202,6 +202,7 @@ static void compare(const struct gathering *gathering, struct findings *out)
     agent_gather(agent);
     if (agent->step.input.cannot_apply) /* then it does not know who is the primary */
         return;
+    input.vip = agent->vip ? policy_vip_in_service(&agent->step.input) : "";
     for (unsigned i = 0; i < agent->step.input.node_count; i++) {
         const struct policy_node *node = &agent->step.input.nodes[i];
         if (!node->id || node->id != agent->state.primary.node)

@@ -41,6 +41,9 @@ struct compare_input {
 
 void compare_nodes(const struct compare_input *input, struct findings *out);
 
+/* For a host that cannot follow `mhactl vip set`. */
+#define COMPARE_VIP_CHANGE_REMEDY \
+    "mhactl status   (after correcting the cause: the agent retries at least once a minute)"
 /* For a vipd that is not connected; `why` as vip_state.reason has it. */
 const char *compare_vipd_remedy(const char *why);
 

@@ -40,6 +40,11 @@ static void check_vipd(const struct compare_input *input, const struct compare_n
                      facts->vipd_trouble);
         return;
     }
+    if (vip->progress == MHA__VIP_PROGRESS__VIP_FAILED) {
+        findings_add(out, node->name, true, FINDING_VIP_TROUBLE, COMPARE_VIP_CHANGE_REMEDY, "%s",
+                     vip->trouble);
+        return;
+    }
     if (input->primary_open && strcmp(node->name, input->primary) != 0 && has_vip_on_other_interface(facts))
         return; /* compare_holders has the better remedy */
     if (vip->trouble[0]) {

@@ -10,6 +10,7 @@
 #include "agent/api/reach.h"
 #include "agent/api/rebuild_check.h"
 #include "agent/api/server_places.h"
+#include "agent/cluster/vip.h"
 #include "agent/vip/place.h"
 #include "common/base/clock.h"
 #include "common/group/facts.h"
@@ -72,8 +73,8 @@ static void try_vip(struct local_check *check)
 
     if (check->switchover || !agent->vip || !agent->state.primary.opened || !primary || !primary->report)
         return;
-    check->reach = reach_start(agent->base, agent->settings->vip_address, primary->report->database_port,
-                               REACH_US, on_reached, check);
+    check->reach = reach_start(agent->base, policy_vip_in_service(&agent->step.input),
+                               primary->report->database_port, REACH_US, on_reached, check);
     if (!check->reach)
         snprintf(check->unreachable, sizeof check->unreachable, "it could not be tried");
 }
@@ -220,6 +221,9 @@ static void judge_vip(struct local_check *check)
     if (!vip->connected)
         findings_add(&check->findings, "", true, FINDING_VIPD_MISSING, compare_vipd_remedy(vip->reason),
                      "mha4rdb-vipd is not connected: %s", vip->reason);
+    else if (check->agent->vip_change.trouble[0])
+        findings_add(&check->findings, "", true, FINDING_VIP_TROUBLE, COMPARE_VIP_CHANGE_REMEDY, "%s",
+                     check->agent->vip_change.trouble);
     else if (vip->trouble[0])
         findings_add(&check->findings, "", true, vip->conflict ? FINDING_VIP_CONFLICT : FINDING_VIP_TROUBLE,
                      "ip address show   (and look at vipd.conf)", "%s: %s",

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/api/vip_set.h"
 #include "common/base/clock.h"
 
 static uint64_t id_of(const struct agent *agent, const char *name)
@@ -19,7 +20,10 @@ void outcome_begin(const struct agent *agent, const Mha__ControlRequest *asked, 
     *out = (struct outcome){.what = asked->body_case,
                             .ended_before = state->last_request_id,
                             .epoch_before = state->primary.epoch,
-                            .pause_before = state->pause.id};
+                            .pause_before = state->pause.id,
+                            .vip_before = state->vip.id};
+    if (asked->body_case == MHA__CONTROL_REQUEST__BODY_VIP)
+        snprintf(out->vip, sizeof out->vip, "%s", asked->vip->address);
     if (asked->body_case == MHA__CONTROL_REQUEST__BODY_MEMBER)
         member_watch_begin(agent, asked->member, &out->member);
     if (asked->body_case == MHA__CONTROL_REQUEST__BODY_CONFIG)
@@ -40,6 +44,8 @@ uint64_t outcome_timeout_us(const struct agent *agent, const Mha__ControlRequest
                       ? asked->switchover->timeout_ms
                       : agent->step.input.settings.switchover_timeout_us / 1000;
 
+    if (asked->body_case == MHA__CONTROL_REQUEST__BODY_VIP)
+        return VIP_SET_OUTCOME_US;
     return MS_TO_US(ms) + 10 * agent->settings->group.election_us;
 }
 
@@ -170,6 +176,9 @@ bool outcome_seen(const struct agent *agent, struct outcome *outcome, char *erro
     case MHA__CONTROL_REQUEST__BODY_RESUME:
         snprintf(message, message_size, "the pause is over");
         return agent->state.pause.id != outcome->pause_before;
+    case MHA__CONTROL_REQUEST__BODY_VIP:
+        return vip_set_seen(agent, outcome->vip_before, outcome->vip, error, error_size, message,
+                            message_size);
     case MHA__CONTROL_REQUEST__BODY_INIT:
         return init_seen(agent, outcome, error, error_size, message, message_size);
     case MHA__CONTROL_REQUEST__BODY_REBUILD:

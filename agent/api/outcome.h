@@ -12,6 +12,8 @@ struct outcome {
     uint64_t ended_before; /* last_request_id when it was asked for */
     uint64_t epoch_before;
     uint64_t pause_before;
+    uint64_t vip_before;
+    char vip[VIP_ADDRESS_BYTES];
     struct member_watch member;
     struct config_watch config;
     uint64_t node; /* rebuild, maintenance: whose */

@@ -27,6 +27,7 @@ enum role role_needed(const Mha__ControlRequest *asked)
     case MHA__CONTROL_REQUEST__BODY_MEMBER:
     case MHA__CONTROL_REQUEST__BODY_CONFIG:
     case MHA__CONTROL_REQUEST__BODY_INIT:
+    case MHA__CONTROL_REQUEST__BODY_VIP:
     case MHA__CONTROL_REQUEST__BODY_DONATE:
     case MHA__CONTROL_REQUEST__BODY_INVITE:
     case MHA__CONTROL_REQUEST__BODY__NOT_SET:

@@ -3,6 +3,7 @@
 #include "agent/api/api.h"
 #include "agent/api/config.h"
 #include "agent/api/lasting.h"
+#include "agent/cluster/vip.h"
 #include "common/group/facts.h"
 
 /* Asked seldom: some file systems take their time over that, and heartbeats wait. */
@@ -115,8 +116,8 @@ Mha__StatusReply *api_status_make(struct agent *agent)
     storage->reply.term = agent->raft.term;
     storage->reply.leader = (char *)"";
     storage->reply.formed = group_formed(agent->group);
-    storage->reply.vip = (char *)agent->settings->vip_address;
-    storage->reply.vip_holder = (char *)"";
+    storage->reply.vip = (char *)policy_vip_in_service(input);
+    storage->reply.vip_holder = (char *)(policy_vip_holder(input) ? policy_vip_holder(input)->name : "");
     storage->reply.applied_index = agent->applied_index;
     storage->reply.state = cluster_state_to_message(&agent->state);
     if (agent->raft.lease_until_us > input->now_us)
@@ -142,8 +143,6 @@ Mha__StatusReply *api_status_make(struct agent *agent)
         reachable += member.voter && storage->nodes[i].reachable;
         if (storage->nodes[i].leader)
             storage->reply.leader = (char *)node->name;
-        if (storage->nodes[i].reachable && storage->nodes[i].vip && storage->nodes[i].vip->held)
-            storage->reply.vip_holder = (char *)node->name;
     }
     storage->reply.has_quorum = reachable > voters / 2;
     fill_verdict(agent, storage);

@@ -23,6 +23,7 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
     Mha__InitCommand init = MHA__INIT_COMMAND__INIT;
     Mha__InitEndCommand init_end = MHA__INIT_END_COMMAND__INIT;
     Mha__WrittenCommand written = MHA__WRITTEN_COMMAND__INIT;
+    Mha__VipChange vip;
     Mha__LevelCommand raise = MHA__LEVEL_COMMAND__INIT;
     Mha__SettingsCommand settings = MHA__SETTINGS_COMMAND__INIT;
     struct settings_message settings_storage;
@@ -133,6 +134,10 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
         written.epoch = command->epoch;
         written.position = (char *)command->position;
         message_set_body(&message.base, &written.base);
+        break;
+    case COMMAND_VIP:
+        codec_vip_to_message(&command->vip, &vip);
+        message_set_body(&message.base, &vip.base);
         break;
     case COMMAND_LEVEL:
         raise.level = command->level;
@@ -260,6 +265,9 @@ static bool command_from_message(const Mha__Command *message, struct cluster_com
         out->kind = COMMAND_INIT_END;
         out->id = message->init_end->id;
         return true;
+    case MHA__COMMAND__BODY_VIP:
+        out->kind = COMMAND_VIP;
+        return codec_vip_from_message(message->vip, &out->vip);
     case MHA__COMMAND__BODY_LEVEL:
         out->kind = COMMAND_LEVEL;
         out->level = message->level->level;

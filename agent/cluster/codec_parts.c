@@ -49,6 +49,25 @@ bool codec_sync_from_message(const Mha__SyncSet *message, struct sync_set *out)
     return true;
 }
 
+void codec_vip_to_message(const struct cluster_vip *vip, Mha__VipChange *out)
+{
+    mha__vip_change__init(out);
+    out->id = vip->id;
+    out->address = (char *)vip->address;
+    out->n_awaited = vip->count;
+    out->awaited = (uint64_t *)vip->awaited;
+}
+
+bool codec_vip_from_message(const Mha__VipChange *message, struct cluster_vip *out)
+{
+    if (!codec_known(message) || message->n_awaited > CLUSTER_VIP_NODES_MAX)
+        return false;
+    out->id = message->id;
+    for (out->count = 0; out->count < message->n_awaited; out->count++)
+        out->awaited[out->count] = message->awaited[out->count];
+    return codec_copy_text(out->address, sizeof out->address, message->address);
+}
+
 size_t codec_settings_to_message(const struct dynamic_settings *settings, struct settings_message *out)
 {
     size_t count = 0;

@@ -22,6 +22,10 @@ Mha__SyncSet *codec_sync_to_message(const struct sync_set *sync, struct sync_mes
 /* false: not there, or not all of it is known. */
 bool codec_sync_from_message(const Mha__SyncSet *message, struct sync_set *out);
 
+/* `out` points into `vip` afterwards. */
+void codec_vip_to_message(const struct cluster_vip *vip, Mha__VipChange *out);
+bool codec_vip_from_message(const Mha__VipChange *message, struct cluster_vip *out);
+
 /* Replicated settings as a list of messages, with its storage. */
 struct settings_message {
     Mha__Setting settings[DYNAMIC_COUNT];

@@ -14,6 +14,7 @@ Mha__ClusterState *cluster_state_to_message(const struct cluster_state *state)
     Mha__Switchover switchover = MHA__SWITCHOVER__INIT;
     Mha__Pause pause = MHA__PAUSE__INIT;
     Mha__Force force = MHA__FORCE__INIT;
+    Mha__VipChange vip;
     Mha__Init init = MHA__INIT__INIT;
     Mha__Aside exclusions[CLUSTER_EXCLUSIONS_MAX];
     Mha__Aside *exclusion_pointers[CLUSTER_EXCLUSIONS_MAX];
@@ -49,6 +50,8 @@ Mha__ClusterState *cluster_state_to_message(const struct cluster_state *state)
     force.node = state->force.node;
     force.old_primary_is_off = state->force.old_primary_is_off;
     force.by = (char *)state->force.by;
+    codec_vip_to_message(&state->vip, &vip);
+    message.vip = vip.id ? &vip : NULL;
     message.init = &init;
     init.id = state->init.id;
     init.node = state->init.node;
@@ -137,6 +140,8 @@ static bool requests_from_message(const Mha__ClusterState *message, struct clust
 
     if (!codec_known(switchover) || !codec_known(pause) || !codec_known(force) || !codec_known(init) ||
         message->n_asides > CLUSTER_EXCLUSIONS_MAX)
+        return false;
+    if (message->vip && (!message->vip->id || !codec_vip_from_message(message->vip, &out->vip)))
         return false;
     if (init)
         out->init =

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"
+#include "agent/cluster/vip.h"
 
 /* How many others could be promoted and hold strictly more than this node, as they said last. The primary
  * does not count: a campaign is for the time without it. */
@@ -56,4 +57,5 @@ void policy_decide(struct policy_tracker *tracker, const struct policy_input *in
     }
     policy_lead(tracker, input, output);
     policy_raise_level(tracker, input, output);
+    policy_keep_vip(input, output);
 }

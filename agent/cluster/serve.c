@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"
+#include "agent/cluster/vip.h"
 
 /* What leads to the opening failed: it is begun again after this. */
 #define OPEN_AGAIN_US 200000u
@@ -197,7 +198,11 @@ static const char *disk_trouble(struct policy_tracker *tracker, const struct pol
  * go on without. */
 static const char *address_trouble(struct policy_tracker *tracker, const struct policy_input *input)
 {
-    if (!input->settings.has_vip || (input->vip && input->vip->held && input->vip->link_up)) {
+    const Mha__VipState *own = input->self->report ? input->self->report->vip : NULL;
+    bool outdated = policy_vip_progress(input, input->self) == MHA__VIP_PROGRESS__VIP_FAILED;
+
+    if (!input->settings.has_vip || (own && own->progress == MHA__VIP_PROGRESS__VIP_SWITCHING) ||
+        (input->vip && input->vip->held && input->vip->link_up && !outdated)) {
         tracker->vip_trouble_since_us = 0;
         return NULL;
     }
@@ -207,6 +212,8 @@ static const char *address_trouble(struct policy_tracker *tracker, const struct 
         return NULL;
     if (!input->vip)
         return "its vipd is not running";
+    if (outdated)
+        return "it cannot change to the new virtual IP";
     if (input->vip->conflict)
         return "another host responds to the virtual IP";
     return input->vip->link_up ? "the virtual IP cannot be added" : "the link of the virtual IP is down";

@@ -10,6 +10,14 @@ void cluster_state_init(struct cluster_state *state)
     state->next_id = 1;
 }
 
+bool cluster_vip_awaits(const struct cluster_vip *vip, uint64_t node)
+{
+    for (unsigned i = 0; i < vip->count; i++)
+        if (vip->awaited[i] == node)
+            return true;
+    return false;
+}
+
 const struct sync_member *cluster_sync_find(const struct sync_set *sync, uint64_t node)
 {
     for (unsigned i = 0; i < sync->count; i++)
@@ -386,6 +394,13 @@ const char *cluster_state_apply(struct cluster_state *state, const struct cluste
     case COMMAND_INIT:
     case COMMAND_INIT_END:
         return apply_init(state, command);
+    case COMMAND_VIP:
+        if (command->vip.id && command->vip.id != state->vip.id)
+            return "the virtual IP has been changed again";
+        state->vip = command->vip;
+        if (!state->vip.id)
+            state->vip.id = state->next_id++;
+        return NULL;
     case COMMAND_LEVEL:
         if (command->level <= state->level)
             return "that feature level is in force already";

@@ -103,6 +103,16 @@ struct cluster_exclusion {
     char reason[CLUSTER_TEXT_BYTES]; /* "": an operator's request, or not known */
 };
 
+#define CLUSTER_VIP_NODES_MAX 16
+
+/* The last change of the virtual IP (vip.h). */
+struct cluster_vip {
+    uint64_t id; /* 0: there has been none */
+    char address[48];
+    unsigned count;
+    uint64_t awaited[CLUSTER_VIP_NODES_MAX]; /* the nodes that have yet to make it */
+};
+
 struct cluster_init {
     uint64_t id; /* 0: none */
     uint64_t node;
@@ -117,6 +127,7 @@ struct cluster_state {
     struct cluster_switchover switchover;
     struct cluster_pause pause;
     struct cluster_force force;
+    struct cluster_vip vip;
     struct cluster_init init;
     struct dynamic_settings settings;
     unsigned exclusion_count;
@@ -145,6 +156,7 @@ enum cluster_command_kind {
     COMMAND_INIT,
     COMMAND_INIT_END,
     COMMAND_WRITTEN,
+    COMMAND_VIP,
     COMMAND_LEVEL,
     COMMAND_SETTINGS,
 };
@@ -171,6 +183,7 @@ struct cluster_command {
     Mha__ChangeKind change;
     struct sync_set sync;
     struct cluster_phases phases;
+    struct cluster_vip vip;
     /* From level 3 on. The policy gives an instant of its own clock, which the proposer converts to wall
      * time. */
     uint64_t at_us;
@@ -185,6 +198,7 @@ void cluster_state_init(struct cluster_state *state);
 /* NULL: applied. Otherwise void, `state` unchanged, and why (static text). */
 const char *cluster_state_apply(struct cluster_state *state, const struct cluster_command *command);
 
+bool cluster_vip_awaits(const struct cluster_vip *vip, uint64_t node);
 const struct sync_member *cluster_sync_find(const struct sync_set *sync,
                                             uint64_t node); /* NULL: not a member */
 

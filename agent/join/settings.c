@@ -106,8 +106,10 @@ static void add_members(struct join_settings *all, const struct agent *agent, Mh
 static void add_vip(struct join_settings *all, const struct agent *agent, Mha__JoinReply *reply)
 {
     const struct vip_state *vip = agent->vip ? vip_get_state(agent->vip) : NULL;
+    bool changing = cluster_vip_awaits(&agent->state.vip, group_id(agent->group));
 
-    snprintf(all->vip, sizeof all->vip, "%s", agent->settings->vip_address);
+    snprintf(all->vip, sizeof all->vip, "%s",
+             changing ? agent->state.vip.address : agent->settings->vip_address);
     if (vip && vip->prefix_length)
         snprintf(strchr(all->vip, '\0'), 8, "/%u", vip->prefix_length % 1000);
     reply->vip = all->vip;

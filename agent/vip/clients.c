@@ -1,6 +1,7 @@
 #include "agent/vip/clients.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -256,6 +257,12 @@ void vip_clients_free(struct vip_clients *clients)
     timer_free(clients->again);
     timer_free(clients->rest);
     free(clients);
+}
+
+void vip_clients_set_address(struct vip_clients *clients, const char *address)
+{
+    snprintf(clients->address, sizeof clients->address, "%s", address);
+    disconnect(clients, 0);
 }
 
 void vip_clients_heard(struct vip_clients *clients, const Mha__VipClients *heard)

@@ -24,6 +24,8 @@ enum error_code vip_clients_new(struct event_base *base, const char *socket_path
                                 void *context, struct vip_clients **out, struct error *err);
 void vip_clients_free(struct vip_clients *clients); /* NULL is allowed */
 
+/* As vip_set_address. */
+void vip_clients_set_address(struct vip_clients *clients, const char *address);
 /* The nodes whose agents can be reached now. */
 void vip_clients_reach(struct vip_clients *clients, const uint64_t *nodes, unsigned count);
 /* Another agent has passed this on. */

@@ -394,6 +394,18 @@ void vip_release(struct vip *vip, uint64_t epoch)
     note_change(vip);
 }
 
+void vip_set_address(struct vip *vip, const char *address)
+{
+    loop_free_event(&vip->readable);
+    io_close(&vip->fd);
+    snprintf(vip->address, sizeof vip->address, "%s", address);
+    vip->state.connected = false;
+    set_text(vip->state.reason, "mha4rdb-vipd has not responded yet");
+    set_text(vip->state.trouble, "");
+    vip->backoff_ms = BACKOFF_FIRST_MS;
+    dial(vip);
+}
+
 void vip_ask(struct vip *vip)
 {
     if (vip->answered_id == vip->last_id)

@@ -81,6 +81,7 @@ enum ctl_exit ctl_member(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_key(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_leave(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_vip(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_version(struct ctl *ctl, int argc, char **argv);
 
 /* Prints the complaint and returns `status`. */

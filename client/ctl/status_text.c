@@ -46,6 +46,19 @@ static void show_vip(struct table *facts, const Mha__StatusReply *status)
         table_set(facts, 1, right ? CTL_PLAIN : CTL_RED, "%s, held by %s", status->vip, status->vip_holder);
 }
 
+static void show_vip_change(struct table *facts, const Mha__StatusReply *status)
+{
+    const Mha__VipChange *change = status_vip_change(status);
+    char names[TABLE_CELL_BYTES / 2] = "";
+
+    if (!change)
+        return;
+    for (size_t i = 0; i < change->n_awaited; i++)
+        text_append(names, sizeof names, "%s%s", i ? ", " : "", status_node_name(status, change->awaited[i]));
+    heading(facts, "VIP change");
+    table_set(facts, 1, CTL_YELLOW, "to %s, waiting for %s", change->address, names);
+}
+
 static void show_sync(struct table *facts, const Mha__StatusReply *status)
 {
     const Mha__SyncSet *sync = status->state ? status->state->sync : NULL;
@@ -454,6 +467,7 @@ void status_print(const struct ctl *ctl, const Mha__StatusReply *status)
     if (!status_is_arbiters(status)) {
         show_primary(&table, status);
         show_vip(&table, status);
+        show_vip_change(&table, status);
         show_sync(&table, status);
         show_standing_by(&table, status);
         show_durability(&table, status);

@@ -19,9 +19,9 @@ static bool same_node(const Mha__NodeStatus *a, const Mha__NodeStatus *b)
 bool status_is_news(const Mha__StatusReply *before, const Mha__StatusReply *now)
 {
     if (!before || status_is_serving(before) != status_is_serving(now) ||
-        status_epoch(before) != status_epoch(now) || strcmp(before->vip_holder, now->vip_holder) != 0 ||
-        strcmp(before->leader, now->leader) != 0 || before->has_quorum != now->has_quorum ||
-        !status_pause(before) != !status_pause(now) ||
+        status_epoch(before) != status_epoch(now) || strcmp(before->vip, now->vip) != 0 ||
+        strcmp(before->vip_holder, now->vip_holder) != 0 || strcmp(before->leader, now->leader) != 0 ||
+        before->has_quorum != now->has_quorum || !status_pause(before) != !status_pause(now) ||
         !status_switchover(before) != !status_switchover(now) || before->n_nodes != now->n_nodes)
         return true;
     for (size_t i = 0; i < now->n_nodes; i++)

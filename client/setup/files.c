@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -92,6 +93,19 @@ enum error_code file_write(const char *path, const char *content, enum file_mann
     unlink(scratch);
     return error_set(err, ERR_IO, "%s cannot be written: %s", path,
                      number ? strerror(number) : "there is no group mha4rdb; install the package first");
+}
+
+int file_lock(const char *folder)
+{
+    char path[PATH_MAX];
+    int fd;
+
+    /* Not the folder itself, which any user could lock. */
+    snprintf(path, sizeof path, "%s/.lock", folder);
+    fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (fd >= 0)
+        flock(fd, LOCK_EX);
+    return fd;
 }
 
 enum error_code file_read_sample(const char *name, struct text *out, struct error *err)

@@ -6,6 +6,7 @@
 #include "client/setup/edit.h"
 #include "client/setup/files.h"
 #include "client/setup/render.h"
+#include "common/base/io.h"
 
 static int by_place(const void *a, const void *b)
 {
@@ -26,6 +27,7 @@ enum error_code setup_save_members(bool arbiter, const char *cluster, const stru
     struct setup_spec spec = {.node_count = count};
     const struct rendering rendering = {.spec = &spec};
     struct text text = {0}, old = {0};
+    int lock = file_lock(FILES_CONFIGURATION);
     enum error_code code = file_read(path, &text, err);
 
     if (code == ERR_OK) {
@@ -41,6 +43,7 @@ enum error_code setup_save_members(bool arbiter, const char *cluster, const stru
     }
     text_free(&text);
     text_free(&old);
+    io_close(&lock);
     return code;
 }
 

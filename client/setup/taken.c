@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "client/setup/setup.h"
-#include "common/net/announce.h"
+#include "client/setup/taken.h"
 
 #define PROBES 3 /* one may be lost */
 #define ANSWER_MS 100
@@ -44,20 +44,26 @@ static bool is_answered(struct announce *announce, uint8_t mac[MAC_BYTES])
     return false;
 }
 
+bool taken_by(const char *interface, struct in_addr address, uint8_t mac[MAC_BYTES])
+{
+    struct announce announce;
+    bool taken;
+
+    if (announce_open(&announce, address, NULL) != ERR_OK)
+        return false;
+    taken = bind_to(&announce, interface) && is_answered(&announce, mac);
+    announce_close(&announce);
+    return taken;
+}
+
 enum error_code setup_check_free(const struct setup_spec *spec, struct error *err)
 {
     uint8_t mac[MAC_BYTES];
-    struct announce announce;
     struct in_addr vip;
     char text[SETUP_NAME_BYTES];
-    bool taken;
 
     snprintf(text, sizeof text, "%.*s", (int)strcspn(spec->vip, "/"), spec->vip);
-    if (inet_pton(AF_INET, text, &vip) != 1 || announce_open(&announce, vip, NULL) != ERR_OK)
-        return ERR_OK;
-    taken = bind_to(&announce, spec->interface) && is_answered(&announce, mac);
-    announce_close(&announce);
-    if (!taken)
+    if (inet_pton(AF_INET, text, &vip) != 1 || !taken_by(spec->interface, vip, mac))
         return ERR_OK;
     return error_set(
         err, ERR_REFUSED,

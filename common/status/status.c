@@ -56,6 +56,12 @@ const Mha__Switchover *status_switchover(const Mha__StatusReply *status)
     return switchover && switchover->id != 0 ? switchover : NULL;
 }
 
+const Mha__VipChange *status_vip_change(const Mha__StatusReply *status)
+{
+    const Mha__VipChange *change = status->state ? status->state->vip : NULL;
+    return change && change->n_awaited > 0 ? change : NULL;
+}
+
 const Mha__Pause *status_pause(const Mha__StatusReply *status)
 {
     const Mha__Pause *pause = status->state ? status->state->pause : NULL;

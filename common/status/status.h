@@ -18,6 +18,7 @@ uint64_t status_epoch(const Mha__StatusReply *status); /* 0: no primary yet */
 bool status_primary_open(const Mha__StatusReply *status);
 /* NULL when nothing of the kind is under way. */
 const Mha__Switchover *status_switchover(const Mha__StatusReply *status);
+const Mha__VipChange *status_vip_change(const Mha__StatusReply *status);
 const Mha__Pause *status_pause(const Mha__StatusReply *status);
 const Mha__Force *status_force(const Mha__StatusReply *status);
 /* Formed, a quorum, a primary that is reachable and whose server is open now, the address (if there is one)

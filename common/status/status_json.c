@@ -315,6 +315,19 @@ json_t *history_to_json(const Mha__StatusReply *status)
     return array;
 }
 
+static json_t *vip_change_to_json(const Mha__StatusReply *status)
+{
+    const Mha__VipChange *change = status_vip_change(status);
+    json_t *names;
+
+    if (!change)
+        return json_null();
+    names = json_array();
+    for (size_t i = 0; i < change->n_awaited; i++)
+        json_array_append_new(names, text_to_json(status_node_name(status, change->awaited[i])));
+    return json_pack("{s:o s:o}", "address", text_to_json(change->address), "waiting_for", names);
+}
+
 json_t *status_to_json(const Mha__StatusReply *status)
 {
     json_t *vip = json_null();
@@ -322,8 +335,8 @@ json_t *status_to_json(const Mha__StatusReply *status)
     bool redundant = status_is_redundant(status, lost, sizeof lost);
 
     if (status->vip[0])
-        vip = json_pack("{s:o s:o}", "address", text_to_json(status->vip), "holder",
-                        text_or_null(status->vip_holder));
+        vip = json_pack("{s:o s:o s:o}", "address", text_to_json(status->vip), "holder",
+                        text_or_null(status->vip_holder), "change", vip_change_to_json(status));
     return json_pack(
         "{s:o s:o s:o s:o s:b s:b s:b s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o "
         "s:o "

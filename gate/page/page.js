@@ -204,6 +204,8 @@ function notesOf(status, node) {
   const drain = status.asides.find((aside) => aside.node === node.name && aside.kind === "drain");
   if (status.vip && status.vip.holder === node.name && node.reachable)
     notes.push("holds " + status.vip.address);
+  if (status.vip && status.vip.change && status.vip.change.waiting_for.includes(node.name))
+    notes.push("has yet to change to the VIP " + status.vip.change.address);
   if (drain)
     notes.push(drain.reason ? "in maintenance, until mhactl maintenance " + node.name + " off" : "drained");
   if (rebuild && rebuild.phase) {

@@ -136,6 +136,8 @@ fi
 %{_sbindir}/mha4rdb-vipd
 %{_libexecdir}/mha4rdb
 %{_unitdir}/mha4rdb-agent.service
+%{_unitdir}/mha4rdb-vip.socket
+%{_unitdir}/mha4rdb-vip@.service
 %{_unitdir}/mha4rdb-vipd.service
 %{_unitdir}/mha4rdb-gate.service
 %{_unitdir}/mha4rdb-hooks.service

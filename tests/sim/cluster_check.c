@@ -363,6 +363,8 @@ static void check_level(struct cluster *cluster, const struct cluster_command *c
 
     if (command->kind == COMMAND_EXCLUSION && command->text[0] && state->level < LEVEL_EXCLUSION_REASON)
         world_violate(cluster->world, "I10: a command has a reason under feature level %u", state->level);
+    if (command->kind == COMMAND_VIP && state->level < LEVEL_OPERATIONS)
+        world_violate(cluster->world, "I10: the virtual IP is changed under feature level %u", state->level);
     if (command->kind == COMMAND_SETTINGS && state->level < LEVEL_SETTINGS)
         world_violate(cluster->world, "I10: settings are changed under feature level %u", state->level);
     if (command->kind != COMMAND_LEVEL || leader >= cluster->world->node_count)

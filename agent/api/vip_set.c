@@ -1,0 +1,187 @@
+#include "agent/api/vip_set.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/cluster/vip.h"
+#include "common/base/clock.h"
+#include "common/base/message.h"
+#include "common/base/text.h"
+
+#define ANSWER_US (VIP_CHANGE_EDITOR_US + 2000000u)
+
+static void cast(struct vip_vote *vote, const char *refusal)
+{
+    vote->over = true;
+    snprintf(vote->refusal, sizeof vote->refusal, "%s", refusal);
+}
+
+static void on_answered(void *context, const Mha__ControlReply *reply)
+{
+    cast(context, reply ? reply->error : "its agent did not respond; try again");
+}
+
+static struct vip_vote *add_vote(struct vip_set *set, const char *node)
+{
+    struct vip_vote *vote = &set->votes[set->count++];
+
+    vote->over = false;
+    snprintf(vote->node, sizeof vote->node, "%s", node);
+    return vote;
+}
+
+static void ask_self(struct vip_set *set, const Mha__VipSetRequest *question)
+{
+    struct agent *agent = set->agent;
+    struct vip_vote *vote = add_vote(set, agent->settings->group.node);
+    const struct vip_state *vipd = agent->vip ? vip_get_state(agent->vip) : NULL;
+
+    set->until_us = clock_now_us() + VIP_CHANGE_EDITOR_US;
+    if (!vipd)
+        cast(vote, "its agent.conf has no `vip`");
+    else if (!vipd->connected)
+        cast(vote, vipd->reason);
+    else
+        agent_check_vip(agent, &set->editor, question->address, question->in_service);
+}
+
+static void ask_all(struct vip_set *set)
+{
+    const struct policy_input *input = &set->agent->step.input;
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+    Mha__VipSetRequest question = MHA__VIP_SET_REQUEST__INIT;
+
+    question.address = set->asked->vip->address;
+    question.local = true;
+    question.in_service = strcmp(question.address, policy_vip_in_service(input)) == 0;
+    message_set_body(&request.base, &question.base);
+    ask_self(set, &question);
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        struct vip_vote *vote;
+
+        if (node->self || node->arbiter || !policy_node_reachable(input, node))
+            continue;
+        vote = add_vote(set, node->name);
+        if (!forward_send(set->forwards, node->id, &request, ANSWER_US, on_answered, vote))
+            cast(vote, "too many requests are under way; try again");
+    }
+}
+
+/* Also one that is off now, and so answers no probe. NULL: none. */
+static const char *member_at(const struct agent *agent, const char *address)
+{
+    const struct policy_input *input = &agent->step.input;
+    size_t length = strlen(address);
+
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        struct group_member member;
+
+        group_member_at(agent->group, i, &member);
+        if ((strncmp(member.address, address, length) == 0 && member.address[length] == ':') ||
+            (node->report && strcmp(node->report->database_host, address) == 0))
+            return node->name;
+    }
+    return NULL;
+}
+
+void vip_set_check(struct vip_set *set, const struct requester *requester, const Mha__ControlRequest *asked)
+{
+    struct agent *agent = set->agent;
+    const char *address = asked->vip->address, *owner;
+    struct cluster_command command;
+    char error[ERROR_TEXT_BYTES] = "";
+
+    agent_gather(agent);
+    if (set->asked)
+        snprintf(error, sizeof error, "another change of the virtual IP is being checked; try again");
+    else if (!asked->vip->local &&
+             policy_request_vip(&agent->step.input, address, &command, error, sizeof error) &&
+             (owner = member_at(agent, address)))
+        snprintf(error, sizeof error, "nothing was changed: %s is the address of the member %s", address,
+                 owner);
+    if (error[0] || !(set->asked = message_copy(&asked->base))) {
+        requester_reply_text(agent, requester, error[0] ? error : "the agent is out of memory", "");
+        return;
+    }
+    set->requester = *requester;
+    if (asked->vip->local)
+        ask_self(set, asked->vip);
+    else
+        ask_all(set);
+    agent_wake(agent);
+}
+
+static void finish(struct vip_set *set, const char *refusal)
+{
+    vip_editor_close(&set->editor);
+    while (set->count > 0)
+        forward_forget(set->forwards, &set->votes[--set->count]);
+    if (set->asked->vip->local)
+        requester_reply_text(set->agent, &set->requester, refusal, "");
+    else
+        set->checked(set->context, &set->requester, set->asked, refusal);
+    mha__control_request__free_unpacked(set->asked, NULL);
+    set->asked = NULL;
+}
+
+void vip_set_step(struct vip_set *set)
+{
+    struct vip_vote *own = &set->votes[0];
+
+    if (!set->asked)
+        return;
+    if (!own->over && (set->editor.answer || clock_now_us() > set->until_us))
+        cast(own, set->editor.answer ? set->editor.answer : "mha4rdb-vip@.service does not respond");
+
+    char refusal[4 * ERROR_TEXT_BYTES] = "";
+    for (unsigned i = 0; i < set->count; i++) {
+        const struct vip_vote *vote = &set->votes[i];
+        if (!vote->over)
+            return;
+        if (vote->refusal[0])
+            text_append(refusal, sizeof refusal, "%s\n  %s: %s",
+                        refusal[0] ? "" : "nothing was changed:", vote->node, vote->refusal);
+    }
+    finish(set, set->asked->vip->local ? own->refusal : refusal);
+}
+
+void vip_set_stop(struct vip_set *set)
+{
+    if (set->asked)
+        finish(set, "the agent is being stopped");
+}
+
+bool vip_set_seen(const struct agent *agent, uint64_t id_before, const char *address, char *error,
+                  size_t error_size, char *message, size_t message_size)
+{
+    const struct policy_input *input = &agent->step.input;
+    const struct policy_node *holder = policy_vip_holder(input);
+    const struct cluster_vip *vip = &agent->state.vip;
+
+    if (vip->id == id_before)
+        return false;
+    if (strcmp(vip->address, address) != 0) {
+        snprintf(error, error_size, "another request has changed the virtual IP to %s", vip->address);
+        return true;
+    }
+    snprintf(message, message_size, "the virtual IP is %s, held by %s", address, holder ? holder->name : "");
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+
+        if (!cluster_vip_awaits(vip, node->id))
+            continue;
+        if (!policy_node_reachable(input, node))
+            text_append(message, message_size, "; %s is unreachable, and will change over when it is back",
+                        node->name);
+        else if (policy_vip_progress(input, node) == MHA__VIP_PROGRESS__VIP_FAILED)
+            snprintf(error, error_size,
+                     "%s could not change to %s, and keeps trying; clients connect to %s. For the cause: "
+                     "mhactl status",
+                     node->name, address, policy_vip_in_service(input));
+        else
+            return false;
+    }
+    return error[0] || (holder && strcmp(policy_vip_in_service(input), address) == 0);
+}

@@ -1,0 +1,27 @@
+/* vip.h - a change of the virtual IP, as the cluster sees it (design, section 7). Pure.
+ *
+ * Each host's files say which address it uses. The replicated state holds only the last change, and the nodes
+ * that have yet to make it. So a host that was away catches up, and files that are edited afterwards count. */
+#ifndef MHA_CLUSTER_VIP_H
+#define MHA_CLUSTER_VIP_H
+
+#include "agent/cluster/policy.h"
+
+/* An operator's request, at the leader. false: `error` says why not. The hosts judge the address further. */
+bool policy_request_vip(const struct policy_input *input, const char *address,
+                        struct cluster_command *command, char *error, size_t size);
+/* At the leader: strikes off the nodes that have made the change, or are no longer members. */
+void policy_keep_vip(const struct policy_input *input, struct policy_output *output);
+
+/* How far a node has got with the last change, by the state and its own report. */
+Mha__VipProgress policy_vip_progress(const struct policy_input *input, const struct policy_node *node);
+/* Whether this node may begin now. The primary goes last: its clients then wait only for itself, and the
+ * others find the address unused. */
+bool policy_may_change_vip(const struct policy_input *input);
+
+/* The reachable node that holds a virtual IP, the primary before any other; NULL: none. */
+const struct policy_node *policy_vip_holder(const struct policy_input *input);
+/* Where clients connect: the holder's address, else the reachable primary's, else this node's; "": none. */
+const char *policy_vip_in_service(const struct policy_input *input);
+
+#endif

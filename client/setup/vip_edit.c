@@ -1,0 +1,247 @@
+#include "client/setup/vip_edit.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <limits.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/setup/edit.h"
+#include "client/setup/files.h"
+#include "client/setup/run.h"
+#include "client/setup/taken.h"
+#include "client/setup/vip_rule.h"
+#include "common/base/config.h"
+#include "common/base/io.h"
+
+#define VALUE_BYTES 300
+
+struct file {
+    char path[PATH_MAX];
+    struct text text;
+    bool changed;
+};
+
+/* Both files as they are to be, and the entry as it was. */
+struct draft {
+    struct file agent, vipd;
+    struct vip_entry entry;
+    uint32_t wanted;
+};
+
+static bool parse(const char *text, uint32_t *out)
+{
+    struct in_addr binary = {0};
+    bool valid = inet_pton(AF_INET, text, &binary) == 1;
+
+    *out = ntohl(binary.s_addr);
+    return valid;
+}
+
+static bool get_item(const struct file *file, const char *list, unsigned i, const char *name, char *value,
+                     size_t size)
+{
+    char key[64];
+
+    snprintf(key, sizeof key, "%s.%u.%s", list, i, name);
+    return conf_get(file->text.data, key, value, size);
+}
+
+static bool read_entry(const struct file *vipd, unsigned i, struct vip_entry *out)
+{
+    char value[VALUE_BYTES], *slash;
+
+    if (!get_item(vipd, "addresses", i, "address", value, sizeof value) || !(slash = strchr(value, '/')))
+        return false;
+    *slash = '\0';
+    out->prefix_length = (unsigned)strtoul(slash + 1, NULL, 10);
+    return parse(value, &out->address) &&
+           get_item(vipd, "addresses", i, "interface", out->interface, sizeof out->interface);
+}
+
+/* The one that agent.conf names. After an interrupted save it has the wanted address already. */
+static enum error_code find_entry(struct draft *draft, unsigned *index, struct error *err)
+{
+    char value[VALUE_BYTES];
+    struct vip_entry entry;
+    unsigned count, matches = 0;
+    uint32_t old;
+
+    if (!conf_get(draft->agent.text.data, "vip.address", value, sizeof value) || !parse(value, &old))
+        return error_set(err, ERR_INVALID, "%s names no virtual IP (included files are not edited)",
+                         draft->agent.path);
+    for (count = 0; read_entry(&draft->vipd, count, &entry); count++) {
+        bool match = entry.address == old || entry.address == draft->wanted;
+
+        matches += match;
+        if (match || count == 0) {
+            *index = count;
+            draft->entry = entry;
+        }
+    }
+    if (matches > 1)
+        return error_set(err, ERR_REFUSED, "%s already has another entry for that address", draft->vipd.path);
+    if (matches == 0 && count != 1)
+        return error_set(err, ERR_INVALID, "%s has no entry for %s (included files are not edited)",
+                         draft->vipd.path, value);
+    return ERR_OK;
+}
+
+static enum error_code load(struct file *file, const char *folder, const char *name, struct error *err)
+{
+    snprintf(file->path, sizeof file->path, "%s/%s", folder, name);
+    return file_read(file->path, &file->text, err);
+}
+
+static bool has_value(const struct file *file, const char *key, const char *value)
+{
+    char now[VALUE_BYTES];
+
+    return !file->text.failed && conf_get(file->text.data, key, now, sizeof now) && strcmp(now, value) == 0;
+}
+
+static enum error_code set(struct file *file, const char *key, const char *value, struct error *err)
+{
+    file->changed = !has_value(file, key, value);
+    conf_set_string(&file->text, key, value);
+    return has_value(file, key, value)
+               ? ERR_OK
+               : error_set(err, ERR_INVALID, "%s: %s cannot be edited", file->path, key);
+}
+
+static enum error_code make_draft(struct draft *draft, const char *folder, const char *address,
+                                  struct error *err)
+{
+    char key[64], value[VALUE_BYTES];
+    enum error_code code;
+    unsigned index = 0;
+
+    if (!parse(address, &draft->wanted))
+        return error_set(err, ERR_REFUSED, "that is not an IPv4 address");
+    if ((code = load(&draft->agent, folder, "agent.conf", err)) != ERR_OK ||
+        (code = load(&draft->vipd, folder, "vipd.conf", err)) != ERR_OK ||
+        (code = find_entry(draft, &index, err)) != ERR_OK ||
+        (code = set(&draft->agent, "vip.address", address, err)) != ERR_OK)
+        return code;
+    snprintf(key, sizeof key, "addresses.%u.address", index);
+    snprintf(value, sizeof value, "%s/%u", address, draft->entry.prefix_length);
+    return set(&draft->vipd, key, value, err);
+}
+
+static void free_draft(struct draft *draft)
+{
+    text_free(&draft->agent.text);
+    text_free(&draft->vipd.text);
+}
+
+/* false: the list has ended. *out is 0 for a member without an IPv4 address. */
+static bool read_member(const struct file *agent, unsigned i, uint32_t *out)
+{
+    char value[VALUE_BYTES], host[VALUE_BYTES];
+    struct sockaddr_in ipv4 = {0};
+    struct addrinfo *found;
+    unsigned port;
+
+    if (!get_item(agent, "nodes", i, "address", value, sizeof value))
+        return false;
+    if (config_parse_address(value, host, sizeof host, &port) &&
+        getaddrinfo(host, NULL, &(struct addrinfo){.ai_family = AF_INET}, &found) == 0) {
+        memcpy(&ipv4, found->ai_addr, sizeof ipv4);
+        freeaddrinfo(found);
+    }
+    *out = ntohl(ipv4.sin_addr.s_addr);
+    return true;
+}
+
+static bool is_answered(const struct draft *draft, uint32_t address, uint8_t mac[MAC_BYTES])
+{
+    return address && taken_by(draft->entry.interface, (struct in_addr){htonl(address)}, mac);
+}
+
+/* A host that was away finds the address in use already, by the primary. */
+static enum error_code check_unused(const struct draft *draft, const Mha__VipEdit *edit, struct error *err)
+{
+    uint8_t mac[MAC_BYTES], its_mac[MAC_BYTES];
+    bool foreign = is_answered(draft, draft->wanted, mac);
+    uint32_t member;
+
+    for (unsigned i = 0; read_member(&draft->agent, i, &member); i++) {
+        if (member == draft->wanted)
+            return error_set(err, ERR_REFUSED, "%s is the address of a member", edit->address);
+        if (foreign && edit->in_service && is_answered(draft, member, its_mac))
+            foreign = memcmp(mac, its_mac, MAC_BYTES) != 0;
+    }
+    if (!foreign)
+        return ERR_OK;
+    return error_set(err, ERR_REFUSED, "%s is in use: %02x:%02x:%02x:%02x:%02x:%02x answers for it on %s",
+                     edit->address, mac[0], mac[1], mac[2], mac[3], mac[4], mac[5], draft->entry.interface);
+}
+
+/* A read-only or full disk is to show before the old address is given up. */
+static enum error_code try_writing(const struct file *file, struct error *err)
+{
+    char real[PATH_MAX], trial[PATH_MAX + 8];
+    enum error_code code;
+
+    if (!file->changed)
+        return ERR_OK;
+    if (access(file->path, W_OK) != 0 || !realpath(file->path, real))
+        return error_set(err, ERR_IO, "%s cannot be written: %s", file->path, strerror(errno));
+    snprintf(trial, sizeof trial, "%s.trial", real);
+    code = file_write(trial, "\n", FILE_PUBLIC, err);
+    unlink(trial);
+    return code;
+}
+
+static enum error_code write_both(const struct draft *draft,
+                                  enum error_code (*writer)(const struct file *, struct error *),
+                                  struct error *err)
+{
+    enum error_code code = writer(&draft->vipd, err);
+
+    return code == ERR_OK ? writer(&draft->agent, err) : code;
+}
+
+enum error_code vip_edit_check(const char *folder, const Mha__VipEdit *edit, struct error *err)
+{
+    struct draft draft = {0};
+    struct vip_host host;
+    int lock = file_lock(folder);
+    enum error_code code = make_draft(&draft, folder, edit->address, err);
+
+    if (code == ERR_OK)
+        code = write_both(&draft, try_writing, err);
+    io_close(&lock);
+    /* vipd must come back from its restart. */
+    if (code == ERR_OK)
+        code = run(RUN("mha4rdb-vipd", "-t", "-c", draft.vipd.path), NULL, RUN_QUERY_MS, NULL, err);
+    if (code == ERR_OK)
+        code = vip_host_read(draft.entry.interface, draft.wanted, edit->port, &host, err);
+    if (code == ERR_OK)
+        code = vip_rule_judge(&draft.entry, draft.wanted, &host, err);
+    if (code == ERR_OK && draft.vipd.changed)
+        code = check_unused(&draft, edit, err);
+    free_draft(&draft);
+    return code;
+}
+
+static enum error_code store(const struct file *file, struct error *err)
+{
+    return file->changed ? file_write(file->path, file->text.data, FILE_PUBLIC, err) : ERR_OK;
+}
+
+enum error_code vip_edit_save(const char *folder, const char *address, struct error *err)
+{
+    struct draft draft = {0};
+    int lock = file_lock(folder);
+    enum error_code code = make_draft(&draft, folder, address, err);
+
+    if (code == ERR_OK)
+        code = write_both(&draft, store, err);
+    io_close(&lock);
+    free_draft(&draft);
+    return code;
+}

@@ -1,0 +1,210 @@
+/* A change of the virtual IP: root's rule, one host's steps, and the cluster's. */
+#include "agent/cluster/vip.h"
+#include "agent/vip/change.h"
+#include "client/setup/vip_rule.h"
+#include "tests/unit/policy_fixture.h"
+
+#define OLD "192.0.2.10"
+#define NEW "192.0.2.50"
+#define NET 0xc0000200u
+#define MASK 0xffffff00u
+
+static void test_roots_rule(void)
+{
+    static const struct {
+        unsigned prefix_length;
+        uint32_t wanted;
+        struct vip_host host;
+        const char *refusal;
+    } cases[] = {
+        {32, NET + 50, {.link_up = true, .subnet_mask = MASK}, NULL},
+        {32, NET + 10, {.own_on = "eth0"}, NULL},
+        {24, NET + 50, {.link_up = true}, NULL},
+        {32, NET + 50, {.link_up = true}, "not in a subnet"},
+        {28, NET + 50, {.link_up = true, .subnet_mask = MASK}, "outside the /28"},
+        {32, NET, {.link_up = true, .subnet_mask = MASK}, "network or broadcast"},
+        {28, NET + 15, {.link_up = true, .subnet_mask = MASK}, "network or broadcast"},
+        {32, 0x7f000002, {.link_up = true, .subnet_mask = 0xff000000}, "clients can reach"},
+        {1, 0xe0000001, {.link_up = true}, "clients can reach"},
+        {24, NET + 50, {.link_up = false}, "no carrier"},
+        {24, NET + 50, {.link_up = true, .own_on = "eth1"}, "own address, on eth1"},
+        {24, NET + 50, {.link_up = true, .gateway = true}, "gateway"},
+        {24, NET + 50, {.link_up = true, .listens_elsewhere = true}, "does not listen on " NEW},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct vip_entry entry = {NET + 10, cases[i].prefix_length, "eth0"};
+        struct error err = {0};
+
+        CU_ASSERT_EQUAL(vip_rule_judge(&entry, cases[i].wanted, &cases[i].host, &err),
+                        cases[i].refusal ? ERR_REFUSED : ERR_OK);
+        CU_ASSERT(!cases[i].refusal || strstr(err.text, cases[i].refusal));
+    }
+}
+
+/* ---- one host ---- */
+
+static struct vip_change change;
+static struct vip_change_facts facts;
+static struct vip_state vipd;
+
+static enum vip_change_action next(const char *answer)
+{
+    facts.answer = answer;
+    return vip_change_next(&change, &facts);
+}
+
+static void reach(enum vip_phase phase)
+{
+    change = (struct vip_change){0};
+    vipd = (struct vip_state){.connected = true, .held = true, .interface = "eth0"};
+    facts = (struct vip_change_facts){NOW_US, 5, NEW, true, OLD, &vipd, TERM, NULL};
+    CU_ASSERT(next(NULL) == VIP_DO_CHECK && !vip_change_releases(&change));
+    if (phase == VIP_CHECKING)
+        return;
+    CU_ASSERT(next("") == VIP_DO_NOTHING && vip_change_releases(&change));
+    vipd.held = false;
+    CU_ASSERT_EQUAL(next(""), VIP_DO_NOTHING); /* a lease may be on its way */
+    if (phase == VIP_RELEASING)
+        return;
+    vipd.released_epoch = TERM;
+    CU_ASSERT(next("") == VIP_DO_SAVE && vip_change_releases(&change));
+    if (phase == VIP_SAVING)
+        return;
+    CU_ASSERT(next("") == VIP_DO_ADOPT && !vip_change_releases(&change));
+    facts.leased = NEW;
+    vipd.interface[0] = '\0';
+}
+
+static void test_done_once_vipd_knows_it(void)
+{
+    reach(VIP_RETURNING);
+    next("");
+    CU_ASSERT_EQUAL(vip_change_progress(&change), MHA__VIP_PROGRESS__VIP_SWITCHING);
+    strcpy(vipd.interface, "eth0");
+    next("");
+    CU_ASSERT_EQUAL(vip_change_progress(&change), MHA__VIP_PROGRESS__VIP_DONE);
+    CU_ASSERT_EQUAL(next(NULL), VIP_DO_NOTHING);
+    facts.id++;
+    CU_ASSERT_EQUAL(next(NULL), VIP_DO_CHECK);
+    CU_ASSERT(next("") == VIP_DO_SAVE && !change.switches);
+}
+
+static void test_no_phase_lasts(void)
+{
+    for (enum vip_phase phase = VIP_CHECKING; phase <= VIP_RETURNING; phase++) {
+        reach(phase);
+        facts.now_us += VIP_CHANGE_EDITOR_US;
+        next(NULL);
+        CU_ASSERT_EQUAL(vip_change_progress(&change), MHA__VIP_PROGRESS__VIP_FAILED);
+        CU_ASSERT(next(NULL) == VIP_DO_NOTHING && !vip_change_releases(&change));
+        facts.now_us += VIP_CHANGE_RETRY_US;
+        CU_ASSERT_EQUAL(next(NULL), VIP_DO_CHECK);
+    }
+}
+
+static void test_the_old_address_stays(void)
+{
+    reach(VIP_SAVING);
+    CU_ASSERT(next("disk full") == VIP_DO_NOTHING && !vip_change_releases(&change));
+    CU_ASSERT_STRING_EQUAL(change.trouble, "cannot change to " NEW ": disk full");
+    reach(VIP_CHECKING);
+    facts.id++;
+    CU_ASSERT(next("") == VIP_DO_NOTHING && !vip_change_releases(&change));
+    reach(VIP_CHECKING);
+    facts.may_begin = false;
+    CU_ASSERT(next("") == VIP_DO_NOTHING && !vip_change_releases(&change));
+}
+
+/* ---- the cluster ---- */
+
+/* Through the log and a snapshot. */
+static bool commit(const struct cluster_command *command)
+{
+    uint8_t bytes[CLUSTER_COMMAND_BYTES_MAX];
+    struct cluster_command read;
+    Mha__ClusterState *snapshot;
+    bool applied = cluster_command_unpack(
+                       bytes, cluster_command_pack(command, w.state.level, bytes, sizeof bytes), &read) &&
+                   !cluster_state_apply(&w.state, &read);
+
+    snapshot = cluster_state_to_message(&w.state);
+    CU_ASSERT(cluster_state_from_message(snapshot, &w.state));
+    mha__cluster_state__free_unpacked(snapshot, NULL);
+    return applied;
+}
+
+static void ask(void)
+{
+    struct cluster_command command;
+    char error[256];
+
+    all_well();
+    w.report[A].vip = &w.vip;
+    w.state.history[0].at_us = 1;
+    w.report[A].feature_level = LEVEL_OPERATIONS;
+    w.report[B].program_version = (char *)"0.2.0";
+    CU_ASSERT_FALSE(policy_request_vip(&w.input, NEW, &command, error, sizeof error));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error, "b (its agent is 0.2.0)"));
+    w.state.level = w.report[B].feature_level = LEVEL_OPERATIONS;
+    CU_ASSERT_FALSE(policy_request_vip(&w.input, NEW "\";", &command, error, sizeof error));
+    CU_ASSERT(policy_request_vip(&w.input, NEW, &command, error, sizeof error) && commit(&command));
+    w.vip.change = w.vip_b.change = w.state.vip.id;
+}
+
+static void test_nodes_are_struck_off(void)
+{
+    ask();
+    w.vip_b.progress = MHA__VIP_PROGRESS__VIP_DONE;
+    w.vip_b.change--;
+    decide();
+    CU_ASSERT(!w.out.propose && !policy_may_change_vip(&w.input));
+    w.vip_b.change++;
+    decide();
+    CU_ASSERT(w.out.propose && commit(&w.out.command) && policy_may_change_vip(&w.input));
+    CU_ASSERT(w.state.vip.count == 1 && cluster_vip_awaits(&w.state.vip, A));
+    CU_ASSERT_STRING_EQUAL(w.state.vip.address, NEW);
+    w.state.vip.awaited[0] = G; /* no longer a member */
+    decide();
+    CU_ASSERT(w.out.propose && w.out.command.vip.count == 0);
+    w.state.vip.id++;
+    CU_ASSERT_FALSE(commit(&w.out.command));
+    w.raft.current = false;
+    CU_ASSERT_FALSE(policy_may_change_vip(&w.input));
+}
+
+static bool primary_stays(void)
+{
+    decide();
+    later(3 * E_US);
+    decide();
+    return w.out.lease_epoch == TERM;
+}
+
+static void test_the_primary_moves_only_if_it_alone_fails(void)
+{
+    ask();
+    w.vip.progress = MHA__VIP_PROGRESS__VIP_SWITCHING;
+    w.input.vip = NULL;
+    CU_ASSERT(primary_stays());
+    w.input.vip = &w.vip;
+    w.vip.progress = MHA__VIP_PROGRESS__VIP_FAILED;
+    w.vip_b.trouble = (char *)"cannot change";
+    CU_ASSERT(primary_stays() && w.out.vip_hold);
+    w.vip_b.trouble = (char *)"";
+    CU_ASSERT_FALSE(primary_stays());
+}
+
+int main(void)
+{
+    static const struct policy_test tests[] = {
+        {"root's rule", test_roots_rule},
+        {"done once vipd knows it", test_done_once_vipd_knows_it},
+        {"no phase lasts", test_no_phase_lasts},
+        {"the old address stays", test_the_old_address_stays},
+        {"nodes are struck off", test_nodes_are_struck_off},
+        {"the primary moves only if it alone fails", test_the_primary_moves_only_if_it_alone_fails},
+    };
+
+    return run_policy_tests("change of the virtual IP", tests, sizeof tests / sizeof tests[0]);
+}
