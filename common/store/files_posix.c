@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -157,6 +158,21 @@ static int posix_lock(void *context, int handle)
     return flock(handle, LOCK_EX | LOCK_NB) != 0 ? -errno : 0;
 }
 
+/* A lock lasts as long as the open file description, and a mapping holds a reference to that. */
+static void *posix_pin(void *context, int handle)
+{
+    void *mapping = mmap(NULL, 1, PROT_NONE, MAP_SHARED, handle, 0);
+
+    (void)context;
+    return mapping == MAP_FAILED ? NULL : mapping;
+}
+
+static void posix_unpin(void *context, void *pinned)
+{
+    (void)context;
+    munmap(pinned, 1);
+}
+
 const struct files *files_posix(void)
 {
     static const struct files posix = {
@@ -173,6 +189,8 @@ const struct files *files_posix(void)
         .remove = posix_remove,
         .list = posix_list,
         .lock = posix_lock,
+        .pin = posix_pin,
+        .unpin = posix_unpin,
     };
 
     return &posix;

@@ -11,9 +11,12 @@
 #include "common/store/spare.h"
 #include "common/store/wal.h"
 
+#define COPIED_ENTRY_BYTES 32 /* at most, around the data of an entry that shares its record */
+
 struct store {
     struct folder folder;
     int lock;
+    void *pinned_lock; /* NULL: none */
     struct wal wal;
     struct recover_snapshot snapshot; /* the one on disk */
     bool has_entries;                 /* in the log on disk */
@@ -28,18 +31,13 @@ struct store {
     uint64_t last_index;
 };
 
-static enum error_code open_folder(struct store *store, const char *dir, struct error *err)
+static enum error_code lock_folder(struct store *store, struct error *err)
 {
     const struct files *files = store->folder.files;
+    const char *dir = store->folder.path;
     char path[FILEIO_PATH_BYTES];
     int result;
 
-    if (strlen(dir) >= sizeof store->folder.path)
-        return error_set(err, ERR_INVALID, "%s: the path is too long", dir);
-    strcpy(store->folder.path, dir);
-    result = files->make_dir(files->context, dir);
-    if (result != 0)
-        return error_set(err, ERR_IO, "%s: cannot be created: %s", dir, strerror(-result));
     folder_join(&store->folder, LOCK_FILE, path);
     store->lock = files->open(files->context, path, O_RDWR | O_CREAT, 0600);
     if (store->lock < 0)
@@ -52,6 +50,73 @@ static enum error_code open_folder(struct store *store, const char *dir, struct 
     return ERR_OK;
 }
 
+/* Gives the lock's descriptor back. Locking again shows whether the pin holds it; if not, that lock stays. */
+static enum error_code pin_lock(struct store *store, struct error *err)
+{
+    const struct files *files = store->folder.files;
+    enum error_code code;
+
+    store->pinned_lock = files->pin ? files->pin(files->context, store->lock) : NULL;
+    if (!store->pinned_lock)
+        return ERR_OK;
+    files->close(files->context, store->lock);
+    code = lock_folder(store, err);
+    if (code != ERR_BUSY)
+        return code;
+    files->close(files->context, store->lock);
+    store->lock = -1;
+    return ERR_OK;
+}
+
+static enum error_code open_folder(struct store *store, const char *dir, struct error *err)
+{
+    const struct files *files = store->folder.files;
+    enum error_code code;
+    int result;
+
+    if (strlen(dir) >= sizeof store->folder.path)
+        return error_set(err, ERR_INVALID, "%s: the path is too long", dir);
+    strcpy(store->folder.path, dir);
+    result = files->make_dir(files->context, dir);
+    if (result != 0)
+        return error_set(err, ERR_IO, "%s: cannot be created: %s", dir, strerror(-result));
+    code = lock_folder(store, err);
+    return code || !store->wal.fitted ? code : pin_lock(store, err);
+}
+
+static size_t data_bytes(const struct raft_entry *entries, unsigned entry_count)
+{
+    size_t bytes = 0;
+
+    for (unsigned i = 0; i < entry_count; i++)
+        bytes += entries[i].size;
+    return bytes;
+}
+
+/* What a restart of the log is for. */
+struct restart {
+    unsigned entry_count; /* of a batch that is to follow */
+    size_t bytes;
+    bool optional; /* not on a full disk, where it would be repeated for every batch */
+};
+
+/* Sizes a small store's next segment. ERR_BUSY: there is no room for it and its spare; the size stays. */
+static enum error_code fit_segment(struct store *store, const struct recovered_log *log, struct restart why,
+                                   struct error *err)
+{
+    uint64_t size =
+        wal_fitting_bytes(why.entry_count, why.bytes + data_bytes(log->entries, log->entry_count) +
+                                               log->entry_count * COPIED_ENTRY_BYTES);
+    enum error_code code;
+
+    if (!store->wal.fitted || (size == store->wal.segment_bytes && !why.optional))
+        return ERR_OK;
+    code = snapshot_reserve(&store->folder, 2 * size, err);
+    if (!code)
+        store->wal.segment_bytes = size;
+    return code == ERR_BUSY && !why.optional ? ERR_OK : code;
+}
+
 /* All that recovery read is made durable under this process's own eyes before it is told to anybody. */
 static enum error_code restart_log(struct store *store, struct error *err)
 {
@@ -59,6 +124,12 @@ static enum error_code restart_log(struct store *store, struct error *err)
     enum error_code code;
 
     store->wal.snapshot_next = store->snapshot.exists ? store->snapshot.last_index + 1 : 0;
+    if (store->wal.fitted && log->segment_count > 0) /* the size of the spare that is there */
+        store->wal.segment_bytes =
+            log->segment_bytes < WAL_SEGMENT_BYTES ? log->segment_bytes : WAL_SEGMENT_BYTES;
+    code = fit_segment(store, log, (struct restart){0}, err);
+    if (code)
+        return code;
     /* a start that was cut short may have left the spare's room under another name */
     spare_provide(&store->folder, log->first_number, store->wal.segment_bytes);
     code = wal_start(&store->wal, log->last_number + 1, log->last_sequence + 1, &log->hard_state,
@@ -110,9 +181,9 @@ static enum error_code open_contents(struct store *store, const char *cluster, c
     return ERR_OK;
 }
 
-enum error_code store_open_sized(const struct files *files, const char *dir, const char *cluster,
-                                 const char *name, uint64_t segment_bytes, struct store **out,
-                                 struct error *err)
+static enum error_code open_store(const struct files *files, const char *dir, const char *cluster,
+                                  const char *name, uint64_t segment_bytes, bool small, struct store **out,
+                                  struct error *err)
 {
     struct store *store = calloc(1, sizeof *store);
     enum error_code code;
@@ -123,6 +194,7 @@ enum error_code store_open_sized(const struct files *files, const char *dir, con
     store->folder.files = files;
     store->lock = -1;
     wal_init(&store->wal, &store->folder, segment_bytes);
+    store->wal.fitted = small;
     code = open_folder(store, dir, err);
     if (!code) {
         code = open_contents(store, cluster, name, err);
@@ -138,6 +210,19 @@ enum error_code store_open_sized(const struct files *files, const char *dir, con
     }
     *out = store;
     return ERR_OK;
+}
+
+enum error_code store_open_sized(const struct files *files, const char *dir, const char *cluster,
+                                 const char *name, uint64_t segment_bytes, struct store **out,
+                                 struct error *err)
+{
+    return open_store(files, dir, cluster, name, segment_bytes, false, out, err);
+}
+
+enum error_code store_open_small(const struct files *files, const char *dir, const char *cluster,
+                                 const char *name, struct store **out, struct error *err)
+{
+    return open_store(files, dir, cluster, name, wal_fitting_bytes(0, 0), true, out, err);
 }
 
 enum error_code store_open(const struct files *files, const char *dir, const char *cluster, const char *name,
@@ -190,11 +275,14 @@ static enum error_code final(struct store *store, enum error_code code)
 
 /* Reads the log back, which is sound as long as no write has failed, and restarts it with what the
  * snapshot leaves. */
-static enum error_code compact(struct store *store, struct error *err)
+static enum error_code compact(struct store *store, struct restart why, struct error *err)
 {
+    uint64_t old_bytes = store->wal.segment_bytes;
     struct recovered_log log;
     enum error_code code = recover_log(&store->folder, store->wal.id, &store->snapshot, &log, err);
 
+    if (!code)
+        code = fit_segment(store, &log, why, err);
     if (!code)
         code = wal_start(&store->wal, log.last_number + 1, log.last_sequence + 1, &log.hard_state,
                          log.entries, log.entry_count, err);
@@ -203,6 +291,8 @@ static enum error_code compact(struct store *store, struct error *err)
         store->must_compact = false;
         store->has_entries = log.entry_count > 0;
         code = recover_remove_old(&store->folder, store->wal.number, err);
+    } else {
+        store->wal.segment_bytes = old_bytes;
     }
     recover_free(&log);
     return final(store, code);
@@ -212,7 +302,37 @@ static enum error_code compact(struct store *store, struct error *err)
  * the log restarts before the first of them. */
 static enum error_code before_entries(struct store *store, struct error *err)
 {
-    return store->must_compact ? compact(store, err) : ERR_OK;
+    return store->must_compact ? compact(store, (struct restart){0}, err) : ERR_OK;
+}
+
+static enum error_code sync_and_compact(struct store *store, struct restart why, struct error *err)
+{
+    enum error_code code = store_sync(store, err);
+
+    return code ? code : compact(store, why, err);
+}
+
+/* A small store grows before it must, so that a full disk finds room in it. */
+static enum error_code grow(struct store *store, unsigned entry_count, size_t bytes, struct error *err)
+{
+    enum error_code code = ERR_OK;
+
+    if (wal_is_tight(&store->wal, entry_count, bytes))
+        code = sync_and_compact(store, (struct restart){entry_count, bytes, .optional = true}, err);
+    return code == ERR_BUSY ? ERR_OK : code;
+}
+
+static enum error_code append(struct store *store, const struct raft_hard_state *hard_state,
+                              const struct raft_entry *entries, unsigned entry_count, struct error *err)
+{
+    enum error_code code = grow(store, entry_count, data_bytes(entries, entry_count), err);
+
+    if (!code)
+        code = wal_append(&store->wal, hard_state, entries, entry_count, err);
+    if (code != ERR_BUSY || !wal_is_single(&store->wal) || !wal_may_use_reserve(entries, entry_count))
+        return code;
+    code = sync_and_compact(store, (struct restart){0}, err); /* only the last vote is copied */
+    return code ? code : wal_append(&store->wal, hard_state, entries, entry_count, err);
 }
 
 enum error_code store_append(struct store *store, const struct raft_hard_state *hard_state,
@@ -226,7 +346,7 @@ enum error_code store_append(struct store *store, const struct raft_hard_state *
     if (entry_count > 0)
         code = before_entries(store, err);
     if (!code)
-        code = final(store, wal_append(&store->wal, hard_state, entries, entry_count, err));
+        code = final(store, append(store, hard_state, entries, entry_count, err));
     if (code)
         return code;
     if (hard_state)
@@ -244,6 +364,8 @@ enum error_code store_reserve(struct store *store, unsigned entry_count, size_t 
 
     if (!code)
         code = before_entries(store, err);
+    if (!code)
+        code = grow(store, entry_count, bytes, err);
     return code ? code : final(store, wal_reserve(&store->wal, entry_count, bytes, err));
 }
 
@@ -301,5 +423,7 @@ void store_close(struct store *store)
     wal_close(&store->wal);
     if (store->lock >= 0)
         store->folder.files->close(store->folder.files->context, store->lock);
+    if (store->pinned_lock)
+        store->folder.files->unpin(store->folder.files->context, store->pinned_lock);
     free(store);
 }

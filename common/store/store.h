@@ -73,6 +73,11 @@ struct store_recovered {
  * above. ERR_IO (a full disk without a spare too), ERR_NO_MEMORY. `files` must outlive the store. */
 enum error_code store_open(const struct files *files, const char *dir, const char *cluster, const char *name,
                            struct store **out, struct error *err);
+/* The same, for one of thousands in a process; either call opens what the other wrote. The store holds one
+ * descriptor, and its segment and spare grow and shrink with the log, from 32 KiB each. A full disk leaves it
+ * at least 8 KiB for entries, and any number of votes: the log restarts in the spare when they fill it. */
+enum error_code store_open_small(const struct files *files, const char *dir, const char *cluster,
+                                 const char *name, struct store **out, struct error *err);
 const struct store_recovered *store_recovered(const struct store *store);
 void store_release_recovered(struct store *store);
 

@@ -22,6 +22,9 @@
 #define HARD_STATE_BYTES_MAX 64
 /* The part of a segment kept for hard states and no-ops. */
 #define RESERVE_OF(segment_bytes) ((segment_bytes) / 4)
+/* What a single segment keeps free for entries while the disk has room: enough for several failovers. */
+#define HEADROOM_BYTES (8 * 1024)
+#define FITTING_STEP_BYTES (16 * 1024)
 
 _Static_assert(RECORD_PAYLOAD_TARGET + RAFT_ENTRY_BYTES_MAX + ENTRY_OVERHEAD_BYTES + HARD_STATE_BYTES_MAX <=
                    RECORD_PAYLOAD_MAX,
@@ -77,6 +80,42 @@ static enum error_code check(const struct wal *wal, struct error *err)
     return wal->failed ? error_set(err, ERR_IO, "%s: the log failed earlier; the process must be restarted",
                                    wal->folder->path)
                        : ERR_OK;
+}
+
+/* ---- sizes ---- */
+
+/* Each entry alone in a record, and one for the hard state, is the worst case. */
+static size_t batch_bytes_max(unsigned entry_count, size_t bytes)
+{
+    return RECORD_BYTES(HARD_STATE_BYTES_MAX) + bytes +
+           (size_t)entry_count * (RECORD_BYTES(0) + ENTRY_OVERHEAD_BYTES + 8);
+}
+
+bool wal_is_single(const struct wal *wal)
+{
+    return wal->fitted && wal->segment_bytes < WAL_SEGMENT_BYTES;
+}
+
+bool wal_is_tight(const struct wal *wal, unsigned entry_count, size_t bytes)
+{
+    return wal_is_single(wal) && wal->used + batch_bytes_max(entry_count, bytes) + HEADROOM_BYTES >
+                                     wal->size - RESERVE_OF(wal->segment_bytes);
+}
+
+uint64_t wal_fitting_bytes(unsigned entry_count, size_t bytes)
+{
+    uint64_t size = (batch_bytes_max(entry_count, bytes) + 2 * HEADROOM_BYTES) * 4 / 3; /* with the reserve */
+
+    size += FITTING_STEP_BYTES - size % FITTING_STEP_BYTES;
+    return size < WAL_SEGMENT_BYTES ? size : WAL_SEGMENT_BYTES;
+}
+
+bool wal_may_use_reserve(const struct raft_entry *entries, unsigned entry_count)
+{
+    for (unsigned i = 0; i < entry_count; i++)
+        if (entries[i].kind != RAFT_ENTRY_NOOP || entries[i].size > 0)
+            return false;
+    return true;
 }
 
 /* ---- batches: records are laid out in memory, numbered and sealed once it is known where they go ---- */
@@ -176,7 +215,7 @@ static int segment_make(const struct wal *wal, const char *path, uint64_t size)
     bool starts = wal->handle < 0;
     int handle = allocate(files, path, size);
 
-    if (starts && fileio_is_full(handle))
+    if ((starts || wal_is_single(wal)) && fileio_is_full(handle))
         handle = spare_take(wal->folder, path, size);
     if (starts && fileio_is_full(handle) && fileio_remove(wal->folder, SPARE_FILE, NULL) == ERR_OK)
         handle = allocate(files, path, size);
@@ -249,6 +288,8 @@ static uint64_t segment_size_for(const struct wal *wal, size_t bytes)
 {
     uint64_t need = SEGMENT_HEADER_BYTES + bytes + RESERVE_OF(wal->segment_bytes);
 
+    if (wal_is_single(wal)) /* no-ops in its reserve must not make it larger than the spare */
+        need -= RESERVE_OF(wal->segment_bytes);
     return need > wal->segment_bytes ? need : wal->segment_bytes;
 }
 
@@ -315,7 +356,8 @@ static enum error_code make_room(struct wal *wal, size_t bytes, bool may_use_res
 
     if (end <= wal->size - RESERVE_OF(wal->segment_bytes))
         return ERR_OK;
-    code = roll(wal, bytes, err);
+    code = wal_is_single(wal) ? fileio_error(err, "the log cannot grow", wal->folder->path, -ENOSPC)
+                              : roll(wal, bytes, err);
     return code == ERR_BUSY && may_use_reserve && end <= wal->size ? ERR_OK : code;
 }
 
@@ -338,16 +380,12 @@ enum error_code wal_append(struct wal *wal, const struct raft_hard_state *hard_s
                            const struct raft_entry *entries, unsigned entry_count, struct error *err)
 {
     enum error_code code = check(wal, err);
-    bool may_use_reserve = true;
 
     if (!code)
         code = batch_make(wal, hard_state, entries, entry_count, err);
     if (code || wal->batch_bytes == 0)
         return code;
-    for (unsigned i = 0; i < entry_count; i++)
-        if (entries[i].kind != RAFT_ENTRY_NOOP || entries[i].size > 0)
-            may_use_reserve = false;
-    code = make_room(wal, wal->batch_bytes, may_use_reserve, err);
+    code = make_room(wal, wal->batch_bytes, wal_may_use_reserve(entries, entry_count), err);
     if (!code)
         code = write_batch(wal, err);
     if (!code)
@@ -357,12 +395,9 @@ enum error_code wal_append(struct wal *wal, const struct raft_hard_state *hard_s
 
 enum error_code wal_reserve(struct wal *wal, unsigned entry_count, size_t bytes, struct error *err)
 {
-    /* each entry alone in a record, and one for the hard state, is the worst case */
-    size_t most = RECORD_BYTES(HARD_STATE_BYTES_MAX) + bytes +
-                  (size_t)entry_count * (RECORD_BYTES(0) + ENTRY_OVERHEAD_BYTES + 8);
     enum error_code code = check(wal, err);
 
-    return code ? code : make_room(wal, most, false, err);
+    return code ? code : make_room(wal, batch_bytes_max(entry_count, bytes), false, err);
 }
 
 /* An empty record tells a later recovery that this sync was done. */

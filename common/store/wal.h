@@ -18,6 +18,7 @@ struct wal {
     const struct folder *folder;
     uint64_t id;
     uint64_t segment_bytes;
+    bool fitted;            /* of a small store: see wal_is_single */
     uint64_t snapshot_next; /* 1 + last_index of the snapshot, 0: none; for the headers of further segments */
 
     int handle;      /* of the current segment; -1: none */
@@ -53,6 +54,16 @@ enum error_code wal_reserve(struct wal *wal, unsigned entry_count, size_t bytes,
 enum error_code wal_sync(struct wal *wal, struct error *err);
 /* What the log takes from its start on, without the room that is still free in the current segment. */
 uint64_t wal_used_bytes(const struct wal *wal);
+
+/* The log is one segment smaller than WAL_SEGMENT_BYTES, so that a spare of that size can hold it. It never
+ * rolls: what does not fit is ERR_BUSY. The owner restarts it instead, which may take the spare. */
+bool wal_is_single(const struct wal *wal);
+/* Would so many entries, with `bytes` of data, leave a single segment too little room for a full disk? */
+bool wal_is_tight(const struct wal *wal, unsigned entry_count, size_t bytes);
+/* The segment_bytes for a fitted log of so many entries. */
+uint64_t wal_fitting_bytes(unsigned entry_count, size_t bytes);
+/* May this batch use the part of a segment that is kept for votes? */
+bool wal_may_use_reserve(const struct raft_entry *entries, unsigned entry_count);
 
 void wal_segment_name(uint64_t number, char out[WAL_NAME_BYTES]);
 /* false: not a segment's name. */

@@ -433,7 +433,9 @@ void memory_set_up(struct memory_disk *disk)
                                  memory_rename,
                                  memory_remove,
                                  memory_list,
-                                 memory_lock};
+                                 memory_lock,
+                                 NULL,
+                                 NULL};
     memset(disk->handles, 0, sizeof disk->handles);
     disk->operations = 0;
     disk->stop_at = disk->fail_at = (unsigned)-1;
