@@ -14,7 +14,7 @@ struct timer {
     void *context;
     uint64_t at_us; /* 0: never */
     bool waits;     /* for `at_us`, or has not called yet */
-    int fd;
+    int fd;         /* -1: a light one */
     struct event *expired;
     struct event *last;
 };
@@ -30,6 +30,19 @@ static void on_expired(evutil_socket_t fd, short what, void *context)
     (void)what;
     if (read(fd, &expirations, sizeof expirations) > 0 && timer->waits &&
         !event_pending(timer->last, EV_TIMEOUT | EV_READ, NULL))
+        event_add(timer->last, &(struct timeval){0});
+}
+
+static void on_light_expired(evutil_socket_t fd, short what, void *context)
+{
+    struct timer *timer = context;
+    uint64_t now_us = clock_now_us();
+
+    (void)fd;
+    (void)what;
+    if (now_us < timer->at_us) /* libevent counts from the beginning of a turn */
+        loop_add_after(timer->expired, timer->at_us - now_us);
+    else if (timer->waits && !event_pending(timer->last, EV_TIMEOUT | EV_READ, NULL))
         event_add(timer->last, &(struct timeval){0});
 }
 
@@ -66,6 +79,21 @@ struct timer *timer_new(struct event_base *base, void (*due)(void *context), voi
     return NULL;
 }
 
+struct timer *timer_new_light(struct event_base *base, void (*due)(void *context), void *context)
+{
+    struct timer *timer = malloc(sizeof *timer);
+
+    if (!timer)
+        return NULL;
+    *timer = (struct timer){.due = due, .context = context, .fd = -1};
+    timer->expired = evtimer_new(base, on_light_expired, timer);
+    timer->last = event_new(base, -1, 0, on_last, timer);
+    if (timer->expired && timer->last)
+        return timer;
+    timer_free(timer);
+    return NULL;
+}
+
 void timer_free(struct timer *timer)
 {
     if (!timer)
@@ -87,7 +115,10 @@ void timer_set(struct timer *timer, uint64_t at_us)
         at.it_value.tv_nsec = 0;
     timer->waits = at_us != 0;
     timer->at_us = at_us && at_us < now_us ? now_us : at_us;
-    timerfd_settime(timer->fd, TFD_TIMER_ABSTIME, &at, NULL); /* fails for none of these arguments */
+    if (timer->fd < 0)
+        loop_add_after(timer->expired, at_us ? timer->at_us - now_us : 0);
+    else
+        timerfd_settime(timer->fd, TFD_TIMER_ABSTIME, &at, NULL); /* fails for none of these arguments */
 }
 
 uint64_t timer_late_us(const struct timer *timer, uint64_t now_us)

@@ -13,6 +13,9 @@ struct timer;
 
 /* `due` is called once for each timer_set. NULL: no memory, or no descriptor. */
 struct timer *timer_new(struct event_base *base, void (*due)(void *context), void *context);
+/* One without a descriptor, for a program with thousands. It is never early, but time spent in a suspend
+ * delays it: not for the end of a lease. */
+struct timer *timer_new_light(struct event_base *base, void (*due)(void *context), void *context);
 void timer_free(struct timer *timer);
 /* In place of the instant that was set before. 0: never; one that has passed: at once, from the loop. */
 void timer_set(struct timer *timer, uint64_t at_us);

@@ -435,7 +435,7 @@ enum error_code engine_open(struct raft_group *group, struct error *err)
     STAILQ_INIT(&group->held);
     group->flush = event_new(group->base, -1, 0, on_flush, group);
     group->sync = event_new(group->base, -1, 0, on_sync, group);
-    group->timer = timer_new(group->base, on_timer, group);
+    group->timer = (group->small ? timer_new_light : timer_new)(group->base, on_timer, group);
     if (!group->flush || !group->sync || !group->timer)
         return error_set(err, ERR_NO_MEMORY, "no memory or descriptor for the group's events");
     return ERR_OK;

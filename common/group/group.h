@@ -45,6 +45,7 @@ struct group_config {
     struct trace
         *trace; /* every input and output of raft goes there, too (common/raft/trace.h); NULL: none */
     const struct files *files; /* NULL: the real ones */
+    bool small;                /* an arbiter's, which has thousands: store_open_small, timer_new_light */
 };
 
 struct group_callbacks {

@@ -103,6 +103,7 @@ struct raft_group {
     uint64_t noted_index;     /* membership_index + 1 when the members were noted last; 0: not yet */
     uint64_t change_again_us; /* the leader's next try to go on with a change */
 
+    bool small;
     struct store *store;
     struct raft *raft; /* NULL until formed; its inputs and outputs go through the tracer */
     struct raft_tracer tracer;

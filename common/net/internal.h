@@ -32,6 +32,9 @@ struct net {
     unsigned port;
     struct refusals refusals;
     struct net_group_list groups;
+    unsigned group_count;
+    struct net_group *derived;            /* NULL: none */
+    void *by_name;                        /* tsearch(3): `cluster` of each group that has keys of its own */
     struct net_conn_list unauthenticated; /* accepted, not authenticated; the oldest first */
     unsigned unauthenticated_count;
     struct net_conn_list closing; /* only flush what was sent */

@@ -19,6 +19,8 @@
 
 #define BACKOFF_MIN_US MS_TO_US(20)
 #define STEADY_US MS_TO_US(1000) /* a link that was up for so long starts again with the least backoff */
+#define CROWD_GROUPS 100
+#define CROWD_PAUSE_US MS_TO_US(2) /* for each group beyond those */
 #define LOG_INTERVAL_US MS_TO_US(60000)
 
 /* Between 3/4 and 5/4 of it, so that two nodes that lost each other do not dial in step. */
@@ -88,6 +90,23 @@ static void set_trouble(struct net_link *link, const char *why)
     link->other_key = false;
 }
 
+/* Dialling thousands of dead hosts every second would leave an arbiter no time for the living. A peer that
+ * returns dials us, which ends the pause (net_link_hurry); so there is none while one may be waiting. */
+static void pause_in_a_crowd(struct net_link *link)
+{
+    const struct net_group *group = link->group;
+    const struct net_link *other;
+    unsigned up = 0;
+
+    LIST_FOREACH(other, &group->links, entry)
+    {
+        up += other->state == LINK_UP;
+    }
+    if (group->net->group_count > CROWD_GROUPS && group->conn_count <= up)
+        wait_and_dial(link,
+                      jitter(link->backoff_us + (group->net->group_count - CROWD_GROUPS) * CROWD_PAUSE_US));
+}
+
 static void fail(struct net_link *link, const char *why)
 {
     const struct net_group *group = link->group;
@@ -112,6 +131,7 @@ static void fail(struct net_link *link, const char *why)
         back_off(link);
     }
     if (!was_up) {
+        pause_in_a_crowd(link);
         note_failed_dial(link);
         log_trouble(link);
         return;

@@ -6,6 +6,7 @@
 #include <netinet/in.h>
 #include <openssl/crypto.h>
 #include <openssl/err.h>
+#include <search.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,32 +27,32 @@
 
 /* ---- what conn.c and link.c use ---- */
 
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
 struct net_group *net_find_group(struct net *net, const char *identity, size_t size)
 {
-    struct net_group *group;
+    char name[NET_IDENTITY_BYTES] = "", **found;
 
-    LIST_FOREACH(group, &net->groups, entry)
-    {
-        if (!group->derive && strlen(group->cluster) == size && memcmp(group->cluster, identity, size) == 0)
-            return group;
-    }
-    return NULL;
+    if (size >= sizeof name || memchr(identity, '\0', size))
+        return NULL;
+    memcpy(name, identity, size);
+    found = tfind(name, &net->by_name, compare_names);
+    return found ? (void *)(*found - offsetof(struct net_group, cluster)) : NULL;
 }
 
 struct net_group *net_derive_key(struct net *net, const char *identity, SSL_SESSION **session)
 {
-    struct net_group *group;
+    struct net_group *group = net->derived;
     uint8_t key[NET_KEY_BYTES];
 
-    LIST_FOREACH(group, &net->groups, entry)
-    {
-        if (!group->derive || !group->derive(group->context, identity, key))
-            continue;
-        *session = tls_psk_new(net->tls, key);
-        OPENSSL_cleanse(key, sizeof key);
-        return *session ? group : NULL;
-    }
-    return NULL;
+    if (!group || !group->derive(group->context, identity, key))
+        return NULL;
+    *session = tls_psk_new(net->tls, key);
+    OPENSSL_cleanse(key, sizeof key);
+    return *session ? group : NULL;
 }
 
 const struct tls_keys *net_group_keys(const struct net_group *group)
@@ -266,6 +267,11 @@ static struct net_group *group_new(struct net *net, const char *name, const stru
         return NULL;
     group->net = net;
     memcpy(group->cluster, name, strlen(name) + 1);
+    if (name[0] && !tsearch(group->cluster, &net->by_name, compare_names)) {
+        free(group);
+        return NULL;
+    }
+    net->group_count++;
     group->silence_ms = NET_SILENCE_MS;
     group->callbacks = callbacks;
     group->context = context;
@@ -333,6 +339,7 @@ enum error_code net_group_new_derived(struct net *net, net_derive derive,
     if (!group)
         return error_set(err, ERR_NO_MEMORY, "no memory for remote clients");
     group->derive = derive;
+    net->derived = group;
     *out = group;
     return ERR_OK;
 }
@@ -369,6 +376,10 @@ void net_group_free(struct net_group *group)
     destroy_conns_of(&group->net->unauthenticated, group);
     destroy_conns_of(&group->net->closing, group);
     LIST_REMOVE(group, entry);
+    group->net->group_count--;
+    tdelete(group->cluster, &group->net->by_name, compare_names);
+    if (group->net->derived == group)
+        group->net->derived = NULL;
     tls_keys_free(&group->keys);
     free(group);
 }

@@ -1,6 +1,7 @@
 /* Instants on an event loop, and who goes first after a standstill. */
 #include <CUnit/Basic.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -14,6 +15,7 @@ static struct event_base *base;
 static struct timer *timer;
 static char order[16]; /* what happened: "d" due, "h" heard */
 static uint64_t late_us;
+static bool light;
 
 static void on_due(void *context)
 {
@@ -25,7 +27,7 @@ static void on_due(void *context)
 static void begin(void)
 {
     order[0] = '\0';
-    timer = timer_new(base, on_due, NULL);
+    timer = (light ? timer_new_light : timer_new)(base, on_due, NULL);
     CU_ASSERT_PTR_NOT_NULL_FATAL(timer);
 }
 
@@ -101,6 +103,14 @@ static void test_what_has_arrived_goes_first(void)
     close(ends[1]);
 }
 
+static void test_light(void)
+{
+    light = true;
+    test_once_and_not_before();
+    test_set_anew();
+    test_what_has_arrived_goes_first();
+}
+
 int main(void)
 {
     CU_initialize_registry();
@@ -109,6 +119,7 @@ int main(void)
     CU_add_test(suite, "due once, and not before", test_once_and_not_before);
     CU_add_test(suite, "set anew", test_set_anew);
     CU_add_test(suite, "what has arrived goes first", test_what_has_arrived_goes_first);
+    CU_add_test(suite, "the same without a descriptor", test_light);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     unsigned failures = CU_get_number_of_failures();
