@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/settings_doubts.h"
 #include "db/server_place.h"
 
 static void read_vip(struct config_file *file, const config_setting_t *root, struct agent_settings *out)
@@ -280,6 +281,7 @@ static void read_all(struct config_file *file, struct agent_settings *out)
     check_rebuild(file, root, out);
     check_vip(file, root, out);
     check_server_place(file, root, out);
+    agent_settings_doubt(file, out);
 }
 
 static bool is_packaged(const char *command, const char *script)

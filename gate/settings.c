@@ -190,15 +190,18 @@ static void read_remote(struct config_file *file, const config_setting_t *root, 
 
 static void read_revoked(struct config_file *file, const config_setting_t *root, struct gate_settings *out)
 {
-    const config_setting_t *list = config_get_list(file, root, "revoked", false);
+    static const char wanted[] = "\"revoked\" must be a list of key names; write revoked = ( \"jane\" );";
+    const config_setting_t *list = config_setting_get_member(root, "revoked");
 
+    if (list && !config_setting_is_list(list))
+        config_fail(file, list, "%s", wanted);
+    list = config_get_list(file, root, "revoked", false);
     for (int i = 0; list && i < config_setting_length(list) && !file->failed; i++) {
         const config_setting_t *entry = config_setting_get_elem(list, (unsigned)i);
         const char *name = config_setting_get_string(entry);
 
         if (!name || !client_name_is_good(name))
-            config_fail(file, entry,
-                        "\"revoked\" must be a list of key names; write revoked = ( \"jane\" );");
+            config_fail(file, entry, "%s", wanted);
         else if (out->revoked_count == GATE_REVOKED_MAX)
             config_fail(file, entry,
                         "more than %d keys are revoked; create a new client key, which revokes them all, and "

@@ -87,7 +87,7 @@ static void read_address(struct config_file *file, const config_setting_t *group
 
     if (!config_setting_is_group(group)) {
         config_fail(file, group,
-                    "each entry of \"addresses\" must be a group; write { address = \"192.0.2.10/24\"; "
+                    "each entry of \"addresses\" must be a group; write { address = \"192.0.2.10/32\"; "
                     "interface = \"eth0\"; }");
         return;
     }
@@ -96,6 +96,10 @@ static void read_address(struct config_file *file, const config_setting_t *group
     config_finish_group(file, group, known);
     if (file->failed)
         return;
+    if (strpbrk(address->interface, " \t\r\n/")) /* the kernel allows none of these */
+        config_flag(file, config_place(group, "interface"),
+                    "\"%s\" cannot be an interface's name; write it as `ip link` shows it",
+                    address->interface);
     at = config_place(group, "address");
     if (strchr(text, ':')) {
         config_fail(file, at,
@@ -104,7 +108,7 @@ static void read_address(struct config_file *file, const config_setting_t *group
     }
     slash = strchr(text, '/');
     if (!slash || slash[1] < '0' || slash[1] > '9') {
-        config_fail(file, at, "\"%s\" has no prefix length; write for example %s/24", text, text);
+        config_fail(file, at, "\"%s\" has no prefix length; write for example %s/32", text, text);
         return;
     }
     prefix = strtoul(slash + 1, &end, 10);
@@ -115,7 +119,7 @@ static void read_address(struct config_file *file, const config_setting_t *group
     }
     address->prefix_length = (unsigned)prefix;
     if (inet_pton(AF_INET, text, &address->address) != 1) {
-        config_fail(file, at, "\"%s\" is not an IPv4 address; write for example 192.0.2.10/24", text);
+        config_fail(file, at, "\"%s\" is not an IPv4 address; write for example 192.0.2.10/32", text);
         return;
     }
     if (address->address.s_addr == INADDR_ANY || IN_MULTICAST(ntohl(address->address.s_addr)) ||

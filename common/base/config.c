@@ -13,9 +13,16 @@
 #include "common/base/io.h"
 #include "common/base/text.h"
 
-#define CONFIG_BYTES_MAX (1024 * 1024)
+#define MB (1024 * 1024)
 
 static FILE *show_on;
+static bool all_strict;
+static _Atomic bool has_warned;
+
+void config_be_strict(void)
+{
+    all_strict = true;
+}
 
 void config_show(FILE *out)
 {
@@ -53,20 +60,20 @@ void config_show_default(struct config_file *file, const config_setting_t *group
 
 /* All of it, NUL-terminated, from malloc; NULL with errno. libconfig itself would end the process where a
  * read fails. */
-static char *read_text(const char *path, size_t *size)
+static char *read_text(const char *path, size_t most, size_t *size)
 {
-    char *text = malloc(CONFIG_BYTES_MAX + 1);
+    char *text = malloc(most + 1);
     int fd = text ? open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK) : -1;
     ssize_t count = fd < 0 ? -1 : 1;
     int problem;
 
     *size = 0;
-    while (count > 0 && *size <= CONFIG_BYTES_MAX) {
-        count = read(fd, text + *size, CONFIG_BYTES_MAX + 1 - *size);
+    while (count > 0 && *size <= most) {
+        count = read(fd, text + *size, most + 1 - *size);
         if (count > 0)
             *size += (size_t)count;
     }
-    problem = count < 0 ? errno : *size > CONFIG_BYTES_MAX ? EFBIG : 0;
+    problem = count < 0 ? errno : *size > most ? EFBIG : 0;
     io_close(&fd);
     if (problem) {
         free(text);
@@ -110,6 +117,8 @@ static enum error_code parse(struct config_file *file, const char *text)
         return refuse(file, line, "@include is not supported; put all settings into this file");
     if (config_read_string(&file->config, text))
         return ERR_OK;
+    if (strstr(config_error_text(&file->config), "duplicate") && config_text_find_duplicate(text, &mistake))
+        return refuse(file, mistake.line, mistake.text);
     if (config_text_explain(text, &mistake)) {
         snprintf(why, sizeof why, "syntax error: %s", mistake.text);
         return refuse(file, mistake.line, why);
@@ -120,19 +129,26 @@ static enum error_code parse(struct config_file *file, const char *text)
 
 enum error_code config_file_open(struct config_file *file, const char *path, struct error *err)
 {
+    return config_file_open_large(file, path, 1, err);
+}
+
+enum error_code config_file_open_large(struct config_file *file, const char *path, unsigned mb_max,
+                                       struct error *err)
+{
     struct config_mistake mistake;
     enum error_code code;
     size_t size;
     char *text, *normalised;
 
+    *file = (struct config_file){.path = path, .err = err, .strict = all_strict};
     config_init(&file->config);
-    file->path = path;
-    file->err = err;
-    file->failed = false;
     file->shown = show_on ? config_shown_new() : NULL;
-    text = read_text(path, &size);
+    text = read_text(path, (size_t)mb_max * MB, &size);
     if (!text) {
         file->failed = true;
+        if (errno == EFBIG)
+            return error_set(err, ERR_IO, "%s: cannot be read: it is too large; the limit is %u MB", path,
+                             mb_max);
         if (errno == EACCES)
             return error_set(err, ERR_IO,
                              "%s: cannot be read: %s; let the user of this program read it: chmod 0644 %s",
@@ -154,8 +170,37 @@ enum error_code config_file_open(struct config_file *file, const char *path, str
     return code;
 }
 
+/* It replaces any later problem, which it may have caused. */
+static void report_stray(struct config_file *file)
+{
+    const char *name = config_setting_name(file->stray), *at = file->places.data;
+    char start[128], places[256] = "";
+
+    snprintf(start, sizeof start, "\n%s ", name ? name : "");
+    while (at && (at = strstr(at, start))) {
+        int length;
+
+        at += strlen(start);
+        length = (int)strcspn(at, ";");
+        text_append(places, sizeof places, length ? "%sin \"%.*s\"" : "%sat the top level%.*s",
+                    places[0] ? " or " : "", length, at);
+    }
+    file->failed = false;
+    if (places[0])
+        config_fail(file, file->stray, "\"%s\" is not a known setting here; it belongs %s", name, places);
+    else
+        config_fail(file, file->stray,
+                    "\"%s\" is not a known setting; remove it or correct its spelling, see mha4rdb.conf(5)",
+                    name ? name : "(unnamed)");
+}
+
 enum error_code config_file_close(struct config_file *file)
 {
+    if (file->stray)
+        report_stray(file);
+    text_free(&file->places);
+    if (file->warned)
+        has_warned = true;
     if (file->shown && !file->failed) {
         fprintf(show_on, "# %s\n", file->path);
         config_shown_print(file->shown, config_root_setting(&file->config), show_on);
@@ -183,7 +228,7 @@ static bool print_despite_mistakes(const char *path, const char *key, FILE *out)
     const char *dot = strchr(key, '.'), *value;
     struct text alone = {0};
     size_t size, length;
-    char group[64], *text = read_text(path, &size);
+    char group[64], *text = read_text(path, MB, &size);
     config_t config;
     bool printed;
 
@@ -238,6 +283,20 @@ void config_fail(struct config_file *file, const config_setting_t *at, const cha
         error_set(file->err, ERR_INVALID, "%s: %s", file->path, text);
 }
 
+void config_warn(struct config_file *file, const config_setting_t *at, const char *format, ...)
+{
+    char text[ERROR_TEXT_BYTES];
+    va_list args;
+
+    if (file->failed || has_warned)
+        return;
+    file->warned = true;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    log_warning("%s:%d: %s", file->path, (int)config_setting_source_line(at), text);
+}
+
 /* NULL when absent; a required one that is absent is a problem. */
 static config_setting_t *find(struct config_file *file, const config_setting_t *group, const char *key,
                               bool required)
@@ -278,6 +337,9 @@ void config_get_string(struct config_file *file, const config_setting_t *group, 
         config_fail(file, setting, "\"%s\" is longer than %zu characters; shorten it", key, size - 1);
         return;
     }
+    if (setting && config_text_is_padded(text))
+        config_warn(file, setting,
+                    "\"%s\" begins or ends with a space, which is part of its value; remove the space", key);
     memcpy(out, text, strlen(text) + 1);
     show_string(file, group, key, setting, text);
 }
@@ -376,23 +438,31 @@ config_setting_t *config_get_list(struct config_file *file, const config_setting
     return setting;
 }
 
+static void note_places(struct config_file *file, const config_setting_t *group, const char *const *known)
+{
+    const config_setting_t *parent = config_setting_parent(group);
+    const char *name = config_setting_name(parent && config_setting_is_list(parent) ? parent : group);
+    char end[128];
+
+    snprintf(end, sizeof end, " %s;", name ? name : "");
+    if (file->places.data && strstr(file->places.data, end))
+        return;
+    for (; *known; known++)
+        text_add(&file->places, "\n%s%s", *known, end);
+}
+
 void config_finish_group(struct config_file *file, const config_setting_t *group, const char *const *known)
 {
-    if (file->failed)
-        return;
-    for (int i = 0; i < config_setting_length(group); i++) {
-        config_setting_t *setting = config_setting_get_elem(group, (unsigned)i);
+    if (group)
+        note_places(file, group, known);
+    for (int i = 0; !file->failed && !file->stray && i < config_setting_length(group); i++) {
+        const config_setting_t *setting = config_setting_get_elem(group, (unsigned)i);
         const char *name = config_setting_name(setting);
         unsigned k = 0;
         while (known[k] && (!name || strcmp(known[k], name) != 0))
             k++;
-        if (!known[k]) {
-            config_fail(
-                file, setting,
-                "\"%s\" is not a known setting; remove it or correct its spelling, see mha4rdb.conf(5)",
-                name ? name : "(unnamed)");
-            return;
-        }
+        if (!known[k])
+            file->stray = setting;
     }
 }
 

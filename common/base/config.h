@@ -13,6 +13,7 @@
 
 #include "common/base/error.h"
 #include "common/base/log.h"
+#include "common/base/text.h"
 
 struct config_file {
     config_t config;
@@ -20,7 +21,14 @@ struct config_file {
     struct error *err; /* the first problem */
     bool failed;
     struct config_shown *shown; /* config_show; NULL: not asked for */
+    bool strict;                /* see config_flag */
+    bool warned;
+    const config_setting_t *stray; /* the first unknown setting; NULL: none */
+    struct text places;            /* "\nkey group;" for the keys that config_finish_group was given */
 };
+
+/* From now on files are opened `strict`: for -t. */
+void config_be_strict(void);
 
 /* From now on each file that is closed without a problem is printed to `out` with the settings in force, as a
  * file that sets them, the defaults marked. Of a password or a key that is the path of its file. */
@@ -31,6 +39,9 @@ void config_show_default(struct config_file *file, const config_setting_t *group
 
 /* ERR_IO: cannot be read; ERR_INVALID: syntax. Closed with config_file_close in every case. */
 enum error_code config_file_open(struct config_file *file, const char *path, struct error *err);
+/* The same for a file that may be larger than 1 MB. */
+enum error_code config_file_open_large(struct config_file *file, const char *path, unsigned mb_max,
+                                       struct error *err);
 /* Returns the code of the first problem, also one of config_file_open. */
 enum error_code config_file_close(struct config_file *file);
 
@@ -45,6 +56,14 @@ const config_setting_t *config_place(const config_setting_t *group, const char *
 /* Records "path:line: problem; remedy" unless a problem is there already. `at` NULL: the whole file. */
 void config_fail(struct config_file *file, const config_setting_t *at, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+
+/* For what is probably a mistake, but can work. Logged only by the first reading that has any: programs read
+ * their file again for each check. */
+void config_warn(struct config_file *file, const config_setting_t *at, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* For a mistake that a release accepted, and that must not keep its successor from starting: config_fail for
+ * a `strict` file, otherwise config_warn. */
+#define config_flag(file, ...) ((file)->strict ? config_fail : config_warn)(file, __VA_ARGS__)
 
 /* Required when `fallback` is NULL (strings) or `required`. The text is copied into `out`; too long is an
  * error. */
@@ -66,10 +85,13 @@ config_setting_t *config_get_group(struct config_file *file, const config_settin
 config_setting_t *config_get_list(struct config_file *file, const config_setting_t *group, const char *key,
                                   bool required);
 
-/* `known` is a NULL-terminated list of the keys that this group may have. */
+/* `known` is a NULL-terminated list of the keys that this group may have. Reading goes on after an unknown one, so that config_file_close can say where it belongs. */
 void config_finish_group(struct config_file *file, const config_setting_t *group, const char *const *known);
 
 /* "a.b.c.d:port" or "[v6]:port" or "name:port". */
 bool config_parse_address(const char *text, char *host, size_t host_size, unsigned *port);
+
+/* Flags an address whose host is neither a name nor a plainly written number. config_address.c */
+void config_check_address(struct config_file *file, const config_setting_t *at, const char *address);
 
 #endif

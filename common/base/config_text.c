@@ -287,6 +287,38 @@ const char *config_text_find_string(const char *text, const char *group, const c
 
 /* ---- what is wrong ---- */
 
+bool config_text_find_duplicate(const char *text, struct config_mistake *out)
+{
+    struct token open[256], before = {0}, token; /* each open brace, followed by the names in it */
+    struct scan scan = {text, 1};
+    unsigned count = 0;
+
+    for (; count < sizeof open / sizeof open[0] && (token = next_token(&scan)).kind != TOKEN_END;
+         before = token) {
+        if (is_mark(&token, "{"))
+            open[count++] = token;
+        while (is_mark(&token, "}") && count > 0 && open[--count].kind == TOKEN_WORD)
+            continue;
+        if (!is_mark(&token, "=:") || before.kind != TOKEN_WORD)
+            continue;
+        for (unsigned i = count; i-- > 0 && open[i].kind == TOKEN_WORD;)
+            if (open[i].length == before.length && memcmp(open[i].start, before.start, before.length) == 0) {
+                set_mistake(out, before.line, "duplicate setting \"%.*s\": line %d sets it too; remove one",
+                            (int)before.length, before.start, open[i].line);
+                return true;
+            }
+        open[count++] = before;
+    }
+    return false;
+}
+
+bool config_text_is_padded(const char *value)
+{
+    const char *word = value + strspn(value, BLANKS), *end = word + strcspn(word, BLANKS);
+
+    return (word > value || *end) && end[strspn(end, BLANKS)] == '\0';
+}
+
 /* Where the reading stands: within brackets, and what belongs there next. */
 struct reading {
     struct scan scan;

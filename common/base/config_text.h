@@ -22,6 +22,12 @@ char *config_text_normalise(const char *text);
 /* What is wrong with a text that libconfig took for a syntax error. false: nothing that is known here. */
 bool config_text_explain(const char *text, struct config_mistake *out);
 
+/* The first setting that its group has twice. false: none was found. */
+bool config_text_find_duplicate(const char *text, struct config_mistake *out);
+
+/* Is this value one word, such as a name or a path, with spaces around it? */
+bool config_text_is_padded(const char *value);
+
 /* In a text with mistakes: the quoted value of `key` in the group `group` ("": at the top), as it is written.
  * NULL: there is none that could be made out. */
 const char *config_text_find_string(const char *text, const char *group, const char *key, size_t *length);

@@ -61,6 +61,8 @@ bool program_read_options(struct program *program, int argc, char **argv, int *e
             return false;
         }
     }
+    if (program->check_only)
+        config_be_strict();
     if (optind == argc)
         return true;
     fprintf(stderr, "%s: unexpected argument \"%s\"\n%s", program->name, argv[optind], program->usage);

@@ -98,6 +98,7 @@ static void read_node(struct config_file *file, const config_setting_t *setting,
                     "\"%s\" is not an address; write host:port or [v6]:port", node->address);
         return;
     }
+    config_check_address(file, config_place(setting, "address"), node->address);
     for (unsigned i = 0; i < out->node_count; i++) {
         if (strcmp(out->nodes[i].name, node->name) == 0)
             config_fail(file, config_place(setting, "name"),

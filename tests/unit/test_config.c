@@ -83,7 +83,7 @@ static void test_good(void)
     CU_ASSERT_PTR_NULL(config_get_group(&file, root, "absent", false));
     CU_ASSERT_PTR_NULL(config_get_list(&file, root, "absent", false));
     config_finish_group(&file, root, known);
-    CU_ASSERT_FALSE(file.failed);
+    CU_ASSERT_FALSE(file.failed || file.stray);
     CU_ASSERT_STRING_EQUAL(name, "db1");
     CU_ASSERT_STRING_EQUAL(other, "else");
     CU_ASSERT_EQUAL(count, -3);
@@ -142,8 +142,8 @@ static void test_mistakes(void)
             (void)config_get_list(&file, root, "key", true);
         else
             config_finish_group(&file, root, known);
-        assert_problem(&file, cases[i].line, cases[i].says);
         config_file_close(&file);
+        assert_problem(&file, cases[i].line, cases[i].says);
     }
 }
 

@@ -73,10 +73,8 @@ static enum error_code read_with(const char *replace)
     if (code == ERR_OK) {
         db_settings_read(&file, config_get_group(&file, config_root_setting(&file.config), "database", true),
                          &settings);
-        code = file.failed ? err.code : ERR_OK;
     }
-    config_file_close(&file);
-    return code;
+    return config_file_close(&file);
 }
 
 static int set_up(void)
