@@ -154,8 +154,8 @@ $(BUILD)/mha4rdb-rebuild: $(BUILD)/rebuild/mysql/main.o $(REBUILD_LIB) $(DB_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(MYSQL_LIBS) -lz -pthread
 $(BUILD)/mha4rdb-vipd: $(BUILD)/vipd/main.o $(VIPD_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(NL_LIBS) -lcap-ng
-$(BUILD)/mha4rdb-arbiter: $(BUILD)/arbiter/main.o $(ARBITER_LIB) $(COMMON_LIB)
-	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
+$(BUILD)/mha4rdb-arbiter: $(BUILD)/arbiter/main.o $(ARBITER_LIB) $(BUILD)/db/finding.o $(COMMON_LIB)
+	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz -pthread
 $(BUILD)/mha4rdb-gate: $(BUILD)/gate/main.o $(GATE_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson
 $(BUILD)/mha4rdb-hooks: $(BUILD)/hooks/main.o $(HOOKS_LIB) $(COMMON_LIB)

@@ -1,13 +1,108 @@
-/* A data node's agent asks what this arbiter knows of itself, for `mhactl check`: version, clock, settings,
- * room on its disk. */
+/* `mhactl check`: what the arbiter finds wrong with itself, and what an agent asks it about its version,
+ * clock, settings and disk. */
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent.pb-c.h"
 #include "arbiter/arbiter.h"
+#include "common/base/clock.h"
 #include "common/base/message.h"
 #include "common/base/text.h"
 #include "common/group/facts.h"
+#include "db/finding.h"
+
+#define CLUSTERS_NAMED_MAX 20
+#define FINDINGS_MAX (CLUSTERS_NAMED_MAX + 3)
+#define DESCRIPTORS_OF_PROCESS 128 /* sockets to listen on, their clients, files that are being read */
+#define DESCRIPTORS_OF_CLUSTER 5   /* its log, and two connections with each database host */
+#define RELOAD "systemctl reload mha4rdb-arbiter"
+
+struct report {
+    Mha__ControlReply reply;
+    Mha__Finding findings[FINDINGS_MAX], *pointers[FINDINGS_MAX];
+    char problems[FINDINGS_MAX][2 * ERROR_TEXT_BYTES];
+};
+
+__attribute__((format(printf, 4, 5))) static void add(struct report *report, enum finding what,
+                                                      const char *remedy, const char *format, ...)
+{
+    size_t i = report->reply.n_findings++;
+    Mha__Finding *finding = report->pointers[i] = &report->findings[i];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(report->problems[i], sizeof report->problems[i], format, args);
+    va_end(args);
+    mha__finding__init(finding);
+    finding->name = (char *)finding_name(what);
+    finding->subject = (char *)finding_subject(what);
+    finding->problem = report->problems[i];
+    finding->remedy = (char *)remedy;
+    finding->fatal = what == FINDING_ARBITER_CLUSTER;
+    report->reply.findings = report->pointers;
+}
+
+/* What concerns all of its clusters. */
+static void check_process(const struct arbiter *arbiter, struct report *report)
+{
+    unsigned needed = DESCRIPTORS_OF_PROCESS + DESCRIPTORS_OF_CLUSTER * arbiter->cluster_count;
+
+    if (arbiter->mistake.code)
+        add(report, FINDING_ARBITER_FILE, RELOAD "   (once that is corrected)",
+            "the arbiter runs with its earlier settings, and cannot reload: %s", arbiter->mistake.text);
+    if (needed > arbiter_descriptors_max())
+        add(report, FINDING_ARBITER_LIMIT,
+            "systemctl edit mha4rdb-arbiter   (raise LimitNOFILE, then restart it)",
+            "the arbiter may open %llu files, and needs %u when all its clusters are connected",
+            (unsigned long long)arbiter_descriptors_max(), needed);
+}
+
+/* ---- on the control socket ---- */
+
+/* Returns how many are connected. */
+static unsigned check_clusters(const struct arbiter *arbiter, struct report *report)
+{
+    const struct arbiter_cluster *cluster;
+    unsigned failed = 0, connected = 0;
+
+    TAILQ_FOREACH(cluster, &arbiter->clusters, entry)
+    {
+        connected += cluster_is_connected(cluster);
+        if (cluster->trouble[0] && failed++ < CLUSTERS_NAMED_MAX)
+            add(report, FINDING_ARBITER_CLUSTER, RELOAD "   (once that is corrected)",
+                "the arbiter does not vote in \"%s\": %s", cluster->settings.cluster, cluster->trouble);
+    }
+    if (failed > CLUSTERS_NAMED_MAX)
+        add(report, FINDING_ARBITER_CLUSTER, "journalctl -u mha4rdb-arbiter -p err", "nor in %u more",
+            failed - CLUSTERS_NAMED_MAX);
+    return connected;
+}
+
+void arbiter_answer_request(struct arbiter *arbiter, const struct arbiter_question *question)
+{
+    const char *outdated =
+        arbiter->mistake.code || question->reloads ? NULL : clusters_find_outdated(arbiter);
+    struct report report = {.reply = MHA__CONTROL_REPLY__INIT};
+    unsigned connected = check_clusters(arbiter, &report);
+    char message[160];
+
+    check_process(arbiter, &report);
+    if (outdated)
+        add(&report, FINDING_ARBITER_FILE, RELOAD, "%s has changes for cluster \"%s\" that are not in force",
+            arbiter->settings->path, outdated);
+    for (size_t i = 0; i < report.reply.n_findings; i++)
+        report.findings[i].node = (char *)"the arbiter";
+    snprintf(message, sizeof message, "Clusters: %u configured, %u running, %u connected.%s",
+             arbiter->cluster_count, arbiter->running_count, connected,
+             question->reloads ? "" : " To check one, run this on one of its database hosts.");
+    report.reply.message = message;
+    report.reply.error = (char *)question->refusal.text;
+    report.reply.version = (char *)MHA_VERSION;
+    control_reply_message(question->request, &report.reply.base);
+}
+
+/* ---- for an agent ---- */
 
 static void send_answer(const struct arbiter_cluster *cluster, uint64_t to, uint64_t id,
                         Mha__ControlReply *reply)
@@ -32,36 +127,54 @@ static void send_answer(const struct arbiter_cluster *cluster, uint64_t to, uint
  * runs. */
 static void pass_settings(const struct arbiter_cluster *cluster, struct text *out)
 {
-    struct group_settings told = *cluster->settings;
-    struct arbiter_settings now;
-    struct error err;
+    struct group_settings told = cluster->settings;
+    const struct group_settings *now = arbiter_settings_find(cluster->arbiter->settings, told.cluster);
 
-    if (arbiter_settings_read(cluster->arbiter->settings->path, &now, &err) == ERR_OK)
-        for (unsigned i = 0; i < now.cluster_count; i++)
-            if (strcmp(now.clusters[i].cluster, told.cluster) == 0) {
-                told.node_count = now.clusters[i].node_count;
-                memcpy(told.nodes, now.clusters[i].nodes, sizeof told.nodes);
-            }
+    if (now) {
+        told.node_count = now->node_count;
+        memcpy(told.nodes, now->nodes, sizeof told.nodes);
+    }
     group_settings_describe(&told, out);
-    arbiter_settings_free(&now);
     explicit_bzero(&told, sizeof told);
 }
 
-static void answer_check(const struct arbiter_cluster *cluster, uint64_t to, uint64_t id, bool regular)
+static void answer_check(struct arbiter *arbiter, const struct arbiter_question *question)
 {
-    Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
+    const struct arbiter_cluster *cluster = clusters_find(arbiter, question->cluster);
+    struct report report = {.reply = MHA__CONTROL_REPLY__INIT};
     Mha__CheckFacts facts = MHA__CHECK_FACTS__INIT;
     struct group_facts told = {0};
     struct text settings = {0};
 
-    group_report_facts(cluster->group, regular ? NULL : cluster->arbiter->settings->data_dir, &told, &facts);
+    if (!cluster || !cluster->group)
+        return;
+    check_process(arbiter, &report);
+    if (!arbiter_settings_find(arbiter->settings, question->cluster))
+        add(&report, FINDING_ARBITER_FILE, "add it to `clusters` again",
+            "%s no longer lists this cluster: the next reload or restart ends the arbiter's vote",
+            arbiter->settings->path);
+    group_report_facts(cluster->group, question->regular ? NULL : arbiter->settings->data_dir, &told, &facts);
     pass_settings(cluster, &settings);
-    facts.node = (char *)cluster->settings->node;
+    facts.node = (char *)cluster->settings.node;
+    facts.took_us = clock_now_us() - question->asked_us;
     if (settings.data)
         facts.settings = settings.data;
-    reply.facts = &facts;
-    send_answer(cluster, to, id, &reply);
+    report.reply.facts = &facts;
+    send_answer(cluster, question->member, question->id, &report.reply);
     text_free(&settings);
+}
+
+static void on_check(const struct arbiter_cluster *cluster, uint64_t from, uint64_t id, bool regular)
+{
+    struct arbiter *arbiter = cluster->arbiter;
+    struct arbiter_question question = {
+        .answer = answer_check, .member = from, .id = id, .asked_us = clock_now_us(), .regular = regular};
+
+    memcpy(question.cluster, cluster->settings.cluster, sizeof question.cluster);
+    if (!regular || reload_file_changed(arbiter)) /* an operator's check covers the key files, too */
+        reload_ask(arbiter, question);
+    else
+        answer_check(arbiter, &question);
 }
 
 void arbiter_on_message(void *context, uint64_t from, const void *data, size_t size)
@@ -71,6 +184,6 @@ void arbiter_on_message(void *context, uint64_t from, const void *data, size_t s
 
     if (message && message->body_case == MHA__AGENT_MESSAGE__BODY_REQUEST && message->request->request &&
         message->request->request->body_case == MHA__CONTROL_REQUEST__BODY_CHECK)
-        answer_check(cluster, from, message->request->id, message->request->request->check->regular);
+        on_check(cluster, from, message->request->id, message->request->request->check->regular);
     mha__agent_message__free_unpacked(message, NULL);
 }

@@ -1,8 +1,10 @@
 /* main.c - mha4rdb-arbiter: options, configuration, signals, the loop. */
+#include <signal.h>
 #include <stdio.h>
 #include <sys/resource.h>
 
 #include "arbiter/arbiter.h"
+#include "arbiter/ask.h"
 #include "arbiter/memory.h"
 #include "common/base/notify.h"
 #include "common/base/program.h"
@@ -11,9 +13,10 @@
 #define SETTLED_S 10 /* by then the members are connected, or a few page faults more do not matter */
 
 static const char usage[] =
-    "usage: mha4rdb-arbiter [-c FILE] [-t | -T] [-V] [-h]\n"
+    "usage: mha4rdb-arbiter [-c FILE] [-r | -t | -T] [-V] [-h]\n"
     "       mha4rdb-arbiter --verify-store DIR\n"
     "  -c FILE      configuration (default /etc/mha4rdb/arbiter.conf)\n"
+    "  -r           make the running arbiter reload its configuration, and exit\n"
     "  -t           check the configuration and exit\n"
     "  -T           the same, and print the settings in force, defaults included\n"
     "  --verify-store DIR\n"
@@ -61,7 +64,7 @@ static struct event_base *make_loop(void)
     return base;
 }
 
-static int serve(struct event_base *base, const struct arbiter_settings *settings)
+static int serve(struct event_base *base, struct arbiter_settings *settings)
 {
     static const struct timeval settled = {.tv_sec = SETTLED_S};
     struct arbiter arbiter;
@@ -72,9 +75,6 @@ static int serve(struct event_base *base, const struct arbiter_settings *setting
         log_error("%s", err.text);
         return PROGRAM_EXIT_FATAL;
     }
-    log_notice("version %s, votes for %u cluster%s on %s", MHA_VERSION, settings->cluster_count,
-               settings->cluster_count == 1 ? "" : "s", settings->listen);
-    notify_manager("READY=1");
     event_base_once(base, -1, EV_TIMEOUT, on_settled, NULL, &settled);
     event_base_dispatch(base);
     failed = arbiter.failed;
@@ -82,7 +82,7 @@ static int serve(struct event_base *base, const struct arbiter_settings *setting
     return failed ? PROGRAM_EXIT_FATAL : 0;
 }
 
-static int run(const struct arbiter_settings *settings)
+static int run(struct arbiter_settings *settings)
 {
     struct event_base *base = make_loop();
     struct program_signals signals = {0};
@@ -102,24 +102,14 @@ static int run(const struct arbiter_settings *settings)
     return status;
 }
 
-static enum error_code check_owners(const struct arbiter_settings *settings, struct error *err)
-{
-    char dir[GROUP_PATH_BYTES + GROUP_NAME_BYTES];
-    enum error_code code = ERR_OK;
-
-    for (unsigned i = 0; code == ERR_OK && i < settings->cluster_count; i++) {
-        const struct group_settings *cluster = &settings->clusters[i];
-        snprintf(dir, sizeof dir, "%s/%s", settings->data_dir, cluster->cluster);
-        code = group_check_owner(dir, cluster->cluster, cluster->node, err);
-    }
-    return code;
-}
-
 int main(int argc, char **argv)
 {
+    struct program_option reload = {.letter = 'r', .is_flag = true};
     struct program program = {.name = "mha4rdb-arbiter",
                               .usage = usage,
                               .config_path = "/etc/mha4rdb/arbiter.conf",
+                              .own = &reload,
+                              .own_count = 1,
                               .verify_store = group_verify_store};
     struct arbiter_settings settings;
     struct error err;
@@ -128,12 +118,13 @@ int main(int argc, char **argv)
     if (!program_read_options(&program, argc, argv, &status))
         return status;
     log_open(program.name, LOG_LEVEL_INFO);
-    if (arbiter_settings_read(program.config_path, &settings, &err) != ERR_OK) {
+    if (!reload.value && !program.check_only)
+        signal(SIGHUP, SIG_IGN); /* until it can reload */
+    if (arbiter_settings_load(program.config_path, &settings, &err) != ERR_OK) {
         log_error("%s", err.text);
         status = PROGRAM_EXIT_USAGE;
-    } else if (check_owners(&settings, &err) != ERR_OK) {
-        log_error("%s: %s", program.config_path, err.text);
-        status = PROGRAM_EXIT_USAGE;
+    } else if (reload.value && !program.check_only) {
+        status = arbiter_ask_to_reload(settings.control_socket) ? 0 : PROGRAM_EXIT_FATAL;
     } else if (!program.check_only) {
         log_set_level(settings.log_level);
         log_never_wait();

@@ -1,9 +1,27 @@
 #include "arbiter/settings.h"
 
 #include <openssl/crypto.h>
+#include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "common/group/verify.h"
+
+_Static_assert(offsetof(struct group_settings, cluster) == 0, "arbiter_compare_names");
+
+int arbiter_compare_names(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+const struct group_settings *arbiter_settings_find(const struct arbiter_settings *settings,
+                                                   const char *cluster)
+{
+    struct group_settings *const *found = tfind(cluster, &settings->by_name, arbiter_compare_names);
+
+    return found ? *found : NULL;
+}
 
 static void read_cluster(struct config_file *file, const config_setting_t *setting,
                          struct arbiter_settings *out)
@@ -27,10 +45,16 @@ static void read_cluster(struct config_file *file, const config_setting_t *setti
                         "the arbiter, or "
                         "add arbiter = true to it in \"nodes\"",
                         cluster->node, cluster->cluster);
-    for (unsigned i = 0; i < out->cluster_count; i++)
-        if (strcmp(out->clusters[i].cluster, cluster->cluster) == 0)
-            config_fail(file, config_setting_get_member(setting, "cluster"),
-                        "cluster \"%s\" is listed twice; name each cluster once", cluster->cluster);
+    if (strcmp(cluster->cluster, ".") == 0 || strcmp(cluster->cluster, "..") == 0)
+        config_flag(
+            file, config_place(setting, "cluster"),
+            "a cluster named \"%s\" cannot have a directory of its own in data_dir; choose another name",
+            cluster->cluster);
+    if (arbiter_settings_find(out, cluster->cluster))
+        config_fail(file, config_place(setting, "cluster"),
+                    "cluster \"%s\" is listed twice; name each cluster once", cluster->cluster);
+    else if (!tsearch(cluster, &out->by_name, arbiter_compare_names))
+        config_fail(file, setting, "out of memory");
     out->cluster_count++;
 }
 
@@ -44,6 +68,12 @@ static void read_clusters(struct config_file *file, const config_setting_t *root
         return;
     if (count == 0) {
         config_fail(file, clusters, "\"clusters\" is empty; add the cluster that this arbiter votes for");
+        return;
+    }
+    if (count > ARBITER_CLUSTERS_MAX) {
+        config_fail(file, clusters,
+                    "one arbiter serves at most %d clusters, not %d; give the others another arbiter",
+                    ARBITER_CLUSTERS_MAX, count);
         return;
     }
     out->clusters = calloc((size_t)count, sizeof *out->clusters);
@@ -67,6 +97,7 @@ static void read_root(struct config_file *file, struct arbiter_settings *out)
     if (!file->failed && (!config_parse_address(out->listen, host, sizeof host, &port) || port == 0))
         config_fail(file, config_setting_get_member(root, "listen"),
                     "\"%s\" is not an address to listen on; write host:port or [v6]:port", out->listen);
+    config_check_address(file, config_place(root, "listen"), out->listen);
     config_get_string(file, root, "data_dir", "/var/lib/mha4rdb/arbiter", out->data_dir,
                       sizeof out->data_dir);
     config_get_string(file, root, "control_socket", "/run/mha4rdb/arbiter.sock", out->control_socket,
@@ -83,13 +114,35 @@ enum error_code arbiter_settings_read(const char *path, struct arbiter_settings 
 
     memset(out, 0, sizeof *out);
     snprintf(out->path, sizeof out->path, "%s", path);
-    if (config_file_open(&file, path, err) == ERR_OK)
+    if (config_file_open_large(&file, path, ARBITER_FILE_MB_MAX, err) == ERR_OK)
         read_root(&file, out);
     return config_file_close(&file);
 }
 
+enum error_code arbiter_settings_load(const char *path, struct arbiter_settings *out, struct error *err)
+{
+    char dir[GROUP_PATH_BYTES + GROUP_NAME_BYTES];
+    enum error_code code = arbiter_settings_read(path, out, err);
+
+    for (unsigned i = 0; code == ERR_OK && i < out->cluster_count; i++) {
+        const struct group_settings *cluster = &out->clusters[i];
+
+        snprintf(dir, sizeof dir, "%s/%s", out->data_dir, cluster->cluster);
+        if (group_check_owner(dir, cluster->cluster, cluster->node, err) != ERR_OK)
+            code = error_prefix(err, "%s", path);
+    }
+    return code;
+}
+
+static void keep(void *cluster)
+{
+    (void)cluster;
+}
+
 void arbiter_settings_free(struct arbiter_settings *settings)
 {
+    tdestroy(settings->by_name, keep);
+    settings->by_name = NULL;
     if (settings->clusters)
         OPENSSL_cleanse(settings->clusters, settings->cluster_count * sizeof *settings->clusters);
     free(settings->clusters);

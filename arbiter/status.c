@@ -98,8 +98,8 @@ static void reply_status(struct control_request *request, const struct arbiter_c
         return;
     }
     group_status(cluster->group, &raft);
-    status.cluster = (char *)cluster->settings->cluster;
-    status.self = (char *)cluster->settings->node;
+    status.cluster = (char *)cluster->settings.cluster;
+    status.self = (char *)cluster->settings.node;
     status.term = raft.term;
     status.formed = group_formed(cluster->group);
     status.applied_index = raft.commit_index;
@@ -120,27 +120,39 @@ static void reply_status(struct control_request *request, const struct arbiter_c
     free(memory);
 }
 
-/* `name` "": the first one. NULL: there is none, and the request is answered. */
+static void describe_absence(const struct arbiter *arbiter, const char *name, char text[SENTENCE_BYTES])
+{
+    const struct arbiter_cluster *cluster;
+    unsigned named = 0;
+
+    snprintf(text, SENTENCE_BYTES, "there is no cluster \"%.64s\" here; there %s", name,
+             arbiter->cluster_count == 1 ? "is" : "are");
+    TAILQ_FOREACH(cluster, &arbiter->clusters, entry)
+    {
+        if (strlen(text) > SENTENCE_BYTES - 2 * GROUP_NAME_BYTES) {
+            text_append(text, SENTENCE_BYTES, ", and %u more: see arbiter.conf",
+                        arbiter->cluster_count - named);
+            return;
+        }
+        text_append(text, SENTENCE_BYTES, "%s \"%s\"", named++ ? "," : "", cluster->settings.cluster);
+    }
+}
+
+/* `name` "": the first one. NULL: it is not running, and the request is answered. */
 static const struct arbiter_cluster *find_cluster(const struct arbiter *arbiter,
                                                   struct control_request *request, const char *name)
 {
+    const struct arbiter_cluster *cluster =
+        name[0] ? clusters_find(arbiter, name) : TAILQ_FIRST(&arbiter->clusters);
     char text[SENTENCE_BYTES];
-    size_t used;
 
-    for (unsigned i = 0; i < arbiter->cluster_count; i++)
-        if (name[0] == '\0' || strcmp(arbiter->clusters[i].settings->cluster, name) == 0)
-            return &arbiter->clusters[i];
-    used = (size_t)snprintf(text, sizeof text, "there is no cluster \"%.64s\" here; there %s", name,
-                            arbiter->cluster_count == 1 ? "is" : "are");
-    for (unsigned i = 0; i < arbiter->cluster_count && used < sizeof text; i++) {
-        if (used > sizeof text - 100 && i + 1 < arbiter->cluster_count) {
-            snprintf(text + used, sizeof text - used, ", and %u more: see arbiter.conf",
-                     arbiter->cluster_count - i);
-            break;
-        }
-        used += (size_t)snprintf(text + used, sizeof text - used, "%s \"%.64s\"", i ? "," : "",
-                                 arbiter->clusters[i].settings->cluster);
-    }
+    if (cluster && cluster->group)
+        return cluster;
+    if (cluster)
+        snprintf(text, sizeof text, "the arbiter does not vote in \"%s\": %s", cluster->settings.cluster,
+                 cluster->trouble[0] ? cluster->trouble : "it is still starting; try again");
+    else
+        describe_absence(arbiter, name, text);
     reply_error(request, text);
     return NULL;
 }
@@ -153,11 +165,21 @@ static void on_status(struct arbiter *arbiter, struct control_request *request, 
         reply_status(request, cluster);
 }
 
-static bool is_same_file(const char *one, const char *other)
+/* Another cluster that has the same key file; "": none. */
+static const char *shares_key_file(const struct arbiter_cluster *cluster)
 {
-    struct stat a, b;
+    const struct arbiter_cluster *other;
+    struct stat own, its;
 
-    return stat(one, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+    if (stat(cluster->settings.key_file, &own) != 0)
+        return "";
+    TAILQ_FOREACH(other, &cluster->arbiter->clusters, entry)
+    {
+        if (other != cluster && stat(other->settings.key_file, &its) == 0 && own.st_dev == its.st_dev &&
+            own.st_ino == its.st_ino)
+            return other->settings.cluster;
+    }
+    return "";
 }
 
 static void on_key(struct arbiter *arbiter, struct control_request *request, const Mha__KeyRequest *asked)
@@ -172,12 +194,9 @@ static void on_key(struct arbiter *arbiter, struct control_request *request, con
     }
     if (!(cluster = find_cluster(arbiter, request, asked->cluster)))
         return;
-    group_answer_keys(cluster->group, cluster->settings, asked->reload, &keys, &answer);
-    for (unsigned i = 0; answer.keys && i < arbiter->cluster_count; i++) {
-        const struct group_settings *other = arbiter->clusters[i].settings;
-        if (other != cluster->settings && is_same_file(other->key_file, cluster->settings->key_file))
-            answer.keys->shared_with = (char *)other->cluster;
-    }
+    group_answer_keys(cluster->group, &cluster->settings, asked->reload, &keys, &answer);
+    if (answer.keys)
+        answer.keys->shared_with = (char *)shares_key_file(cluster);
     control_reply_message(request, &answer.base);
 }
 
@@ -200,13 +219,21 @@ void arbiter_on_request(void *context, struct control_request *request, const ui
     case MHA__CONTROL_REQUEST__BODY_KEY:
         on_key(context, request, asked->key);
         break;
+    case MHA__CONTROL_REQUEST__BODY_CHECK:
+    case MHA__CONTROL_REQUEST__BODY_RELOAD:
+        reload_ask(context,
+                   (struct arbiter_question){.reloads = asked->body_case == MHA__CONTROL_REQUEST__BODY_RELOAD,
+                                             .answer = arbiter_answer_request,
+                                             .request = request});
+        break;
     case MHA__CONTROL_REQUEST__BODY_VERSION:
         answer.version = (char *)MHA_VERSION;
         control_reply_message(request, &answer.base);
         break;
     default:
-        reply_error(request,
-                    "an arbiter answers status, key and version only; ask the agent of a database host");
+        reply_error(
+            request,
+            "an arbiter answers status, check, key and version only; ask the agent of a database host");
     }
     mha__control_request__free_unpacked(asked, NULL);
 }

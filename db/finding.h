@@ -23,6 +23,9 @@
     FINDING(PROGRAM_CANNOT_APPLY, "program-cannot-apply", "mha4rdb") \
     FINDING(SETTINGS_DIFFER, "settings-differ", NULL) \
     FINDING(CLOCK, "clock", "clock") \
+    FINDING(ARBITER_FILE, "arbiter-file", "arbiter.conf") \
+    FINDING(ARBITER_CLUSTER, "arbiter-cluster", "cluster") \
+    FINDING(ARBITER_LIMIT, "arbiter-limit", "open files") \
     FINDING(DISK, "disk", "disk") \
     FINDING(HOOKS_DOWN, "hooks-down", "hooks") \
     /* the virtual IP */ \

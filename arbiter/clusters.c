@@ -1,0 +1,348 @@
+/* The clusters that run, brought into line with the file. Opening one waits for the disk several times, so
+ * they queue, and votes are served in between. */
+#include <search.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "arbiter/arbiter.h"
+#include "common/base/clock.h"
+#include "common/base/loop.h"
+
+#define SLICE_US MS_TO_US(5)
+#define RETRY_US MS_TO_US(5000)
+
+static void enqueue(struct arbiter_cluster *cluster)
+{
+    if (!cluster->queued)
+        TAILQ_INSERT_TAIL(&cluster->arbiter->queue, cluster, turn);
+    cluster->queued = true;
+    loop_add_after(cluster->arbiter->work, 0);
+}
+
+/* ---- one cluster ---- */
+
+static const char *member_name(const struct raft_group *group, uint64_t id)
+{
+    struct group_member member;
+
+    for (unsigned i = 0; i < group_member_count(group); i++) {
+        group_member_at(group, i, &member);
+        if (member.id == id)
+            return member.name;
+    }
+    return "";
+}
+
+/* The log tells of every change of leader, and of nothing that comes with every heartbeat. */
+static void on_changed(void *context)
+{
+    struct arbiter_cluster *cluster = context;
+    struct raft_status status;
+
+    group_note_members(cluster->group, cluster->arbiter->settings->control_socket);
+    group_status(cluster->group, &status);
+    if (status.leader == cluster->leader && (status.term == cluster->term || status.leader == 0))
+        return;
+    cluster->leader = status.leader;
+    cluster->term = status.term;
+    if (status.leader == 0)
+        log_notice("cluster \"%s\": no leader in term %llu", cluster->settings.cluster,
+                   (unsigned long long)status.term);
+    else
+        log_notice("cluster \"%s\": %s leads in term %llu", cluster->settings.cluster,
+                   member_name(cluster->group, status.leader), (unsigned long long)status.term);
+}
+
+static void set_trouble(struct arbiter_cluster *cluster, const char *why)
+{
+    if (strcmp(cluster->trouble, why) != 0)
+        log_error("cluster \"%s\": %s; the arbiter does not vote in it", cluster->settings.cluster, why);
+    snprintf(cluster->trouble, sizeof cluster->trouble, "%s", why);
+}
+
+/* Opening a store again does all that a new process would do for it (store.h). */
+static void on_fatal(void *context, const char *why)
+{
+    struct arbiter_cluster *cluster = context;
+
+    set_trouble(cluster, why);
+    if (cluster->arbiter->cluster_count > 1) {
+        enqueue(cluster);
+        return;
+    }
+    cluster->arbiter->failed = true;
+    event_base_loopbreak(cluster->arbiter->base);
+}
+
+static enum error_code open_group(struct arbiter_cluster *cluster, struct error *err)
+{
+    static const struct group_callbacks callbacks = {
+        .changed = on_changed, .fatal = on_fatal, .message = arbiter_on_message};
+    const struct arbiter *arbiter = cluster->arbiter;
+    struct group_settings *settings = &cluster->settings;
+    char dir[GROUP_PATH_BYTES + GROUP_NAME_BYTES];
+    struct group_config config = {.cluster = settings->cluster,
+                                  .name = settings->node,
+                                  .key = settings->keyring.keys[0],
+                                  .data_dir = dir,
+                                  .heartbeat_us = settings->heartbeat_us,
+                                  .election_us = settings->election_us,
+                                  .node_count = settings->node_count,
+                                  .nodes = settings->nodes,
+                                  .trace = arbiter->trace,
+                                  .small = true};
+
+    if (arbiter->running_count >= arbiter_descriptors_max() / 2) /* the rest is for connections */
+        return error_set(err, ERR_BUSY,
+                         "the limit of %llu open files leaves no room for it; raise LimitNOFILE",
+                         (unsigned long long)arbiter_descriptors_max());
+    /* The key may have been rotated since the file was read. */
+    if (keyring_read(settings->key_file, &settings->keyring, err) != ERR_OK && settings->keyring.count == 0)
+        return err->code;
+    config.next_key = keyring_next(&settings->keyring);
+    snprintf(dir, sizeof dir, "%s/%s", arbiter->settings->data_dir, settings->cluster);
+    return group_open(arbiter->base, arbiter->net, &config, &callbacks, cluster, &cluster->group, err);
+}
+
+static void start(struct arbiter_cluster *cluster)
+{
+    struct error err;
+
+    if (open_group(cluster, &err) != ERR_OK) {
+        set_trouble(cluster, err.text);
+        return;
+    }
+    cluster->trouble[0] = '\0';
+    cluster->arbiter->running_count++;
+    if (cluster->arbiter->started)
+        log_notice("cluster \"%s\": started", cluster->settings.cluster);
+}
+
+static void stop(struct arbiter_cluster *cluster)
+{
+    cluster->arbiter->running_count -= cluster->group != NULL;
+    group_close(cluster->group);
+    cluster->group = NULL;
+}
+
+static struct arbiter_cluster *add(struct arbiter *arbiter, const struct group_settings *settings)
+{
+    struct arbiter_cluster *cluster = malloc(sizeof *cluster);
+
+    if (cluster)
+        *cluster = (struct arbiter_cluster){.settings = *settings, .arbiter = arbiter};
+    if (!cluster || !tsearch(cluster, &arbiter->by_name, arbiter_compare_names)) {
+        free(cluster);
+        return NULL;
+    }
+    TAILQ_INSERT_TAIL(&arbiter->clusters, cluster, entry);
+    arbiter->cluster_count++;
+    return cluster;
+}
+
+static void drop(struct arbiter_cluster *cluster)
+{
+    struct arbiter *arbiter = cluster->arbiter;
+
+    stop(cluster);
+    tdelete(cluster, &arbiter->by_name, arbiter_compare_names);
+    TAILQ_REMOVE(&arbiter->clusters, cluster, entry);
+    arbiter->cluster_count--;
+    explicit_bzero(&cluster->settings.keyring, sizeof cluster->settings.keyring);
+    free(cluster);
+}
+
+struct arbiter_cluster *clusters_find(const struct arbiter *arbiter, const char *name)
+{
+    struct arbiter_cluster *const *found = tfind(name, &arbiter->by_name, arbiter_compare_names);
+
+    return found ? *found : NULL;
+}
+
+bool cluster_is_connected(const struct arbiter_cluster *cluster)
+{
+    struct group_member member;
+
+    for (unsigned i = 0; cluster->group && i < group_member_count(cluster->group); i++) {
+        group_member_at(cluster->group, i, &member);
+        if (member.connected && !member.self)
+            return true;
+    }
+    return false;
+}
+
+/* ---- what differs from the file ---- */
+
+static bool shares_a_key(const struct arbiter_cluster *cluster, const struct keyring *wanted)
+{
+    const struct keyring *present = group_keyring(cluster->group);
+
+    for (unsigned i = 0; i < present->count; i++)
+        for (unsigned k = 0; k < wanted->count; k++)
+            if (memcmp(present->keys[i], wanted->keys[k], NET_KEY_BYTES) == 0)
+                return true;
+    return false;
+}
+
+static bool knows_node(const struct arbiter_cluster *cluster, const struct group_node *node)
+{
+    struct group_member member;
+
+    for (unsigned i = 0; i < cluster->settings.node_count; i++)
+        if (memcmp(&cluster->settings.nodes[i], node, sizeof *node) == 0)
+            return true;
+    for (unsigned i = 0; i < group_member_count(cluster->group); i++) {
+        group_member_at(cluster->group, i, &member);
+        if (strcmp(member.name, node->name) == 0)
+            return strcmp(member.address, node->address) == 0;
+    }
+    return false;
+}
+
+/* Not for `nodes` that have only caught up with the group, as `mhactl member save` writes them. */
+static bool needs_restart(const struct arbiter_cluster *cluster, const struct group_settings *wanted)
+{
+    const struct group_settings *present = &cluster->settings;
+
+    if (present->heartbeat_us != wanted->heartbeat_us || present->election_us != wanted->election_us ||
+        strcmp(present->node, wanted->node) != 0 || !shares_a_key(cluster, &wanted->keyring))
+        return true;
+    if (!group_formed(cluster->group))
+        return memcmp(present->nodes, wanted->nodes, sizeof wanted->nodes) != 0;
+    for (unsigned i = 0; i < wanted->node_count; i++)
+        if (!knows_node(cluster, &wanted->nodes[i]))
+            return true;
+    return false;
+}
+
+enum error_code clusters_check_keys(const struct arbiter *arbiter, const struct arbiter_settings *settings,
+                                    struct error *err)
+{
+    for (unsigned i = 0; i < settings->cluster_count; i++) {
+        const struct group_settings *wanted = &settings->clusters[i];
+        const struct arbiter_cluster *cluster = clusters_find(arbiter, wanted->cluster);
+
+        if (cluster && cluster->group && !shares_a_key(cluster, &wanted->keyring) &&
+            cluster_is_connected(cluster))
+            return error_set(
+                err, ERR_REFUSED,
+                "%s does not hold the key that cluster \"%s\" is using; copy it from another member",
+                wanted->key_file, wanted->cluster);
+    }
+    return ERR_OK;
+}
+
+const char *clusters_find_outdated(const struct arbiter *arbiter)
+{
+    const struct arbiter_settings *settings = arbiter->settings;
+    const struct arbiter_cluster *cluster;
+
+    for (unsigned i = 0; i < settings->cluster_count; i++) {
+        cluster = clusters_find(arbiter, settings->clusters[i].cluster);
+        if (!cluster || (cluster->group && needs_restart(cluster, &settings->clusters[i])))
+            return settings->clusters[i].cluster;
+    }
+    TAILQ_FOREACH(cluster, &arbiter->clusters, entry)
+    {
+        if (!cluster->unwanted && !arbiter_settings_find(settings, cluster->settings.cluster))
+            return cluster->settings.cluster;
+    }
+    return NULL;
+}
+
+enum error_code clusters_follow(struct arbiter *arbiter, struct error *err)
+{
+    const struct arbiter_settings *settings = arbiter->settings;
+    struct arbiter_cluster *cluster;
+
+    loop_add_after(arbiter->work, 0); /* which reports an empty queue, too */
+    TAILQ_FOREACH(cluster, &arbiter->clusters, entry)
+    {
+        cluster->unwanted = !arbiter_settings_find(settings, cluster->settings.cluster);
+        if (cluster->unwanted)
+            enqueue(cluster);
+    }
+    for (unsigned i = 0; i < settings->cluster_count; i++) {
+        const struct group_settings *wanted = &settings->clusters[i];
+
+        if (!(cluster = clusters_find(arbiter, wanted->cluster)) && !(cluster = add(arbiter, wanted)))
+            return error_set(err, ERR_NO_MEMORY, "no memory for cluster \"%s\"", wanted->cluster);
+        if (!cluster->group || needs_restart(cluster, wanted))
+            enqueue(cluster);
+        cluster->settings = *wanted;
+        TAILQ_REMOVE(&arbiter->clusters, cluster, entry);
+        TAILQ_INSERT_TAIL(&arbiter->clusters, cluster, entry);
+    }
+    return ERR_OK;
+}
+
+/* ---- the queue ---- */
+
+static void take_turn(struct arbiter_cluster *cluster)
+{
+    bool has_just_failed = cluster->group && cluster->trouble[0]; /* it might do so again, without end */
+
+    TAILQ_REMOVE(&cluster->arbiter->queue, cluster, turn);
+    cluster->queued = false;
+    stop(cluster);
+    if (cluster->unwanted) {
+        log_notice("cluster \"%s\": stopped, as it is no longer in the file", cluster->settings.cluster);
+        drop(cluster);
+    } else if (!has_just_failed) {
+        start(cluster);
+    }
+}
+
+static void on_work(evutil_socket_t fd, short what, void *context)
+{
+    struct arbiter *arbiter = context;
+    uint64_t until_us = clock_now_us() + SLICE_US;
+
+    (void)fd;
+    (void)what;
+    while (!TAILQ_EMPTY(&arbiter->queue) && clock_now_us() < until_us)
+        take_turn(TAILQ_FIRST(&arbiter->queue));
+    if (!TAILQ_EMPTY(&arbiter->queue)) {
+        loop_add_after(arbiter->work, 0);
+        return;
+    }
+    if (arbiter->running_count < arbiter->cluster_count && !evtimer_pending(arbiter->retry, NULL))
+        loop_add_after(arbiter->retry, RETRY_US);
+    arbiter_on_settled(arbiter);
+}
+
+static void on_retry(evutil_socket_t fd, short what, void *context)
+{
+    struct arbiter *arbiter = context;
+    struct arbiter_cluster *cluster;
+
+    (void)fd;
+    (void)what;
+    TAILQ_FOREACH(cluster, &arbiter->clusters, entry)
+    {
+        if (!cluster->group)
+            enqueue(cluster);
+    }
+}
+
+bool clusters_open(struct arbiter *arbiter)
+{
+    TAILQ_INIT(&arbiter->clusters);
+    TAILQ_INIT(&arbiter->queue);
+    arbiter->work = evtimer_new(arbiter->base, on_work, arbiter);
+    arbiter->retry = evtimer_new(arbiter->base, on_retry, arbiter);
+    if (!arbiter->work || !arbiter->retry || clusters_follow(arbiter, NULL) != ERR_OK)
+        return false;
+    take_turn(
+        TAILQ_FIRST(&arbiter->queue)); /* so that an arbiter's only cluster is there for the first caller */
+    return true;
+}
+
+void clusters_close(struct arbiter *arbiter)
+{
+    while (!TAILQ_EMPTY(&arbiter->clusters))
+        drop(TAILQ_FIRST(&arbiter->clusters));
+    loop_free_event(&arbiter->work);
+    loop_free_event(&arbiter->retry);
+}
