@@ -194,7 +194,7 @@ $(BUILD)/libproto-pic.a: $(PROTOS:proto/%.proto=$(BUILD)/pic/proto/%.pb-c.o)
 $(LIBRARY_SO): $(LIBRARY_O) $(BUILD)/libproto-pic.a client/lib/mha4rdb.map
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
-	$(Q)$(CC) $(LIBRARY_LDFLAGS) -shared -Wl,-soname,$(LIBRARY_SONAME) -Wl,--version-script=client/lib/mha4rdb.map \
+	$(Q)$(CC) $(LIBRARY_LDFLAGS) -shared -Wl,--hash-style=both -Wl,-soname,$(LIBRARY_SONAME) -Wl,--version-script=client/lib/mha4rdb.map \
 		$(filter %.o,$^) $(filter %.a,$^) $(PROTO_LIBS) -lssl -lcrypto -o $@
 # One object in which all names but the interface's are its own.
 $(LIBRARY_A): $(LIBRARY_O) $(BUILD)/libproto-pic.a

@@ -21,6 +21,8 @@ ZSHDIR ?= $(PREFIX)/share/zsh/vendor-completions
 FISHDIR ?= $(PREFIX)/share/fish/vendor_completions.d
 POLKITDIR ?= $(PREFIX)/share/polkit-1/rules.d
 SYSCONFDIR ?= /etc
+# Debian strips static libraries; RPM packages keep their debugging information.
+STRIP_ARCHIVE ?= strip --strip-debug
 
 put = $(Q)install -D -m $(1) $(2) "$(DESTDIR)$(3)"
 put_program = $(Q)install -D -m 755 -s $(BUILD)/$(1) "$(DESTDIR)$(2)/$(1)"
@@ -149,7 +151,7 @@ install-library: library
 install-library-dev: library
 	$(call put,644,client/lib/mha4rdb.h,$(INCLUDEDIR)/mha4rdb.h)
 	$(call put,644,$(LIBRARY_A),$(LIBDIR)/libmha4rdb.a)
-	$(Q)strip --strip-debug "$(DESTDIR)$(LIBDIR)/libmha4rdb.a"
+	$(Q)$(STRIP_ARCHIVE) "$(DESTDIR)$(LIBDIR)/libmha4rdb.a"
 	$(Q)ln -sf $(LIBRARY_SONAME) "$(DESTDIR)$(LIBDIR)/libmha4rdb.so"
 	$(Q)install -d "$(DESTDIR)$(LIBDIR)/pkgconfig"
 	$(Q)sed 's|@VERSION@|$(LIBRARY_VERSION)|; s|@PREFIX@|$(PREFIX)|; s|@LIBDIR@|$(LIBDIR)|; s|@INCLUDEDIR@|$(INCLUDEDIR)|' client/lib/mha4rdb.pc.in \
@@ -170,6 +172,7 @@ packages-check: deb rpm ## make the packages and check what they hold
 	sh tests/packaging.sh
 	sh tests/packaging-postgresql.sh
 	sh tests/packaging-repository.sh
+	sh tests/packaging-lint.sh
 
 DEB := build/deb
 DEB_TREES = $(DEB)/trees

@@ -17,9 +17,9 @@ each_postgresql = set -e; for config in $(PG_CONFIGS); do \
 # that was built with a glibc before 2.26 ask for xlocale.h, whose contents locale.h has now.
 guard: ## build mha4rdb_guard for each PostgreSQL whose headers are installed (build/guard; PG_CONFIGS= names others)
 	$(Q)$(call each_postgresql,library=build/guard/$$major/mha4rdb_guard.so; \
-		if [ ! -e $$library ] || [ $(GUARD_SOURCE) -nt $$library ]; then \
+		if [ ! -e $$library ] || [ $(GUARD_SOURCE) -nt $$library ] || [ packaging/postgresql.mk -nt $$library ]; then \
 			echo "  CC    $$library"; mkdir -p build/guard/$$major; : >build/guard/xlocale.h; \
-			$(CC) $(GUARD_CFLAGS) $(CFLAGS) -isystem "$$headers" -idirafter build/guard -shared -z relro -z now $(GUARD_SOURCE) -o $$library.$$$$; \
+			$(CC) $(GUARD_CFLAGS) $(CFLAGS) -isystem "$$headers" -idirafter build/guard -shared -Xlinker --hash-style=both -z relro -z now $(GUARD_SOURCE) -o $$library.$$$$; \
 			mv $$library.$$$$ $$library; \
 		fi)
 

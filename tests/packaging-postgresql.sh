@@ -47,7 +47,8 @@ guard_files() {
 # holds PACKAGE: both of its forms have the files on the standard input, and no others
 holds() {
 	LC_ALL=C sort >"$work/expected"
-	dpkg-deb -c build/deb/"$1"_*.deb | awk '$1 !~ /^d/ {print substr($6, 2)}' | LC_ALL=C sort | diff -u "$work/expected" - || return
+	printf '%s\n' "/usr/share/doc/$1/changelog.gz" "/usr/share/lintian/overrides/$1" | LC_ALL=C sort - "$work/expected" >"$work/expected-deb"
+	dpkg-deb -c build/deb/"$1"_*.deb | awk '$1 !~ /^d/ {print substr($6, 2)}' | LC_ALL=C sort | diff -u "$work/expected-deb" - || return
 	command -v rpm >/dev/null || return 0
 	rpm -qp --dbpath "$work/rpmdb" --queryformat '[%{FILEMODES:perms} %{FILENAMES}\n]' build/rpm/RPMS/*/"$1-$version"-*.rpm |
 		awk '$1 !~ /^d/ {print $2}' | LC_ALL=C sort | diff -u "$work/expected" -

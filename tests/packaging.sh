@@ -169,7 +169,9 @@ check_deb() {
 	dpkg-deb -e "$1" "$root/DEBIAN" || fail "$1: has no control files"
 	(cd "$root" && find . -path ./DEBIAN -prune -o ! -type d -print -o -path ./etc/mha4rdb -print) |
 		sed 's/^\.//' | LC_ALL=C sort >"$work/actual"
-	same "$1" "$2" "$work/actual"
+	package=$(dpkg-deb -f "$1" Package)
+	printf '%s\n' "/usr/share/doc/$package/changelog.gz" "/usr/share/lintian/overrides/$package" | LC_ALL=C sort - "$2" >"$work/expected"
+	same "$1" "$work/expected" "$work/actual"
 	owners=$(dpkg-deb -c "$1" | awk '{print $2}' | sort -u)
 	[ "$owners" = root/root ] || fail "$1: files belong to others than root: $owners"
 	loose=$(find "$root" -path "$root/DEBIAN" -prune -o -type f -perm /022 -print)

@@ -2,6 +2,7 @@
 # Makes packages of the trees that `make install` filled: build.sh VERSION TREES OUTPUT PACKAGE...
 # (TREES/<package> is a package's root). Needs no root: dpkg-deb writes the owner itself.
 set -eu
+umask 022
 
 version=$1
 trees=$2
@@ -32,6 +33,8 @@ for package in "$@"; do
 	if [ "$package" = mha4rdb ]; then
 		install -D -m 644 "$here/needrestart.conf" "$root/$needrestart"
 	fi
+	install -D -m 644 "$here/lintian-overrides" "$root/usr/share/lintian/overrides/$package"
+	sed "s/@VERSION@/$version/" "$here/changelog" | gzip -9n >"$root/usr/share/doc/$package/changelog.gz"
 	size=$(du -sk "$root" | cut -f1)
 	mkdir "$root/DEBIAN" # dpkg-shlibdeps knows a package's tree by it
 	depends=$(shlibs "$package")

@@ -27,7 +27,7 @@ else
 fi
 
 # A name can match several keys. Hosts should trust only the one that signs.
-key=$(gpg --with-colons --list-secret-keys -- "$key" | awk -F: '$1 == "fpr" { print $10; exit }')
+key=$(gpg --quiet --with-colons --list-secret-keys -- "$key" | awk -F: '$1 == "fpr" { print $10; exit }')
 
 # Built next to the old repository, which a failure leaves intact.
 rm -rf "$new"

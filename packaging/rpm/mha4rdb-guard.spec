@@ -8,6 +8,8 @@ Version: %{mha_version}
 Release: 1
 Summary: Keeps PostgreSQL %{pg_major} from reporting commits that no standby has
 License: Apache-2.0
+Group: Applications/Databases
+Packager: mha4rdb developers
 # PostgreSQL's own package, or the distribution's.
 Requires: (postgresql%{pg_major}-server or (postgresql-server >= %{pg_major} with postgresql-server < %{pg_major}.999))
 
@@ -29,3 +31,7 @@ make install-guard PG_CONFIGS=%{pg_config} DESTDIR=%{buildroot} PREFIX=/usr
 %files
 %(%{pg_config} --pkglibdir)/mha4rdb_guard.so
 /usr/share/doc/%{name}
+
+%changelog
+* Sun Dec 27 2026 mha4rdb developers - %{version}-%{release}
+- See docs/upgrades.md in the package mha4rdb.

@@ -8,6 +8,8 @@ Version: %{mha_version}
 Release: 1
 Summary: One writable primary behind one virtual IP for PostgreSQL
 License: Apache-2.0
+Group: Applications/Databases
+Packager: mha4rdb developers
 Requires: mha4rdb = %{mha_version}
 # for the scripts
 Requires: util-linux, diffutils, findutils, gawk
@@ -56,3 +58,7 @@ fi
 /usr/share/mha4rdb/samples/*
 /usr/share/mha4rdb/units/postgresql.service.conf
 /usr/share/polkit-1/rules.d/50-mha4rdb-postgresql.rules
+
+%changelog
+* Sun Dec 27 2026 mha4rdb developers - %{version}-%{release}
+- See docs/upgrades.md in the package mha4rdb.

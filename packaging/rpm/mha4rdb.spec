@@ -25,6 +25,8 @@ Version: %{mha_version}
 Release: 1
 Summary: One writable primary behind one virtual IP for MariaDB and MySQL
 License: Apache-2.0
+Group: Applications/Databases
+Packager: mha4rdb developers
 Requires: systemd
 Requires: polkit
 Requires: mha4rdb-client >= %{mha_version}
@@ -41,6 +43,7 @@ health checks and Prometheus, and hooks, which run when the primary changes. A
 cluster of two database hosts needs mha4rdb-arbiter on a third.
 
 %package arbiter
+Group: Applications/Databases
 Summary: Third voter for two-node clusters of mha4rdb
 Requires: systemd
 Recommends: mha4rdb-client
@@ -51,6 +54,7 @@ a third host, votes. It hosts no database, needs a few MB of memory, and serves
 any number of clusters.
 
 %package client
+Group: Applications/Databases
 Summary: Shows and moves the primary of a cluster of mha4rdb
 # Which had these files.
 Conflicts: mha4rdb < %{mha_version}
@@ -60,6 +64,7 @@ This package holds mhactl, which shows the cluster's state and moves the
 primary, and the manual. It is small, and for every host of a cluster.
 
 %package libs
+Group: System Environment/Libraries
 Summary: For applications: follow the primary of a cluster of mha4rdb
 
 %description libs
@@ -67,6 +72,7 @@ This library tells an application where the primary is, and when it moves, for
 programs that do not connect by the cluster's virtual IP.
 
 %package devel
+Group: Development/Libraries
 Summary: Headers, manual pages and examples of libmha4rdb
 Requires: mha4rdb-libs = %{mha_version}
 Provides: mha4rdb-static = %{mha_version}
@@ -82,7 +88,9 @@ What programs that use libmha4rdb are compiled with.
 make install WITHOUT_POSTGRESQL=1 VERSION=%{mha_version} DESTDIR=%{buildroot} PREFIX=%{_prefix} BINDIR=%{_bindir} SBINDIR=%{_sbindir} LIBEXECDIR=%{_libexecdir}/mha4rdb \
     LIBDIR=%{_libdir} INCLUDEDIR=%{_includedir} LIBRARY_PACKAGE=mha4rdb-libs LIBRARY_DEV_PACKAGE=mha4rdb-devel \
     MANDIR=%{_mandir} DOCDIR=%{_docdir} UNITDIR=%{_unitdir} GENERATORDIR=%{_systemdgeneratordir} SYSUSERSDIR=%{_sysusersdir} TMPFILESDIR=%{_tmpfilesdir} \
-    POLKITDIR=%{polkit_rules} ZSHDIR=%{_datadir}/zsh/site-functions
+    POLKITDIR=%{polkit_rules} ZSHDIR=%{_datadir}/zsh/site-functions STRIP_ARCHIVE=:
+# rpm finds what a library provides and needs only if it is executable.
+chmod 755 %{buildroot}%{_libdir}/libmha4rdb.so.*.*
 
 # Nothing is enabled or started: there is no configuration yet, and a restart of a member in service is the
 # operator's to time (mhactl pause). /var/lib/mha4rdb is left behind by a removal: a vote that was forgotten is
@@ -207,3 +215,7 @@ fi
 %{_libdir}/pkgconfig/mha4rdb.pc
 %{_docdir}/mha4rdb-devel
 %{_mandir}/man3/*.3.gz
+
+%changelog
+* Sun Dec 27 2026 mha4rdb developers - %{version}-%{release}
+- See docs/upgrades.md in the package mha4rdb.
