@@ -70,11 +70,24 @@ static void make_folder(const char *path)
         chmod(folder, 0755);
 }
 
+/* PostgreSQL's user owns the folder of its configuration, and must not send root to somebody else's file. */
+static bool is_foreign_link(const char *path)
+{
+    struct stat link, target;
+
+    return lstat(path, &link) == 0 && stat(path, &target) == 0 && link.st_uid != 0 &&
+           link.st_uid != target.st_uid;
+}
+
 enum error_code file_write(const char *path, const char *content, enum file_manner manner, struct error *err)
 {
     char real[PATH_MAX], scratch[PATH_MAX + 16];
     int fd, number;
 
+    if (is_foreign_link(path))
+        return error_set(err, ERR_REFUSED,
+                         "%s is a link to a file with another owner; if that is intended: chown -h root %s",
+                         path, path);
     if (!realpath(path, real))
         snprintf(real, sizeof real, "%s", path);
     snprintf(scratch, sizeof scratch, "%s.new", real);

@@ -233,8 +233,13 @@ static enum error_code plan_settings(struct setup_plan *plan, const struct rende
 
     if (certificate && plan_certificate(plan, CERTIFICATE_FILE, host->postgresql.owner, err) != ERR_OK)
         return err->code;
-    if (access(host->options_file, F_OK) == 0)
-        return file_read(host->options_file, settings, err);
+    if (file_read(host->options_file, settings, NULL) == ERR_OK)
+        return strstr(settings->data, POSTGRESQL_GUARD)
+                   ? ERR_OK
+                   : error_set(err, ERR_REFUSED,
+                               "%s exists, and does not load the guard: move it away, so that setup can "
+                               "write its own",
+                               host->options_file);
     if (file_read_sample("postgresql.conf", &text, err) != ERR_OK)
         return err->code;
     postgresql_render_settings(rendering, certificate ? CERTIFICATE_FILE : NULL, &text);

@@ -25,16 +25,21 @@ static const char promote[] =
     "SELECT format('ALTER SYSTEM RESET %I', name) FROM pg_file_settings\n"
     "    WHERE " IN_AUTO_CONF " AND name ~ '^max_' AND setting ~ '^[+]' \\gexec\n";
 
-/* What setup may have put into postgresql.auto.conf, and what would need our files at the next start. */
+/* Before mha4rdb.conf is removed: of the libraries only the guard goes, even if others were added to that file
+ * or the list is in postgresql.auto.conf. */
 static const char unload[] =
-    "SELECT 'ALTER SYSTEM SET shared_preload_libraries = ' || coalesce(string_agg(quote_literal(library), ', "
-    "')\n"
-    "        FILTER (WHERE library !~ '" POSTGRESQL_GUARD "'), 'DEFAULT')\n"
-    "    FROM pg_file_settings, string_to_table(setting, ',') element, btrim(element, ' \"') library\n"
-    "    WHERE " IN_AUTO_CONF " AND name = 'shared_preload_libraries' HAVING count(*) > 0 \\gexec\n"
+    "WITH lists AS (SELECT seqno, sourcefile ~ '/mha4rdb.conf$' AS ours,\n"
+    "    ARRAY(SELECT quote_literal(btrim(element, ' \"'))\n"
+    "          FROM string_to_table(setting, ',') element) AS list\n"
+    "    FROM pg_file_settings WHERE lower(name) = 'shared_preload_libraries')\n"
+    "SELECT 'ALTER SYSTEM SET shared_preload_libraries = '\n"
+    "    || coalesce(nullif(array_to_string(wanted, ', '), ''), 'DEFAULT')\n"
+    "    FROM array_remove((SELECT list FROM lists ORDER BY seqno DESC LIMIT 1),\n"
+    "                      quote_literal('" POSTGRESQL_GUARD "')) wanted\n"
+    "    WHERE wanted IS DISTINCT FROM\n"
+    "        (SELECT list FROM lists WHERE NOT ours ORDER BY seqno DESC LIMIT 1) \\gexec\n"
     "SELECT 'ALTER SYSTEM RESET ' || unnest('{ssl, ssl_cert_file, ssl_key_file}'::text[])\n"
-    "    WHERE current_setting('ssl_key_file') = '" CERTIFICATE_FILE "' \\gexec\n"
-    "SELECT pg_reload_conf();\n";
+    "    WHERE current_setting('ssl_key_file') = '" CERTIFICATE_FILE "' \\gexec\n";
 
 /* The schema goes too: a later cluster counts its epochs from the beginning. A role that has been given
  * privileges in another database cannot be dropped from here. */
@@ -188,11 +193,15 @@ enum error_code postgresql_plan_open(struct setup_plan *plan, const char *agent_
     /* A standby whose join never got as far as the agent stays a standby. */
     if (access(SETUP_STORE "/identity", F_OK) == 0)
         plan_standalone(plan, agent_conf);
+    if (has_database(&plan->host))
+        plan_statements(plan, "stop preloading the guard", unload);
     if (plan_files(plan, err) != ERR_OK)
         return err->code;
     if (has_database(&plan->host)) {
-        text_add(&text, "%sSELECT NOT pg_is_in_recovery() AS writable \\gset\n\\if :writable\n%s\\endif\n",
-                 unload, clean_up);
+        text_add(&text,
+                 "SELECT pg_reload_conf();\n"
+                 "SELECT NOT pg_is_in_recovery() AS writable \\gset\n\\if :writable\n%s\\endif\n",
+                 clean_up);
         plan_add(plan, STEP_STATEMENTS, "drop the cluster's roles, schema and slots", "", &text);
     }
     plan_add_command(plan, STEP_COMMAND, "release the server's unit",

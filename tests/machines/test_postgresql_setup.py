@@ -1,10 +1,11 @@
 """`mhactl setup`, `join` and `leave` with PostgreSQL, on hosts with systemd."""
 
 import re
+import shutil
 import time
 
 import pytest
-from hosts import join_line
+from hosts import base, join_line
 from machines import VIP, wait_for
 
 SETUP = "mhactl setup --cluster shop --vip " + VIP
@@ -86,10 +87,11 @@ def test_a_pair_is_taken_over_and_upgraded(hosts):
     assert db1.sql(SLOTS) == "mha4rdb_db2" and db2.shell(f"stat -c %i {data}/global") == inode
     hosts.start_application()
 
-    db1.shell("mhactl leave")
+    db1.shell(f"sed -i 's/mha4rdb_guard/auto_explain, &/' {db1.configuration}/mha4rdb.conf; mhactl leave")
     hosts.assert_nothing_lost()
     assert db2.sql(SLOTS) == ""
     assert_standalone(db1)
+    assert db1.sql("SHOW shared_preload_libraries") == "auto_explain"
 
     # Debian has one major version, so the upgrade is to a new cluster of the same.
     db2.shell("mhactl member remove arb; mhactl leave")
@@ -163,6 +165,19 @@ def test_one_of_several_empty_servers(hosts):
     assert db1.sql("SELECT application_name FROM pg_stat_replication") == "db2"
 
 
+def test_mariadb_beside_a_stopped_postgresql(hosts):
+    db1 = hosts.add("db1", "mariadb")
+    for folder in "/usr/lib/postgresql", "/etc/postgresql":
+        shutil.copytree(base("postgresql") + folder, db1.root + folder)
+    assert "install the package mha4rdb-postgresql first" in refusal(db1, SETUP + " --server postgresql@$(ls /etc/postgresql)-main")
+    db1.shell("systemctl stop mariadb")
+    assert "systemctl start mariadb.service" in db1.shell(SETUP + " --dry-run")
+    db1.shell("apt-get install -q -y --no-install-recommends mha4rdb-postgresql")
+    assert "several database servers (mariadb.service, postgresql@" in refusal(db1, SETUP)
+    db1.shell(f"systemctl start mariadb; {SETUP}; mhactl leave")
+    assert db1.sql("SELECT @@read_only") == "0"
+
+
 def test_failures_and_interruptions(hosts):
     db1 = hosts.add("db1", "postgresql")
     db1.create_application()
@@ -179,6 +194,12 @@ def test_failures_and_interruptions(hosts):
     assert "running again with the old ones: could not load library" in refusal(db1, SETUP)
     assert db1.sql("SHOW shared_preload_libraries") == "auto_explain"
     db1.shell(f"mv /root/guard {guard}")
+
+    start = db1.configuration + "/start.conf"
+    db1.shell(f"mv {start} /root/; echo auto >/etc/other; runuser -u postgres -- ln -s /etc/other {start}")
+    assert "a file with another owner" in refusal(db1, SETUP) and db1.read("/etc/other") == "auto\n"
+    db1.shell(f"mv /root/start.conf {start}; mhactl leave --removed; systemctl restart {db1.unit}")
+    assert files(db1) == before
 
     # This systemctl kills its caller once for each command that changes something.
     db1.write("/root/bin/systemctl", """#!/bin/sh
