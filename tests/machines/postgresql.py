@@ -1,4 +1,4 @@
-"""`make machines SERVER=postgresql`: docs/install-postgresql.md on three fresh machines with a systemd (see machines.py).
+"""`make machines SERVER=postgresql`: the steps by hand of docs/install-postgresql.md on three fresh machines with a systemd (see machines.py).
 
 The page's own commands are run, each on the hosts that its prompt names. Then an operator's day goes on under a client that writes through the
 virtual IP, and every acknowledged row is looked for. At last the packages are removed, and what they print is done: a server works alone.
@@ -36,9 +36,9 @@ def expect(holds, what):
 
 
 def page():
-    """(hosts, command) of each line with a prompt."""
+    """(hosts, command) of each line with a prompt, but for the three commands, which test_postgresql_setup.py covers."""
     with open(os.path.join(ROOT, "docs/install-postgresql.md")) as f:
-        return [(hosts.split(","), command) for hosts, command in re.findall(r"(?m)^((?:db1|db2|arb)[\w,]*)# +(.*)$", f.read())]
+        return [(hosts.split(","), command) for hosts, command in re.findall(r"(?m)^((?:db1|db2|arb)[\w,]*)# +(?! |mhactl setup|mhactl join)(.*)$", f.read())]
 
 
 def make_base():
