@@ -105,6 +105,18 @@ static bool agent_is_out(struct ctl *ctl)
     return out;
 }
 
+/* Leaving discards the relay log. If the other members are gone, it has the only copy of those writes. */
+static bool has_backlog(const struct ctl *ctl)
+{
+    Mha__ControlReply *reply = ctl_try_status(ctl, "");
+    const Mha__NodeStatus *self = reply ? status_find_name(reply->status, reply->status->self) : NULL;
+    const Mha__DbObservation *db = self && !reply->status->removed[0] ? self->database : NULL;
+    bool backlog = db && db->state == MHA__DB_STATE__DB_UP && !db->drained;
+
+    control_client_reply_free(reply);
+    return backlog;
+}
+
 /* What setup_undo does to an arbiter it does to all of its clusters. */
 static bool serves_several(void)
 {
@@ -157,6 +169,10 @@ enum ctl_exit ctl_leave(struct ctl *ctl, int argc, char **argv)
                            "database writable, which could give you two writable servers. To remove only the "
                            "arbiter, run `systemctl disable --now mha4rdb-arbiter`, empty its data_dir, and "
                            "delete " FILES_ARBITER);
+    if (removed && agent && has_backlog(ctl))
+        return refuse(ctl, "this server has not applied everything that it received, and may have the only "
+                           "copy of those writes. Try again once it has; `mhactl status` shows its progress. "
+                           "To discard them, run `systemctl stop mha4rdb-agent` first");
     /* A host that is removed and cannot undo its setup is left with a closed server. */
     if (setup_undo(true, NULL, &err) != ERR_OK)
         return refuse(ctl, err.text);
