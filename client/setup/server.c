@@ -102,8 +102,11 @@ static const char questions[] =
     "SELECT 'account', User, Host FROM mysql.user WHERE User = 'mha4rdb' OR User LIKE 'mha4rdb!_%' ESCAPE "
     "'!' "
     "AND Repl_slave_priv = 'Y';\n"
-    "SELECT 'named', User, Host FROM mysql.user WHERE Host NOT IN ('localhost', '%', '') AND Host REGEXP "
-    "'[g-zG-Z]' AND User NOT LIKE 'mha4rdb%';\n"
+    "SELECT 'named', User, Host FROM mysql.user WHERE @@skip_name_resolve = 0 AND Host REGEXP '[a-zA-Z]' "
+    "AND Host NOT LIKE '%:%' AND User NOT LIKE 'mha4rdb%' "
+    /* A login from 127.0.0.1 matches localhost only while names are resolved. */
+    "AND NOT (Host = 'localhost' AND (plugin LIKE '%socket' OR User LIKE 'mysql.%' "
+    "OR User IN ('', 'root', 'mysql', 'mariadb.sys', 'debian-sys-maint')));\n"
     "SELECT 'database' FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN ('mysql', 'sys', 'test', "
     "'mha4rdb', "
     "'information_schema', 'performance_schema');\n";
