@@ -139,6 +139,11 @@ def files(machine):
                          "-e ld.so.cache | sort; systemctl list-unit-files --no-legend --state=enabled; true")
 
 
+def tls_needs_restart(machine):
+    """MariaDB before 11.4 starts without a certificate."""
+    return "DISABLED" in machine.do(machine.client, "-e", "SHOW VARIABLES LIKE 'have_ssl'")
+
+
 def test_fresh_server(bed):
     """From the installed packages to a write through the virtual address, by one command; running it again changes nothing."""
     one = bed.machine
@@ -237,10 +242,11 @@ def test_server_that_serves(bed):
     bed.make_application()
     pid = one.server_pid()
     bed.write_to(address)
-    shown = one.do("mhactl", "setup", "--cluster", "shop", "--vip", VIP, "--dry-run")
+    setup = ["mhactl", "setup", "--cluster", "shop", "--vip", VIP] + (["--no-tls"] if tls_needs_restart(one) else [])
+    shown = one.do(*setup, "--dry-run")
     expect("a restart is planned:\n" + shown, "\nsystemctl restart" not in shown)  # comments name it, too
     begun = wire.now_ns()
-    print(one.do("mhactl", "setup", "--cluster", "shop", "--vip", VIP))
+    print(one.do(*setup))
     bed.query("INSERT INTO shop.writes VALUES (-1, 1, '')", VIP)
     bed.wait_for_write()
     writes = evidence.Writes(bed.notes)

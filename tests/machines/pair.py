@@ -2,7 +2,7 @@
 client writes to the primary's own address (see three_commands.py).
 
 No row is lost, and the replica keeps its data. No write fails and the primary's server is not restarted, unless it lacks an option
-that needs it. Then the address serves, and the primary moves as in any cluster; and all of them leave it again.
+or a certificate. Then the address serves, and the primary moves as in any cluster; and all of them leave it again.
 """
 
 import contextlib
@@ -12,7 +12,7 @@ import time
 
 import machines
 from machines import VIP, evidence, wait_for
-from one_host import expect, files
+from one_host import expect, files, tls_needs_restart
 from three_commands import SCHEMA, Three, main
 
 from bed import wire
@@ -29,6 +29,11 @@ GTIDS = "gtid_mode = ON\nenforce_gtid_consistency = ON\n"
 
 
 class Pair(Three):
+    tls = True
+
+    def command(self, machine, line):
+        return super().command(machine, line + (" --no-tls" if line.startswith("mhactl setup") and not self.tls else ""))
+
     def configure(self, machine, number, options):
         """The numbers are those that most pairs have: 1 and 2."""
         if self.mysql:
@@ -55,6 +60,7 @@ class Pair(Three):
         return counts[0] == counts[1]
 
     def take_over(self, restarted=False):
+        self.tls = restarted or not tls_needs_restart(self.db1)
         begun, pid = wire.now_ns(), self.db1.server_pid()
         data, self.before = os.stat(self.db2.root + DATA).st_ino, {m: files(m) for m in self.data}
         refused = self.db2.try_("mhactl", "setup", "--cluster", "other", "--vip", VIP)
@@ -62,6 +68,8 @@ class Pair(Three):
         expect("that has changed something", files(self.db2) == self.before[self.db2])
         self.set_up()
         expect("the primary has moved", self.in_sync() is self.db1)
+        status = self.db2.do(self.db2.client, "--vertical", "-e", "SHOW REPLICA STATUS")
+        expect("whether the replica uses TLS", self.tls == ("_SSL_Allowed: Yes" in status))
         self.type_again()
         self.wait_acknowledged()
         writes = evidence.Writes(self.notes)
@@ -128,6 +136,16 @@ def day_mariadb_by_positions(pair):
     pair.replicate(BY_POSITIONS)
     pair.take_over()
     pair.go_on()
+
+
+def day_mariadb_without_certificates(pair):
+    """Both lack only a certificate, and the operator accepts the restarts."""
+    pair.configure(pair.db1, 1, LOGGED)
+    pair.configure(pair.db2, 2, LOGGED)
+    pair.replicate(BY_POSITIONS)
+    pair.take_over(restarted=tls_needs_restart(pair.db1))
+    pair.go_on()
+    pair.leave()
 
 
 def day_mariadb_with_few_options(pair):
