@@ -53,13 +53,17 @@ class Host(machines.Machine):
         self.server, self.address = server, "192.0.2.%d" % number
         self.port = 5432 if server == "postgresql" else 3306
 
+    def outside(self, path):
+        """Its name on this machine, where a host's absolute links would lead to this machine's own files."""
+        return self.root + systems.sh("chroot", self.root, "realpath", "-m", path).rstrip("\n")
+
     def write(self, path, text, mode="w"):
-        os.makedirs(os.path.dirname(self.root + path), exist_ok=True)
-        with open(self.root + path, mode) as f:
+        os.makedirs(os.path.dirname(self.outside(path)), exist_ok=True)
+        with open(self.outside(path), mode) as f:
             f.write(text)
 
     def read(self, path):
-        with open(self.root + path) as f:
+        with open(self.outside(path)) as f:
             return f.read()
 
     def provide(self):
@@ -80,8 +84,8 @@ class Host(machines.Machine):
         self.add_repository()
         self.shell("apt-get install -q -y --no-install-recommends " + SYSTEMS[self.server][2])
 
-    def add_repository(self):
-        shutil.copytree(systems.REPOSITORY, self.root + "/srv/mha4rdb")
+    def add_repository(self, folder=systems.REPOSITORY):
+        shutil.copytree(folder, self.root + "/srv/mha4rdb")
         self.write("/etc/apt/sources.list.d/mha4rdb.list", "deb [signed-by=/srv/mha4rdb/mha4rdb.gpg] file:/srv/mha4rdb ./\n")
         # Debian's mirrors are out of reach.
         self.shell("apt-get update --error-on=any --no-list-cleanup -o Dir::Etc::SourceList=/dev/null")
@@ -142,8 +146,12 @@ class Hosts:
         for host in others:
             print(host.shell(join_line(first.shell("mhactl invite" + ("" if host.server else " --arbiter")))))
 
-    def cluster(self, server, names=("db1", "db2", "arb")):
+    def cluster(self, server, names=("db1", "db2", "arb"), prepare=None):
+        """prepare: called with each database host before anything is set up."""
         made = [self.add(name, None if name == "arb" else server) for name in names]
+        for host in made:
+            if prepare and host.server:
+                prepare(host)
         made[0].create_application()
         self.set_up(*made)
         self.wait_redundant()
