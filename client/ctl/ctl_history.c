@@ -56,16 +56,22 @@ void history_print(const struct ctl *ctl, const Mha__StatusReply *status)
 enum ctl_exit ctl_history(struct ctl *ctl, int argc, char **argv)
 {
     Mha__ControlReply *reply;
+    const Mha__NodeStatus *self;
     enum ctl_exit result;
+    bool arbiter;
 
     if (!ctl_read_options(ctl, argc, argv, NULL))
         return CTL_USAGE;
     result = ctl_ask_status(ctl, "", false, &reply);
     if (result != CTL_OK)
         return result;
+    self = status_find_name(reply->status, reply->status->self);
+    arbiter = self && self->kind == MHA__MEMBER_KIND__MEMBER_ARBITER;
+    if (arbiter) /* scripts get the empty list and the exit status that they always got */
+        fprintf(ctl->json ? ctl->err : ctl->out, "An arbiter keeps no history; run this on a database host.\n");
     if (ctl->json)
         result = ctl_print_json(ctl, history_to_json(reply->status));
-    else
+    else if (!arbiter)
         history_print(ctl, reply->status);
     control_client_reply_free(reply);
     return result;
