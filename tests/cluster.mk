@@ -1,6 +1,6 @@
 # The test bed on network namespaces, and what runs on it: cluster, demo.
 
-BED_PROGRAMS := $(addprefix $(BUILD)/tests/cluster/,hostd hostctl powercut.so clockjump.so drivers/writes drivers/writes-libpq joiner)
+BED_PROGRAMS := $(addprefix $(BUILD)/tests/cluster/,hostd hostctl powercut.so clockjump.so drivers/writes drivers/writes-libpq joiner partners)
 # The distribution's own: its modules are what `make test-deps` installs.
 PYTHON := /usr/bin/python3
 PYTEST := env PYTHONPATH=tests PYTHONDONTWRITEBYTECODE=1 $(PYTHON) -m pytest -p no:cacheprovider -p reporting
@@ -39,6 +39,9 @@ $(BUILD)/tests/%-libpq: tests/%.c tests/cluster/drivers/sql.h
 
 $(BUILD)/tests/cluster/joiner: $(BUILD)/tests/cluster/joiner.o $(CLIENT_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson
+
+$(BUILD)/tests/cluster/partners: $(BUILD)/tests/cluster/partners.o $(ARBITER_LIB) $(COMMON_LIB)
+	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 
 bed: $(BED_PROGRAMS) $(BUILD)/tests/sim/replay_trace
 	@:

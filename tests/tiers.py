@@ -51,7 +51,7 @@ SUITES = {
     "agent": ("cluster/scenarios/test_programs.py", "cluster/scenarios/test_first_start.py", "cluster/scenarios/test_switchover.py",
               "cluster/upgrade/"),
     "group": ("cluster/test_keys.py", "cluster/test_members.py", "cluster/test_trace.py", "cluster/scenarios/*::test_27_",
-              "cluster/scenarios/test_votes.py", "cluster/scenarios/test_replaced.py"),
+              "cluster/scenarios/test_votes.py", "cluster/scenarios/test_replaced.py", "cluster/test_arbiter.py"),
     "bed": ("cluster/test_bed.py", "cluster/test_scenario_table.py"),
     # these two are targets of make alone
     "sim": (),

@@ -1,6 +1,6 @@
 """`make bench`: the gap that a client sees in each kind of event, what ordinary clients see of it, how long a hang goes unnoticed, what
 the commit rule costs, what the programs cost at rest, how fast the replicated log is, and how fast the gate answers. Ends with tables for
-docs/figures.md. PARTS=probe: how long busy servers take to answer.
+docs/figures.md. PARTS=probe: how long busy servers take to answer. PARTS=arbiter: an arbiter of 10,000 clusters.
 
 Every round is printed; a round that fails, loses a row or leaves a connected client waiting for ever fails the bench. The gap is the
 writer's own: from its last acknowledged row before to its first after. Release build.
@@ -15,6 +15,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "cluster"))
 
+import arbiter  # noqa: E402
 import clients  # noqa: E402
 import cost  # noqa: E402
 import events  # noqa: E402
@@ -194,7 +195,7 @@ def main():
     arguments.add_argument("--drivers", type=lambda s: [d for d in s.split(",") if d != "none"], default=list(DRIVERS),
                            help="of the ordinary clients: %s; none: no ordinary clients" % ", ".join(DRIVERS))
     arguments.add_argument("--parts", type=lambda s: s.split(","), default=["events", "cost", "rest", "log", "gate"],
-                           help="events, cost, rest, log, gate, probe")
+                           help="events, cost, rest, log, gate, probe, arbiter")
     arguments.add_argument("--rows", type=int, default=1500000, help="of the table that the loads of `probe` work on")
     arguments.add_argument("--loads", type=lambda s: s.split(","), default=None, help="of `probe`, some of %s" % ", ".join(probe.LOADS))
     arguments.add_argument("--seconds", type=int, default=6, help="of each measurement of the cost and the log")
@@ -221,6 +222,8 @@ def main():
             replicated_log.bench_log(options.rounds, options.seconds)
         if "gate" in options.parts:
             requests = gate.bench_gate(options.rounds, options.seconds)
+        if "arbiter" in options.parts:
+            arbiter.bench_arbiter()
     except KeyboardInterrupt:
         print("bench: interrupted; everything it started is gone", file=sys.stderr)
         return 130

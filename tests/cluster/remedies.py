@@ -310,6 +310,9 @@ def settings_of_single_servers():
 ELSEWHERE = {
     "program-cannot-apply": "cluster/upgrade/test_next.py::test_todays_programs_put_back",
     "hooks-down": "cluster/test_remedies_hosts.py::test_hooks_that_nobody_runs",
+    "arbiter-file": "cluster/test_arbiter.py::test_a_mistake_changes_nothing",
+    "arbiter-cluster": "cluster/test_arbiter.py::test_a_damaged_store",
+    "arbiter-limit": "cluster/test_arbiter.py::test_too_few_descriptors",
     "numbers-reset": "cluster/test_reset.py::test_reset_of_the_primary",
     "rebuild-socket": "cluster/test_rebuild_tools.py::test_a_socket_that_nobody_listens_on",
     "rebuild-program": "cluster/test_operator.py::test_check_names_a_program_that_a_rebuild_lacks",

@@ -4,9 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "agent/settings.h"
+#include "capture.h"
 
 static char dir[] = "/tmp/mha-agent-settings-XXXXXX";
 static char conf[128], key_path[128], password_path[128];
@@ -327,6 +329,70 @@ static void test_files_around_it(void)
     CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "-c"));
 }
 
+#define NODE_AT(host) "{ name = \"db2\"; address = \"" host ":7420\"; },"
+#define COMMANDS(start, stop, kill)                                                                 \
+    "start = \"systemctl start " start "\"; start_to_follow = \"b\"; stop = \"systemctl stop " stop \
+    "\"; kill = \"systemctl kill -s KILL " kill "; systemctl stop " stop "\"; };"
+
+static const struct {
+    unsigned number;
+    const char *line, *says; /* NULL: nothing */
+    enum { PASSES, FAILS_CHECK, NEVER_LOADS } verdict;
+} typed[] = {
+    {10, NODE_AT("192.0.2.312"), "0 to 255", FAILS_CHECK},
+    {10, NODE_AT("192.0.212"), "read as 192.0.0.212", FAILS_CHECK},
+    {10, NODE_AT("192.0.2.012"), "read as 192.0.2.10", FAILS_CHECK},
+    {10, NODE_AT("192.0.2.007"), "read as 192.0.2.7", PASSES},
+    {10, NODE_AT("192.0.2.12 "), "remove spaces", FAILS_CHECK},
+    {10, NODE_AT("192.0.2.12/24"), "stray", FAILS_CHECK},
+    {10, NODE_AT("[2001:db8:::2]"), "IPv6", FAILS_CHECK},
+    {10, NODE_AT("2nd_db.example."), NULL, PASSES},
+    {13, "listen = \"192.0.2.011:7420\";", "read as 192.0.2.9", FAILS_CHECK},
+    {1, "cluster = \"..\";", "another name", PASSES},
+    {4, "data_dir = \"/tmp/x \";", "remove the space", PASSES},
+    {15, "host = \"127.0.0.1\"; user = \"mha4rdb\";", "cannot replicate", FAILS_CHECK},
+    {18, COMMANDS("pg\\x4015-main", "pg\\x4016-main", "pg\\x4016-main"), "\"stop\" names the unit pg@16-main",
+     FAILS_CHECK},
+    {18, COMMANDS("mariadb", "mariadb", "mysql"), "\"kill\" names the unit mysql", PASSES},
+    {18, COMMANDS("mariadb.service", "'mariadb' --quiet", "mariadb 2>/dev/null"), NULL, PASSES},
+    {13, "probe_timeout_ms = 500;", "it belongs in \"database\"", NEVER_LOADS},
+    {17, "replication_password_file = \"%P\"; rejoin = \"auto\";", "it belongs at the top level",
+     NEVER_LOADS},
+    {13, "profile = \"wan\";", "\"profile\": line 7 sets it too", NEVER_LOADS},
+};
+static unsigned typed_now;
+
+/* As a start and then as -t, in a process of its own: a warning is logged once, and strictness lasts. */
+static void read_typed(void)
+{
+    struct agent_settings settings;
+    struct error err;
+    int refusals = 0, status;
+
+    if (fork() == 0) {
+        if (read_with(typed[typed_now].number, typed[typed_now].line, &settings, &err) && ++refusals)
+            fputs(err.text, stderr);
+        config_be_strict();
+        _exit(refusals + (agent_settings_read(conf, &settings, &err) != ERR_OK));
+    }
+    wait(&status);
+    CU_ASSERT(WIFEXITED(status) && WEXITSTATUS(status) == (int)typed[typed_now].verdict);
+}
+
+static void test_typed_by_hand(void)
+{
+    for (typed_now = 0; typed_now < sizeof typed / sizeof typed[0]; typed_now++) {
+        const char *said = capture(read_typed), *says = typed[typed_now].says;
+        char place[32];
+
+        snprintf(place, sizeof place, "agent.conf:%u: ", typed[typed_now].number);
+        if (says ? strstr(said, says) && strstr(said, place) : !said[0])
+            continue;
+        printf("\n%s: %s", typed[typed_now].line, said);
+        CU_FAIL("another message");
+    }
+}
+
 int main(void)
 {
     char key[66];
@@ -344,6 +410,7 @@ int main(void)
     CU_initialize_registry();
     CU_pSuite suite = CU_add_suite("agent settings", NULL, NULL);
     CU_add_test(suite, "a good file", test_good_file);
+    CU_add_test(suite, "typed by hand", test_typed_by_hand);
     CU_add_test(suite, "choices", test_choices);
     CU_add_test(suite, "who copies MariaDB", test_who_copies);
     CU_add_test(suite, "three data nodes, MySQL", test_three_data_nodes);

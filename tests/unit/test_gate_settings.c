@@ -78,7 +78,7 @@ static void mistakes(void)
         {"remote = { listen = \"7422\"; };", "not a listen address"},
         {"remote = { listen = \":7422\"; socket = \"\"; };", "use the \"remote_socket\" of agent.conf"},
         {"remote = { listen = \":7422\"; }; revoked = ( \"a b\" );", "key names"},
-        {"remote = { listen = \":7422\"; }; revoked = \"jane\";", "revoked"},
+        {"remote = { listen = \":7422\"; }; revoked = \"jane\";", "revoked = ( \"jane\" );"},
         {"observe_socket = \"\"; listeners = ( { listen = \":8008\"; } );", "is not a valid socket path"},
         {"listeners = ( { listen = \":8008\"; } ); tags = { a = { }; };", "\"a\""},
     };
