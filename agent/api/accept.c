@@ -93,10 +93,13 @@ static bool accept_member(struct agent *agent, const Mha__MemberRequest *asked,
     if (change == GROUP_ADD && !may_join(agent, asked->name, error, size))
         return false;
     if (change != GROUP_ADD && !may_leave(agent, asked->name, asked->change, stays, sizeof stays)) {
-        if (!asked->drain || !node) {
+        if (!asked->drain || !node || node->arbiter) {
             snprintf(error, size, "%s", stays);
             return false;
         }
+        const struct cluster_exclusion *exclusion = cluster_exclusion_find(&agent->state, node->id);
+        if (exclusion && exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN && !exclusion->cancelled)
+            return false; /* it is on its way out of the sync set already */
         *request = (struct policy_request){.kind = POLICY_REQUEST_DRAIN, .node = node->id};
         return policy_request_drain(&agent->step.input, node->id, command, error, size);
     }
@@ -112,6 +115,8 @@ bool api_accept_drained(struct agent *agent, const char *name, Mha__MemberChange
     struct error err;
 
     agent_gather(agent);
+    if (!policy_find_named(&agent->step.input, name))
+        return true; /* by a repeated request; a new member of that name is not meant */
     if (!find_change(asked, &change) || !may_leave(agent, name, asked, why, sizeof why))
         return false;
     if (group_change_member(agent->group, change, name, &err) == ERR_OK)
@@ -288,7 +293,7 @@ bool member_watch_done(const struct agent *agent, const struct member_watch *wat
     if (!group_settled(agent->group))
         return false;
     if (watch->change == MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE) {
-        snprintf(text, size, "%s is no longer a member; remove it from `nodes` in all configuration files",
+        snprintf(text, size, "%s is no longer a member; if its host still exists, run `mhactl leave` there",
                  watch->name);
         return !there;
     }

@@ -118,7 +118,9 @@ void audit_describe(const Mha__ControlRequest *asked, char *text, size_t size)
         snprintf(text, size, "a change of the cluster's keys");
         break;
     case MHA__CONTROL_REQUEST__BODY_INVITE:
-        snprintf(text, size, "a code for a new %s", asked->invite->arbiter ? "arbiter" : "database host");
+        snprintf(text, size, "a code for a new %s%s%.64s",
+                 asked->invite->arbiter ? "arbiter" : "database host",
+                 asked->invite->replace[0] ? " to replace " : "", asked->invite->replace);
         break;
     default:
         snprintf(text, size, "something that this version does not know");

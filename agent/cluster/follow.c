@@ -529,7 +529,7 @@ void policy_follow(struct policy_tracker *tracker, const struct policy_input *in
     if (input->self->outside) {
         /* Nobody knows what it holds, and nothing counts it: it acknowledges and follows no more. */
         if (policy_freeze(input, output))
-            policy_set_reason(output, "it is not a member of the group: add it with mhactl member add");
+            policy_set_reason(output, "it is not a member of the group");
         return;
     }
     if (state->primary.node == 0)

@@ -8,25 +8,46 @@
 
 #define ANOTHER_CODE "create another one on %s: mhactl invite%s"
 
-static const char *option(const struct admission *admission)
+static bool is_alive(const struct group_member *member)
 {
-    return admission->arbiter ? " --arbiter" : "";
+    return member->self || member->connected || member->calls;
+}
+
+static const struct group_member *find_id(const struct admission_cluster *cluster, uint64_t id)
+{
+    for (unsigned i = 0; i < cluster->count && id; i++)
+        if (cluster->members[i].id == id)
+            return &cluster->members[i];
+    return NULL;
+}
+
+static const struct group_member *find_name(const struct admission_cluster *cluster, const char *name)
+{
+    for (unsigned i = 0; i < cluster->count; i++)
+        if (strcmp(cluster->members[i].name, name) == 0)
+            return &cluster->members[i];
+    return NULL;
 }
 
 /* Is the code good for who comes with it? */
 static bool judge_code(const struct admission *admission, const struct admission_cluster *cluster,
                        const Mha__JoinRequest *asked, const char *host, uint64_t now_us, char *error)
 {
+    const struct group_member *named = find_id(cluster, admission->replaces_id);
+    char options[GROUP_NAME_BYTES + 32];
+
+    snprintf(options, sizeof options, "%s%s%s", admission->arbiter ? " --arbiter" : "",
+             named ? " --replace " : "", named ? named->name : "");
     error[0] = '\0';
     if (admission->host[0] && strcmp(admission->host, host) != 0)
         snprintf(error, ADMISSION_TEXT_BYTES,
                  "this code has been used by %s (%s), and each host needs one of its own; " ANOTHER_CODE,
-                 admission->name, admission->host, cluster->self, option(admission));
+                 admission->name, admission->host, cluster->self, options);
     else if (asked->step != MHA__JOIN_STEP__JOIN_STEP_ENTER &&
+             asked->step != MHA__JOIN_STEP__JOIN_STEP_TAKE_OVER &&
              now_us >= admission->begun_us + ADMISSION_VALID_US)
         snprintf(error, ADMISSION_TEXT_BYTES,
-                 "this code was valid for 15 minutes and has expired; " ANOTHER_CODE, cluster->self,
-                 option(admission));
+                 "this code was valid for 15 minutes and has expired; " ANOTHER_CODE, cluster->self, options);
     else if (admission->arbiter && !asked->arbiter)
         snprintf(error, ADMISSION_TEXT_BYTES,
                  "this code is for an arbiter: add --arbiter, or create one for a database host on %s: "
@@ -36,6 +57,10 @@ static bool judge_code(const struct admission *admission, const struct admission
         snprintf(error, ADMISSION_TEXT_BYTES,
                  "this code is for a database host; create one for an arbiter on %s: mhactl invite --arbiter",
                  cluster->self);
+    else if (named && !asked->takes_over)
+        snprintf(error, ADMISSION_TEXT_BYTES,
+                 "mhactl %.20s cannot replace a member; install the version that %s runs",
+                 asked->program_version, cluster->self);
     return error[0] == '\0';
 }
 
@@ -69,39 +94,147 @@ static bool judge_host(const struct admission_cluster *cluster, const Mha__JoinR
     return error[0] == '\0';
 }
 
-/* Is there a place for it? One of its name and address is there again, maybe without its disk. */
-static bool judge_place(const struct admission_cluster *cluster, const Mha__JoinRequest *asked, char *error)
+/* ---- its place ---- */
+
+static bool goes_first(const struct group_member *predecessor, bool arbiter)
 {
-    unsigned data = 0, arbiters = 0;
+    return !is_alive(predecessor) || (predecessor->arbiter && arbiter);
+}
+
+struct admission_place admission_find_place(const struct admission *admission,
+                                            const struct admission_cluster *cluster,
+                                            const Mha__JoinRequest *asked)
+{
+    const struct group_member *namesake = find_name(cluster, asked->name);
+    struct admission_place place = {.predecessor = find_id(cluster, admission->replaces_id)};
+
+    if (namesake && namesake->arbiter == asked->arbiter && !namesake->self) {
+        if (strcmp(namesake->address, asked->address) == 0)
+            place.itself = namesake;
+        else if (!place.predecessor && !is_alive(namesake))
+            place.predecessor = namesake;
+    }
+    if (place.predecessor == place.itself)
+        place.predecessor = NULL;
+    place.predecessor_first =
+        place.predecessor && !place.itself && goes_first(place.predecessor, asked->arbiter);
+    return place;
+}
+
+bool admission_may_displace(const struct admission_cluster *cluster, const struct group_member *member,
+                            char error[ADMISSION_TEXT_BYTES])
+{
+    if (member->id != cluster->primary)
+        return true;
+    if (is_alive(member))
+        snprintf(error, ADMISSION_TEXT_BYTES, "%s is the primary; move it first: mhactl switchover",
+                 member->name);
+    else
+        snprintf(error, ADMISSION_TEXT_BYTES,
+                 "%s was the last primary and no node has taken over, so it may hold the only copy of "
+                 "acknowledged writes; bring it back, or see mhactl status. If it has lost only its mha4rdb "
+                 "data_dir: mhactl member replace %s",
+                 member->name, member->name);
+    return false;
+}
+
+/* Is there room for one more, once `leaving` (NULL: nobody) has gone? */
+static bool judge_room(const struct admission_cluster *cluster, const struct group_member *leaving,
+                       bool arbiter, char *error)
+{
+    const struct group_member *other_arbiter = NULL;
+    unsigned data = 0;
 
     for (unsigned i = 0; i < cluster->count; i++) {
         const struct group_member *member = &cluster->members[i];
-        bool same_name = strcmp(member->name, asked->name) == 0;
-        bool same_address = strcmp(member->address, asked->address) == 0;
-        if (same_name && same_address && member->arbiter == asked->arbiter && !member->self)
-            return true;
-        if (same_name)
-            snprintf(
-                error, ADMISSION_TEXT_BYTES,
-                "the cluster has a node \"%s\" already, at %s; give the new one another name with --node",
-                member->name, member->address);
-        else if (same_address)
-            snprintf(error, ADMISSION_TEXT_BYTES,
-                     "%s is the address of node \"%s\"; add --node %s if this is that node", member->address,
-                     member->name, member->name);
-        if (error[0])
-            return false;
-        data += !member->arbiter;
-        arbiters += member->arbiter;
+        if (member != leaving && member->arbiter)
+            other_arbiter = member;
+        data += member != leaving && !member->arbiter;
     }
-    if (asked->arbiter ? arbiters >= 1 : data >= cluster->data_max)
-        snprintf(error, ADMISSION_TEXT_BYTES, "it would be one %s too many: a cluster has at most %u",
-                 asked->arbiter ? "arbiter" : "database host", asked->arbiter ? 1 : cluster->data_max);
-    else if (!asked->arbiter && data >= 2 && !cluster->accounts_per_node)
+    if (arbiter && other_arbiter)
+        snprintf(error, ADMISSION_TEXT_BYTES,
+                 "it would be one arbiter too many; to replace %s, run on %s: mhactl invite --arbiter "
+                 "--replace %s",
+                 other_arbiter->name, cluster->self, other_arbiter->name);
+    else if (!arbiter && data >= cluster->data_max)
+        snprintf(error, ADMISSION_TEXT_BYTES,
+                 "it would be one database host too many: a cluster has at most %u", cluster->data_max);
+    else if (!arbiter && data >= 2 && !cluster->accounts_per_node)
         snprintf(error, ADMISSION_TEXT_BYTES,
                  "with a third database host each needs a replication account of its own, but all share one; "
                  "put %%n for the node's name in replication_user on all hosts first, see mha4rdb(7)");
     return error[0] == '\0';
+}
+
+static bool judge_clash(const struct admission_cluster *cluster, const struct group_member *leaving,
+                        const Mha__JoinRequest *asked, char *error)
+{
+    for (unsigned i = 0; i < cluster->count && !error[0]; i++) {
+        const struct group_member *member = &cluster->members[i];
+        if (member == leaving)
+            continue;
+        if (strcmp(member->name, asked->name) == 0)
+            snprintf(
+                error, ADMISSION_TEXT_BYTES,
+                "the cluster has a node \"%s\" already, %sat %s; give the new one another name with --node",
+                member->name, is_alive(member) ? "running " : "", member->address);
+        else if (strcmp(member->address, asked->address) == 0)
+            snprintf(error, ADMISSION_TEXT_BYTES,
+                     "%s is the address of node \"%s\"; if that host is gone, run on %s: mhactl invite%s "
+                     "--replace %s",
+                     member->address, member->name, cluster->self, asked->arbiter ? " --arbiter" : "",
+                     member->name);
+    }
+    return error[0] == '\0';
+}
+
+static bool judge_place(const struct admission *admission, const struct admission_cluster *cluster,
+                        const struct admission_place *place, const Mha__JoinRequest *asked, char *error)
+{
+    const struct group_member *leaving = place->predecessor_first ? place->predecessor : NULL;
+
+    if (place->predecessor && !admission_may_displace(cluster, place->predecessor, error))
+        return false;
+    if (!place->itself)
+        return judge_clash(cluster, leaving, asked, error) &&
+               judge_room(cluster, leaving, asked->arbiter, error);
+    /* An interrupted replacement leaves an even number. Otherwise the line was run on the wrong host. */
+    if (place->predecessor && cluster->count <= admission->members_before && cluster->count % 2 == 1)
+        snprintf(error, ADMISSION_TEXT_BYTES,
+                 "%s is a member already, so it cannot replace %s; run this on the new host", asked->name,
+                 place->predecessor->name);
+    return error[0] == '\0';
+}
+
+bool admission_replace(struct admission *admission, const struct admission_cluster *cluster, const char *name,
+                       char error[ADMISSION_TEXT_BYTES])
+{
+    const struct group_member *member = find_name(cluster, name);
+
+    error[0] = '\0';
+    if (!member) {
+        snprintf(error, ADMISSION_TEXT_BYTES,
+                 "no member is called \"%.80s\"; see mhactl member list. If it has been removed, leave out "
+                 "--replace",
+                 name);
+        return false;
+    }
+    if (!admission_may_displace(cluster, member, error))
+        return false;
+    if (member->self) {
+        snprintf(error, ADMISSION_TEXT_BYTES,
+                 "%s cannot invite its own replacement; run this on a database host that stays", name);
+        return false;
+    }
+    /* With an even number, the new host may be among the members already. */
+    if (cluster->count % 2 == 1 &&
+        !judge_room(cluster, goes_first(member, admission->arbiter) ? member : NULL, admission->arbiter,
+                    error))
+        return false;
+    admission->replaces_id = member->id;
+    admission->members_before = cluster->count;
+    snprintf(admission->replaces, sizeof admission->replaces, "%s", name);
+    return true;
 }
 
 bool admission_judge(struct admission *admission, const struct admission_cluster *cluster,
@@ -110,12 +243,16 @@ bool admission_judge(struct admission *admission, const struct admission_cluster
 {
     char host[GROUP_ADDRESS_BYTES];
     unsigned port;
+    const struct admission_place place = admission_find_place(admission, cluster, asked);
 
     if (!config_parse_address(from, host, sizeof host, &port))
         snprintf(host, sizeof host, "%s", from);
     if (!judge_code(admission, cluster, asked, host, now_us, error) || !judge_host(cluster, asked, error) ||
-        !judge_place(cluster, asked, error))
+        !judge_place(admission, cluster, &place, asked, error))
         return false;
+    if (place.predecessor)
+        snprintf(admission->replaces, sizeof admission->replaces, "%s", place.predecessor->name);
+    admission->asked_us = now_us;
     memcpy(admission->host, host, sizeof admission->host);
     snprintf(admission->name, sizeof admission->name, "%s", asked->name);
     return true;
@@ -123,5 +260,5 @@ bool admission_judge(struct admission *admission, const struct admission_cluster
 
 uint64_t admission_end_us(const struct admission *admission)
 {
-    return admission->begun_us + ADMISSION_REMEMBERED_US;
+    return (admission->asked_us ? admission->asked_us : admission->begun_us) + ADMISSION_REMEMBERED_US;
 }

@@ -7,7 +7,8 @@
 #include <sys/queue.h>
 
 #include "agent/api/accept.h"
-#include "agent/join/admission.h"
+#include "agent/api/api.h"
+#include "agent/join/steps.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/message.h"
@@ -28,7 +29,8 @@ struct invited {
 struct entering {
     LIST_ENTRY(entering) entry;
     const struct invited *invited;
-    struct net_conn *conn; /* NULL: gone */
+    struct net_conn *conn;           /* NULL: gone */
+    char text[ADMISSION_TEXT_BYTES]; /* its answer if the leader agrees */
 };
 
 struct join {
@@ -122,7 +124,18 @@ static bool key_is_being_replaced(const struct agent *agent)
     return group_keyring(agent->group)->count > 1;
 }
 
-static void give_settings(const struct invited *invited, struct net_conn *conn)
+/* A file that listed both the host and such a predecessor might have two arbiters, or one address twice. */
+static void leave_out(Mha__JoinReply *reply, const char *name)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < reply->n_nodes; i++)
+        if (strcmp(reply->nodes[i]->name, name) != 0)
+            reply->nodes[kept++] = reply->nodes[i];
+    reply->n_nodes = kept;
+}
+
+static void give_settings(const struct invited *invited, struct net_conn *conn, bool predecessor_first)
 {
     const struct admission *admission = &invited->admission;
     Mha__JoinReply reply = MHA__JOIN_REPLY__INIT;
@@ -146,6 +159,9 @@ static void give_settings(const struct invited *invited, struct net_conn *conn)
         log_notice("%s (%s) gets the cluster's key%s, by a code for %s", admission->name, admission->host,
                    admission->arbiter ? "" : " and passwords",
                    admission->arbiter ? "an arbiter" : "a database host");
+        reply.replaces = (char *)admission->replaces;
+        if (predecessor_first)
+            leave_out(&reply, admission->replaces);
         answer(conn, &reply);
     }
     join_settings_free(settings);
@@ -161,27 +177,30 @@ static void on_leader_answered(void *context, const Mha__ControlReply *reply)
         answer_text(entering->conn,
                     !reply            ? "the cluster's leader did not respond"
                     : reply->error[0] ? reply->error
-                                      : "it is being added",
+                                      : entering->text,
                     true);
     }
     LIST_REMOVE(entering, entry);
     free(entering);
 }
 
-static void ask_leader(const struct invited *invited, struct net_conn *conn, Mha__ControlRequest *request)
+static void ask_leader(const struct invited *invited, struct net_conn *conn, struct join_next *next)
 {
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     struct join *join = invited->join;
     struct agent *agent = join->agent;
     struct entering *entering;
     char error[API_ANSWER_BYTES], message[API_ANSWER_BYTES];
 
+    request.body_case = MHA__CONTROL_REQUEST__BODY_MEMBER;
+    request.member = &next->change;
     if (agent->raft.role == RAFT_LEADER) {
-        api_accept(agent, request, error, sizeof error, message, sizeof message);
-        answer_text(conn, error[0] ? error : "it is being added", true);
+        api_accept(agent, &request, error, sizeof error, message, sizeof message);
+        answer_text(conn, error[0] ? error : next->text, true);
         return;
     }
     entering = agent->raft.leader ? calloc(1, sizeof *entering) : NULL;
-    if (!entering || !forward_send(join->forwards, agent->raft.leader, request, FORWARD_TIMEOUT_US,
+    if (!entering || !forward_send(join->forwards, agent->raft.leader, &request, FORWARD_TIMEOUT_US,
                                    on_leader_answered, entering)) {
         free(entering);
         answer_text(conn, "no leader of the cluster is reachable; see mhactl status there", true);
@@ -189,67 +208,94 @@ static void ask_leader(const struct invited *invited, struct net_conn *conn, Mha
     }
     entering->invited = invited;
     entering->conn = conn;
+    memcpy(entering->text, next->text, sizeof entering->text);
     LIST_INSERT_HEAD(&join->entering, entering, entry);
     net_conn_set_user(conn, entering);
 }
 
-/* Does another identity present itself in the name of a member? Then that one has lost its disk. */
-static bool replaces(const struct agent *agent, const char *name)
+static void carry_out(const struct invited *invited, struct net_conn *conn, struct join_next *next)
 {
-    struct group_non_member non_members[GROUP_NON_MEMBERS_MAX];
-    unsigned count = group_non_members(agent->group, non_members, GROUP_NON_MEMBERS_MAX);
+    Mha__JoinReply reply = MHA__JOIN_REPLY__INIT;
+
+    reply.member = true;
+    if (next->what == JOIN_NEXT_DONE)
+        answer(conn, &reply);
+    else if (next->what == JOIN_NEXT_CHANGE)
+        ask_leader(invited, conn, next);
+    else
+        answer_text(conn, next->text, next->what == JOIN_NEXT_WAIT);
+}
+
+static void let_in(const struct invited *invited, struct net_conn *conn,
+                   const struct admission_cluster *cluster, const Mha__JoinRequest *asked)
+{
+    struct group_non_member seen[GROUP_NON_MEMBERS_MAX];
+    unsigned count = group_non_members(invited->join->agent->group, seen, GROUP_NON_MEMBERS_MAX);
+    struct join_next next;
+    bool presented = false;
 
     for (unsigned i = 0; i < count; i++)
-        if (strcmp(non_members[i].name, name) == 0 && non_members[i].replaces)
-            return true;
-    return false;
+        presented |= strcmp(seen[i].name, asked->name) == 0 && strcmp(seen[i].address, asked->address) == 0;
+    join_next_to_enter(&invited->admission, cluster, asked, presented, clock_now_us(), &next);
+    carry_out(invited, conn, &next);
 }
 
-static void let_in(const struct invited *invited, struct net_conn *conn)
+static void take_over(const struct invited *invited, struct net_conn *conn,
+                      const struct admission_cluster *cluster, const Mha__JoinRequest *asked)
 {
     struct agent *agent = invited->join->agent;
-    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
-    Mha__MemberRequest change = MHA__MEMBER_REQUEST__INIT;
-    Mha__JoinReply reply = MHA__JOIN_REPLY__INIT;
-    struct group_member member;
-    bool there;
+    Mha__StatusReply *status = api_status_make(agent);
+    struct join_next next = {.what = JOIN_NEXT_WAIT, .text = "the members are being changed"};
 
-    agent_gather(agent);
-    there = agent_member_named(agent, invited->admission.name, &member);
-    change.name = (char *)invited->admission.name;
-    change.change = there ? MHA__MEMBER_CHANGE__MEMBER_CHANGE_REPLACE : MHA__MEMBER_CHANGE__MEMBER_CHANGE_ADD;
-    request.body_case = MHA__CONTROL_REQUEST__BODY_MEMBER;
-    request.member = &change;
-    if (there && member.connected) {
-        reply.member = true;
-        answer(conn, &reply);
-    } else if (there && !replaces(agent, change.name)) {
-        answer_text(conn, member.trouble[0] ? member.trouble : "it is not connected yet", true);
-    } else {
-        ask_leader(invited, conn, &request);
+    if (!status) {
+        answer_text(conn, "the agent is out of memory", true);
+        return;
     }
+    if (group_settled(agent->group))
+        join_next_to_take_over(&invited->admission, cluster, asked, status, &next);
+    api_status_free(status);
+    carry_out(invited, conn, &next);
 }
 
-static bool judge(struct invited *invited, struct net_conn *conn, const Mha__JoinRequest *asked)
+static struct admission_cluster describe_cluster(struct agent *agent,
+                                                 struct group_member members[GROUP_TOLD_MAX])
 {
-    const struct agent *agent = invited->join->agent;
-    struct group_member members[GROUP_TOLD_MAX];
-    struct admission_cluster cluster = {.self = agent->settings->group.node,
-                                        .server_kind = agent->settings->database.kind->name,
-                                        .accounts_per_node = db_accounts_per_node(&agent->settings->database),
-                                        .data_max = AGENT_DATA_NODES_MAX,
-                                        .count = group_member_count(agent->group),
-                                        .members = members};
-    char error[ADMISSION_TEXT_BYTES];
+    const struct admission_cluster cluster = {.self = agent->settings->group.node,
+                                              .server_kind = agent->settings->database.kind->name,
+                                              .accounts_per_node =
+                                                  db_distinguishes_nodes(&agent->settings->database),
+                                              .data_max = AGENT_DATA_NODES_MAX,
+                                              .primary = agent->state.primary.node,
+                                              .count = group_member_count(agent->group),
+                                              .members = members};
 
+    agent_gather(agent);
     for (unsigned i = 0; i < cluster.count; i++)
         group_member_at(agent->group, i, &members[i]);
-    if (admission_judge(&invited->admission, &cluster, asked, net_conn_peer_address(conn), clock_now_us(),
-                        error))
-        return true;
-    log_warning("%s presented an invitation code and was refused: %s", net_conn_peer_address(conn), error);
-    answer_text(conn, error, false);
-    return false;
+    return cluster;
+}
+
+static void take_question(struct invited *invited, struct net_conn *conn, const Mha__JoinRequest *asked)
+{
+    struct group_member members[GROUP_TOLD_MAX];
+    const struct admission_cluster cluster = describe_cluster(invited->join->agent, members);
+    struct admission *admission = &invited->admission;
+    char error[ADMISSION_TEXT_BYTES];
+
+    if (!admission_judge(admission, &cluster, asked, net_conn_peer_address(conn), clock_now_us(), error)) {
+        log_warning("%s presented an invitation code and was refused: %s", net_conn_peer_address(conn),
+                    error);
+        answer_text(conn, error, false);
+    } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_SETTINGS) {
+        give_settings(invited, conn, admission_find_place(admission, &cluster, asked).predecessor_first);
+    } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_ENTER) {
+        let_in(invited, conn, &cluster, asked);
+    } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_TAKE_OVER) {
+        take_over(invited, conn, &cluster, asked);
+    } else {
+        answer_text(conn, "this version does not know the request; install the same version on both hosts",
+                    false);
+    }
 }
 
 /* ---- connections ---- */
@@ -272,15 +318,8 @@ static void on_frame(void *context, struct net_conn *conn, const uint8_t *data, 
     }
     if (!asked)
         answer_text(conn, "the request cannot be read; install the same version on both hosts", false);
-    else if (!judge(invited, conn, asked))
-        ;
-    else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_SETTINGS)
-        give_settings(invited, conn);
-    else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_ENTER)
-        let_in(invited, conn);
     else
-        answer_text(conn, "this version does not know the request; install the same version on both hosts",
-                    false);
+        take_question(invited, conn, asked);
     mha__join_request__free_unpacked(asked, NULL);
 }
 
@@ -310,8 +349,7 @@ static void describe_address(const struct agent *agent, char *out, size_t size)
         out[length - strlen(USUAL_PORT)] = '\0';
 }
 
-static enum error_code open_code(struct invited *invited, bool arbiter, char text[INVITATION_TEXT_BYTES],
-                                 struct error *err)
+static enum error_code open_code(struct invited *invited, char text[INVITATION_TEXT_BYTES], struct error *err)
 {
     static const struct net_callbacks callbacks = {
         .accepted = on_accepted, .frame = on_frame, .closed = on_closed};
@@ -323,7 +361,6 @@ static enum error_code open_code(struct invited *invited, bool arbiter, char tex
         return failed;
     invitation_write(code, text);
     invitation_derive(code, identity, key);
-    invited->admission = (struct admission){.arbiter = arbiter, .begun_us = clock_now_us()};
     failed =
         net_group_new(invited->join->agent->net, identity, key, &callbacks, invited, &invited->group, err);
     OPENSSL_cleanse(code, sizeof code);
@@ -337,6 +374,10 @@ void join_invite(struct join *join, const struct requester *requester, const Mha
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
     Mha__Invitation invitation = MHA__INVITATION__INIT;
     char text[INVITATION_TEXT_BYTES], address[GROUP_ADDRESS_BYTES] = "";
+    struct admission admission = {.arbiter = asked->arbiter, .begun_us = clock_now_us()};
+    struct group_member members[GROUP_TOLD_MAX];
+    const struct admission_cluster cluster = describe_cluster(agent, members);
+    char error[ADMISSION_TEXT_BYTES];
     struct invited *invited;
     struct error err;
 
@@ -351,19 +392,29 @@ void join_invite(struct join *join, const struct requester *requester, const Mha
             "");
         return;
     }
+    if (group_removed(agent->group)[0]) {
+        requester_reply_text(agent, requester, group_removed(agent->group), "");
+        return;
+    }
+    if (asked->replace[0] && !admission_replace(&admission, &cluster, asked->replace, error)) {
+        requester_reply_text(agent, requester, error, "");
+        return;
+    }
     invited = find_slot(join);
     if (!invited) {
         requester_reply_text(agent, requester, "too many codes are in use; they expire after 15 minutes", "");
         return;
     }
     invited->join = join;
-    if (open_code(invited, asked->arbiter, text, &err) != ERR_OK) {
+    invited->admission = admission;
+    if (open_code(invited, text, &err) != ERR_OK) {
         requester_reply_text(agent, requester, err.text, "");
         return;
     }
     forget_old(join); /* sets the timer */
     describe_address(agent, address, sizeof address);
     invitation.code = text;
+    invitation.replaces = admission.replaces;
     invitation.address = address;
     invitation.valid_s = ADMISSION_VALID_US / 1000000;
     reply.invitation = &invitation;

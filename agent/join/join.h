@@ -3,7 +3,7 @@
  * Each code that `mhactl invite` has from here is a TLS identity of its own on the members' port
  * (common/net/invitation.h), and a host that presents it reaches this file and nothing else. It gets the key
  * and the settings, sets itself up and presents itself to the members as any new host does; then it asks to
- * be let in, which is `mhactl member add` in its name. One request per connection; see join.proto.
+ * be let in, which is `mhactl member add` in its name, and at last to take over from the member that it replaces (steps.h). One request per connection; see join.proto.
  *
  * The codes are in this process only: with a new start of the agent they are gone. */
 #ifndef MHA_JOIN_JOIN_H

@@ -38,7 +38,7 @@ const struct ctl_verb ctl_verbs[] = {
     {"member", "list [--cluster NAME] | add NODE | remove NODE [--drain] | replace NODE [--drain] | save",
      "list or change the members", ctl_member},
     {"list", "", "the same as member list", ctl_list},
-    {"invite", "[--arbiter]", "create a code that lets one new host join", ctl_invite},
+    {"invite", "[--arbiter] [--replace NODE]", "create a code that lets one new host join", ctl_invite},
     {"join",
      "HOST --code CODE [--arbiter] [--node NAME] [--address ADDRESS] [--interface NAME] [--server UNIT] "
      "[--dry-run]",

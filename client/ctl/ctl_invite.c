@@ -6,19 +6,20 @@
 
 /* Asks for a code for one new host. `command`: what is to be typed there, with the code in it. The reply is
  * the caller's, as with ctl_ask. */
-static enum ctl_exit invitation_ask(struct ctl *ctl, bool arbiter, char command[INVITE_COMMAND_BYTES],
-                                    Mha__ControlReply **reply)
+static enum ctl_exit invitation_ask(struct ctl *ctl, bool arbiter, const char *replace,
+                                    char command[INVITE_COMMAND_BYTES], Mha__ControlReply **reply)
 {
     Mha__InviteRequest invite = MHA__INVITE_REQUEST__INIT;
     enum ctl_exit result;
 
     invite.arbiter = arbiter;
+    invite.replace = (char *)replace;
     result = ctl_ask(ctl, &invite.base, CTL_TIMEOUT_MS, reply);
     if (result != CTL_OK)
         return result;
-    if (!(*reply)->invitation) {
-        fprintf(ctl->err,
-                "mhactl: the agent returned no code: is it a different version? See `mhactl version`\n");
+    if (!(*reply)->invitation || strcmp((*reply)->invitation->replaces, replace) != 0) {
+        fprintf(ctl->err, "mhactl: the agent %s: is it a different version? See `mhactl version`\n",
+                (*reply)->invitation ? "does not know --replace" : "returned no code");
         control_client_reply_free(*reply);
         *reply = NULL;
         return CTL_REFUSED;
@@ -32,7 +33,7 @@ static enum ctl_exit print_missing(struct ctl *ctl, bool arbiter)
 {
     char command[INVITE_COMMAND_BYTES];
     Mha__ControlReply *reply;
-    enum ctl_exit result = invitation_ask(ctl, arbiter, command, &reply);
+    enum ctl_exit result = invitation_ask(ctl, arbiter, "", command, &reply);
 
     if (result != CTL_OK)
         return result;
@@ -67,24 +68,31 @@ enum ctl_exit invitation_print_missing(struct ctl *ctl, const Mha__StatusReply *
 enum ctl_exit ctl_invite(struct ctl *ctl, int argc, char **argv)
 {
     bool arbiter = false;
-    const struct ctl_option options[] = {{.name = "arbiter", .flag = &arbiter}, {0}};
+    const char *replace = NULL;
+    const struct ctl_option options[] = {
+        {.name = "arbiter", .flag = &arbiter}, {.name = "replace", .value = &replace}, {0}};
     char command[INVITE_COMMAND_BYTES];
     Mha__ControlReply *reply;
     enum ctl_exit result;
 
     if (!ctl_read_options(ctl, argc, argv, options))
         return CTL_USAGE;
-    result = invitation_ask(ctl, arbiter, command, &reply);
+    if (replace && !replace[0])
+        return ctl_fail(ctl, CTL_USAGE,
+                        "mhactl invite: --replace needs a member's name; see mhactl member list\n");
+    result = invitation_ask(ctl, arbiter, replace ? replace : "", command, &reply);
     if (result != CTL_OK)
         return result;
     if (ctl->json)
-        result = ctl_print_json(ctl, json_pack("{s:s s:s s:i s:b s:s}", "code", reply->invitation->code,
+        result = ctl_print_json(ctl, json_pack("{s:s s:s s:i s:b s:s s:s?}", "code", reply->invitation->code,
                                                "address", reply->invitation->address, "valid_s",
                                                (int)reply->invitation->valid_s, "arbiter", arbiter, "command",
-                                               command));
+                                               command, "replaces", replace));
     else
         fprintf(ctl->out, "On the new %s host, as root, within %u minutes:\n\n    %s\n\n",
                 arbiter ? "arbiter's" : "database", reply->invitation->valid_s / 60, command);
+    if (replace && !ctl->json)
+        fprintf(ctl->out, "That host replaces %s. Nothing changes until then.\n", replace);
     explicit_bzero(command, sizeof command);
     control_client_reply_free(reply);
     return result;

@@ -10,7 +10,9 @@
 #include "common/base/clock.h"
 
 #define ENTER_US (60 * 1000000ull)
-#define REPLICATES_US (600 * 1000000ull) /* its data may have to be copied first */
+#define REPLICATES_US (600 * 1000000ull) /* not counting a copy of the data that is advancing */
+#define REFUSED_US (30 * 1000000ull)     /* the agents have created its account long before */
+#define REMIND_US (300 * 1000000ull)
 #define ACCOUNT_US (60 * 1000000ull)
 #define CHECK_TIMEOUT_MS 30000
 /* Nobody tells by himself how far it is: so often is asked. */
@@ -25,6 +27,7 @@ struct joining {
     struct setup_host here;
     struct setup_spec spec;
     char own_address[SETUP_ADDRESS_BYTES];
+    char replaces[SETUP_NAME_BYTES]; /* "": nobody */
 };
 
 static enum ctl_exit complain(const struct joining *joining, const struct error *err)
@@ -49,6 +52,7 @@ static enum error_code ask(const struct joining *joining, Mha__JoinStep step, Mh
 
     request.version = 1;
     request.step = step;
+    request.takes_over = true;
     request.name = (char *)joining->spec.node;
     request.address = (char *)joining->own_address;
     request.arbiter = joining->arbiter;
@@ -85,6 +89,7 @@ static bool fill_spec(struct joining *joining, const Mha__JoinReply *reply)
     struct setup_spec *spec = &joining->spec;
     bool fits =
         take_text(spec->cluster, sizeof spec->cluster, reply->cluster) &&
+        take_text(joining->replaces, sizeof joining->replaces, reply->replaces) &&
         take_text(spec->key, sizeof spec->key, reply->key) &&
         take_text(spec->vip, sizeof spec->vip, reply->vip) &&
         take_text(spec->agent_password, sizeof spec->agent_password, reply->agent_password) &&
@@ -167,31 +172,58 @@ static enum ctl_exit set_up(struct joining *joining)
 
 /* ---- until it is a member ---- */
 
-static enum ctl_exit enter(struct joining *joining)
+/* Asks until the inviting agent says that the step is done. false: `err` has its last word. */
+static bool complete_step(const struct joining *joining, Mha__JoinStep step, struct error *err)
 {
     uint64_t deadline_us = clock_now_us() + ENTER_US;
-    struct error err = {.text = ""};
 
     for (;;) {
         Mha__JoinReply *reply;
-        bool member = false, again = true;
-        if (ask(joining, MHA__JOIN_STEP__JOIN_STEP_ENTER, &reply, &err) == ERR_OK) {
-            member = reply->member;
+        bool done = false, again = true;
+        if (ask(joining, step, &reply, err) == ERR_OK) {
+            done = reply->member;
             again = reply->again;
-            error_set(&err, ERR_REFUSED, "%s", reply->error);
+            error_set(err, ERR_REFUSED, "%s", reply->error);
             mha__join_reply__free_unpacked(reply, NULL);
         }
-        if (member)
-            return CTL_OK;
-        if (!again || clock_now_us() >= deadline_us) {
-            fprintf(joining->ctl->err,
+        if (done || !again || clock_now_us() >= deadline_us)
+            return done;
+        usleep(ASK_INTERVAL_US);
+    }
+}
+
+static enum ctl_exit enter(const struct joining *joining)
+{
+    struct error err;
+
+    if (complete_step(joining, MHA__JOIN_STEP__JOIN_STEP_ENTER, &err))
+        return CTL_OK;
+    return ctl_fail(joining->ctl, CTL_REFUSED,
                     "mhactl join: this host is set up and running, but was not admitted: %s. Run the same "
                     "command to retry\n",
                     err.text);
-            return CTL_REFUSED;
-        }
-        usleep(ASK_INTERVAL_US);
-    }
+}
+
+static enum ctl_exit take_over(const struct joining *joining)
+{
+    struct error err;
+
+    if (complete_step(joining, MHA__JOIN_STEP__JOIN_STEP_TAKE_OVER, &err))
+        return CTL_OK;
+    return ctl_fail(joining->ctl, CTL_REFUSED,
+                    "mhactl join: this host is a member, but the replacement of %s is not complete: %s. Run "
+                    "the same command to retry\n",
+                    joining->replaces, err.text);
+}
+
+/* The inviting agent forgets a code that is not used, and a copy may take hours. */
+static void remind(const struct joining *joining)
+{
+    Mha__JoinReply *reply;
+    struct error ignored;
+
+    if (ask(joining, MHA__JOIN_STEP__JOIN_STEP_ENTER, &reply, &ignored) == ERR_OK)
+        mha__join_reply__free_unpacked(reply, NULL);
 }
 
 /* ---- until it is what it was to become ---- */
@@ -239,7 +271,13 @@ enum join_progress join_progress(const Mha__StatusReply *status, char *text, siz
     }
     rebuild_describe(node, text, size);
     if (text[0])
-        return JOIN_GOES_ON;
+        return JOIN_COPIES;
+    if (db && !wants_copy(status, db) &&
+        (db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED ||
+         db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_ACCOUNT_REFUSED)) {
+        snprintf(text, size, "%s", db->trouble);
+        return JOIN_IS_REFUSED;
+    }
     if (status_primary(status) == node || node->in_sync || stands_by(status, node)) {
         snprintf(text, size, "%s votes, and its server %s", status->self,
                  status_primary(status) == node ? "is the primary"
@@ -319,52 +357,119 @@ static enum ctl_exit wait_for_account(struct ctl *ctl)
     }
 }
 
-static void print_end(struct ctl *ctl, const Mha__StatusReply *status, const char *text)
+static void print_end(const struct joining *joining, const Mha__StatusReply *status, const char *text)
 {
+    struct ctl *ctl = joining->ctl;
+
     if (ctl->json) {
-        ctl_print_json(ctl, json_pack("{s:o s:o s:o}", "cluster", text_to_json(status->cluster), "message",
-                                      text_to_json(text), "changing",
-                                      status->changing[0] ? text_to_json(status->changing) : json_null()));
+        ctl_print_json(ctl, json_pack("{s:o s:o s:o s:o}", "cluster", text_to_json(status->cluster),
+                                      "message", text_to_json(text), "changing",
+                                      status->changing[0] ? text_to_json(status->changing) : json_null(),
+                                      "replaced",
+                                      joining->replaces[0] ? text_to_json(joining->replaces) : json_null()));
         return;
     }
     fprintf(ctl->out, "%s\n", text);
     if (status->changing[0])
         fprintf(ctl->out, "%s\n", status->changing);
+    if (joining->replaces[0])
+        fprintf(ctl->out,
+                "This host has replaced %s. If the old host still exists, run `mhactl leave` there.\n",
+                joining->replaces);
 }
 
-static enum ctl_exit wait_until_done(struct ctl *ctl, const char *cluster, bool arbiter)
-{
-    uint64_t deadline_us = clock_now_us() + REPLICATES_US;
-    enum join_progress progress = JOIN_GOES_ON;
-    char last[512] = "", text[512] = "";
-    enum ctl_exit result = CTL_OK;
-    bool copied = false;
+/* What the wait for this host remembers from one status to the next. */
+struct waiting {
+    uint64_t deadline_us;
+    uint64_t accepted_us; /* when its account was last seen not to be refused */
+    bool copies;          /* it has asked for a copy, or seen one under way */
+    enum join_progress progress;
+    char text[1024];
+};
 
-    while (progress != JOIN_DONE) {
-        bool late = clock_now_us() >= deadline_us;
-        Mha__ControlReply *reply = ctl_try_status(ctl, cluster);
-        if (late && !reply)
-            ctl_ask_status(ctl, cluster, false, &reply); /* which says why there is none */
-        if (reply) {
-            progress = join_progress(reply->status, text, sizeof text);
-            if (progress == JOIN_DONE && !arbiter)
-                result = wait_for_account(ctl);
-            if (progress == JOIN_DONE && result == CTL_OK)
-                print_end(ctl, reply->status, text);
-            else if (progress != JOIN_DONE && strcmp(text, last) != 0)
-                fprintf(ctl->err, "%s\n", text);
-            memcpy(last, text, sizeof last);
-            if (progress == JOIN_WANTS_COPY && !copied)
-                copied = ask_for_copy(ctl, reply->status->self) == CTL_OK;
-        }
-        control_client_reply_free(reply);
-        if (late && progress != JOIN_DONE)
-            return ctl_fail(ctl, CTL_REFUSED,
-                            "mhactl join: this host is a member, but is not ready yet; see mhactl status\n");
-        if (progress != JOIN_DONE)
-            usleep(ASK_INTERVAL_US);
+static enum ctl_exit give_up(struct ctl *ctl, const char *what, const char *why)
+{
+    return ctl_fail(
+        ctl, CTL_REFUSED,
+        "mhactl join: this host is a member, but %s: %s\nCorrect that, then run the same command again.\n",
+        what, why);
+}
+
+static enum ctl_exit take_status(struct ctl *ctl, const Mha__StatusReply *status, struct waiting *waiting)
+{
+    const Mha__NodeStatus *node = status_find_name(status, status->self);
+    const char *failed = node && node->rebuild ? node->rebuild->failed : "";
+    bool was_copying = waiting->progress == JOIN_COPIES;
+    uint64_t now_us = clock_now_us();
+    char text[sizeof waiting->text], ignored[8];
+
+    waiting->progress = join_progress(status, text, sizeof text);
+    if (waiting->progress != JOIN_DONE && waiting->copies && failed[0] &&
+        rebuild_progress(status, status->self, ignored, sizeof ignored) == REBUILD_FAILED)
+        return give_up(ctl, "the copy of the data failed", failed);
+    if (was_copying && waiting->progress != JOIN_COPIES && failed[0]) /* the agent may try again */
+        fprintf(ctl->err, "the copy failed: %s\n", failed);
+    if (waiting->progress != JOIN_IS_REFUSED)
+        waiting->accepted_us = now_us;
+    else if (now_us >= waiting->accepted_us + REFUSED_US)
+        return give_up(ctl, "its server cannot replicate", text);
+    if (strcmp(text, waiting->text) != 0) {
+        if (waiting->progress == JOIN_COPIES && node && node->rebuild->done_bytes)
+            waiting->deadline_us = now_us + REPLICATES_US;
+        if (waiting->progress == JOIN_GOES_ON || waiting->progress == JOIN_COPIES ||
+            (waiting->progress == JOIN_WANTS_COPY && !waiting->copies))
+            fprintf(ctl->err, "%s\n", text);
     }
-    return result;
+    memcpy(waiting->text, text, sizeof text);
+    if (!waiting->copies)
+        waiting->copies = waiting->progress == JOIN_COPIES ||
+                          (waiting->progress == JOIN_WANTS_COPY && ask_for_copy(ctl, status->self) == CTL_OK);
+    return CTL_OK;
+}
+
+/* `last`: the result is printed. */
+static enum ctl_exit wait_until_ready(const struct joining *joining, bool last)
+{
+    struct ctl *ctl = joining->ctl;
+    uint64_t reminded_us = clock_now_us();
+    struct waiting waiting = {
+        .deadline_us = reminded_us + REPLICATES_US, .accepted_us = reminded_us, .progress = JOIN_GOES_ON};
+
+    for (;;) {
+        bool late = clock_now_us() >= waiting.deadline_us;
+        Mha__ControlReply *reply = ctl_try_status(ctl, joining->spec.cluster);
+        if (late && !reply)
+            ctl_ask_status(ctl, joining->spec.cluster, false, &reply); /* which says why there is none */
+        enum ctl_exit result = reply ? take_status(ctl, reply->status, &waiting) : CTL_OK;
+        if (reply && waiting.progress == JOIN_DONE && last)
+            print_end(joining, reply->status, waiting.text);
+        control_client_reply_free(reply);
+        if (result != CTL_OK || waiting.progress == JOIN_DONE)
+            return result;
+        if (late)
+            return ctl_fail(ctl, CTL_REFUSED,
+                            "mhactl join: this host is a member, but is not ready yet; see mhactl status, "
+                            "then run the same command again\n");
+        if (joining->replaces[0] && clock_now_us() >= reminded_us + REMIND_US) {
+            remind(joining);
+            reminded_us = clock_now_us();
+        }
+        usleep(ASK_INTERVAL_US);
+    }
+}
+
+static enum ctl_exit become_member(const struct joining *joining)
+{
+    enum ctl_exit result = enter(joining);
+
+    if (result == CTL_OK)
+        result = wait_until_ready(joining, false);
+    if (result == CTL_OK && !joining->arbiter)
+        result = wait_for_account(joining->ctl);
+    if (result == CTL_OK && joining->replaces[0])
+        result = take_over(joining);
+    /* Its part may have changed meanwhile. */
+    return result == CTL_OK ? wait_until_ready(joining, true) : result;
 }
 
 /* Every user of this host sees the arguments of its programs, and whoever asks from here with the code gets
@@ -412,7 +517,6 @@ static bool read_arguments(struct joining *joining, int argc, char **argv)
 enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv)
 {
     struct joining joining = {.ctl = ctl, .node = "", .address = "", .interface = "", .server = ""};
-    char cluster[SETUP_NAME_BYTES];
     enum ctl_exit result;
 
     if (!read_arguments(&joining, argc, argv))
@@ -420,15 +524,16 @@ enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv)
     result = gather_local(&joining);
     if (result == CTL_OK)
         result = get_settings(&joining);
+    if (result == CTL_OK && joining.replaces[0])
+        fprintf(ctl->err, "This host will replace the member %s.\n", joining.replaces);
     if (result == CTL_OK)
         result = set_up(&joining);
+    if (joining.arbiter && strcmp(ctl->socket, CONTROL_SOCKET) == 0)
+        ctl->socket = CONTROL_ARBITER_SOCKET;
     if (result == CTL_OK && !joining.dry_run)
-        result = enter(&joining);
-    memcpy(cluster, joining.spec.cluster, sizeof cluster);
+        result = become_member(&joining);
     explicit_bzero(&joining.spec, sizeof joining.spec);
     explicit_bzero(&joining.listener, sizeof joining.listener);
     explicit_bzero(joining.code, sizeof joining.code);
-    if (joining.arbiter && strcmp(ctl->socket, CONTROL_SOCKET) == 0)
-        ctl->socket = CONTROL_ARBITER_SOCKET;
-    return result == CTL_OK && !joining.dry_run ? wait_until_done(ctl, cluster, joining.arbiter) : result;
+    return result;
 }

@@ -86,8 +86,11 @@ static const char *read_members(const Mha__StatusReply *status, struct setup_nod
     memset(nodes, 0, SETUP_NODES_MAX * sizeof nodes[0]);
     if (!status->formed || status->removed[0])
         return "this host is not a member; see mhactl status";
-    if (status->n_nodes % 2 == 0 || status->n_nodes > SETUP_NODES_MAX)
-        return "the number of members is even or too high for a configuration file; add or remove one first";
+    if (status->n_nodes > SETUP_NODES_MAX)
+        return "there are too many members for a configuration file; remove one first";
+    /* One of the two would be the only founder, and would form a second group if it lost its data_dir. */
+    if (status->n_nodes == 2)
+        return "a file cannot list two members, and works as it is; add a third: mhactl invite";
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
         nodes[i].arbiter = node->kind == MHA__MEMBER_KIND__MEMBER_ARBITER;
@@ -98,6 +101,10 @@ static const char *read_members(const Mha__StatusReply *status, struct setup_nod
         if (strpbrk(node->name, "\"\\\n") || strpbrk(node->address, "\"\\\n"))
             return "a name or address contains a quote, backslash or newline; edit `nodes` by hand";
     }
+    /* An odd number forms a group. All hosts leave the same one out of that: the last database host. */
+    setup_sort_nodes(nodes, (unsigned)status->n_nodes);
+    if (status->n_nodes > 2 && status->n_nodes % 2 == 0)
+        nodes[status->n_nodes - 1 - nodes[status->n_nodes - 1].arbiter].joins = true;
     return NULL;
 }
 

@@ -23,7 +23,10 @@ static enum error_code resolve(struct join_listener *listener, const char *host,
     if (result != 0)
         return error_set(err, ERR_INVALID, "%s: %s; give the address of a member of the cluster", host,
                          gai_strerror(result));
-    result = getnameinfo(found->ai_addr, found->ai_addrlen, listener->ip, sizeof listener->ip, NULL, 0,
+    const struct addrinfo *best = found; /* setup finds this host's address by the route to an IPv4 one */
+    while (best->ai_family != AF_INET && best->ai_next)
+        best = best->ai_next;
+    result = getnameinfo(best->ai_addr, best->ai_addrlen, listener->ip, sizeof listener->ip, NULL, 0,
                          NI_NUMERICHOST);
     freeaddrinfo(found);
     return result == 0 ? ERR_OK : error_set(err, ERR_INVALID, "%s: %s", host, gai_strerror(result));

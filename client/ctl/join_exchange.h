@@ -12,7 +12,7 @@
 /* The agent to ask, and the code. */
 struct join_listener {
     char address[280]; /* host:port */
-    char ip[64];       /* the first address of that name */
+    char ip[64];       /* an address of that name: IPv4 if it has one */
     char identity[NET_CLUSTER_BYTES];
     uint8_t key[NET_KEY_BYTES];
 };

@@ -269,9 +269,10 @@ enum error_code group_change_member(struct raft_group *group, enum group_change 
 
 const char *group_removed(const struct raft_group *group)
 {
-    return group->removed ? "this node was removed from the group and is inactive; to add it again, run "
-                            "`mhactl member add` on a member"
-                          : "";
+    return group->removed
+               ? "this node was removed from the group and is inactive; run `mhactl leave` here to clean up, "
+                 "or, unless it was replaced, `mhactl member add` on a member to add it again"
+               : "";
 }
 
 struct group_stalls group_stalls(const struct raft_group *group)

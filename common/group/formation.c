@@ -168,7 +168,9 @@ static enum error_code check_configuration(const struct raft_group *group, struc
         const struct group_node *node = &group->nodes[i];
         const struct group_membership_member *member =
             group_membership_by_name(&group->membership, node->name);
-        if (member && member->arbiter != node->arbiter)
+        /* Another host may have taken over the name since the file was written. */
+        if (member && member->arbiter != node->arbiter &&
+            (member->id == group->id || group->membership_index == 0))
             return error_set(
                 err, ERR_REFUSED,
                 "the group was formed with \"%s\" as %s, and the configuration says %s; correct `nodes`",

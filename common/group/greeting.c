@@ -67,9 +67,11 @@ void greeting_forget(struct raft_group *group, uint64_t id)
 static void remember(struct raft_group *group, const struct wire_hello *hello)
 {
     struct non_member *slot = &group->non_members[0];
+    const struct non_member *known = greeting_non_member(group, hello->name, clock_now_us());
     const struct peer *peer;
 
-    if (hello->id == 0)
+    /* A former member must not be admitted in place of the new host that has its name. */
+    if (hello->id == 0 || (hello->formed && known && !known->formed))
         return;
     for (unsigned i = 0; i < NON_MEMBERS_MAX; i++) {
         struct non_member *non_member = &group->non_members[i];
@@ -83,6 +85,7 @@ static void remember(struct raft_group *group, const struct wire_hello *hello)
     memcpy(slot->name, hello->name, sizeof slot->name);
     memcpy(slot->address, hello->address, sizeof slot->address);
     slot->id = hello->id;
+    slot->formed = hello->formed;
     slot->arbiter = hello->arbiter;
     peer = peers_by_name(group, hello->name);
     if (hello->address[0] == '\0' && peer) { /* an older program tells neither */
@@ -97,6 +100,8 @@ static void remember(struct raft_group *group, const struct wire_hello *hello)
 
 #define WIPED \
     "its mha4rdb data_dir was wiped or replaced. Restore the old one, or run `mhactl member replace %s`"
+
+#define REPLACED "%s has been replaced by the host at %.100s; run `mhactl leave` on the old one"
 
 /* It is ahead of us, and knows us both as members. */
 static bool vouches(const struct raft_group *group, const struct wire_hello *hello)
@@ -166,15 +171,23 @@ static void judge_member(struct raft_group *group, const struct wire_hello *hell
                          char why[WIRE_REFUSED_BYTES])
 {
     const struct group_membership_member *member = members_find(group, hello->name);
+    const struct peer *peer = peers_by_name(group, hello->name);
 
     if (member && member->id == hello->id) {
         const struct group_membership_member *ours =
             hello->formed ? group_membership_by_name(&hello->membership, group->name) : NULL;
         bool behind = hello->membership_index < group->membership_index &&
                       formation_includes_us(group, &group->membership);
-        if (ours && ours->id != group->id && !behind)
+        if (ours && ours->id != group->id && hello->membership_index > group->membership_index)
+            snprintf(why, WIRE_REFUSED_BYTES, REPLACED, group->name, ours->address);
+        else if (ours && ours->id != group->id && !behind)
             snprintf(why, WIRE_REFUSED_BYTES, "%s knows %s by another identity: " WIPED, hello->name,
                      group->name, group->name);
+        return;
+    }
+    if (member && hello->formed && hello->membership_index < group->membership_index && peer &&
+        peers_connected(peer)) {
+        snprintf(why, WIRE_REFUSED_BYTES, REPLACED, hello->name, peer->address);
         return;
     }
     if (group_membership_by_name(&group->membership, hello->name))
@@ -210,6 +223,8 @@ void greeting_judge(struct raft_group *group, const struct wire_hello *hello, ch
     judge_program(group, hello, why);
     if (why[0] != '\0')
         return;
+    if (hello->membership_index > group->listed_index && formation_includes_us(group, &hello->membership))
+        group->listed_index = hello->membership_index;
     if (vouches(group, hello))
         take_up(group, hello, why);
     else if (group->formed)

@@ -187,19 +187,10 @@ static const struct group_membership_member *told_member(const struct raft_group
     return NULL; /* this node, which is not in it */
 }
 
-static const struct group_node *own_node(const struct raft_group *group)
-{
-    unsigned i = 0;
-
-    while (i + 1 < group->node_count && strcmp(group->nodes[i].name, group->name) != 0)
-        i++;
-    return &group->nodes[i];
-}
-
 void group_member_at(const struct raft_group *group, unsigned i, struct group_member *out)
 {
     const struct group_membership_member *member = group->formed ? told_member(group, i) : NULL;
-    const struct group_node *node = group->formed ? own_node(group) : &group->nodes[i];
+    const struct group_node *node = group->formed ? addresses_own_node(group) : &group->nodes[i];
     const struct peer *peer;
 
     memset(out, 0, sizeof *out);
@@ -220,12 +211,15 @@ void group_member_at(const struct raft_group *group, unsigned i, struct group_me
     if (strcmp(out->name, group->name) == 0) {
         out->id = group->id;
         out->self = true;
-        out->connected = true;
+        out->connected = out->calls = true;
+        out->address = node->address; /* an operator may have changed it since the log got it */
+        out->outside = out->outside || group->removed;
         return;
     }
     peer = peers_by_name((struct raft_group *)group, out->name);
     out->id = peer->id;
-    out->address = peer->address; /* the configured one, which is dialled */
+    out->address = peer->address;
+    out->calls = peer->conn != NULL;
     out->connected = peers_connected(peer);
     out->heard_us = peer->heard_us;
     out->trouble = peers_trouble(peer);

@@ -4,7 +4,7 @@
  * listening port, the cluster chosen by the TLS identity). It turns events into raft inputs and carries out
  * the outputs in the order that raft.h demands; one fdatasync covers all that waited. It forms the group on a
  * first start (formation.h). From then on the membership in the log says who is a member and who votes; the
- * configured nodes are where to dial (a configured address comes before the membership's).
+ * configured nodes are where to dial first (addresses.c).
  *
  * All callbacks come from the loop, never from inside a call of the owner's. Inside one the owner may call
  * everything but group_close. A command of the owner's that has no effect brings no `changed`. */
@@ -94,6 +94,7 @@ struct group_member {
     bool self;
     bool outside;        /* this node, which the group has not let in, or has removed */
     bool connected;      /* our connection to it is up */
+    bool calls;          /* its connection to us is up */
     uint64_t heard_us;   /* the last frame from it; 0: never */
     const char *trouble; /* why it is not connected, for a person; "" */
     bool other_key;      /* `trouble` is that it has another key */
@@ -168,6 +169,9 @@ const char *group_changing(const struct raft_group *group, char *text, size_t si
 void group_note_members(struct raft_group *group, const char *control_socket);
 /* Why this node takes no part any more, for a person; "" for a member. */
 const char *group_removed(const struct raft_group *group);
+/* This node reaches other members, but none of them connects to it: it hears nothing, and what it knows of the
+ * cluster is out of date. Then `text` says so, for a person; otherwise it is left alone. */
+bool group_is_unreachable(const struct raft_group *group, char *text, size_t size);
 /* How often this program was late by half an election time: a little more, and leases end and others
  * campaign, though nothing but this host was at fault. */
 struct group_stalls {

@@ -7,6 +7,7 @@
  *   change.c     the membership changed: by an operator, and what the leader does of itself
  *   greeting.c   admission: what a greeting says, and the peers that were refused
  *   peers.c      the other members: links, greetings, frames
+ *   addresses.c  where a member is dialled
  *   formation.c  from configured nodes to a group that is formed */
 #ifndef MHA_GROUP_INTERNAL_H
 #define MHA_GROUP_INTERNAL_H
@@ -30,8 +31,11 @@
 struct peer { /* a slot; its name is "" while it is free */
     struct raft_group *group;
     char name[GROUP_NAME_BYTES];
-    char address[GROUP_ADDRESS_BYTES]; /* the configured one; the membership's if this node is not
-                                            configured */
+    char address[GROUP_ADDRESS_BYTES];   /* see addresses.c */
+    char announced[GROUP_ADDRESS_BYTES]; /* its own, by its last greeting; "": none */
+    bool tries_announced;                /* the link dials that one instead */
+    uint64_t logged_address;             /* a digest of the one that the membership had last; 0: none */
+    uint64_t changed_us;                 /* when a connection, either way, last came or went */
     bool arbiter;
     bool configured;
     uint64_t id; /* the membership's once formed, see vouched_id; before that the one it last sent; 0: none */
@@ -56,6 +60,7 @@ struct non_member {
     uint64_t id;
     char address[GROUP_ADDRESS_BYTES]; /* as it said itself; "" from an older program */
     bool arbiter;
+    bool formed; /* it has been a member before */
     uint64_t seen_us;
 };
 
@@ -100,6 +105,7 @@ struct raft_group {
     struct refusals refusals;
     struct non_member non_members[NON_MEMBERS_MAX];
     bool removed;             /* as last logged */
+    uint64_t listed_index;    /* of the newest membership with this node that a greeting has shown */
     uint64_t noted_index;     /* membership_index + 1 when the members were noted last; 0: not yet */
     uint64_t change_again_us; /* the leader's next try to go on with a change */
 
@@ -201,6 +207,14 @@ bool members_has(const struct group_membership *membership, const char *name, ui
 /* The member of that name. One whose removal is not committed is still a member: the removal may fail, and
  * may need that very member to commit. NULL: none. */
 const struct group_membership_member *members_find(const struct raft_group *group, const char *name);
+
+/* ---- addresses.c ---- */
+const struct group_node *addresses_own_node(const struct raft_group *group);
+/* The membership that counts has this address for the peer. */
+void addresses_follow_log(struct peer *peer, const char *address);
+/* The peer has answered on our link. */
+void addresses_confirm(struct peer *peer);
+void addresses_tick(struct peer *peer, uint64_t now_us);
 
 /* ---- change.c ---- */
 /* On the leader: the next step of a change under way, if it is possible now. */

@@ -38,6 +38,7 @@ static void rename_peer(struct raft_group *group, struct peer *peer, uint64_t id
         return;
     }
     peer->id = id;
+    peer->trouble[0] = '\0';
     peers_reset(peer); /* it greeted as another one */
 }
 
@@ -50,8 +51,11 @@ enum error_code members_learn(struct raft_group *group, struct error *err)
             peer->vouched_id = 0; /* we have come as far as that greeting */
         if (peer->name[0] == '\0' || (peer->vouched_id != 0 && peer->vouched_id == peer->id))
             continue;
-        if (member)
+        if (member) {
             peer->former_until_us = 0;
+            peer->arbiter = member->arbiter;
+            addresses_follow_log(peer, member->address);
+        }
         rename_peer(group, peer, member ? member->id : 0);
     }
     for (unsigned i = 0; i < group->membership.count; i++) {
@@ -62,12 +66,13 @@ enum error_code members_learn(struct raft_group *group, struct error *err)
         if (member->id == group->id || strcmp(member->name, group->name) == 0 ||
             peers_by_name(group, member->name))
             continue;
-        log_warning("cluster \"%s\": the group has a member \"%s\" (%s) that is not in `nodes`; add it there",
-                    group->cluster, member->name, member->address);
+        log_info("cluster \"%s\": the member \"%s\" (%s) was not in `nodes` when this program started",
+                 group->cluster, member->name, member->address);
         failed = peers_add(group, member->name, member->address, member->arbiter, false, err);
         if (failed)
             return failed;
         peers_by_name(group, member->name)->id = member->id;
+        addresses_follow_log(peers_by_name(group, member->name), member->address);
     }
     return ERR_OK;
 }
@@ -151,11 +156,20 @@ void group_note_members(struct raft_group *group, const char *control_socket)
 
 /* ---- what time brings ---- */
 
+/* A member of another name has its address now. */
+static bool is_taken_over(const struct raft_group *group, const struct peer *peer)
+{
+    for (unsigned i = 0; i < group->membership.count; i++)
+        if (strcmp(group->membership.members[i].address, peer->address) == 0)
+            return true;
+    return false;
+}
+
 static void dismiss(struct raft_group *group, struct peer *peer)
 {
     peer->former_until_us = 0;
     peer->id = 0;
-    if (peer->configured) {
+    if (peer->configured && !is_taken_over(group, peer)) {
         peers_reset(peer); /* it greets again, and is told */
         return;
     }
@@ -173,6 +187,8 @@ static bool is_removed(struct raft_group *group, uint64_t now_us)
     if (formation_includes_us(group, &group->membership))
         return false;
     /* One that has just been let in reads of times when it was no member yet. */
+    if (group->applied_index >= group->membership_index && group->membership_index > group->listed_index)
+        return true;
     raft_trace_status(&group->tracer, group->raft, now_us, &status);
     return status.leader == 0;
 }
@@ -181,16 +197,16 @@ void members_tick(struct raft_group *group, uint64_t now_us)
 {
     bool removed;
 
-    for (unsigned i = 0; i < group->peer_count; i++)
+    for (unsigned i = 0; i < group->peer_count; i++) {
         if (group->peers[i].former_until_us && now_us >= group->peers[i].former_until_us)
             dismiss(group, &group->peers[i]);
+        addresses_tick(&group->peers[i], now_us);
+    }
     removed = is_removed(group, now_us);
     if (removed == group->removed)
         return;
     group->removed = removed;
     if (removed)
-        log_warning("cluster \"%s\": this node was removed from the group; to add it again, run `mhactl "
-                    "member add %s` on a member",
-                    group->cluster, group->name);
+        log_warning("cluster \"%s\": %s", group->cluster, group_removed(group));
     engine_note_change(group);
 }

@@ -94,6 +94,7 @@ static void on_answer(struct peer *peer, const struct wire_hello *hello)
         return;
     }
     peer->welcomed = true;
+    addresses_confirm(peer);
     peer->unformed = !hello->formed;
     peer->heard_us = clock_now_us();
     peer->trouble[0] = '\0';
@@ -132,8 +133,10 @@ static void on_link_down(void *context, struct net_link *link, const char *why)
     struct peer *peer = net_link_user(link);
 
     (void)context;
-    if (peer->welcomed)
+    if (peer->welcomed) {
         log_notice("cluster \"%s\": lost %s (%s): %s", peer->group->cluster, peer->name, peer->address, why);
+        peer->changed_us = clock_now_us();
+    }
     peer->welcomed = false;
     engine_note_change(peer->group);
 }
@@ -178,6 +181,8 @@ static void on_greeting(struct raft_group *group, struct net_conn *conn, const s
         net_conn_close(peer->conn); /* an older one, from before it dialled again */
     }
     peer->conn = conn;
+    peer->changed_us = clock_now_us();
+    memcpy(peer->announced, hello->address, sizeof peer->announced);
     peer->heard_us = clock_now_us();
     net_conn_set_user(conn, peer);
     net_link_hurry(peer->link);
@@ -243,8 +248,10 @@ static void on_closed(void *context, struct net_conn *conn, const char *why)
 
     (void)context;
     (void)why;
-    if (peer && peer->conn == conn)
+    if (peer && peer->conn == conn) {
         peer->conn = NULL;
+        peer->changed_us = clock_now_us();
+    }
 }
 
 const struct net_callbacks peers_callbacks = {

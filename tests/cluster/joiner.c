@@ -18,6 +18,7 @@ int main(int argc, char **argv)
     if (argc < 7)
         return 2;
     request.version = 1;
+    request.takes_over = true;
     request.step =
         strcmp(argv[3], "enter") == 0 ? MHA__JOIN_STEP__JOIN_STEP_ENTER : MHA__JOIN_STEP__JOIN_STEP_SETTINGS;
     request.name = argv[4];
