@@ -149,7 +149,7 @@ struct worker_records {
     bool foreign;            /* it is another cluster's, and the server was never this one's */
 };
 
-enum upkeep_job { UPKEEP_RECORD, UPKEEP_NOTES, UPKEEP_ACCOUNT, UPKEEP_JOBS };
+enum upkeep_job { UPKEEP_RECORD, UPKEEP_NOTES, UPKEEP_ACCOUNT, UPKEEP_DEPARTED, UPKEEP_JOBS };
 
 struct upkeep_outcome {
     uint64_t again_us;              /* no probe from before that begins the job again */
@@ -160,7 +160,8 @@ struct upkeep_outcome {
 struct worker_upkeep {
     struct task task;
     unsigned member_count;
-    char members[ACKNOWLEDGERS_MAX][DB_NODE_BYTES]; /* the data nodes */
+    char members[ACKNOWLEDGERS_MAX][DB_NODE_BYTES];  /* the data nodes */
+    char departed[ACKNOWLEDGERS_MAX][DB_NODE_BYTES]; /* former ones, to be forgotten; "": a free slot */
     struct upkeep_outcome outcomes[UPKEEP_JOBS];
     uint64_t began_us;
     /* the job's arguments and results */

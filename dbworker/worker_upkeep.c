@@ -1,7 +1,8 @@
 /* What the cluster keeps in a server, repaired without a request: the epoch record and the notes on its GTIDs
  * after a dump has replaced them, and each member's replication account, long before a failure calls for it.
+ * When a member leaves, its account or slot is dropped.
  *
- * The record is logged, so it has a connection of its own, and nobody waits for it. The other two are not
+ * The record is logged, so it has a connection of its own, and nobody waits for it. The others are not
  * logged, and have to get past super_read_only: they borrow the ops connection between two operations. */
 #include <stdio.h>
 #include <string.h>
@@ -18,10 +19,59 @@
  * long. */
 #define BORROW_US 2000000
 
+static bool lists(const Mha__DbMembers *members, const char *name)
+{
+    for (size_t i = 0; i < members->n_names; i++)
+        if (strcmp(members->names[i], name) == 0)
+            return true;
+    return false;
+}
+
+static void rename_departed(struct worker_upkeep *upkeep, const char *from, const char *to)
+{
+    for (unsigned i = 0; i < ACKNOWLEDGERS_MAX; i++)
+        if (strcmp(upkeep->departed[i], from) == 0) {
+            memmove(upkeep->departed[i], to, strlen(to) + 1);
+            return;
+        }
+}
+
+/* Only nodes that were seen to leave: any other account with such a name may be an operator's. A list
+ * without this node is from before it joined, or after it left. */
+static void note_departed(struct worker *worker, const Mha__DbMembers *members)
+{
+    struct worker_upkeep *upkeep = &worker->upkeep;
+
+    for (size_t i = 0; i < members->n_names; i++)
+        rename_departed(upkeep, members->names[i], "");
+    for (unsigned i = 0; i < upkeep->member_count && lists(members, worker->node); i++)
+        if (!lists(members, upkeep->members[i]))
+            rename_departed(upkeep, "", upkeep->members[i]);
+    /* A replacement of the same name follows at once. */
+    upkeep->outcomes[UPKEEP_DEPARTED].again_us = clock_now_us() + AGAIN_US;
+}
+
+/* NULL: none. While commits wait for acknowledgements, withdrawing a node's is left to the agent. */
+static const char *next_departed(const struct worker *worker)
+{
+    const struct probe_result *probed = &worker->probed;
+
+    for (unsigned i = 0; i < ACKNOWLEDGERS_MAX; i++) {
+        const char *name = worker->upkeep.departed[i];
+        bool may_acknowledge = false;
+        for (unsigned k = 0; k < probed->acknowledger_count; k++)
+            may_acknowledge |= strcmp(probed->acknowledgers[k], name) == 0;
+        if (name[0] && !(may_acknowledge && !probed->read_only && probed->acks > 0))
+            return name;
+    }
+    return NULL;
+}
+
 void worker_take_members(struct worker *worker, const Mha__DbMembers *members)
 {
     struct worker_upkeep *upkeep = &worker->upkeep;
 
+    note_departed(worker, members);
     upkeep->member_count = 0;
     for (size_t i = 0; i < members->n_names && upkeep->member_count < ACKNOWLEDGERS_MAX; i++)
         if (members->names[i][0] && strlen(members->names[i]) < DB_NODE_BYTES)
@@ -58,6 +108,8 @@ static bool is_needed(const struct worker *worker, enum upkeep_job job)
                lease_lives(&worker->permit.lease, clock_now_us(), records->newest);
     case UPKEEP_NOTES: /* an open server's probe writes them */
         return worker->kind->write_notes && worker->probed.read_only && worker->gtid_reset.overwritten;
+    case UPKEEP_DEPARTED:
+        return worker->kind->forget_node && next_departed(worker);
     default:
         return worker->kind->make_account && member_without_account(worker);
     }
@@ -73,6 +125,8 @@ static void upkeep_job(void *context)
             worker->kind->restore_record(worker->adapter, upkeep->epoch, worker->node, &upkeep->error);
     else if (upkeep->job == UPKEEP_NOTES)
         upkeep->code = worker->kind->write_notes(worker->adapter, &upkeep->error);
+    else if (upkeep->job == UPKEEP_DEPARTED)
+        upkeep->code = worker->kind->forget_node(worker->adapter, upkeep->node, &upkeep->error);
     else
         upkeep->code = worker->kind->make_account(worker->adapter, upkeep->node, &upkeep->error);
 }
@@ -84,6 +138,8 @@ static void on_upkeep_done(void *context)
     struct upkeep_outcome *outcome = &upkeep->outcomes[upkeep->job];
     const char *failure = upkeep->code == ERR_OK ? "" : upkeep->error.text;
 
+    if (upkeep->job == UPKEEP_DEPARTED && !failure[0])
+        rename_departed(upkeep, upkeep->node, "");
     if (failure[0] && strcmp(failure, outcome->failure) != 0)
         log_warning("%s", failure);
     snprintf(outcome->failure, sizeof outcome->failure, "%s", failure);
@@ -99,6 +155,8 @@ static void begin(struct worker *worker, enum upkeep_job job)
     upkeep->epoch = worker->records.newest;
     if (job == UPKEEP_ACCOUNT)
         strcpy(upkeep->node, member_without_account(worker));
+    if (job == UPKEEP_DEPARTED)
+        memmove(upkeep->node, next_departed(worker), sizeof upkeep->node);
     if (job == UPKEEP_RECORD && !upkeep->outcomes[job].failure[0])
         log_warning("the newest epoch in mha4rdb.epoch is %llu, not %llu: writing the record again",
                     (unsigned long long)worker->records.found, (unsigned long long)upkeep->epoch);
@@ -120,7 +178,8 @@ void worker_keep_up(struct worker *worker)
             outcome->failure[0] = '\0';
             continue;
         }
-        if (outcome->failure[0] && !probed->trouble[0]) {
+        if (outcome->failure[0] && !probed->trouble[0] &&
+            job != UPKEEP_DEPARTED) { /* which endangers nothing */
             probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
             snprintf(probed->trouble, sizeof probed->trouble, "%s", outcome->failure);
         }

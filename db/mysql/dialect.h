@@ -111,6 +111,7 @@ enum statement {
     STATEMENT_LOG_ON,
     STATEMENT_ACCOUNT_LOCK,
     STATEMENT_ACCOUNT_UNLOCK,
+    STATEMENT_ACCOUNT_DROP,
     STATEMENT_ACCOUNT_MAY_MAKE, /* a row: our account may create replicas' accounts */
     STATEMENT_ACCOUNT_PASSWORD, /* MariaDB only: an account's hash and plugin, which STATEMENT_ACCOUNT_MAKE
                                    takes, so that no log has the password; MySQL itself hides it in all */

@@ -181,7 +181,7 @@ struct sql_tables {
     .note_gtid_reset = sql_note_gtid_reset, .log_file = sql_log_file, .login = sql_login,                   \
     .login_as_replica = sql_login_as_replica, .renew = sql_renew, .write_logged = sql_write_logged,         \
     .make_account = sql_make_account, .write_notes = sql_write_notes, .restore_record = sql_restore_record, \
-    .disown_records = SQL_DISOWN_RECORDS, .check = sql_check
+    .disown_records = SQL_DISOWN_RECORDS, .forget_node = sql_drop_account, .check = sql_check
 
 struct adapter {
     const struct sql_kind *sql;
@@ -435,6 +435,7 @@ adapter_operation sql_drain;
 enum error_code sql_acknowledgers(struct adapter *adapter, struct session *session,
                                   struct probe_result *probed, struct error *err);
 adapter_operation sql_set_acknowledging;
+enum error_code sql_drop_account(struct adapter *adapter, const char *node, struct error *err);
 enum error_code sql_make_account(struct adapter *adapter, const char *node, struct error *err);
 
 /* sql_primary.c */

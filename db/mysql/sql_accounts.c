@@ -491,3 +491,35 @@ enum error_code sql_set_acknowledging(struct adapter *adapter, struct adapter_ca
         code = end_senders(session, call, user, err);
     return code;
 }
+
+/* Only what make_account could create again, since the node may be added back. */
+enum error_code sql_drop_account(struct adapter *adapter, const char *node, struct error *err)
+{
+    struct model model = {.which = 0};
+    struct senders senders = {0};
+    struct session *session;
+    char user[DB_TEXT_BYTES];
+    bool may = false;
+
+    if (!db_accounts_per_node(adapter->settings))
+        return ERR_OK;
+    db_replication_user(adapter->settings, node, user, sizeof user);
+    db_replication_user(adapter->settings, DB_STANDBY_NAME, model.user, sizeof model.user);
+    enum error_code code = sql_ops_unswept(adapter, &session, err);
+    if (code == ERR_OK)
+        code = session_ask_rows(session, STATEMENT_ACCOUNT_MAY_MAKE, NO_ARGUMENTS, note_row, &may, err);
+    if (code != ERR_OK || !may)
+        return code;
+    /* A session outlives its account, and could then acknowledge unseen. */
+    code = set_locked(adapter, session, user, true, err);
+    if (code == ERR_OK)
+        code = end_senders_once(session, user, true, &senders, err);
+    for (; code == ERR_OK; model.which++) {
+        model.seen = 0;
+        code = visit_accounts(adapter, session, note_model, &model, err);
+        if (code != ERR_OK || model.which >= model.seen)
+            break;
+        code = change_account(adapter, session, STATEMENT_ACCOUNT_DROP, ARGUMENTS(user, model.host), err);
+    }
+    return code;
+}

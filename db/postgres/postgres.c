@@ -404,5 +404,6 @@ const struct adapter_kind adapter_postgresql = {
                    [DB_OP_OPEN] = operate,
                    [DB_OP_SET_COMMIT_RULE] = operate,
                    [DB_OP_SET_ACKNOWLEDGING] = set_acknowledging},
+    .forget_node = pg_drop_slot_of,
     .check = check,
 };

@@ -140,6 +140,7 @@ void pg_housekeeping(struct adapter *adapter, enum error_code probe_code, const 
 /* The cluster's slots that nobody uses: those that are invalid, which their standbys then create again; or
  * `all`, as on a former primary, where they would hold WAL for ever. */
 enum error_code pg_drop_slots(struct pg_session *session, bool all, struct error *err);
+enum error_code pg_drop_slot_of(struct adapter *adapter, const char *node, struct error *err);
 
 /* ---- postgres_rule.c ---- */
 

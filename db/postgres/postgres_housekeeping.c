@@ -7,6 +7,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "db/postgres/postgres.h"
+#include "db/postgres/rule.h"
 
 /* An operation that begins meanwhile waits no longer than this. */
 #define OPS_CONN_US 2000000
@@ -81,6 +82,23 @@ enum error_code pg_drop_slots(struct pg_session *session, bool all, struct error
                   "WHERE slot_type = 'physical' AND NOT active AND NOT temporary "
                   "AND slot_name LIKE 'mha4rdb\\_%' AND ($1 OR wal_status = 'lost')",
                   PG_PARAMETERS(all ? "true" : "false"), err);
+}
+
+/* Fails while the node's server still streams. */
+enum error_code pg_drop_slot_of(struct adapter *adapter, const char *node, struct error *err)
+{
+    char slot[DB_NODE_BYTES];
+
+    if (!borrow_ops_conns(adapter))
+        return error_set(err, ERR_BUSY, "the agent's session is in use");
+    pg_slot_name(node, slot);
+    enum error_code code =
+        pg_run(&adapter->conns[CONN_OPS],
+               "SELECT pg_drop_replication_slot(slot_name) FROM pg_get_replication_slots() "
+               "WHERE slot_type = 'physical' AND slot_name = $1",
+               PG_PARAMETERS(slot), err);
+    pthread_mutex_unlock(&adapter->operating);
+    return code;
 }
 
 /* Other programs' slots are not ours to drop. Their consumers have moved on with the primary's address. The
