@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "db/host_name.h"
 #include "db/password.h"
 
 /* The first line of the file that `key` names; an absent key leaves "" (unix_socket authentication). */
@@ -116,10 +117,7 @@ static void check_host(struct config_file *file, const config_setting_t *group, 
                     "the address at which the other nodes reach its server",
                     out->host);
     else if (inet_pton(AF_INET, out->host, &number) != 1 && inet_pton(AF_INET6, out->host, &number) != 1)
-        config_fail(file, at,
-                    "\"host\" is \"%s\"; use an IP address: a replica resolves a name each time it connects, "
-                    "and a failover would wait for a name server that does not respond",
-                    out->host);
+        config_fail(file, at, "\"host\" is \"%s\"; use an IP address or this host's name", out->host);
 }
 
 /* A file that names only the one timeout says how long every server is waited for. */
@@ -228,6 +226,7 @@ void db_settings_read(struct config_file *file, const config_setting_t *group, s
     config_get_string(file, group, "user", NULL, out->user, sizeof out->user);
     read_password(file, group, "password_file", false, out->password_file, out->password,
                   sizeof out->password);
+    db_resolve_host(file, config_place(group, "host"), out->host);
     check_host(file, group, out);
     read_replication(file, group, out);
     out->probe_interval_ms = config_get_unsigned(file, group, "probe_interval_ms", 250, 10, 60000);

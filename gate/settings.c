@@ -7,13 +7,14 @@
 #include <sys/un.h>
 
 #include "common/base/config.h"
+#include "common/net/own_name.h"
 #include "gate/health.h"
 
 /* ":8008" is every address of the host. */
 static void read_address(struct config_file *file, const config_setting_t *group,
                          struct gate_listener_settings *out)
 {
-    char text[sizeof out->listen + 1];
+    char text[sizeof out->listen + 1], number[OWN_NAME_BYTES];
     struct in6_addr address;
     bool good, all;
 
@@ -22,14 +23,18 @@ static void read_address(struct config_file *file, const config_setting_t *group
         return;
     all = out->listen[0] == ':';
     snprintf(text, sizeof text, "%s%s", all ? "*" : "", out->listen);
-    good = config_parse_address(text, out->host, sizeof out->host, &out->port) && out->port != 0 &&
-           (all || inet_pton(AF_INET, out->host, &address) == 1 ||
-            inet_pton(AF_INET6, out->host, &address) == 1);
+    good = config_parse_address(text, out->host, sizeof out->host, &out->port) && out->port != 0;
+    if (good && out->host[strspn(out->host, "*0123456789.")] &&
+        own_name_resolve(out->host, number, NULL) == ERR_OK)
+        snprintf(out->host, sizeof out->host, "%s", number);
+    good = good && (all || inet_pton(AF_INET, out->host, &address) == 1 ||
+                    inet_pton(AF_INET6, out->host, &address) == 1);
     if (all)
         out->host[0] = '\0';
     if (!good)
         config_fail(file, config_place(group, "listen"),
-                    "\"%s\" is not a listen address; write \":8008\" for all addresses of this host, or a "
+                    "\"%s\" is not a listen address; write \":8008\" for all addresses of this host, a name "
+                    "that resolves to one of them, or a "
                     "numeric address, such as \"192.0.2.11:8008\" or \"[2001:db8::11]:8008\"",
                     out->listen);
 }

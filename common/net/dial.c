@@ -1,6 +1,8 @@
 #include "common/net/dial.h"
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -10,6 +12,8 @@
 #include "common/base/io.h"
 
 #define TIMER DIAL_ADDRESSES_MAX /* its number among the sockets' */
+/* 15 seconds. By default the kernel takes two minutes to give up on a firewall that drops packets. */
+#define SYN_RETRIES 3
 
 struct race {
     int all; /* an epoll, because a waiter takes one descriptor */
@@ -43,6 +47,8 @@ static void begin_next(struct race *race)
         int fd = socket(to->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
         race->next = to->ai_next;
+        if (fd >= 0)
+            (void)setsockopt(fd, IPPROTO_TCP, TCP_SYNCNT, &(int){SYN_RETRIES}, sizeof(int));
         if (fd >= 0 && (connect(fd, to->ai_addr, to->ai_addrlen) == 0 || errno == EINPROGRESS) &&
             watch(race, fd, EPOLLOUT, race->begun)) {
             race->sockets[race->begun++] = fd;
@@ -95,7 +101,8 @@ enum error_code dial_any(const struct addrinfo *addresses, const char *name,
         begin_next(&race);
     while (code == ERR_OK && *fd < 0) {
         if (race.running == 0)
-            code = error_set(err, ERR_IO, "%s cannot be reached: %s", name, strerror(race.failure));
+            code = error_set(err, ERR_IO, "%s cannot be reached: %s%s", name, strerror(race.failure),
+                             race.failure == ETIMEDOUT ? "; does a firewall block that port?" : "");
         else if ((code = waiter->wait(waiter->context, race.all, POLLIN, err)) == ERR_OK)
             *fd = take_news(&race);
     }

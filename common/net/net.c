@@ -15,8 +15,10 @@
 
 #include "common/base/clock.h"
 #include "common/base/config.h"
+#include "common/base/log.h"
 #include "common/net/frames.h"
 #include "common/net/internal.h"
+#include "common/net/own_name.h"
 
 #define LISTEN_BACKLOG 128
 #define ACCEPT_AGAIN_MS 100
@@ -169,7 +171,7 @@ enum error_code net_listen(struct net *net, const char *address, struct error *e
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
     struct addrinfo *found = NULL;
-    char host[256];
+    char host[256], number[OWN_NAME_BYTES];
     char service[8];
     unsigned port;
     int failed;
@@ -180,7 +182,11 @@ enum error_code net_listen(struct net *net, const char *address, struct error *e
         return error_set(err, ERR_INVALID,
                          "\"%s\" is not an address to listen on; write host:port or [v6]:port", address);
     snprintf(service, sizeof service, "%u", port);
-    failed = getaddrinfo(host, service, &hints, &found);
+    bool resolved = own_name_resolve(host, number, NULL) == ERR_OK;
+    if (resolved && strcmp(number, OWN_NAME_ANY) == 0 && strcmp(host, number) != 0)
+        log_notice("%s resolves to a loopback address here, so port %u is opened on all IPv4 addresses", host,
+                   port);
+    failed = getaddrinfo(resolved ? number : host, service, &hints, &found);
     if (failed)
         return error_set(err, ERR_INVALID, "cannot listen on %s: %s; give one of this host's own addresses",
                          address, gai_strerror(failed));

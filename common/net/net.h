@@ -17,7 +17,7 @@
  * and dialled again; an unanswered dial is given up after a quarter of it and repeated at once, so that a
  * healed cut is noticed soon.
  *
- * Addresses are numeric, or names: a name to listen on is resolved once, by the system's resolver; a name to
+ * Addresses are numeric, or names: a name to listen on is resolved once, by own_name.h; a name to
  * dial is asked for at every dial, without blocking, from /etc/hosts and the servers of /etc/resolv.conf as
  * they are then (evdns, so no other nsswitch source). Nothing waits for the answer but the first dial: the
  * others go to the addresses that are known already.

@@ -14,6 +14,7 @@
 #include "common/net/dial.h"
 #include "common/net/frames.h"
 #include "common/net/internal.h"
+#include "common/net/own_name.h"
 
 /* The kernel's own timeout for bytes that nobody acknowledges: a limit of ours (TCP_USER_TIMEOUT) would
  * count a reader that is slow, its window closed, as one that is gone. For how long is the owner's to say, in
@@ -35,14 +36,15 @@ struct net_stream {
 static enum error_code resolve(const char *address, bool passive, struct addrinfo **out, struct error *err)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = passive ? AI_PASSIVE : 0};
-    char host[256], service[8];
+    char host[256], service[8], number[OWN_NAME_BYTES];
     unsigned port;
     int result;
 
     if (!config_parse_address(address, host, sizeof host, &port))
         return error_set(err, ERR_INVALID, "\"%s\" is not an address; write host:port", address);
     snprintf(service, sizeof service, "%u", port);
-    result = getaddrinfo(host, service, &hints, out);
+    result = getaddrinfo(passive && own_name_resolve(host, number, NULL) == ERR_OK ? number : host, service,
+                         &hints, out);
     if (result != 0)
         return error_set(err, ERR_INVALID, "%s: %s", address, gai_strerror(result));
     return ERR_OK;
