@@ -82,6 +82,7 @@ static void summarize(const struct arbiter_cluster *cluster, Mha__StatusReply *s
                  reachable > majority
                      ? "the group tolerates the loss of any one member"
                      : "no further member may fail: the cluster would stop until one is back");
+    group_is_unreachable(cluster->group, memory->summary, sizeof memory->summary);
     status->summary = memory->summary;
     status->if_one_fails = memory->if_one_fails;
 }

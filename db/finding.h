@@ -19,6 +19,7 @@
     FINDING(MEMBER_SILENT, "member-silent", "agent") \
     FINDING(MEMBER_NOT_CHECKED, "member-not-checked", "check") \
     FINDING(MEMBERS_APART, "members-apart", "connection") \
+    FINDING(TWO_VOTERS, "two-voters", "quorum") \
     FINDING(PROGRAM_OLDER, "program-older", "mha4rdb") \
     FINDING(PROGRAM_CANNOT_APPLY, "program-cannot-apply", "mha4rdb") \
     FINDING(SETTINGS_DIFFER, "settings-differ", NULL) \

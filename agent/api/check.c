@@ -223,6 +223,13 @@ static void compare(const struct gathering *gathering, struct findings *out)
                                          .two_keys = has_two_keys(agent, part->name),
                                          .asked_us = part->asked_us,
                                          .answered_us = part->answered_us};
+        struct group_member member;
+        if (agent_member_named(agent, part->name, &member)) {
+            nodes[i].only_calls = member.calls && !member.connected;
+            nodes[i].only_answers = member.connected && !member.calls;
+            nodes[i].voter = member.voter;
+            nodes[i].address = member.address;
+        }
     }
     compare_nodes(&input, out);
     server_places_check(agent, 0, out);

@@ -18,6 +18,10 @@ struct compare_node {
     const Mha__ControlReply *reply; /* NULL: it has not answered */
     const char *trouble;            /* why not, as far as the one that was asked knows; "" */
     bool other_key;                 /* `trouble` is that it has another key */
+    bool only_calls;                /* it connects to the node that was asked, which cannot connect to it */
+    bool only_answers;              /* the other way round */
+    bool voter;
+    const char *address;
     bool two_keys;                  /* it has a next key beside the one in force (common/net/keyring.h) */
     uint64_t asked_us, answered_us; /* CLOCK_REALTIME here when it was asked, and when the answer came */
 };

@@ -79,6 +79,21 @@ static void report_silence(const struct compare_node *node, struct findings *out
                  node->trouble[0] ? node->trouble : "the cause is unknown");
 }
 
+/* Each side sends on a connection of its own, so `silent` cannot be checked although it runs. */
+static void report_one_way(const struct compare_node *self, const struct compare_node *silent,
+                           struct findings *out)
+{
+    const struct compare_node *to = silent->only_calls ? silent : self, *from = to == self ? silent : self;
+    char remedy[REMEDY_BYTES];
+
+    snprintf(remedy, sizeof remedy,
+             "ss -ltn   (on %s: check its address in `nodes`, its `listen` and its firewall)", to->name);
+    findings_add(out, silent->name, true, FINDING_MEMBER_SILENT, remedy,
+                 "it was not checked: %s is connected to %s, but %s has no connection to %s at %s%s%s",
+                 to->name, from->name, from->name, to->name, to->address, to == silent ? ": " : "",
+                 to == silent ? silent->trouble : "");
+}
+
 static void compare_presence(const struct compare_input *input, struct findings *out)
 {
     struct keys keys = count_keys(input);
@@ -93,6 +108,8 @@ static void compare_presence(const struct compare_input *input, struct findings 
                 out, node->name, true, FINDING_MEMBER_NOT_CHECKED,
                 "mhactl check   (once more; if it persists, journalctl -n 50 -u mha4rdb-agent there)",
                 "it could not be checked: %s", node->reply->error);
+        else if (!node->reply && keys.self && (node->only_calls || node->only_answers))
+            report_one_way(keys.self, node, out);
         else if (!node->reply && !node->other_key)
             report_silence(node, out);
         else if (!node->reply && !odd)
@@ -138,9 +155,27 @@ static void check_rotation(const struct compare_input *input, struct findings *o
                  count, input->count);
 }
 
+static void check_voters(const struct compare_input *input, struct findings *out)
+{
+    unsigned voters = 0;
+    bool arbiter = false;
+
+    for (unsigned i = 0; i < input->count; i++) {
+        voters += input->nodes[i].voter;
+        arbiter |= input->nodes[i].voter && input->nodes[i].arbiter;
+    }
+    if (voters == 2)
+        findings_add(out, "", false, FINDING_TWO_VOTERS,
+                     input->count > 2 ? "mhactl member list   (it shows what the third is waiting for)"
+                     : arbiter        ? "mhactl invite"
+                                      : "mhactl invite --arbiter",
+                     "only two members vote: if either fails, no server can accept writes");
+}
+
 void compare_members(const struct compare_input *input, struct findings *out)
 {
     compare_presence(input, out);
     compare_connections(input, out);
+    check_voters(input, out);
     check_rotation(input, out);
 }

@@ -285,7 +285,12 @@ static void take_question(struct invited *invited, struct net_conn *conn, const 
     if (!admission_judge(admission, &cluster, asked, net_conn_peer_address(conn), clock_now_us(), error)) {
         log_warning("%s presented an invitation code and was refused: %s", net_conn_peer_address(conn),
                     error);
-        answer_text(conn, error, false);
+        /* A namesake that has just lost power still looks alive. */
+        struct group_member namesake;
+        answer_text(conn, error,
+                    asked->step == MHA__JOIN_STEP__JOIN_STEP_SETTINGS &&
+                        agent_member_named(invited->join->agent, asked->name, &namesake) && !namesake.self &&
+                        strcmp(namesake.address, asked->address) != 0);
     } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_SETTINGS) {
         give_settings(invited, conn, admission_find_place(admission, &cluster, asked).predecessor_first);
     } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_ENTER) {

@@ -14,6 +14,7 @@
 #define REFUSED_US (30 * 1000000ull)     /* the agents have created its account long before */
 #define REMIND_US (300 * 1000000ull)
 #define ACCOUNT_US (60 * 1000000ull)
+#define SETTINGS_TRIES 8 /* a second apart: the connections of a host that has lost power last for five */
 #define CHECK_TIMEOUT_MS 30000
 /* Nobody tells by himself how far it is: so often is asked. */
 #define ASK_INTERVAL_US 200000
@@ -117,8 +118,14 @@ static enum ctl_exit get_settings(struct joining *joining)
     struct error err;
     enum ctl_exit result = CTL_OK;
 
-    if (ask(joining, MHA__JOIN_STEP__JOIN_STEP_SETTINGS, &reply, &err) != ERR_OK)
-        return complain(joining, &err);
+    for (unsigned tries = 1;; tries++) {
+        if (ask(joining, MHA__JOIN_STEP__JOIN_STEP_SETTINGS, &reply, &err) != ERR_OK)
+            return complain(joining, &err);
+        if (!reply->again || tries == SETTINGS_TRIES)
+            break;
+        mha__join_reply__free_unpacked(reply, NULL);
+        sleep(1);
+    }
     if (reply->error[0]) {
         fprintf(joining->ctl->err, "mhactl join: %s: %s\n", joining->listener.address, reply->error);
         result = CTL_REFUSED;

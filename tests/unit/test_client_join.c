@@ -59,6 +59,9 @@ static void database_host_as_the_third(void)
     says(JOIN_GOES_ON, "db2: ");
     it.node[1].voter = it.node[1].in_sync = true;
     says(JOIN_DONE, "is in sync");
+    it.database[1].trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_ACCOUNT_REFUSED;
+    it.database[1].trouble = s("db1 refuses the account");
+    says(JOIN_IS_REFUSED, "db1 refuses the account");
 }
 
 static void empty_server_without_the_logs(void)

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/join/admission.h"
+#include "agent/join/steps.h"
 
 #define NOW_US 5000000000ull
 
@@ -35,6 +35,7 @@ static struct admission begin(bool arbiter)
     request.address = (char *)"192.0.2.12:7420";
     request.server_kind = (char *)(arbiter ? "" : "mariadb");
     request.arbiter = arbiter;
+    request.takes_over = true;
     return (struct admission){.arbiter = arbiter, .begun_us = NOW_US};
 }
 
@@ -70,7 +71,7 @@ static void one_host_for_a_time(void)
     /* what it has begun it may end */
     request.step = MHA__JOIN_STEP__JOIN_STEP_ENTER;
     CU_ASSERT(comes(&admission, "192.0.2.12:40001", ADMISSION_VALID_US));
-    CU_ASSERT_EQUAL(admission_end_us(&admission), NOW_US + ADMISSION_REMEMBERED_US);
+    CU_ASSERT_EQUAL(admission_end_us(&admission), NOW_US + ADMISSION_VALID_US + ADMISSION_REMEMBERED_US);
 }
 
 static void as_what_the_code_says(void)
@@ -130,6 +131,113 @@ static void a_place_that_is_free(void)
     is_refused(&admission, "a replication account of its own");
 }
 
+/* ---- replacing ---- */
+
+/* db1 is the primary; db2 and the arbiter run. The host that comes is at 192.0.2.20. */
+static struct admission begin_with_three(const char *name, bool arbiter)
+{
+    struct admission admission = begin(arbiter);
+
+    add("db2", "192.0.2.12:7420", false);
+    add("arb", "192.0.2.13:7420", true);
+    members[1].connected = members[2].connected = true;
+    cluster.primary = 1;
+    request.name = (char *)name;
+    request.address = (char *)"192.0.2.20:7420";
+    return admission;
+}
+
+static void enters_by(const struct admission *admission, Mha__MemberChange change, const char *name)
+{
+    struct join_next next;
+
+    join_next_to_enter(admission, &cluster, &request, false, NOW_US, &next);
+    CU_ASSERT_EQUAL(next.what, JOIN_NEXT_WAIT); /* nobody is removed for a host that does not run */
+    join_next_to_enter(admission, &cluster, &request, true, NOW_US, &next);
+    CU_ASSERT_EQUAL_FATAL(next.what, JOIN_NEXT_CHANGE);
+    CU_ASSERT_EQUAL(next.change.change, change);
+    CU_ASSERT_STRING_EQUAL(next.change.name, name);
+}
+
+static void cannot_replace(struct admission *admission, const char *name, const char *why)
+{
+    CU_ASSERT(!admission_replace(admission, &cluster, name, error));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error, why));
+}
+
+static void only_a_dead_namesake_is_displaced(void)
+{
+    struct admission admission = begin_with_three("db2", false);
+    struct join_next next;
+
+    is_refused(&admission, "running at 192.0.2.12");
+    members[1].connected = false;
+    members[1].calls = true;
+    is_refused(&admission, "running at 192.0.2.12");
+    members[1].calls = false;
+    CU_ASSERT(comes(&admission, "192.0.2.20:40000", 0));
+    CU_ASSERT_STRING_EQUAL(admission.replaces, "db2");
+    enters_by(&admission, MHA__MEMBER_CHANGE__MEMBER_CHANGE_REPLACE, "db2");
+    members[1].heard_us = NOW_US - JOIN_SILENT_US + 1;
+    join_next_to_enter(&admission, &cluster, &request, true, NOW_US, &next);
+    CU_ASSERT_EQUAL(next.what, JOIN_NEXT_WAIT);
+}
+
+static void the_primary_stays(void)
+{
+    struct admission admission = begin_with_three("db2", false);
+    struct join_next next;
+
+    cannot_replace(&admission, "db1", "mhactl switchover");
+    cluster.primary = 2;
+    members[1].connected = false;
+    cannot_replace(&admission, "db2", "only copy of acknowledged writes");
+    is_refused(&admission, "only copy of acknowledged writes");
+    request.address = (char *)members[1].address;
+    join_next_to_enter(&admission, &cluster, &request, true, NOW_US, &next);
+    CU_ASSERT_EQUAL(next.what, JOIN_NEXT_REFUSE);
+}
+
+static void mistakes_in_replacing(void)
+{
+    struct admission admission = begin_with_three("arb2", true);
+
+    cannot_replace(&admission, "db9", "no member is called");
+    cannot_replace(&admission, "db2", "one arbiter too many");
+    cluster.primary = 2;
+    cannot_replace(&admission, "db1", "a database host that stays");
+    admission = begin_with_three("db2", false);
+    CU_ASSERT(admission_replace(&admission, &cluster, "arb", error));
+    request.address = (char *)members[1].address;
+    is_refused(&admission, "run this on the new host");
+    request.takes_over = false;
+    is_refused(&admission, "cannot replace a member");
+    CU_ASSERT(!comes(&admission, "192.0.2.20:40000", ADMISSION_VALID_US));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error, "mhactl invite --replace arb"));
+}
+
+static void the_dead_go_first_and_the_living_last(void)
+{
+    struct admission admission = begin_with_three("db3", false);
+    Mha__StatusReply status = MHA__STATUS_REPLY__INIT;
+    struct join_next next;
+
+    CU_ASSERT(admission_replace(&admission, &cluster, "db2", error));
+    members[1].connected = false;
+    enters_by(&admission, MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE, "db2");
+    members[1].connected = true;
+    enters_by(&admission, MHA__MEMBER_CHANGE__MEMBER_CHANGE_ADD, "db3");
+    add("db3", request.address, false);
+    members[3].connected = true;
+    join_next_to_take_over(&admission, &cluster, &request, &status, &next);
+    CU_ASSERT_EQUAL(next.what, JOIN_NEXT_WAIT);
+    CU_ASSERT_STRING_EQUAL(next.text, "db2 stays until another replica has caught up");
+
+    admission = begin_with_three("arb2", true);
+    CU_ASSERT(admission_replace(&admission, &cluster, "arb", error));
+    enters_by(&admission, MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE, "arb");
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -140,6 +248,10 @@ int main(void)
     CU_add_test(suite, "as what the code says", as_what_the_code_says);
     CU_add_test(suite, "what cannot be a member", what_cannot_be_a_member);
     CU_add_test(suite, "a place that is free", a_place_that_is_free);
+    CU_ADD_TEST(suite, only_a_dead_namesake_is_displaced);
+    CU_ADD_TEST(suite, the_primary_stays);
+    CU_ADD_TEST(suite, mistakes_in_replacing);
+    CU_ADD_TEST(suite, the_dead_go_first_and_the_living_last);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     return CU_get_number_of_failures() ? 1 : 0;
