@@ -104,9 +104,11 @@ struct raft_group {
     struct peer peers[GROUP_PEERS_MAX];
     struct refusals refusals;
     struct non_member non_members[NON_MEMBERS_MAX];
-    bool removed;             /* as last logged */
-    uint64_t listed_index;    /* of the newest membership with this node that a greeting has shown */
-    uint64_t noted_index;     /* membership_index + 1 when the members were noted last; 0: not yet */
+    bool removed;          /* as last logged */
+    uint64_t listed_index; /* of the newest membership with this node that a greeting has shown */
+    uint64_t noted_index;  /* membership_index + 1 when the members were noted last; 0: not yet */
+    uint64_t noted_us;
+    bool note_again;          /* the last note came soon after the one before */
     uint64_t change_again_us; /* the leader's next try to go on with a change */
 
     bool small;

@@ -12,6 +12,9 @@
 #include "common/group/formation.h"
 #include "common/group/internal.h"
 
+/* systemd misses a note that is written while its unit is still acting on the one before. */
+#define NOTE_AGAIN_US 3000000u
+
 bool members_has(const struct group_membership *membership, const char *name, uint64_t id)
 {
     const struct group_membership_member *member = group_membership_by_id(membership, id);
@@ -146,6 +149,8 @@ void group_note_members(struct raft_group *group, const char *control_socket)
     if (group->noted_index == group->membership_index + 1 || !group_settled(group))
         return;
     group->noted_index = group->membership_index + 1;
+    group->note_again = clock_now_us() < group->noted_us + NOTE_AGAIN_US;
+    group->noted_us = clock_now_us();
     snprintf(path, sizeof path, "%.*snodes", end ? (int)(end + 1 - control_socket) : 0, control_socket);
     snprintf(text, sizeof text, "%u members, entry %" PRIu64 "\n", group->membership.count,
              group->membership_index);
@@ -201,6 +206,11 @@ void members_tick(struct raft_group *group, uint64_t now_us)
         if (group->peers[i].former_until_us && now_us >= group->peers[i].former_until_us)
             dismiss(group, &group->peers[i]);
         addresses_tick(&group->peers[i], now_us);
+    }
+    if (group->note_again && now_us >= group->noted_us + NOTE_AGAIN_US) {
+        group->note_again = false;
+        group->noted_index = 0;
+        engine_note_change(group);
     }
     removed = is_removed(group, now_us);
     if (removed == group->removed)

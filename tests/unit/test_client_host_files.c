@@ -138,7 +138,7 @@ static void save_says_why_it_writes_nothing(void)
     make_healthy(&it);
     check_save(NULL);
     it.status.n_nodes = 2;
-    check_save("even");
+    check_save("cannot list two members");
     make_healthy(&it);
     it.node[1].voter = false;
     check_save("vote");
