@@ -200,6 +200,11 @@ static void compare(const struct gathering *gathering, struct findings *out)
                                   .key_file = settings->group.key_file};
 
     agent_gather(agent);
+    if (group_removed(agent->group)[0]) { /* the others refuse it, and are not at fault */
+        findings_add(out, settings->group.node, true, FINDING_MEMBER_NOT_CHECKED, "mhactl leave",
+                     "it is no longer a member, so the cluster cannot be checked from here");
+        return;
+    }
     if (agent->step.input.cannot_apply) /* then it does not know who is the primary */
         return;
     input.vip = agent->vip ? policy_vip_in_service(&agent->step.input) : "";

@@ -149,7 +149,8 @@ Mha__StatusReply *api_status_make(struct agent *agent)
     fill_members(agent, storage);
     fill_host(agent, &storage->reply);
     policy_summary(input, storage->summary, sizeof storage->summary);
-    if (group_is_unreachable(agent->group, storage->summary, sizeof storage->summary))
+    if (group_is_unreachable(agent->group, storage->summary, sizeof storage->summary) ||
+        group_removed(agent->group)[0])
         storage->upgrade[0] = '\0'; /* the level in force is not known here */
     storage->reply.summary = (char *)(!storage->reply.formed      ? group_forming(agent->group)
                                       : storage->reply.removed[0] ? storage->reply.removed

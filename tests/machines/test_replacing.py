@@ -94,9 +94,8 @@ def test_dead_hosts(hosts, server):
     join(db1, new_db2, "--replace db2")
     db2.boot()
     wait_for("the old host says what to do", lambda: "mhactl leave" in db2.try_("mhactl", "status").stdout, 60, 0.5)
-    print(db2.try_("mhactl", "status").stdout)
+    assert "no longer a member" in fails(db2, "mhactl check")
     assert "member replace" not in db1.shell("mhactl status --redundant")
-    wait_for("its server has started", lambda: not db2.try_("systemctl", "is-active", db2.unit).returncode, 60, 0.5)
     db2.shell("mhactl leave")
     hosts.destroy(db2)
     wait_for_files(db1, new_db2, new_arb)
@@ -132,10 +131,9 @@ def test_another_subnet(hosts, server):
     db1, db2, arb = hosts.cluster(server)
     hosts.destroy(db2)
     db3 = hosts.add("db3", server)
-    link = "$(ip -o -4 address show scope global | awk '{print $2; exit}')"
-    db3.shell("link=%s; ip address flush dev $link; ip address add 198.51.100.14/24 dev $link; ip route add 192.0.2.0/24 dev $link" % link)
+    db3.shell("ip address flush dev eth0; ip address add 198.51.100.14/24 dev eth0; ip route add 192.0.2.0/24 dev eth0")
     for host in db1, arb:
-        host.shell("ip route add 198.51.100.0/24 dev " + link)
+        host.shell("ip route add 198.51.100.0/24 dev eth0")
     assert "198.51.100.14" in fails(db3, "timeout 100 " + join_line(db1.shell("mhactl invite --replace db2"))).split("mhactl join:")[-1]
     hosts.assert_nothing_lost()
 
