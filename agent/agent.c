@@ -107,6 +107,15 @@ static void on_report_timer(evutil_socket_t fd, short what, void *context)
 
 /* ---- a step ---- */
 
+static void name_former_members(struct agent *agent)
+{
+    struct cluster_command command;
+    struct error err;
+
+    if (former_names_step(&agent->former, &agent->step.input, &command) && !agent->step.proposed_index)
+        agent_propose(agent, &command, &err); /* or in a later step */
+}
+
 static void run_step(evutil_socket_t fd, short what, void *context)
 {
     struct agent *agent = context;
@@ -120,6 +129,7 @@ static void run_step(evutil_socket_t fd, short what, void *context)
     agent_carry_out(agent);
     if (agent->vip)
         agent_follow_vip(agent);
+    name_former_members(agent);
     trace_flush(agent->trace);
     if (agent->raft.term != agent->report_term)
         agent_send_report(agent);

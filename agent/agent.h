@@ -16,6 +16,7 @@
 #include <event2/event.h>
 
 #include "agent/cluster/failing.h"
+#include "agent/cluster/former.h"
 #include "agent/cluster/step.h"
 #include "agent/cluster/verdict.h"
 #include "agent/command.h"
@@ -83,6 +84,7 @@ struct agent {
     char last_waiting_for[POLICY_WHY_BYTES];
 
     /* only for the status */
+    struct former_names former;
     struct failing failing_ops[DB_OPS], failing_start;
     uint64_t checks_made;             /* of the own server (api/server_check.h) */
     struct verdict_findings findings; /* of all members (api/regular.h) */

@@ -120,6 +120,7 @@ static void log_command(const struct agent *agent, const struct cluster_command 
     case COMMAND_INIT_END:
         log_notice("the first start is complete: all other nodes replicate");
         break;
+    case COMMAND_FORMER:
     case COMMAND_WRITTEN:
         break;
     case COMMAND_SETTINGS:

@@ -6,7 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/clock.h"
 #include "common/base/digest.h"
+#include "common/status/findings.h"
 #include "common/status/json.h"
 #include "common/status/since.h"
 #include "common/status/status.h"
@@ -101,7 +103,8 @@ static json_t *findings_to_json(const struct status_view *view)
 {
     json_t *check;
 
-    if (!view->check)
+    /* An older one is left over from an earlier visitor. */
+    if (!view->check || view->now_us - view->checked_us > MS_TO_US(FINDINGS_PACE_MS + FINDINGS_WAIT_MS))
         return json_null();
     check = check_to_json(view->check);
     json_object_set_new(check, "ms_ago", milliseconds(view->now_us - view->checked_us));

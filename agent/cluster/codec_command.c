@@ -24,6 +24,7 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
     Mha__InitEndCommand init_end = MHA__INIT_END_COMMAND__INIT;
     Mha__WrittenCommand written = MHA__WRITTEN_COMMAND__INIT;
     Mha__VipChange vip;
+    Mha__FormerCommand former = MHA__FORMER_COMMAND__INIT;
     Mha__LevelCommand raise = MHA__LEVEL_COMMAND__INIT;
     Mha__SettingsCommand settings = MHA__SETTINGS_COMMAND__INIT;
     struct settings_message settings_storage;
@@ -134,6 +135,11 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
         written.epoch = command->epoch;
         written.position = (char *)command->position;
         message_set_body(&message.base, &written.base);
+        break;
+    case COMMAND_FORMER:
+        former.node = command->node;
+        former.name = text;
+        message_set_body(&message.base, &former.base);
         break;
     case COMMAND_VIP:
         codec_vip_to_message(&command->vip, &vip);
@@ -265,6 +271,10 @@ static bool command_from_message(const Mha__Command *message, struct cluster_com
         out->kind = COMMAND_INIT_END;
         out->id = message->init_end->id;
         return true;
+    case MHA__COMMAND__BODY_FORMER:
+        out->kind = COMMAND_FORMER;
+        out->node = message->former->node;
+        return codec_copy_text(out->text, CLUSTER_NAME_BYTES, message->former->name);
     case MHA__COMMAND__BODY_VIP:
         out->kind = COMMAND_VIP;
         return codec_vip_from_message(message->vip, &out->vip);

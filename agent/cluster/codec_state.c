@@ -81,6 +81,8 @@ Mha__ClusterState *cluster_state_to_message(const struct cluster_state *state)
         changes[i].kind = change->kind;
         changes[i].from = change->from;
         changes[i].to = change->to;
+        changes[i].from_name = (char *)change->from_name;
+        changes[i].to_name = (char *)change->to_name;
         changes[i].epoch = change->epoch;
         changes[i].reason = (char *)change->reason;
         changes[i].complete = change->complete;
@@ -115,6 +117,8 @@ static bool change_from_message(const Mha__Change *from, struct cluster_change *
     if (!codec_known(from) || !codec_known(from->phases) || !codec_change_known(from->kind) ||
         !codec_copy_text(out->reason, sizeof out->reason, from->reason) ||
         !codec_copy_text(out->position, sizeof out->position, from->position) ||
+        !codec_copy_text(out->from_name, sizeof out->from_name, from->from_name) ||
+        !codec_copy_text(out->to_name, sizeof out->to_name, from->to_name) ||
         !codec_copy_text(out->by, sizeof out->by, from->by))
         return false;
     out->at_us = from->at_us;

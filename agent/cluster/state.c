@@ -335,6 +335,17 @@ static const char *apply_init(struct cluster_state *state, const struct cluster_
     return NULL;
 }
 
+static void name_former(struct cluster_state *state, const struct cluster_command *command)
+{
+    for (unsigned i = 0; i < state->history_count; i++) {
+        struct cluster_change *change = &state->history[i];
+        if (change->from == command->node)
+            snprintf(change->from_name, CLUSTER_NAME_BYTES, "%.*s", CLUSTER_NAME_BYTES - 1, command->text);
+        if (change->to == command->node)
+            snprintf(change->to_name, CLUSTER_NAME_BYTES, "%.*s", CLUSTER_NAME_BYTES - 1, command->text);
+    }
+}
+
 const char *cluster_state_apply(struct cluster_state *state, const struct cluster_command *command)
 {
     switch (command->kind) {
@@ -394,6 +405,9 @@ const char *cluster_state_apply(struct cluster_state *state, const struct cluste
     case COMMAND_INIT:
     case COMMAND_INIT_END:
         return apply_init(state, command);
+    case COMMAND_FORMER:
+        name_former(state, command);
+        return NULL;
     case COMMAND_VIP:
         if (command->vip.id && command->vip.id != state->vip.id)
             return "the virtual IP has been changed again";

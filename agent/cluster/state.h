@@ -21,6 +21,7 @@
 #define CLUSTER_TEXT_BYTES 192    /* reasons and outcomes */
 #define CLUSTER_POSITION_BYTES 64 /* one GTID */
 #define CLUSTER_BY_BYTES 96       /* user@host */
+#define CLUSTER_NAME_BYTES 64
 #define CLUSTER_BY_ITSELF "automatic"
 #define CLUSTER_FIRST_START_CHOSEN \
     "first start: an operator chose it" /* read back from the log: never reword */
@@ -55,6 +56,7 @@ struct cluster_change {
     uint64_t id;
     Mha__ChangeKind kind;
     uint64_t from, to;
+    char from_name[CLUSTER_NAME_BYTES], to_name[CLUSTER_NAME_BYTES]; /* of former members only */
     uint64_t epoch;
     char reason[CLUSTER_TEXT_BYTES];
     struct cluster_phases phases;
@@ -157,6 +159,7 @@ enum cluster_command_kind {
     COMMAND_INIT_END,
     COMMAND_WRITTEN,
     COMMAND_VIP,
+    COMMAND_FORMER,
     COMMAND_LEVEL,
     COMMAND_SETTINGS,
 };

@@ -29,6 +29,7 @@ const char *const policy_trace_commands[POLICY_TRACE_COMMANDS] = {[COMMAND_PROMO
                                                                   [COMMAND_INIT_END] = "init-end",
                                                                   [COMMAND_WRITTEN] = "written",
                                                                   [COMMAND_VIP] = "vip",
+                                                                  [COMMAND_FORMER] = "former",
                                                                   [COMMAND_LEVEL] = "level",
                                                                   [COMMAND_SETTINGS] = "settings"};
 static const char *const exclusions[] = {"rebuild", "drain", "init"};

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"
+#include "agent/cluster/vip.h"
 #include "db/finding.h"
 
 /* What the sentences are made of. Arrays are as the input's nodes. */
@@ -95,6 +96,19 @@ static const char *vip_trouble(const struct policy_input *input, const struct po
     return vip && vip->trouble[0] ? vip->trouble : NULL;
 }
 
+/* One that is ahead in a change of the address is not at fault. */
+static void describe_other_vip(const struct policy_input *input, const struct policy_node *node, char *text,
+                               size_t size)
+{
+    const char *used = policy_vip_in_service(input);
+    const char *own = node->report && node->report->vip ? node->report->vip->address : "none";
+    bool ahead = cluster_vip_awaits(&input->state->vip, input->state->primary.node) &&
+                 strcmp(own, input->state->vip.address) == 0;
+
+    if (node->report && used[0] && strcmp(own, used) != 0 && !ahead)
+        append(text, size, "VIP: it would take %s, but clients use %s", own, used);
+}
+
 /* Returns whether it is well, or has only troubles that no takeover depends on. */
 static bool describe_health(const struct policy_input *input, const struct policy_node *node,
                             const char *fault, bool endangers, char *text, size_t size)
@@ -116,6 +130,8 @@ static bool describe_health(const struct policy_input *input, const struct polic
         append(text, size, "%s", more);
     else if (vip_trouble(input, node))
         append(text, size, "VIP: %s", vip_trouble(input, node));
+    else
+        describe_other_vip(input, node, text, size);
     if (text[0]) {
         if (fault[0] && !endangers)
             append(text, size, "; %s", fault);

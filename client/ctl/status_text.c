@@ -263,15 +263,16 @@ static void show_health(struct table *nodes, unsigned column, const Mha__NodeSta
               cut ? "..." : "");
 }
 
-static void show_node(struct table *nodes, const Mha__NodeStatus *node, bool databases_known)
+static void show_node(struct table *nodes, const Mha__StatusReply *status, const Mha__NodeStatus *node)
 {
+    bool databases_known = !status_is_arbiters(status);
     const char *position = "";
     char shown[POSITION_WIDTH];
     bool synced = !is_data(node) || !databases_known || node->in_sync;
 
     if (node->database)
         position = node->database->received[0] ? node->database->received : node->database->executed;
-    status_short_position(position, shown, sizeof shown);
+    status_moving_position(status, position, shown, sizeof shown);
     table_add_row(nodes);
     table_set(nodes, 0, CTL_BOLD, "%s%s", node->name, node->leader ? " *" : "");
     table_set(nodes, 1, CTL_PLAIN, "%s", status_kind_name(node->kind));
@@ -486,7 +487,7 @@ void status_print(const struct ctl *ctl, const Mha__StatusReply *status)
         fputc('\n', ctl->out);
         table_start(&table, 8, node_headings);
         for (size_t i = 0; i < status->n_nodes; i++)
-            show_node(&table, status->nodes[i], !status_is_arbiters(status));
+            show_node(&table, status, status->nodes[i]);
         table_print(&table, ctl);
     }
 

@@ -30,7 +30,15 @@ const char *status_node_name(const Mha__StatusReply *status, uint64_t id)
 
     if (id == 0)
         return "";
-    return node ? node->name : "unknown";
+    if (node)
+        return node->name;
+    for (size_t i = 0; status->state && i < status->state->n_history; i++) {
+        const Mha__Change *change = status->state->history[i];
+        const char *name = change->from == id ? change->from_name : change->to == id ? change->to_name : "";
+        if (name[0])
+            return name;
+    }
+    return "unknown";
 }
 
 const Mha__NodeStatus *status_primary(const Mha__StatusReply *status)
@@ -312,11 +320,29 @@ void status_short_position(const char *position, char *text, size_t size)
         for (unsigned i = 0; i < count; i++)
             used += (size_t)snprintf(whole + used, sizeof whole - used, "%s%lu-%lu-%llu", i ? "," : "",
                                      ends[i].domain, ends[i].server, ends[i].sequence);
+    } else if (strchr(position, '@') && strchr(position, ',')) {
+        snprintf(whole, sizeof whole, "%s", strrchr(position, ',') + 1);
     } else if (!shorten_set(position, whole, sizeof whole)) {
         snprintf(whole, sizeof whole, "%s", position);
     }
     if (snprintf(text, size, "%s", whole) >= (int)size)
         memcpy(text + size - 4, "...", 4);
+}
+
+void status_moving_position(const Mha__StatusReply *status, const char *position, char *text, size_t size)
+{
+    const char *record =
+        status->state && status->state->primary ? status->state->primary->epoch_position : "";
+    size_t source = strcspn(record, "-") + 1; /* the domain, or the beginning of the UUID */
+    char whole[DOMAINS_SHOWN_MAX * DOMAIN_END_BYTES], *rest;
+
+    status_short_position(position, text, size);
+    status_short_position(position, whole, sizeof whole);
+    if (strlen(whole) < size)
+        return;
+    for (const char *item = strtok_r(whole, ",", &rest); item; item = strtok_r(NULL, ",", &rest))
+        if (strncmp(item, record, is_uuid(record) ? UUID_SHOWN : source) == 0)
+            snprintf(text, size, "%s,...", item);
 }
 
 bool request_is_read_only(const Mha__ControlRequest *request)

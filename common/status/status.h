@@ -45,8 +45,10 @@ uint64_t status_phases_total_us(const Mha__Phases *phases);
 #define STATUS_TIME_BYTES 32
 void status_wall_time(uint64_t since_1970_us, char text[STATUS_TIME_BYTES]);
 /* A GTID list or set cut to what tells a person where the node stands: the last event of each domain, of each
- * server with the beginning of its UUID; "..." where it does not fit. "-" when empty. */
+ * server with the beginning of its UUID, the last timeline; "..." where it does not fit. "-" when empty. */
 void status_short_position(const char *position, char *text, size_t size);
+/* The same, but where it does not fit, the part that the primary writes to is kept. */
+void status_moving_position(const Mha__StatusReply *status, const char *position, char *text, size_t size);
 
 /* One node's rebuild in a few words, "copying from db1: 1.2 of 3.4 GB (35 %)"; "" when none runs. */
 void rebuild_describe(const Mha__NodeStatus *node, char *text, size_t size);

@@ -146,7 +146,7 @@ function showNow() {
   put(at("detail"), now.detail || "");
   at("detail").classList.toggle("alone", status.redundant === false);
   showClock(now, status.page.service, silence);
-  put(at("word"), silence > SILENCE_MS ? "silent for " + duration(silence) : "live");
+  put(at("word"), silence > SILENCE_MS ? "silent for " + duration(silence) : silent ? "out of date" : "live");
   document.title = (status.cluster ? status.cluster + ": " : "") + now.sentence;
   showIcon(now.level);
 }

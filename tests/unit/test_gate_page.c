@@ -114,6 +114,11 @@ static void an_event_is_the_status_and_more(void)
     CU_ASSERT_EQUAL(json_array_size(json_object_get(page, "findings")), 1);
     CU_ASSERT_TRUE(json_is_null(json_object_get(page, "error")));
     json_decref(event);
+
+    view.now_us = view.checked_us + 60 * SECOND; /* nobody has had the page open meanwhile */
+    event = hear();
+    CU_ASSERT_TRUE(json_is_null(json_object_get(json_object_get(event, "page"), "check")));
+    json_decref(event);
 }
 
 static void without_an_agent(void)

@@ -139,6 +139,24 @@ static void test_the_address_cannot_be_taken(void)
     CU_ASSERT_STRING_EQUAL(verdict.redundancy_lost, "no node could take over from a; b: VIP: eth0 is down");
 }
 
+static void test_another_address_would_be_taken(void)
+{
+    all_well();
+    w.report[A].vip = &w.vip;
+    w.vip.address = (char *)"192.0.2.10";
+    w.vip_b.address = (char *)"192.0.2.50";
+    judge();
+    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1],
+                           "VIP: it would take 192.0.2.50, but clients use 192.0.2.10");
+    CU_ASSERT_EQUAL(verdict.successors, 0);
+    w.state.vip = (struct cluster_vip){1, "192.0.2.50", 1, {A}};
+    judge();
+    CU_ASSERT_EQUAL(verdict.successors, 1);
+    w.report[B].vip = NULL;
+    judge();
+    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1], "VIP: it would take none, but clients use 192.0.2.10");
+}
+
 static void test_a_server_that_lacks_what_was_counted_on(void)
 {
     all_well();
@@ -268,6 +286,7 @@ int main(void)
     static const struct policy_test tests[] = {
         {"no contradiction", test_no_contradiction},
         {"the address cannot be taken", test_the_address_cannot_be_taken},
+        {"another address would be taken", test_another_address_would_be_taken},
         {"a server that lacks what was counted on", test_a_server_that_lacks_what_was_counted_on},
         {"the command that accepts the loss is never cut off",
          test_the_command_that_accepts_the_loss_is_never_cut_off},
