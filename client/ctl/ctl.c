@@ -28,7 +28,7 @@ const struct ctl_verb ctl_verbs[] = {
     {"maintenance", "NODE on | off", "take NODE out of service while you work on its host", ctl_maintenance},
     {"config", "[show] | set NAME=VALUE... [--accept-data-loss] | unset NAME...",
      "show or change the settings of the running cluster", ctl_config},
-    {"vip", "set ADDRESS", "change the virtual IP on all hosts", ctl_vip},
+    {"vip", "set ADDRESS | serve [--directory DIR]", "change the virtual IP on all hosts", ctl_vip},
     {"check", "", "check all nodes for problems", ctl_check},
     {"init", "--primary NODE [--discard-others]", "choose the first primary", ctl_init},
     {"rebuild", "--node NODE [--donor NODE] [--rate MB] [--watch] [--cancel] [--force]",

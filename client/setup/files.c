@@ -110,14 +110,11 @@ enum error_code file_write(const char *path, const char *content, enum file_mann
 
 int file_lock(const char *folder)
 {
-    char path[PATH_MAX];
-    int fd;
+    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-    /* Not the folder itself, which any user could lock. */
-    snprintf(path, sizeof path, "%s/.lock", folder);
-    fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
-    if (fd >= 0)
-        flock(fd, LOCK_EX);
+    /* Bounded, as any user can take this lock. */
+    for (int i = 0; fd >= 0 && i < 300 && flock(fd, LOCK_EX | LOCK_NB) != 0; i++)
+        usleep(10000);
     return fd;
 }
 

@@ -25,8 +25,8 @@ enum error_code file_read_line(const char *path, char *out, size_t size, struct 
 /* In place whole, and on disk: a reader sees the old file or the new one. A link stays one. The folder is
  * made if it is not there. */
 enum error_code file_write(const char *path, const char *content, enum file_manner manner, struct error *err);
-/* Waits for the others that read, edit and write a file in `folder`. Closing the descriptor unlocks; -1: the
- * folder is not writable. */
+/* Waits up to 3 s for others that read, edit and write a file in `folder`. Closing the descriptor unlocks; -1: the
+ * folder cannot be opened. */
 int file_lock(const char *folder);
 /* One of the samples that the packages have. */
 enum error_code file_read_sample(const char *name, struct text *out, struct error *err);
