@@ -339,9 +339,9 @@ static void name_former(struct cluster_state *state, const struct cluster_comman
 {
     for (unsigned i = 0; i < state->history_count; i++) {
         struct cluster_change *change = &state->history[i];
-        if (change->from == command->node)
+        if (change->from == command->node && !change->from_name[0])
             snprintf(change->from_name, CLUSTER_NAME_BYTES, "%.*s", CLUSTER_NAME_BYTES - 1, command->text);
-        if (change->to == command->node)
+        if (change->to == command->node && !change->to_name[0])
             snprintf(change->to_name, CLUSTER_NAME_BYTES, "%.*s", CLUSTER_NAME_BYTES - 1, command->text);
     }
 }
