@@ -30,7 +30,7 @@ def listen(hosts, replica, addresses):
     if replica.server == "postgresql":
         replica.sql("ALTER SYSTEM SET listen_addresses = '%s'" % addresses)
     else:
-        replica.write("/etc/mysql/my.cnf", "[mysqld]\nbind_address = %s\n" % addresses, "a")
+        replica.write("/etc/mysql/mariadb.conf.d/zzz-listen.cnf", "[mysqld]\nbind_address = %s\n" % addresses)
     replica.shell("systemctl stop mha4rdb-agent; systemctl stop %s; systemctl start mha4rdb-agent" % replica.unit)
     wait_for("it listens again", lambda: replica.shell("ss -Hltn sport %d" % replica.port).strip(), 60, 0.5)
     hosts.wait_redundant()
