@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/ctl/arbiter_host.h"
 #include "client/ctl/endpoints.h"
 #include "client/setup/setup.h"
 #include "common/base/message.h"
@@ -16,7 +17,7 @@ const struct ctl_verb ctl_verbs[] = {
      "--cluster NAME --vip ADDRESS [--node NAME] [--interface NAME] [--server UNIT] [--no-tls] [--yes] "
      "[--dry-run]",
      "start a new cluster on this host", ctl_setup},
-    {"leave", "[--dry-run] [--removed]", "take this host out of its cluster", ctl_leave},
+    {"leave", "[--cluster NAME] [--dry-run] [--removed]", "take this host out of its cluster", ctl_leave},
     {"status", "[--cluster NAME] [--confirmed] [--redundant] [--watch]", "show the state of the cluster",
      ctl_status},
     {"switchover", "[--to|--candidate NODE] [--timeout MS] [--check] [--force]",
@@ -314,6 +315,9 @@ enum ctl_exit ctl_ask_status(struct ctl *ctl, const char *cluster, bool confirme
 
     status.cluster = (char *)cluster;
     status.confirmed = confirmed;
+    if (cluster[0] && !ctl->endpoints && strcmp(ctl->socket, CONTROL_SOCKET) == 0 &&
+        access(SETUP_AGENT_FILE, F_OK) == 0 && arbiter_host_lists(cluster))
+        ctl->socket = arbiter_host_socket();
     result = ctl_ask(ctl, &status.base, CTL_TIMEOUT_MS, reply);
     if (result == CTL_OK && !(*reply)->status) {
         fprintf(ctl->err,

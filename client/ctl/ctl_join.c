@@ -3,8 +3,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/ctl/arbiter_host.h"
 #include "client/ctl/ctl.h"
 #include "client/ctl/join_exchange.h"
+#include "client/setup/arbiter.h"
 #include "client/setup/notice.h"
 #include "client/setup/setup.h"
 #include "common/base/clock.h"
@@ -153,8 +155,9 @@ static enum ctl_exit gather_local(struct joining *joining)
     snprintf(spec->node, sizeof spec->node, "%s", joining->node[0] ? joining->node : joining->here.node);
     snprintf(spec->interface, sizeof spec->interface, "%s", joining->interface);
     snprintf(joining->own_address, sizeof joining->own_address,
-             strchr(joining->address, ':') ? "%s" : "%s:%d",
-             joining->address[0] ? joining->address : joining->here.address, SETUP_PORT);
+             strchr(joining->address, ':') ? "%s" : "%s:%u",
+             joining->address[0] ? joining->address : joining->here.address,
+             joining->arbiter ? setup_arbiter_port() : SETUP_PORT);
     return CTL_OK;
 }
 
@@ -165,6 +168,11 @@ static enum ctl_exit set_up(struct joining *joining)
     struct error err;
     enum error_code failed = setup_complete(&joining->spec, &joining->here, &err);
 
+    if (!failed && joining->arbiter) {
+        failed = arbiter_host_add(&joining->spec, joining->dry_run,
+                                  ctl->json && !joining->dry_run ? ctl->err : ctl->out, &err);
+        return failed ? complain(joining, &err) : CTL_OK;
+    }
     if (!failed)
         failed = setup_plan(&joining->spec, &joining->here, &plan, &err);
     if (!failed && plan->holds_data)
@@ -536,7 +544,7 @@ enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv)
     if (result == CTL_OK)
         result = set_up(&joining);
     if (joining.arbiter && strcmp(ctl->socket, CONTROL_SOCKET) == 0)
-        ctl->socket = CONTROL_ARBITER_SOCKET;
+        ctl->socket = arbiter_host_socket();
     if (result == CTL_OK && !joining.dry_run)
         result = become_member(&joining);
     explicit_bzero(&joining.spec, sizeof joining.spec);

@@ -2,11 +2,24 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/ctl/arbiter_host.h"
 #include "client/ctl/ctl.h"
+#include "client/setup/arbiter.h"
 #include "client/setup/files.h"
 #include "client/setup/setup.h"
 #include "client/setup/units.h"
+#include "common/base/clock.h"
 #include "common/base/text.h"
+
+#define NEWS_US MS_TO_US(5000) /* for an arbiter to learn that it has just been removed */
+#define ASK_INTERVAL_US 200000
+
+struct leaving {
+    bool removed, dry_run;
+    bool named;                         /* with --cluster */
+    bool agent;                         /* it leaves */
+    char arbiter[2 * SETUP_NAME_BYTES]; /* the cluster that the arbiter leaves; "": none */
+};
 
 static enum ctl_exit refuse(struct ctl *ctl, const char *why)
 {
@@ -60,34 +73,58 @@ static enum ctl_exit leave_group(struct ctl *ctl, const Mha__StatusReply *status
     return result == CTL_OK ? remove_member(ctl, status->self) : result;
 }
 
-/* It has no way to ask the others, which is a database host's. */
-static enum ctl_exit leave_as_arbiter(struct ctl *ctl, const Mha__StatusReply *status)
+static enum ctl_exit ask_group(struct ctl *ctl, bool dry_run)
 {
-    if (status->removed[0] || status->n_nodes < 2)
-        return CTL_OK;
-    return ctl_fail(
-        ctl, CTL_REFUSED,
-        "mhactl leave: as far as it knows, %s still votes in \"%s\": run `mhactl member remove %s` on a "
-        "database host first, then `mhactl leave --removed` here\n",
-        status->self, status->cluster, status->self);
+    Mha__ControlReply *reply;
+    enum ctl_exit result = ctl_ask_status(ctl, "", false, &reply);
+
+    if (result != CTL_OK)
+        return ctl_fail(ctl, result,
+                        "mhactl leave: cannot ask the other members to remove this host. Start its agent; "
+                        "or, if they have already removed it or are gone, run `mhactl leave --removed`\n");
+    result = leave_group(ctl, reply->status, dry_run);
+    control_client_reply_free(reply);
+    return result;
 }
 
-static enum ctl_exit ask_group(const struct ctl *ctl, bool arbiter, bool dry_run)
+/* `--removed` is believed unless the arbiter can see that it is wrong: a name is easily mistaken. */
+static bool still_votes(const Mha__StatusReply *status, bool removed)
 {
+    const Mha__NodeStatus *self = status_find_name(status, status->self);
+
+    if (status->removed[0] || !status->formed || status->n_nodes < 2)
+        return false;
+    return !removed || (status->has_quorum && self && self->voter);
+}
+
+/* Only a database host can change the members. */
+static enum ctl_exit check_arbiter_is_out(const struct ctl *ctl, const struct leaving *leaving)
+{
+    uint64_t deadline_us = clock_now_us() + NEWS_US;
+    const char *cluster = leaving->arbiter;
+    enum ctl_exit result = CTL_OK;
     struct ctl asked = *ctl;
     Mha__ControlReply *reply;
-    enum ctl_exit result;
 
-    if (arbiter && (strcmp(ctl->socket, CONTROL_SOCKET) == 0 || access(FILES_AGENT, F_OK) == 0))
-        asked.socket = CONTROL_ARBITER_SOCKET;
-    result = ctl_ask_status(&asked, "", false, &reply);
-    if (result != CTL_OK) {
-        fprintf(ctl->err,
-                "mhactl leave: cannot ask the other members to remove this host. Start its agent or arbiter; "
-                "or, if they have already removed it or are gone, run `mhactl leave --removed`\n");
-        return result;
+    if (strcmp(ctl->socket, CONTROL_SOCKET) == 0 || access(FILES_AGENT, F_OK) == 0)
+        asked.socket = arbiter_host_socket();
+    while ((reply = ctl_try_status(&asked, cluster)) && still_votes(reply->status, leaving->removed) &&
+           clock_now_us() < deadline_us) {
+        control_client_reply_free(reply);
+        usleep(ASK_INTERVAL_US);
     }
-    result = arbiter ? leave_as_arbiter(&asked, reply->status) : leave_group(&asked, reply->status, dry_run);
+    if (!reply && !leaving->removed && (result = ctl_ask_status(&asked, cluster, false, &reply)) != CTL_OK)
+        return ctl_fail(ctl, result,
+                        "mhactl leave: cannot tell whether \"%s\" has removed this arbiter. If it has, or is "
+                        "gone, run: mhactl leave --cluster %s --removed\n",
+                        cluster, cluster);
+    if (reply && still_votes(reply->status, leaving->removed))
+        result = ctl_fail(
+            ctl, CTL_REFUSED,
+            "mhactl leave: %s still votes in \"%s\": run `mhactl member remove %s` on a database host "
+            "first%s\n",
+            reply->status->self, cluster, reply->status->self,
+            reply->status->has_quorum ? "" : "; if that is done, or the cluster is gone, add --removed here");
     control_client_reply_free(reply);
     return result;
 }
@@ -117,12 +154,31 @@ static bool has_backlog(const struct ctl *ctl)
     return backlog;
 }
 
-/* What setup_undo does to an arbiter it does to all of its clusters. */
-static bool serves_several(void)
+/* Without a name everything leaves, but never several clusters of an arbiter at once. */
+static enum ctl_exit choose(struct ctl *ctl, const char *cluster, struct leaving *leaving)
 {
-    char second[SETUP_NAME_BYTES];
+    struct text agent = {0}, arbiter = {0};
+    struct arbiter_entry entry = {0};
+    char own[SETUP_NAME_BYTES] = "";
+    enum ctl_exit result = CTL_OK;
 
-    return setup_arbiter_cluster(1, second);
+    leaving->named = cluster != NULL;
+    if (file_read(FILES_AGENT, &agent, NULL) == ERR_OK)
+        conf_get(agent.data, "cluster", own, sizeof own);
+    leaving->agent = cluster ? strcmp(cluster, own) == 0 : access(FILES_AGENT, F_OK) == 0;
+    if (cluster && (!leaving->agent || arbiter_host_lists(cluster))) {
+        snprintf(leaving->arbiter, sizeof leaving->arbiter, "%s", cluster);
+    } else if (!cluster && file_read(FILES_ARBITER, &arbiter, NULL) == ERR_OK) {
+        if (!arbiter_conf_next(arbiter.data, &entry) || !entry.cluster[0])
+            result = refuse(ctl, "no cluster can be made out in " FILES_ARBITER "; see `mha4rdb-arbiter -t`");
+        else if (arbiter_conf_next(arbiter.data, &entry))
+            result = refuse(
+                ctl, "the arbiter here votes for several clusters; name one: mhactl leave --cluster NAME");
+        snprintf(leaving->arbiter, sizeof leaving->arbiter, "%s", entry.cluster);
+    }
+    text_free(&agent);
+    text_free(&arbiter);
+    return result;
 }
 
 /* They are the operator's, and are left alone: a hook may still be at work for the handover, and the gate
@@ -144,53 +200,66 @@ static void name_what_runs_on(FILE *out)
             list);
 }
 
-enum ctl_exit ctl_leave(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit leave(struct ctl *ctl, const struct leaving *leaving)
 {
-    bool removed = false, dry_run = false;
-    bool arbiter = access(FILES_ARBITER, F_OK) == 0, agent = access(FILES_AGENT, F_OK) == 0;
-    const struct ctl_option options[] = {
-        {.name = "removed", .flag = &removed}, {.name = "dry-run", .flag = &dry_run}, {0}};
-    struct error err;
+    bool undoes = leaving->agent || !leaving->named; /* also what a setup has only begun */
     enum ctl_exit result = CTL_OK;
+    struct error err;
 
-    if (!ctl_read_options(ctl, argc, argv, options))
-        return CTL_USAGE;
-    if (geteuid() != 0)
-        return refuse(ctl, "this changes the host's files and services: run this as root");
-    if (serves_several())
-        return refuse(
-            ctl,
-            "the arbiter here votes for several clusters, and all of them would lose it. To leave one, run "
-            "`mhactl member remove` on one of its database hosts, delete it from `clusters` in " FILES_ARBITER
-            ", and run `systemctl restart mha4rdb-arbiter`");
-    /* setup_undo removes both, but the request may be about only the arbiter's cluster. */
-    if (removed && arbiter && agent && !agent_is_out(ctl))
-        return refuse(ctl, "this host also has an agent that may still be a member: leaving would make its "
-                           "database writable, which could give you two writable servers. To remove only the "
-                           "arbiter, run `systemctl disable --now mha4rdb-arbiter`, empty its data_dir, and "
-                           "delete " FILES_ARBITER);
-    if (removed && agent && has_backlog(ctl))
+    /* The request may be about only the arbiter's cluster. */
+    if (leaving->removed && leaving->arbiter[0] && leaving->agent && !agent_is_out(ctl))
+        return ctl_fail(ctl, CTL_REFUSED,
+                        "mhactl leave: this host also has an agent that may still be a member: leaving would "
+                        "make its database writable, which could give you two writable servers. To remove "
+                        "only the arbiter, run: mhactl leave --cluster %s --removed\n",
+                        leaving->arbiter);
+    if (leaving->removed && leaving->agent && has_backlog(ctl))
         return refuse(ctl, "this server has not applied everything that it received, and may have the only "
                            "copy of those writes. Try again once it has; `mhactl status` shows its progress. "
                            "To discard them, run `systemctl stop mha4rdb-agent` first");
     /* A host that is removed and cannot undo its setup is left with a closed server. */
-    if (setup_undo(true, NULL, &err) != ERR_OK)
+    if (undoes && setup_undo(true, NULL, &err) != ERR_OK)
         return refuse(ctl, err.text);
-    if (!removed && arbiter)
-        result = ask_group(ctl, true, dry_run);
-    if (!removed && result == CTL_OK && agent)
-        result = ask_group(ctl, false, dry_run);
+    if (leaving->arbiter[0] && (leaving->named || !leaving->removed))
+        result = check_arbiter_is_out(ctl, leaving);
+    if (result == CTL_OK && leaving->arbiter[0] &&
+        arbiter_host_remove(leaving->arbiter, leaving->dry_run, ctl->out, &err) != ERR_OK)
+        result = refuse(ctl, err.text);
+    if (result == CTL_OK && leaving->agent && !leaving->removed)
+        result = ask_group(ctl, leaving->dry_run);
     if (result != CTL_OK)
         return result;
-    if (setup_undo(dry_run, ctl->out, &err) != ERR_OK) {
+    if (undoes && setup_undo(leaving->dry_run, ctl->out, &err) != ERR_OK) {
         refuse(ctl, err.text);
-        if (!dry_run)
-            fprintf(ctl->err, "The cluster has removed this host; run `mhactl leave --removed` to finish.\n");
+        if (!leaving->dry_run)
+            fprintf(ctl->err,
+                    "The cluster has removed this host; run `mhactl leave --removed`%s to finish.\n",
+                    leaving->named ? " with the same --cluster" : "");
         return CTL_REFUSED;
     }
-    if (!dry_run) {
+    if (!leaving->dry_run)
         fprintf(ctl->out, "This host has left the cluster.\n");
+    if (!leaving->dry_run && undoes)
         name_what_runs_on(ctl->out);
-    }
     return CTL_OK;
+}
+
+enum ctl_exit ctl_leave(struct ctl *ctl, int argc, char **argv)
+{
+    struct leaving leaving = {0};
+    const char *cluster = NULL;
+    const struct ctl_option options[] = {{.name = "cluster", .value = &cluster},
+                                         {.name = "removed", .flag = &leaving.removed},
+                                         {.name = "dry-run", .flag = &leaving.dry_run},
+                                         {0}};
+    enum ctl_exit result;
+
+    if (!ctl_read_options(ctl, argc, argv, options))
+        return CTL_USAGE;
+    if (cluster && !cluster[0])
+        return ctl_fail(ctl, CTL_USAGE, "mhactl leave: --cluster needs a name\n");
+    if (geteuid() != 0)
+        return refuse(ctl, "this changes the host's files and services: run this as root");
+    result = choose(ctl, cluster, &leaving);
+    return result == CTL_OK ? leave(ctl, &leaving) : result;
 }

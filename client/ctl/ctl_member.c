@@ -1,10 +1,16 @@
 #include <inttypes.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/ctl/arbiter_host.h"
 #include "client/ctl/ctl.h"
 #include "client/ctl/table.h"
-#include "client/setup/setup.h"
+#include "client/setup/arbiter.h"
+#include "client/setup/files.h"
+#include "common/base/io.h"
+
+#define NODES_NOTE "/run/mha4rdb/nodes" /* mha4rdb-nodes.path watches it */
 
 /* ---- list ---- */
 
@@ -108,51 +114,108 @@ static const char *read_members(const Mha__StatusReply *status, struct setup_nod
     return NULL;
 }
 
-static enum ctl_exit save_one(struct ctl *ctl, const char *socket, bool arbiter, const char *cluster)
+/* spec->node_count 0: there is nothing to write, and the reason has been printed. */
+static enum ctl_exit ask_members(struct ctl *ctl, const char *cluster, struct setup_spec *spec)
 {
-    struct ctl other = *ctl;
-    struct setup_node nodes[SETUP_NODES_MAX];
     const char *obstacle;
     Mha__ControlReply *reply;
-    struct error err;
-    enum ctl_exit result;
+    enum ctl_exit result = ctl_ask_status(ctl, cluster, false, &reply);
 
-    other.socket = socket;
-    other.endpoints = NULL; /* what is written is this host's */
-    result = ctl_ask_status(&other, cluster, false, &reply);
+    spec->node_count = 0;
     if (result != CTL_OK)
         return result;
-    if ((obstacle = read_members(reply->status, nodes))) {
+    if ((obstacle = read_members(reply->status, spec->nodes)))
         fprintf(ctl->err, "mhactl member save: nothing was written for \"%s\": %s\n", reply->status->cluster,
                 obstacle); /* no failure: it is usual while hosts join */
-    } else if (setup_save_members(arbiter, reply->status->cluster, nodes, (unsigned)reply->status->n_nodes,
-                                  &err) != ERR_OK) {
-        fprintf(ctl->err, "mhactl member save: %s\n", err.text);
-        result = CTL_USAGE;
-    }
+    else
+        spec->node_count = (unsigned)reply->status->n_nodes;
     control_client_reply_free(reply);
+    return CTL_OK;
+}
+
+static enum ctl_exit save_agent(struct ctl *ctl)
+{
+    struct setup_spec spec;
+    struct error err;
+    enum ctl_exit result = ask_members(ctl, "", &spec);
+
+    if (spec.node_count && setup_save_members(spec.nodes, spec.node_count, &err) != ERR_OK)
+        return ctl_fail(ctl, CTL_USAGE, "mhactl member save: %s\n", err.text);
     return result;
+}
+
+/* `old` with the present members of each cluster. */
+static enum ctl_exit render_clusters(const struct ctl *ctl, const char *old, struct text *out)
+{
+    struct arbiter_entry entry = {0};
+    struct setup_spec spec = {0};
+    enum ctl_exit result = CTL_OK;
+    struct ctl asked = *ctl;
+    size_t copied = 0;
+
+    asked.socket = arbiter_host_socket();
+    while (result != CTL_UNREACHABLE && arbiter_conf_next(old, &entry)) {
+        enum ctl_exit one = entry.cluster[0] ? ask_members(&asked, entry.cluster, &spec) : CTL_REFUSED;
+
+        result = one > result ? one : result;
+        if (one != CTL_OK || spec.node_count == 0)
+            continue;
+        text_add_bytes(out, old + copied, entry.element.begin - copied);
+        arbiter_conf_render(old, &entry, &spec, out);
+        copied = entry.element.end;
+    }
+    text_add(out, "%s", old + copied);
+    return result;
+}
+
+static uint64_t changed_ns(const char *path)
+{
+    struct stat file;
+
+    return stat(path, &file) == 0
+               ? (uint64_t)file.st_ctim.tv_sec * 1000000000u + (uint64_t)file.st_ctim.tv_nsec
+               : 0;
+}
+
+/* Asking takes seconds for thousands of clusters, so no join waits for it. *again: the file or the members
+ * changed meanwhile. */
+static enum ctl_exit save_arbiter(const struct ctl *ctl, bool *again)
+{
+    uint64_t file_ns = changed_ns(FILES_ARBITER), note_ns = changed_ns(NODES_NOTE);
+    struct text old = {0}, text = {0};
+    struct error err;
+    enum error_code code = file_read(FILES_ARBITER, &old, &err);
+    enum ctl_exit result = code ? CTL_USAGE : render_clusters(ctl, old.data, &text);
+    int lock = file_lock(FILES_CONFIGURATION);
+
+    *again = changed_ns(FILES_ARBITER) != file_ns;
+    if (text.failed)
+        code = error_set(&err, ERR_NO_MEMORY, "out of memory for " FILES_ARBITER);
+    if (!code && !*again && strcmp(old.data, text.data) != 0)
+        code = file_write(FILES_ARBITER, text.data, FILE_PUBLIC, &err);
+    *again = *again || changed_ns(NODES_NOTE) != note_ns;
+    io_close(&lock);
+    text_free(&old);
+    text_free(&text);
+    return code ? ctl_fail(ctl, CTL_USAGE, "mhactl member save: %s\n", err.text) : result;
 }
 
 /* Saves the members for each program that this host is set up for. */
 static enum ctl_exit save(struct ctl *ctl, int argc, char **argv)
 {
-    char cluster[SETUP_NAME_BYTES];
-    enum ctl_exit result = CTL_OK, one;
+    enum ctl_exit agent = CTL_OK, arbiter = CTL_OK;
 
     if (!ctl_read_options(ctl, argc, argv, NULL))
         return CTL_USAGE;
-    if (access(SETUP_AGENT_FILE, F_OK) == 0) {
-        result = save_one(ctl, ctl->socket, false, "");
-    } else if (!setup_arbiter_cluster(0, cluster)) {
+    ctl->endpoints = NULL; /* what is written is this host's */
+    for (bool again = true; again && access(FILES_ARBITER, R_OK) == 0;)
+        arbiter = save_arbiter(ctl, &again);
+    if (access(FILES_AGENT, F_OK) == 0)
+        agent = save_agent(ctl);
+    else if (access(FILES_ARBITER, R_OK) != 0)
         fprintf(ctl->err, "mhactl member save: nothing was written: /etc/mha4rdb has no readable agent.conf "
                           "or arbiter.conf\n");
-    }
-    for (unsigned i = 0; setup_arbiter_cluster(i, cluster); i++) {
-        one = save_one(ctl, CONTROL_ARBITER_SOCKET, true, cluster);
-        result = one > result ? one : result;
-    }
-    return result;
+    return agent > arbiter ? agent : arbiter;
 }
 
 /* ---- add, remove, replace ---- */

@@ -148,6 +148,9 @@ static enum error_code check_name(const char *what, const char *name, struct err
 {
     size_t good = 0;
 
+    if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
+        return error_set(err, ERR_INVALID, "%s \"%s\" cannot be a directory's name; choose another", what,
+                         name);
     while (isalnum((unsigned char)name[good]) || (name[good] && strchr("_.-", name[good])))
         good++;
     return name[0] && !name[good]

@@ -302,6 +302,46 @@ void conf_remove(struct text *text, const char *name)
     put(text, span, "");
 }
 
+bool conf_next_element(const char *text, const char *list, struct conf_element *element)
+{
+    size_t mark = skip_blanks(text, element->end), at;
+    struct found found;
+
+    if (element->end == 0 && find(text, list, &found))
+        mark = found.value.begin;
+    if (text[mark] != (element->end ? ',' : '('))
+        return false;
+    at = skip_blanks(text, mark + 1);
+    if (text[at] != '{')
+        return false;
+    *element = (struct conf_element){at, skip_value(text, at), element->end ? mark : 0};
+    return true;
+}
+
+void conf_set_element(struct text *text, const struct conf_element *element, const char *value)
+{
+    struct span span = {element->begin, element->end};
+    size_t next = skip_blanks(text->data, span.end), indent = span.begin, rest;
+    bool last = text->data[next] != ',';
+
+    if (value) {
+        put(text, span, value);
+        return;
+    }
+    if (!last)
+        put(text, (struct span){next, next + 1}, "");
+    if (text->failed)
+        return;
+    while (strchr(" \t", text->data[indent - 1]))
+        indent--;
+    rest = span.end + strspn(text->data + span.end, " \t\r");
+    if (text->data[indent - 1] == '\n' && text->data[rest] == '\n')
+        span = (struct span){indent, rest + 1};
+    put(text, span, "");
+    if (last && element->comma && !text->failed)
+        put(text, (struct span){element->comma, element->comma + 1}, "");
+}
+
 /* ---- option files ---- */
 
 static char underscored(char c)

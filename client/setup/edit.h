@@ -21,6 +21,16 @@ void conf_set_string(struct text *text, const char *name, const char *value); /*
 /* Takes the setting out, with its comment and the line, if it has one of its own. */
 void conf_remove(struct text *text, const char *name);
 
+/* The groups of a list, in one pass. conf_get reads one in place, at text + begin + 1. */
+struct conf_element {
+    size_t begin, end; /* with its braces; zero before the first call */
+    size_t comma;      /* the one before it; 0: none */
+};
+/* false: there is no further one, and `element` is unchanged. */
+bool conf_next_element(const char *text, const char *list, struct conf_element *element);
+/* `value` NULL removes it, with one comma. */
+void conf_set_element(struct text *text, const struct conf_element *element, const char *value);
+
 /* ---- the servers' option files: name = value   # comment ---- */
 
 /* "-" and "_" are the same, and so is a prefix "loose_". The last one counts. */

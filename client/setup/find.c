@@ -49,6 +49,9 @@ enum error_code find_address(const char *toward, struct setup_host *host, struct
     uint32_t to, source;
     bool is_own = false;
 
+    if (strchr(toward, '/'))
+        return error_set(err, ERR_INVALID, "%s has a prefix length; write the address without %s", toward,
+                         strchr(toward, '/'));
     if (inet_pton(AF_INET, toward, &address) != 1)
         return error_set(err, ERR_INVALID, "%s is not an IPv4 address, such as 192.0.2.10", toward);
     if (getifaddrs(&all) != 0)

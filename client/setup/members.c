@@ -20,10 +20,9 @@ void setup_sort_nodes(struct setup_node *nodes, unsigned count)
     qsort(nodes, count, sizeof nodes[0], by_place);
 }
 
-enum error_code setup_save_members(bool arbiter, const char *cluster, const struct setup_node *nodes,
-                                   unsigned count, struct error *err)
+enum error_code setup_save_members(const struct setup_node *nodes, unsigned count, struct error *err)
 {
-    const char *path = arbiter ? FILES_ARBITER : FILES_AGENT;
+    const char *path = FILES_AGENT;
     struct setup_spec spec = {.node_count = count};
     const struct rendering rendering = {.spec = &spec};
     struct text text = {0}, old = {0};
@@ -32,10 +31,9 @@ enum error_code setup_save_members(bool arbiter, const char *cluster, const stru
 
     if (code == ERR_OK) {
         text_add(&old, "%s", text.data);
-        snprintf(spec.cluster, sizeof spec.cluster, "%s", cluster);
         memcpy(spec.nodes, nodes, count * sizeof nodes[0]);
         setup_sort_nodes(spec.nodes, count);
-        (arbiter ? render_arbiter : render_agent)(&rendering, false, &text);
+        render_agent(&rendering, false, &text);
         if (text.failed || old.failed)
             code = error_set(err, ERR_NO_MEMORY, "out of memory for %s", path);
         else if (strcmp(old.data, text.data) != 0)
@@ -45,17 +43,4 @@ enum error_code setup_save_members(bool arbiter, const char *cluster, const stru
     text_free(&old);
     io_close(&lock);
     return code;
-}
-
-bool setup_arbiter_cluster(unsigned i, char name[SETUP_NAME_BYTES])
-{
-    struct text text = {0};
-    char key[32];
-    bool found;
-
-    snprintf(key, sizeof key, "clusters.%u.cluster", i);
-    found =
-        file_read(FILES_ARBITER, &text, NULL) == ERR_OK && conf_get(text.data, key, name, SETUP_NAME_BYTES);
-    text_free(&text);
-    return found;
 }

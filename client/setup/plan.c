@@ -81,14 +81,14 @@ static enum error_code plan_secrets(struct setup_plan *plan, const struct setup_
     char path[SETUP_PATH_BYTES];
     enum error_code code;
 
-    if (spec->role != SETUP_ARBITER && plan->host.agent_configured)
+    if (plan->host.agent_configured)
         return ERR_OK; /* they are where agent.conf says, and were read there */
     snprintf(path, sizeof path, FILES_CONFIGURATION "/%s.key", spec->cluster);
     code = plan_secret(plan, path, spec->key, "the cluster's key, the same on all members", err);
-    if (code == ERR_OK && spec->role != SETUP_ARBITER)
+    if (code == ERR_OK)
         code = plan_secret(plan, FILES_PASSWORD, spec->agent_password, "the password of the agent's account",
                            err);
-    if (code == ERR_OK && spec->role != SETUP_ARBITER)
+    if (code == ERR_OK)
         code = plan_secret(plan, FILES_REPLICATION_PASSWORD, spec->replication_password,
                            "the password of the replication accounts", err);
     return code;
@@ -306,13 +306,15 @@ enum error_code setup_plan(const struct setup_spec *spec, const struct setup_hos
     if (!plan)
         return error_set(err, ERR_NO_MEMORY, "no memory for a plan");
     plan->host = *host;
-    if (spec->role != SETUP_ARBITER && !host->agent_configured && access(SETUP_STORE "/identity", F_OK) == 0)
+    if (!host->agent_configured && access(SETUP_STORE "/identity", F_OK) == 0)
         code = error_set(err, ERR_REFUSED,
                          "this host was a member of a cluster (%s): run `mhactl leave` to clear that",
                          SETUP_STORE);
     else if (geteuid() != 0)
         code = error_set(err, ERR_REFUSED, "this changes the host's files and services: run this as root");
-    if (code == ERR_OK && spec->role != SETUP_ARBITER && host->server != SETUP_POSTGRESQL && host->runs)
+    else if (!host->agent_configured)
+        code = setup_arbiter_check_beside(spec, err);
+    if (code == ERR_OK && host->server != SETUP_POSTGRESQL && host->runs)
         code = setup_server_probe(host, &facts, err);
     plan->holds_data = !facts.asked || facts.databases > 0;
     if (code == ERR_OK && facts.asked)
@@ -320,8 +322,7 @@ enum error_code setup_plan(const struct setup_spec *spec, const struct setup_hos
     if (code == ERR_OK)
         code = plan_secrets(plan, spec, err);
     if (code == ERR_OK)
-        code = spec->role == SETUP_ARBITER ? plan_arbiter(plan, &rendering, err)
-                                           : plan_database(plan, &rendering, err);
+        code = plan_database(plan, &rendering, err);
     if (code == ERR_OK && plan->failed)
         code = error_set(err, ERR_NO_MEMORY, "no memory for a plan");
     server_facts_free(&facts);

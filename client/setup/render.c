@@ -106,50 +106,17 @@ void render_agent(const struct rendering *rendering, bool sample, struct text *t
     set_settings(spec, "", text);
 }
 
-/* A new element behind the last one of `clusters`, with what one has to have. */
-static void add_cluster(struct text *text)
-{
-    static const char element[] =
-        ",\n    {\n        cluster = \"\";\n        node = \"\";\n        key_file = \"\";\n"
-        "        nodes = ();\n    }\n)";
-    char *list = malloc(text->size + sizeof element), *end;
-
-    if (list && conf_get(text->data, "clusters", list, text->size + 1) && (end = strrchr(list, '}'))) {
-        memcpy(end + 1, element, sizeof element);
-        conf_set(text, "clusters", list);
-    }
-    text->failed = text->failed || !list;
-    free(list);
-}
-
-/* One arbiter serves any number of clusters: each has its own element, and the others' stay as they are. */
 void render_arbiter(const struct rendering *rendering, bool sample, struct text *text)
 {
     const struct setup_spec *spec = rendering->spec;
-    char name[64], cluster[SETUP_NAME_BYTES];
-    unsigned i = 0;
 
-    for (; !sample; i++) {
-        snprintf(name, sizeof name, "clusters.%u.cluster", i);
-        if (!conf_get(text->data, name, cluster, sizeof cluster) || strcmp(cluster, spec->cluster) == 0)
-            break;
-    }
-    snprintf(name, sizeof name, "clusters.%u.cluster", i);
-    if (!sample && !conf_get(text->data, name, cluster, sizeof cluster)) {
-        add_cluster(text);
-        sample = true;
-    }
     if (sample) {
-        conf_set_string(text, name, spec->cluster);
-        snprintf(name, sizeof name, "clusters.%u.node", i);
-        conf_set_string(text, name, spec->node);
-        snprintf(name, sizeof name, "clusters.%u.key_file", i);
-        set_format(text, name, "/etc/mha4rdb/%s.key", spec->cluster);
+        conf_set_string(text, "clusters.0.cluster", spec->cluster);
+        conf_set_string(text, "clusters.0.node", spec->node);
+        set_format(text, "clusters.0.key_file", "/etc/mha4rdb/%s.key", spec->cluster);
     }
-    snprintf(name, sizeof name, "clusters.%u.nodes", i);
-    set_nodes(spec, name, "        ", text);
-    snprintf(name, sizeof name, "clusters.%u.", i);
-    set_settings(spec, name, text);
+    set_nodes(spec, "clusters.0.nodes", "        ", text);
+    set_settings(spec, "clusters.0.", text);
 }
 
 void render_vipd(const struct rendering *rendering, struct text *text)

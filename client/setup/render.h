@@ -17,6 +17,7 @@ struct rendering {
 
 /* `sample`: the text is the sample's, not a file that is in use. */
 void render_agent(const struct rendering *rendering, bool sample, struct text *text);
+/* Of a text with one cluster; arbiter.h handles files with several. */
 void render_arbiter(const struct rendering *rendering, bool sample, struct text *text);
 void render_vipd(const struct rendering *rendering, struct text *text);
 void render_options(const struct rendering *rendering, struct text *text);

@@ -134,7 +134,7 @@ enum error_code setup_check_free(const struct setup_spec *spec, struct error *er
 
 struct setup_plan; /* the steps; plan.h */
 
-/* ERR_REFUSED, ERR_INVALID: it cannot be done on this host; why and what to do. Reads files and asks the
+/* For a database host. ERR_REFUSED, ERR_INVALID: it cannot be done on this host; why and what to do. Reads files and asks the
  * server, as root; changes nothing. *plan is the caller's, NULL on an error. */
 enum error_code setup_plan(const struct setup_spec *spec, const struct setup_host *host,
                            struct setup_plan **plan, struct error *err);
@@ -148,12 +148,9 @@ enum error_code setup_do(const struct setup_plan *plan, FILE *progress, struct e
 
 /* By their names, the arbiter last: so the files of all hosts have them. */
 void setup_sort_nodes(struct setup_node *nodes, unsigned count);
-/* The members of `cluster` into `nodes` of this host's agent.conf or arbiter.conf, which is left as it is
+/* The members into `nodes` of this host's agent.conf, which is left as it is
  * where it names them already. ERR_IO, ERR_INVALID. */
-enum error_code setup_save_members(bool arbiter, const char *cluster, const struct setup_node *nodes,
-                                   unsigned count, struct error *err);
-/* The name of the cluster number `i` in arbiter.conf. false: there is none. */
-bool setup_arbiter_cluster(unsigned i, char name[SETUP_NAME_BYTES]);
+enum error_code setup_save_members(const struct setup_node *nodes, unsigned count, struct error *err);
 
 /* What setup_do did here, undone: the server is standalone afterwards, open, started by systemd, with its
  * data. `dry_run`: printed only; with `out` NULL it only finds every reason to refuse. Otherwise the cluster

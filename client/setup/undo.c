@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/setup/arbiter.h"
 #include "client/setup/certificate.h"
 #include "client/setup/edit.h"
 #include "client/setup/plan.h"
@@ -19,14 +20,18 @@
 
 static void stop_programs(struct setup_plan *plan)
 {
-    static const char *const units[] = {"mha4rdb-agent.service",   "mha4rdb-vipd.service",
-                                        "mha4rdb-arbiter.service", "mha4rdb-donate.socket",
-                                        "mha4rdb-receive.socket",  POSTGRESQL_RECEIVE_SOCKET,
-                                        "mha4rdb-nodes.path",      NULL};
+    static const char *const units[] = {"mha4rdb-agent.service",
+                                        "mha4rdb-vipd.service",
+                                        "mha4rdb-donate.socket",
+                                        "mha4rdb-receive.socket",
+                                        POSTGRESQL_RECEIVE_SOCKET,
+                                        "mha4rdb-nodes.path",
+                                        NULL};
     char list[512] = "";
 
     for (const char *const *unit = units; *unit; unit++)
-        if (unit_is_in_use(*unit))
+        if (unit_is_in_use(*unit) &&
+            (strcmp(*unit, "mha4rdb-nodes.path") != 0 || access(FILES_ARBITER, F_OK) != 0))
             text_append(list, sizeof list, " %s", *unit);
     if (list[0])
         plan_add_command(plan, STEP_COMMAND, "stop the services; this also removes the virtual IP",
@@ -45,9 +50,6 @@ static void forget_group(struct setup_plan *plan)
 
     if (access(SETUP_STORE "/identity", F_OK) == 0)
         plan_add_command(plan, STEP_COMMAND, why, FIND_AS_MHA4RDB SETUP_STORE " -maxdepth 1 -type f -delete");
-    if (access(FILES_ARBITER, F_OK) == 0)
-        plan_add_command(plan, STEP_COMMAND, why,
-                         FIND_AS_MHA4RDB "/var/lib/mha4rdb/arbiter -mindepth 1 -delete");
 }
 
 /* ---- files and units ---- */
@@ -80,6 +82,9 @@ static enum error_code put_back(void *context, const char *path, const char *cop
     char next_key[SETUP_PATH_BYTES + sizeof KEYRING_NEXT_SUFFIX];
     enum error_code code = ERR_OK;
 
+    snprintf(next_key, sizeof next_key, "%s" KEYRING_NEXT_SUFFIX, path);
+    if (setup_arbiter_uses(path, "") || (!copy && access(path, F_OK) != 0 && access(next_key, F_OK) != 0))
+        return ERR_OK; /* 0.2.0 also listed an arbiter's files, which go with their clusters */
     if (strcmp(path, CERTIFICATE_FILE) == 0 && certificate_stays_in_use(plan, path))
         return ERR_OK;
     if (plan->host.server == SETUP_POSTGRESQL && !strstr(path, FILES_CONFIGURATION "/") &&
@@ -93,7 +98,6 @@ static enum error_code put_back(void *context, const char *path, const char *cop
         plan_add(plan, copy ? STEP_FILE : STEP_REMOVE, copy ? "as it was before" : "did not exist before",
                  path, &old);
     text_free(&old);
-    snprintf(next_key, sizeof next_key, "%s" KEYRING_NEXT_SUFFIX, path);
     if (code == ERR_OK && access(next_key, F_OK) == 0) /* a later cluster of that name would accept it */
         plan_add(plan, STEP_REMOVE, "the key that was to replace it", next_key, &(struct text){0});
     return code;
@@ -112,7 +116,7 @@ static void remove_manual(struct setup_plan *plan, const char *conf)
 {
     static const char *const secrets[] = {"key_file", "database.password_file",
                                           "database.replication_password_file"};
-    const char *const files[] = {FILES_AGENT, FILES_VIPD, FILES_ARBITER, plan->host.options_file};
+    const char *const files[] = {FILES_AGENT, FILES_VIPD, plan->host.options_file};
     char path[SETUP_PATH_BYTES];
 
     for (unsigned i = 0; conf && i < sizeof secrets / sizeof secrets[0]; i++)
@@ -188,7 +192,7 @@ static enum error_code plan_undo(struct setup_plan *plan, const char *conf, stru
     if (code == ERR_OK && access(SETUP_UNDO_LOG, F_OK) == 0)
         code = undo_log_visit(&visitor, err);
     /* Also where setup came later, and kept only what it has changed then. */
-    if (code == ERR_OK && !undo_log_made(database ? FILES_AGENT : FILES_ARBITER))
+    if (code == ERR_OK && !undo_log_made(FILES_AGENT))
         remove_manual(plan, conf);
     if (code == ERR_OK && database && !postgresql && !plan->host.runs)
         plan_add_command(plan, STEP_COMMAND, "start the server", "systemctl start %s", plan->host.unit);

@@ -106,7 +106,7 @@ static void leave_removed_beside_an_agent(void)
     make_healthy(&it);
     CU_ASSERT_EQUAL(with_agent(ctl_leave, 3, arguments), CTL_REFUSED);
     CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "two writable servers"));
-    CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "systemctl disable --now mha4rdb-arbiter"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "mhactl leave --cluster other --removed"));
     it.status.removed = s("removed");
     with_agent(ctl_leave, 3, arguments); /* it goes on to look for the server, and there may be none */
     CU_ASSERT_PTR_NULL(strstr(complaint, "two writable servers"));

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/setup/arbiter.h"
 #include "client/setup/edit.h"
 #include "client/setup/files.h"
 #include "client/setup/find.h"
@@ -241,17 +242,41 @@ static void test_other_files(void)
     /* a second cluster leaves the first one alone */
     snprintf(wanted.cluster, sizeof wanted.cluster, "shop");
     wanted.nodes[0].joins = true;
-    render_arbiter(&rendering, false, &text);
+    CU_ASSERT(arbiter_conf_set(&text, &wanted));
     check_value(&text, "clusters.0.cluster", "web");
     check_value(&text, "clusters.1.cluster", "shop");
     check_value(&text, "clusters.1.key_file", "/etc/mha4rdb/shop.key");
     check_value(&text, "clusters.1.nodes.0.joins", "true");
     check_value(&text, "clusters.1.nodes.1.name", "two");
     wanted.nodes[0].joins = false;
-    render_arbiter(&rendering, false, &text);
+    CU_ASSERT(arbiter_conf_set(&text, &wanted));
     CU_ASSERT_PTR_NULL(strstr(text.data, "joins"));
     CU_ASSERT_FALSE(conf_get(text.data, "clusters.2.cluster", (char[8]){""}, 8));
     text_free(&text);
+}
+
+static void test_cluster_removed(void)
+{
+    static const char *const cases[][2] = {
+        {"clusters = ({cluster=\"x\"},{cluster=\"a\"});", "clusters = ({cluster=\"a\"});"},
+        {"clusters = ({cluster=\"a\"}, {cluster=\"x\"},)", "clusters = ({cluster=\"a\"}, )"},
+        {"\xef\xbb\xbf"
+         "clusters = (\r\n {cluster=\"a\"}, # {cluster=\"x\"},\r\n {cluster=\"x\"; n=({})}\r\n)",
+         "\xef\xbb\xbf"
+         "clusters = (\r\n {cluster=\"a\"} # {cluster=\"x\"},\r\n)"},
+        {"clusters:(\n {cluster=\"xx\"},\n {k=\"}\"; cluster:\"x\"},\n # b's\n {cluster=\"b\"})",
+         "clusters:(\n {cluster=\"xx\"},\n # b's\n {cluster=\"b\"})"},
+    };
+
+    for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct text text = text_of(cases[i][0]);
+        struct arbiter_entry entry;
+
+        CU_ASSERT_FATAL(arbiter_conf_find(text.data, "x", &entry));
+        conf_set_element(&text, &entry.element, NULL);
+        CU_ASSERT_STRING_EQUAL(text.data, cases[i][1]);
+        text_free(&text);
+    }
 }
 
 static void test_accounts(void)
@@ -679,6 +704,7 @@ int main(void)
     CU_ADD_TEST(suite, test_options);
     CU_ADD_TEST(suite, test_agent_file);
     CU_ADD_TEST(suite, test_other_files);
+    CU_ADD_TEST(suite, test_cluster_removed);
     CU_ADD_TEST(suite, test_accounts);
     CU_ADD_TEST(suite, test_options_of_a_new_server);
     CU_ADD_TEST(suite, test_options_of_one_that_replicates);

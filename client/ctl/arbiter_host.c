@@ -1,0 +1,423 @@
+#include "client/ctl/arbiter_host.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/ctl/ctl.h"
+#include "client/setup/arbiter.h"
+#include "client/setup/files.h"
+#include "client/setup/render.h"
+#include "client/setup/run.h"
+#include "client/setup/units.h"
+#include "common/base/config.h"
+#include "common/base/io.h"
+#include "common/base/message.h"
+#include "common/group/membership.h"
+
+#define UNIT "mha4rdb-arbiter.service"
+#define NODES_UNIT "mha4rdb-nodes.path"
+#define START_MS (30 * 60 * 1000) /* the unit's TimeoutStartSec */
+#define AS_MHA4RDB "runuser", "-u", "mha4rdb", "--"
+
+struct change {
+    const char *cluster;
+    bool dry_run;
+    FILE *out;
+    int lock;
+    struct text old, text; /* of arbiter.conf; old.data NULL: there was none */
+    bool listed;
+    struct arbiter_entry entry;      /* in `old`, if it is listed */
+    char key_file[SETUP_PATH_BYTES]; /* where a join puts it */
+    char store[PATH_MAX];
+};
+
+static bool exists(const char *path)
+{
+    return access(path, F_OK) == 0;
+}
+
+/* `value` stays as it is if the file does not set it. */
+static void read_setting(const char *path, const char *name, char *value, size_t size)
+{
+    struct text text = {0};
+
+    if (file_read(path, &text, NULL) == ERR_OK)
+        conf_get(text.data, name, value, size);
+    text_free(&text);
+}
+
+const char *arbiter_host_socket(void)
+{
+    static char path[SETUP_PATH_BYTES];
+
+    strcpy(path, CONTROL_ARBITER_SOCKET);
+    read_setting(FILES_ARBITER, "control_socket", path, sizeof path);
+    return path;
+}
+
+bool arbiter_host_lists(const char *cluster)
+{
+    struct arbiter_entry entry;
+    struct text text = {0};
+    bool listed =
+        file_read(FILES_ARBITER, &text, NULL) == ERR_OK && arbiter_conf_find(text.data, cluster, &entry);
+
+    text_free(&text);
+    return listed;
+}
+
+static bool agent_has(const char *name, const char *value)
+{
+    char its[SETUP_PATH_BYTES] = "";
+
+    read_setting(FILES_AGENT, name, its, sizeof its);
+    return strcmp(its, value) == 0;
+}
+
+static enum error_code begin(struct change *change, struct error *err)
+{
+    char data_dir[2 * SETUP_PATH_BYTES] = "/var/lib/mha4rdb/arbiter";
+    const char *cluster = change->cluster;
+
+    change->lock = change->dry_run ? -1 : file_lock(FILES_CONFIGURATION);
+    if (geteuid() != 0)
+        return error_set(err, ERR_REFUSED, "this changes the host's files and services: run this as root");
+    if (!group_name_valid(cluster) || strlen(cluster) >= SETUP_NAME_BYTES || strcmp(cluster, ".") == 0 ||
+        strcmp(cluster, "..") == 0)
+        return error_set(err, ERR_INVALID, "\"%s\" cannot be the name of an arbiter's cluster", cluster);
+    if (exists(FILES_ARBITER)) {
+        if (file_read(FILES_ARBITER, &change->old, err) != ERR_OK)
+            return err->code;
+        text_add_bytes(&change->text, change->old.data, change->old.size);
+        change->listed = arbiter_conf_find(change->old.data, cluster, &change->entry);
+        conf_get(change->old.data, "data_dir", data_dir, sizeof data_dir);
+    }
+    snprintf(change->key_file, sizeof change->key_file, FILES_CONFIGURATION "/%s.key", cluster);
+    snprintf(change->store, sizeof change->store, "%s/%s", data_dir, cluster);
+    return change->text.failed ? error_set(err, ERR_NO_MEMORY, "out of memory") : ERR_OK;
+}
+
+static void end(struct change *change)
+{
+    text_free(&change->old);
+    text_free(&change->text);
+    io_close(&change->lock);
+}
+
+/* Whatever else lies in data_dir is not ours to delete. */
+static bool has_store(const struct change *change)
+{
+    char lock[sizeof change->store + 16];
+
+    snprintf(lock, sizeof lock, "%s/lock", change->store);
+    return exists(lock);
+}
+
+/* ---- steps ---- */
+
+/* Returns whether to carry it out. */
+static bool announce(const struct change *change, const char *subject, const char *what)
+{
+    fprintf(change->out, "%s%s: %s\n", change->dry_run ? "# " : "", subject, what);
+    fflush(change->out);
+    return !change->dry_run;
+}
+
+static enum error_code command(const struct change *change, const char *subject, const char *what,
+                               const char *const *argv, struct error *err)
+{
+    if (announce(change, subject, what))
+        return run(argv, NULL, START_MS, NULL, err);
+    for (; *argv; argv++)
+        fprintf(change->out, "%s%c", *argv, argv[1] ? ' ' : '\n');
+    return ERR_OK;
+}
+
+static enum error_code delete_file(const struct change *change, const char *path, struct error *err)
+{
+    if (exists(path) && announce(change, path, "delete") && unlink(path) != 0)
+        return error_set(err, ERR_IO, "%s cannot be removed: %s", path, strerror(errno));
+    return ERR_OK;
+}
+
+static enum error_code check_file(struct error *err)
+{
+    const char *said;
+    struct error whole;
+
+    if (run(RUN(AS_MHA4RDB, "mha4rdb-arbiter", "-t"), NULL, START_MS, NULL, &whole) == ERR_OK)
+        return ERR_OK;
+    said = strstr(whole.text, FILES_ARBITER); /* without the beginning of its log line */
+    return error_set(err, ERR_REFUSED, "%s", said ? said : whole.text);
+}
+
+/* ERR_REFUSED: the reply's error. *too_old: it came without a version. */
+static enum error_code ask(const ProtobufCMessage *body, bool *too_old, struct error *err)
+{
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+    struct control_client *connection = NULL;
+    Mha__ControlReply *reply = NULL;
+    enum error_code code = control_client_connect(arbiter_host_socket(), CTL_TIMEOUT_MS, &connection, err);
+
+    message_set_body(&request.base, body);
+    if (code == ERR_OK)
+        code = control_client_ask(connection, &request, START_MS, &reply, err);
+    if (code == ERR_OK && reply->error[0])
+        code = error_set(err, ERR_REFUSED, "%s", reply->error);
+    if (too_old)
+        *too_old = reply && !reply->version[0];
+    control_client_reply_free(reply);
+    control_client_close(connection);
+    return code;
+}
+
+static bool is_running(void)
+{
+    int fd = io_connect(arbiter_host_socket(), SOCK_STREAM);
+    bool listens = fd >= 0;
+
+    io_close(&fd);
+    return listens || unit_is(UNIT, "ActiveState", "active");
+}
+
+static enum error_code reload(const struct change *change, bool may_restart, struct error *err)
+{
+    Mha__ReloadRequest request = MHA__RELOAD_REQUEST__INIT;
+    enum error_code code;
+    bool too_old;
+
+    if (!is_running() || !announce(change, UNIT, "reload"))
+        return ERR_OK;
+    code = ask(&request.base, &too_old, err);
+    if (!too_old)
+        return code;
+    if (!may_restart)
+        return ERR_OK;
+    if (check_file(err) != ERR_OK)
+        return err->code;
+    return command(change, UNIT, "too old to reload, so restart it; its other clusters reconnect",
+                   RUN("systemctl", "restart", UNIT), err);
+}
+
+static enum error_code write_file(const struct change *change, const char *what, struct error *err)
+{
+    if (change->text.failed)
+        return error_set(err, ERR_NO_MEMORY, "out of memory for " FILES_ARBITER);
+    if ((change->old.data && strcmp(change->old.data, change->text.data) == 0) ||
+        !announce(change, FILES_ARBITER, what))
+        return ERR_OK;
+    return file_write(FILES_ARBITER, change->text.data, FILE_PUBLIC, err);
+}
+
+static bool put_back(const struct change *change)
+{
+    if (!announce(change, FILES_ARBITER, "undo the change"))
+        return false;
+    return change->old.data ? file_write(FILES_ARBITER, change->old.data, FILE_PUBLIC, NULL) == ERR_OK
+                            : unlink(FILES_ARBITER) == 0;
+}
+
+/* ---- one more ---- */
+
+static enum error_code compare_key(const char *path, const char *text, bool *same, struct error *err)
+{
+    uint8_t key[NET_KEY_BYTES];
+    struct keyring keyring;
+
+    keyring_read(path, &keyring, err);
+    *same = key_parse(text, strlen(text), key) && keyring_find(&keyring, key_fingerprint(key)) >= 0;
+    explicit_bzero(key, sizeof key);
+    explicit_bzero(keyring.keys, sizeof keyring.keys);
+    return keyring.count ? ERR_OK : error_prefix(err, "this host has a cluster of that name already");
+}
+
+/* Members name their cluster in the handshake, so an arbiter has one of each name. The key says which. */
+static enum error_code check_name(const struct change *change, const struct setup_spec *spec,
+                                  struct error *err)
+{
+    const char *key_file = change->listed ? change->entry.key_file : change->key_file;
+    bool known = change->listed || has_store(change), same = !known;
+
+    if (!change->listed && agent_has("cluster", spec->cluster))
+        return error_set(err, ERR_REFUSED,
+                         "this is a database host of a cluster named \"%s\"; its arbiter needs another host",
+                         spec->cluster);
+    if ((change->listed || exists(key_file)) && compare_key(key_file, spec->key, &same, err) != ERR_OK)
+        return err->code = ERR_REFUSED;
+    if (!same && !known)
+        return error_set(err, ERR_REFUSED,
+                         "%s exists but belongs to another cluster; remove it if that cluster is gone",
+                         key_file);
+    if (!same)
+        return error_set(err, ERR_REFUSED,
+                         "this arbiter already has another cluster named \"%s\". Use another arbiter; or, if "
+                         "that cluster is gone, run: mhactl leave --cluster %s --removed",
+                         spec->cluster, spec->cluster);
+    if (change->listed && strcmp(change->entry.node, spec->node) != 0)
+        return error_set(
+            err, ERR_REFUSED,
+            "this arbiter is \"%s\" in \"%s\"; add --node %s, or first run: mhactl leave --cluster %s",
+            change->entry.node, spec->cluster, change->entry.node, spec->cluster);
+    return ERR_OK;
+}
+
+static enum error_code render(struct change *change, const struct setup_spec *spec, struct error *err)
+{
+    char listen[SETUP_ADDRESS_BYTES];
+
+    if (change->old.data) {
+        if (arbiter_conf_set(&change->text, spec))
+            return ERR_OK;
+        return check_file(err)
+                   ? err->code
+                   : error_set(err, ERR_REFUSED,
+                               "the clusters in " FILES_ARBITER " cannot be made out; add this one by hand");
+    }
+    if (file_read_sample("arbiter.conf", &change->text, err) != ERR_OK)
+        return err->code;
+    snprintf(listen, sizeof listen, "0.0.0.0:%u", setup_own_port(spec));
+    conf_set_string(&change->text, "listen", listen);
+    render_arbiter(&(struct rendering){.spec = spec}, true, &change->text);
+    return ERR_OK;
+}
+
+static enum error_code write_key(const struct change *change, const char *key, struct error *err)
+{
+    char line[SETUP_SECRET_BYTES + 1];
+    enum error_code code = ERR_OK;
+
+    snprintf(line, sizeof line, "%s\n", key);
+    if (announce(change, change->key_file, "write the cluster's key"))
+        code = file_write(change->key_file, line, FILE_SECRET, err);
+    explicit_bzero(line, sizeof line);
+    return code;
+}
+
+static void show_entry(const struct change *change)
+{
+    struct arbiter_entry entry;
+
+    if (arbiter_conf_find(change->text.data, change->cluster, &entry))
+        fprintf(change->out, "    %.*s\n", (int)(entry.element.end - entry.element.begin),
+                change->text.data + entry.element.begin);
+}
+
+static enum error_code enable(const struct change *change, const char *unit, struct error *err)
+{
+    if (unit_is(unit, "UnitFileState", "enabled") && unit_is(unit, "ActiveState", "active"))
+        return ERR_OK;
+    return command(change, unit, "start, now and at each boot", RUN("systemctl", "enable", "--now", unit),
+                   err);
+}
+
+static enum error_code runs_cluster(const struct change *change, struct error *err)
+{
+    Mha__StatusRequest status = MHA__STATUS_REQUEST__INIT;
+
+    status.cluster = (char *)change->cluster;
+    return ask(&status.base, NULL, err);
+}
+
+static enum error_code add(struct change *change, const struct setup_spec *spec, struct error *err)
+{
+    bool new_key = !change->listed && !exists(change->key_file);
+
+    if (check_name(change, spec, err) || render(change, spec, err) ||
+        (new_key && write_key(change, spec->key, err)) ||
+        write_file(change, change->listed ? "update the cluster" : "add the cluster", err))
+        return err->code;
+    if (change->dry_run)
+        show_entry(change);
+    if ((!change->dry_run && check_file(err)) || reload(change, runs_cluster(change, err) != ERR_OK, err)) {
+        if (put_back(change) && new_key && !has_store(change))
+            unlink(change->key_file);
+        return err->code;
+    }
+    if (enable(change, UNIT, err) || enable(change, NODES_UNIT, err))
+        return err->code;
+    return change->dry_run ? ERR_OK : runs_cluster(change, err);
+}
+
+enum error_code arbiter_host_add(const struct setup_spec *spec, bool dry_run, FILE *out, struct error *err)
+{
+    struct change change = {.cluster = spec->cluster, .dry_run = dry_run, .out = out};
+    enum error_code code = begin(&change, err);
+
+    if (code == ERR_OK)
+        code = add(&change, spec, err);
+    end(&change);
+    return code;
+}
+
+/* ---- one less ---- */
+
+static enum error_code disable(const struct change *change, const char *unit, struct error *err)
+{
+    return unit_is_in_use(unit)
+               ? command(change, unit, "stop and disable", RUN("systemctl", "disable", "--now", unit), err)
+               : ERR_OK;
+}
+
+/* A key that an operator keeps elsewhere stays. The store goes last: it shows that something is left. */
+static enum error_code delete_remains(const struct change *change, struct error *err)
+{
+    char next_key[sizeof change->key_file + sizeof KEYRING_NEXT_SUFFIX];
+    bool own = !change->listed || strcmp(change->entry.key_file, change->key_file) == 0;
+
+    snprintf(next_key, sizeof next_key, "%s" KEYRING_NEXT_SUFFIX, change->key_file);
+    if (own && !setup_arbiter_uses(change->key_file, change->cluster) &&
+        !agent_has("key_file", change->key_file) &&
+        (delete_file(change, next_key, err) || delete_file(change, change->key_file, err)))
+        return err->code;
+    return has_store(change) ? command(change, change->store, "delete",
+                                       RUN(AS_MHA4RDB, "rm", "-rf", "--", change->store), err)
+                             : ERR_OK;
+}
+
+/* A mistake in the list may hide further clusters, so the parser must agree. */
+static bool is_last(const struct change *change)
+{
+    const config_setting_t *list = NULL;
+    struct config_file file;
+    bool last;
+
+    if (config_file_open(&file, FILES_ARBITER, NULL) == ERR_OK)
+        list = config_lookup(&file.config, "clusters");
+    last = change->listed && list && config_setting_length(list) == 1;
+    config_file_close(&file);
+    return last;
+}
+
+static enum error_code take_out(struct change *change, struct error *err)
+{
+    if (!change->listed && !has_store(change))
+        return error_set(err, ERR_REFUSED, "there is no cluster \"%s\" on this host", change->cluster);
+    if (is_last(change)) {
+        if (disable(change, UNIT, err) || (!exists(FILES_AGENT) && disable(change, NODES_UNIT, err)) ||
+            delete_remains(change, err))
+            return err->code;
+        return delete_file(change, FILES_ARBITER, err);
+    }
+    if (change->listed)
+        conf_set_element(&change->text, &change->entry.element, NULL);
+    if (change->listed && write_file(change, "remove the cluster", err))
+        return err->code;
+    if (reload(change, true, err) == ERR_OK)
+        return delete_remains(change, err);
+    if (change->listed)
+        put_back(change);
+    return err->code;
+}
+
+enum error_code arbiter_host_remove(const char *cluster, bool dry_run, FILE *out, struct error *err)
+{
+    struct change change = {.cluster = cluster, .dry_run = dry_run, .out = out};
+    enum error_code code = begin(&change, err);
+
+    if (code == ERR_OK)
+        code = take_out(&change, err);
+    end(&change);
+    return code;
+}
