@@ -1,4 +1,4 @@
-/* arbiter.h - one voter for any number of clusters: one listening port, one loop, one control socket.
+/* arbiter.h - one voter for thousands of clusters: one listening port, one loop, one control socket.
  *
  * Each cluster has its own key, log and identity (data_dir/CLUSTER/). The arbiter applies nothing and never
  * hosts a database; common/raft gives it the manner of an arbiter by its kind in the membership. Clusters
