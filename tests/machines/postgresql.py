@@ -38,7 +38,8 @@ def expect(holds, what):
 def page():
     """(hosts, command) of each line with a prompt, but for the three commands, which test_postgresql_setup.py covers."""
     with open(os.path.join(ROOT, "docs/install-postgresql.md")) as f:
-        return [(hosts.split(","), command) for hosts, command in re.findall(r"(?m)^((?:db1|db2|arb)[\w,]*)# +(?! |mhactl setup|mhactl join)(.*)$", f.read())]
+        lines = re.findall(r"(?m)^((?:db1|db2|arb)[\w,]*)# +(?! |mhactl setup|mhactl join)(.*)$", f.read())
+    return [(hosts.split(","), command) for hosts, command in lines]
 
 
 def make_base():
