@@ -123,6 +123,11 @@ static void log_command(const struct agent *agent, const struct cluster_command 
     case COMMAND_FORMER:
     case COMMAND_WRITTEN:
         break;
+    case COMMAND_PRIORITY:
+        log_notice("the priority of %s was set to %u%s by %s", command->priority.name,
+                   command->priority.value,
+                   command->priority.value == PRIORITY_NEVER ? " (never promoted)" : "", command->by);
+        break;
     case COMMAND_SETTINGS:
         log_settings(command);
         break;

@@ -4,6 +4,7 @@
 
 #include "common/status/json.h"
 #include "common/status/place.h"
+#include "common/status/priority.h"
 #include "common/status/status.h"
 #include "gate/query.h"
 
@@ -86,6 +87,11 @@ static json_t *errant_transactions(const Mha__NodeStatus *node)
     return none ? json_string("") : json_null();
 }
 
+static const char *promotion_rule(unsigned priority)
+{
+    return priority == PRIORITY_NEVER ? "must_not" : priority == PRIORITY_DEFAULT ? "neutral" : "prefer";
+}
+
 static json_t *instance(const Mha__StatusReply *status, const Mha__NodeStatus *node)
 {
     static const Mha__DbObservation nothing = MHA__DB_OBSERVATION__INIT;
@@ -97,7 +103,7 @@ static json_t *instance(const Mha__StatusReply *status, const Mha__NodeStatus *n
     unsigned source_port = place_split(database->source, source, sizeof source);
 
     return json_pack(
-        "{s:o s:o s:o s:o s:o s:b s:o s:i s:i s:b s:b s:{s:I s:b} s:s s:o s:b s:b s:o s:s}", "Key",
+        "{s:o s:o s:o s:o s:o s:b s:o s:i s:i s:b s:b s:{s:I s:b} s:s s:o s:b s:b s:o s:s s:s}", "Key",
         key(host, port), "InstanceAlias", text_to_json(node->name), "MasterKey", key(source, source_port),
         "ClusterName", cluster_name(status), "SuggestedClusterAlias", text_to_json(status->cluster),
         "ReadOnly", !database->open, "Version", text_to_json(database->version), "ReplicationIOThreadState",
@@ -106,7 +112,7 @@ static json_t *instance(const Mha__StatusReply *status, const Mha__NodeStatus *n
         (json_int_t)(database->lag_ms / 1000), "Valid", receiver == 1 && applier == 1, "LastIOError", "",
         "LastSQLError", text_to_json(is_housekeeping(database) ? "" : database->trouble), "IsLastCheckValid",
         is_up(node), "IsDowntimed", is_in_maintenance(status, node), "GtidErrant", errant_transactions(node),
-        "DataCenter", "");
+        "DataCenter", "", "PromotionRule", promotion_rule(node_priority(status, node)));
 }
 
 static json_t *success(const char *message, const char *details)

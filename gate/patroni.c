@@ -4,6 +4,7 @@
 
 #include "common/status/json.h"
 #include "common/status/place.h"
+#include "common/status/priority.h"
 #include "common/status/status.h"
 
 static bool is_replica(const Mha__NodeStatus *node)
@@ -71,11 +72,13 @@ static json_t *xlog_to_json(const Mha__DbObservation *database, bool primary)
                      !database->applying);
 }
 
-static json_t *tags_to_json(const struct status_view *view)
+/* Those of gate.conf are known for this node only. */
+static void add_tags(json_t *json, const struct status_view *view, const Mha__NodeStatus *node)
 {
+    unsigned priority = node_priority(view->status, node);
     json_t *tags = json_object();
 
-    for (const char *const *tag = view->tags; tag && *tag; tag++) {
+    for (const char *const *tag = view->tags; node->self && tag && *tag; tag++) {
         const char *value = strchr(*tag, '=');
         char name[128];
         if (!value)
@@ -87,7 +90,13 @@ static json_t *tags_to_json(const struct status_view *view)
                             : strcmp(value, "false") == 0 ? json_false()
                                                           : text_to_json(value));
     }
-    return tags;
+    if (priority != PRIORITY_DEFAULT)
+        json_object_set_new(tags, "failover_priority", json_integer(priority));
+    if (priority == PRIORITY_NEVER)
+        json_object_set_new(tags, "nofailover", json_true());
+    if (json_object_size(tags) > 0)
+        json_object_set(json, "tags", tags);
+    json_decref(tags);
 }
 
 static json_t *replication_to_json(const Mha__StatusReply *status)
@@ -162,8 +171,7 @@ json_t *patroni_node(const struct status_view *view)
         json_object_set_new(json, "replication", replication_to_json(status));
     else if (!status_view_not_replica(view))
         json_object_set_new(json, "replication_state", json_string("streaming"));
-    if (view->tags && view->tags[0])
-        json_object_set_new(json, "tags", tags_to_json(view));
+    add_tags(json, view, self);
     if (status_pause(status))
         json_object_set_new(json, "pause", json_true());
     if (!status_has_open_primary(status))
@@ -203,8 +211,7 @@ static json_t *member_to_json(const struct status_view *view, const Mha__NodeSta
                             strcmp(state, "streaming") == 0 ? json_integer((json_int_t)node->database->lag_ms)
                                                             : json_null());
     }
-    if (node->self && view->tags && view->tags[0])
-        json_object_set_new(json, "tags", tags_to_json(view));
+    add_tags(json, view, node);
     return json;
 }
 

@@ -153,6 +153,18 @@ static bool is_own(const char *variable)
     return false;
 }
 
+/* The history keeps an operator's --reason with the requester: "ada@db1 (new kernel)". */
+static void add_reason(struct list *list, const struct hook_event *event)
+{
+    const char *host = strchr(event->by, '@');
+    const char *given = host ? strstr(host, " (") : NULL;
+
+    if (given && given[strlen(given) - 1] == ')')
+        add(list, "MHA4RDB_REASON=%s: %.*s", event->reason, (int)strlen(given) - 3, given + 2);
+    else
+        add(list, "MHA4RDB_REASON=%s", event->reason);
+}
+
 static void add_own(struct list *list, const struct hook_event *event)
 {
     add(list, "MHA4RDB_EVENT=%s", hook_names[event->kind]);
@@ -162,7 +174,7 @@ static void add_own(struct list *list, const struct hook_event *event)
     add(list, "MHA4RDB_ROLE=%s", event->role);
     add(list, "MHA4RDB_EPOCH=%" PRIu64, event->epoch);
     add(list, "MHA4RDB_KIND=%s", event->change);
-    add(list, "MHA4RDB_REASON=%s", event->reason);
+    add_reason(list, event);
     add(list, "MHA4RDB_BY=%s", event->by);
     add(list, "MHA4RDB_AT=%s", event->at);
     add(list, "MHA4RDB_OLD_PRIMARY=%s", event->old.name);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/cluster/priority.h"
 #include "common/base/clock.h"
 
 static bool accept_to(struct agent *agent, const char *name, uint64_t *id, char *error, size_t size)
@@ -246,12 +247,20 @@ void api_accept(struct agent *agent, const Mha__ControlRequest *asked, char *err
     case MHA__CONTROL_REQUEST__BODY_REBUILD:
         sound = accept_rebuild(agent, asked->rebuild, &request, &command, error, size);
         break;
+    case MHA__CONTROL_REQUEST__BODY_PRIORITY:
+        request = (struct policy_request){.kind = POLICY_REQUEST_PRIORITY,
+                                          .name = asked->priority->node,
+                                          .priority = asked->priority->value};
+        sound = policy_request_priority(&agent->step.input, request.name, request.priority, &command, error,
+                                        size);
+        break;
     case MHA__CONTROL_REQUEST__BODY_MAINTENANCE:
         if (!accept_to(agent, asked->maintenance->node, &to, error, size))
             break;
         request = (struct policy_request){
             .kind = POLICY_REQUEST_MAINTENANCE, .node = to, .over = asked->maintenance->over};
         sound = policy_request_maintenance(&agent->step.input, to, request.over, &command, error, size);
+        audit_reason(asked->reason, command.note, sizeof command.note);
         break;
     case MHA__CONTROL_REQUEST__BODY_CONFIG:
         sound = api_config_accept(agent, asked->config, &command, error, size);

@@ -1,6 +1,7 @@
 #include "agent/api/api.h"
 #include "agent/api/accept.h"
 #include "agent/api/check.h"
+#include "agent/api/deferred.h"
 #include "agent/api/donor.h"
 #include "agent/api/listeners.h"
 #include "agent/api/switchover_hooks.h"
@@ -61,6 +62,7 @@ struct api {
     struct leaving leaving;
     struct listeners *listeners;
     struct forwards forwards;
+    struct deferred deferred;
     struct checks *checks;
     struct switchover_hooks *switchover_hooks;
     struct donor *donor;
@@ -164,6 +166,18 @@ static void read_for_observers(struct api *api)
     }
 }
 
+static void handle_command(struct api *api, struct control_request *request, Mha__ControlRequest *asked);
+
+static void handle_deferred(struct api *api)
+{
+    struct deferred_command command;
+
+    while (deferred_take(&api->deferred, api->agent, &command)) {
+        handle_command(api, command.request, command.asked);
+        mha__control_request__free_unpacked(command.asked, NULL);
+    }
+}
+
 static void on_step(void *context)
 {
     struct api *api = context;
@@ -196,6 +210,7 @@ static void on_step(void *context)
                    : "it is still under way; see mhactl status",
                "");
     }
+    handle_deferred(api);
     read_for_observers(api);
     if (api->leaving.name[0] && (api->agent->raft.role != RAFT_LEADER || now_us > api->leaving.until_us ||
                                  api_accept_drained(api->agent, api->leaving.name, api->leaving.change)))
@@ -545,7 +560,8 @@ static void on_request(void *context, struct control_request *request, enum role
         join_invite(api->join, &requester, asked->invite);
         break;
     default:
-        handle_command(api, request, asked);
+        if (!deferred_add(&api->deferred, api->agent, request, asked))
+            handle_command(api, request, asked);
     }
 }
 
@@ -592,6 +608,7 @@ void api_free(struct api *api)
     vip_set_stop(&api->vip_set);
     checks_free(api->checks);
     switchover_hooks_free(api->switchover_hooks);
+    deferred_stop(&api->deferred, api->agent);
     donor_free(api->donor);
     join_free(api->join);
     watch_free(api->watch);

@@ -17,6 +17,18 @@ static void make_printable(char *text)
             *text = '?';
 }
 
+void audit_reason(const char *reason, char *text, size_t size)
+{
+    size_t kept = size - sizeof "...";
+
+    if ((size_t)snprintf(text, size, "%s", reason) >= size) {
+        while (kept > 0 && ((unsigned char)text[kept] & 0xc0) == 0x80)
+            kept--;
+        strcpy(text + kept, "...");
+    }
+    make_printable(text);
+}
+
 void audit_name(long uid, const char *known, const char *claimed, char name[AUDIT_NAME_BYTES])
 {
     if (uid == 0 && claimed[0])
@@ -106,6 +118,9 @@ void audit_describe(const Mha__ControlRequest *asked, char *text, size_t size)
                                                                                : "a rebuild",
                  asked->rebuild->node);
         break;
+    case MHA__CONTROL_REQUEST__BODY_PRIORITY:
+        snprintf(text, size, "priority %u for %s", asked->priority->value, asked->priority->node);
+        break;
     case MHA__CONTROL_REQUEST__BODY_MAINTENANCE:
         snprintf(text, size, "%s of %s",
                  asked->maintenance->over ? "the end of the maintenance" : "the maintenance",
@@ -159,11 +174,12 @@ bool audit_sign(const struct agent *agent, struct control_request *request, enum
         snprintf(how, sizeof how, "%s, uid %ld", role_name(role), uid);
     }
     make_printable(who);
-    if (asked->reason[0])
-        snprintf(by, sizeof by, "%s (%.*s)", who, (int)(sizeof by - strlen(who) - 4), asked->reason);
-    else
-        snprintf(by, sizeof by, "%s", who);
-    make_printable(by);
+    snprintf(by, sizeof by, "%s", who);
+    if (asked->reason[0] && strlen(who) + sizeof " (...)" <= sizeof by) {
+        char reason[CLUSTER_BY_BYTES];
+        audit_reason(asked->reason, reason, sizeof by - strlen(who) - strlen(" ()"));
+        text_append(by, sizeof by, " (%s)", reason);
+    }
     if (!quiet) {
         audit_describe(asked, what, sizeof what);
         log_notice("%s (%s) asks for %s%s%s", who, how, what, asked->reason[0] ? "; reason: " : "",

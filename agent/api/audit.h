@@ -24,5 +24,8 @@ bool audit_sign(const struct agent *agent, struct control_request *request, enum
                 Mha__ControlRequest *asked);
 /* `by` of a request from wherever it came, cut to what a command can hold. */
 void audit_copy(const Mha__ControlRequest *asked, char by[CLUSTER_BY_BYTES]);
+/* An operator's --reason as one line. One that does not fit is cut between UTF-8 characters, and ends with
+ * "...". `size` is at least 4. */
+void audit_reason(const char *reason, char *text, size_t size);
 
 #endif

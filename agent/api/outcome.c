@@ -32,6 +32,10 @@ void outcome_begin(const struct agent *agent, const Mha__ControlRequest *asked, 
         out->node = id_of(agent, asked->maintenance->node);
         out->cancels = asked->maintenance->over;
     }
+    if (asked->body_case == MHA__CONTROL_REQUEST__BODY_PRIORITY) {
+        snprintf(out->priority.name, sizeof out->priority.name, "%s", asked->priority->node);
+        out->priority.value = asked->priority->value;
+    }
     if (asked->body_case == MHA__CONTROL_REQUEST__BODY_REBUILD) {
         out->node = id_of(agent, asked->rebuild->node);
         out->cancels = asked->rebuild->action == MHA__REBUILD_ACTION__REBUILD_CANCEL;
@@ -130,7 +134,6 @@ static bool rebuild_seen(const struct agent *agent, const struct outcome *outcom
     return message[0] != '\0';
 }
 
-/* It begins once no commit waits for the node any more. */
 static bool maintenance_seen(const struct agent *agent, const struct outcome *outcome, char *message,
                              size_t size)
 {
@@ -140,9 +143,22 @@ static bool maintenance_seen(const struct agent *agent, const struct outcome *ou
     if (outcome->cancels && !exclusion)
         snprintf(message, size, "the maintenance of %s is over; mhactl status shows when it is in sync again",
                  name);
-    else if (!outcome->cancels && exclusion && !cluster_sync_find(&agent->state.sync, outcome->node))
-        snprintf(message, size, "%s is in maintenance, until mhactl maintenance %s off", name, name);
+    else if (!outcome->cancels)
+        return policy_maintenance_has_begun(&agent->step.input, outcome->node, message, size);
     return message[0] != '\0';
+}
+
+static bool priority_seen(const struct agent *agent, const struct cluster_priority *asked, char *message,
+                          size_t size)
+{
+    if (asked->value == PRIORITY_NEVER)
+        snprintf(
+            message, size,
+            "%s will never be promoted; mhactl status --redundant shows whether another node could take over",
+            asked->name);
+    else
+        snprintf(message, size, "the priority of %s is %u", asked->name, asked->value);
+    return cluster_priority_of(&agent->state, asked->name) == asked->value;
 }
 
 static bool pause_seen(const struct agent *agent, const struct outcome *outcome, char *message, size_t size)
@@ -183,6 +199,8 @@ bool outcome_seen(const struct agent *agent, struct outcome *outcome, char *erro
         return init_seen(agent, outcome, error, error_size, message, message_size);
     case MHA__CONTROL_REQUEST__BODY_REBUILD:
         return rebuild_seen(agent, outcome, message, message_size);
+    case MHA__CONTROL_REQUEST__BODY_PRIORITY:
+        return priority_seen(agent, &outcome->priority, message, message_size);
     case MHA__CONTROL_REQUEST__BODY_MAINTENANCE:
         return maintenance_seen(agent, outcome, message, message_size);
     case MHA__CONTROL_REQUEST__BODY_CONFIG:

@@ -15,6 +15,7 @@ struct outcome {
     uint64_t vip_before;
     char vip[VIP_ADDRESS_BYTES];
     struct member_watch member;
+    struct cluster_priority priority;
     struct config_watch config;
     uint64_t node; /* rebuild, maintenance: whose */
     bool cancels;  /* it */

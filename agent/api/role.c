@@ -21,6 +21,7 @@ enum role role_needed(const Mha__ControlRequest *asked)
     case MHA__CONTROL_REQUEST__BODY_PAUSE:
     case MHA__CONTROL_REQUEST__BODY_RESUME:
     case MHA__CONTROL_REQUEST__BODY_REBUILD:
+    case MHA__CONTROL_REQUEST__BODY_PRIORITY:
     case MHA__CONTROL_REQUEST__BODY_MAINTENANCE:
         return ROLE_OPERATOR;
     case MHA__CONTROL_REQUEST__BODY_FAILOVER:

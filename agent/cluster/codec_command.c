@@ -27,6 +27,7 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
     Mha__FormerCommand former = MHA__FORMER_COMMAND__INIT;
     Mha__LevelCommand raise = MHA__LEVEL_COMMAND__INIT;
     Mha__SettingsCommand settings = MHA__SETTINGS_COMMAND__INIT;
+    Mha__PriorityCommand priority = MHA__PRIORITY_COMMAND__INIT;
     struct settings_message settings_storage;
     uint32_t unset[DYNAMIC_COUNT];
     Mha__Phases phases_message;
@@ -110,6 +111,8 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
         exclusion.rate_mb = command->rate_mb;
         if (level >= LEVEL_EXCLUSION_REASON)
             exclusion.reason = text;
+        if (level >= LEVEL_OPERATIONS)
+            exclusion.note = (char *)command->note;
         message_set_body(&message.base, &exclusion.base);
         break;
     case COMMAND_EXCLUSION_CANCEL:
@@ -148,6 +151,13 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
     case COMMAND_LEVEL:
         raise.level = command->level;
         message_set_body(&message.base, &raise.base);
+        break;
+    case COMMAND_PRIORITY:
+        priority.name = (char *)command->priority.name;
+        priority.value = command->priority.value;
+        priority.node = command->node;
+        priority.by = by;
+        message_set_body(&message.base, &priority.base);
         break;
     case COMMAND_SETTINGS:
         settings.n_set = codec_settings_to_message(&command->settings.to, &settings_storage);
@@ -253,6 +263,7 @@ static bool command_from_message(const Mha__Command *message, struct cluster_com
         out->by_operator = message->aside->by_operator;
         out->rate_mb = message->aside->rate_mb;
         return codec_exclusion_known(out->aside) &&
+               codec_copy_text(out->note, sizeof out->note, message->aside->note) &&
                codec_copy_text(out->text, sizeof out->text, message->aside->reason);
     case MHA__COMMAND__BODY_ASIDE_CANCEL:
         out->kind = COMMAND_EXCLUSION_CANCEL;
@@ -282,6 +293,12 @@ static bool command_from_message(const Mha__Command *message, struct cluster_com
         out->kind = COMMAND_LEVEL;
         out->level = message->level->level;
         return out->level <= LEVEL_NEWEST;
+    case MHA__COMMAND__BODY_PRIORITY:
+        out->kind = COMMAND_PRIORITY;
+        out->node = message->priority->node;
+        out->priority.value = message->priority->value;
+        return codec_copy_text(out->priority.name, sizeof out->priority.name, message->priority->name) &&
+               codec_copy_text(out->by, sizeof out->by, message->priority->by);
     case MHA__COMMAND__BODY_SETTINGS:
         out->kind = COMMAND_SETTINGS;
         return settings_from_message(message->settings, &out->settings) &&

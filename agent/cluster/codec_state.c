@@ -18,6 +18,8 @@ Mha__ClusterState *cluster_state_to_message(const struct cluster_state *state)
     Mha__Init init = MHA__INIT__INIT;
     Mha__Aside exclusions[CLUSTER_EXCLUSIONS_MAX];
     Mha__Aside *exclusion_pointers[CLUSTER_EXCLUSIONS_MAX];
+    Mha__Priority priorities[CLUSTER_PRIORITIES_MAX];
+    Mha__Priority *priority_pointers[CLUSTER_PRIORITIES_MAX];
     Mha__Change changes[CLUSTER_HISTORY_MAX];
     Mha__Change *change_pointers[CLUSTER_HISTORY_MAX];
     Mha__Phases phases[CLUSTER_HISTORY_MAX];
@@ -70,7 +72,16 @@ Mha__ClusterState *cluster_state_to_message(const struct cluster_state *state)
         exclusions[i].cancelled = exclusion->cancelled;
         exclusions[i].rate_mb = exclusion->rate_mb;
         exclusions[i].reason = (char *)exclusion->reason;
+        exclusions[i].note = (char *)exclusion->note;
         exclusion_pointers[i] = &exclusions[i];
+    }
+    message.n_priorities = state->priority_count;
+    message.priorities = priority_pointers;
+    for (unsigned i = 0; i < state->priority_count; i++) {
+        mha__priority__init(&priorities[i]);
+        priorities[i].name = (char *)state->priorities[i].name;
+        priorities[i].value = state->priorities[i].value;
+        priority_pointers[i] = &priorities[i];
     }
     message.n_history = state->history_count;
     message.history = change_pointers;
@@ -161,6 +172,7 @@ static bool requests_from_message(const Mha__ClusterState *message, struct clust
                                            .cancelled = exclusion->cancelled,
                                            .rate_mb = exclusion->rate_mb};
         if (!codec_known(exclusion) || !codec_exclusion_known(exclusion->kind) ||
+            !codec_copy_text(into->note, sizeof into->note, exclusion->note) ||
             !codec_copy_text(into->reason, sizeof into->reason, exclusion->reason))
             return false;
     }
@@ -194,6 +206,20 @@ static bool primary_from_message(const Mha__Primary *primary, struct cluster_pri
            codec_copy_text(out->written, sizeof out->written, primary->written);
 }
 
+static bool priorities_from_message(const Mha__ClusterState *message, struct cluster_state *out)
+{
+    if (message->n_priorities > CLUSTER_PRIORITIES_MAX)
+        return false;
+    for (size_t i = 0; i < message->n_priorities; i++) {
+        const Mha__Priority *from = message->priorities[i];
+        struct cluster_priority *into = &out->priorities[out->priority_count++];
+        into->value = from->value;
+        if (!codec_known(from) || !codec_copy_text(into->name, sizeof into->name, from->name))
+            return false;
+    }
+    return true;
+}
+
 bool cluster_state_from_message(const Mha__ClusterState *message, struct cluster_state *state)
 {
     struct cluster_state out;
@@ -206,6 +232,7 @@ bool cluster_state_from_message(const Mha__ClusterState *message, struct cluster
         return false;
     if ((message->sync && !codec_sync_from_message(message->sync, &out.sync)) ||
         !primary_from_message(message->primary, &out.primary) || !requests_from_message(message, &out) ||
+        !priorities_from_message(message, &out) ||
         !codec_settings_from_message(message->settings, message->n_settings, &out.settings))
         return false;
     for (size_t i = 0; i < message->n_history; i++)

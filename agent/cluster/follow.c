@@ -67,6 +67,12 @@ static void start_server(struct policy_tracker *tracker, const struct policy_inp
 {
     const struct cluster_state *state = input->state;
 
+    if (policy_maintenance(state, input->self->id)) {
+        policy_set_reason(output,
+                          "its database stays stopped until you start it, or run: mhactl maintenance %s off",
+                          input->self->name);
+        return;
+    }
     if (!input->raft->current) {
         /* The log as far as it is known here may be old, even empty: it does not tell whether the tail may be
          * cut. */

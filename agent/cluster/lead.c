@@ -90,7 +90,8 @@ static bool pause_forbids(const struct policy_input *input, struct policy_output
     return true;
 }
 
-/* The leader is not the node to promote: whoever is gets the leadership. */
+/* The leader is not the node to promote: whoever is gets the leadership. One that is never promoted
+ * freezes, so that a node that holds as much can qualify. */
 static void lead_for_others(struct policy_tracker *tracker, const struct policy_input *input,
                             struct policy_output *output)
 {
@@ -109,7 +110,7 @@ static void lead_for_others(struct policy_tracker *tracker, const struct policy_
                !policy_paused_here(input) && policy_ends_hung(input)) {
         policy_db_op(input, output, DB_OP_FENCE);
         output->order.reason = "the database hangs";
-    } else {
+    } else if (!policy_never_promoted(input, input->self) || policy_freeze(input, output)) {
         policy_apply_again(tracker, input, output);
     }
     memcpy(why, output->waiting_for, sizeof why);
@@ -189,6 +190,8 @@ static bool positions_suffice(const struct policy_input *input, struct policy_ou
         other = nothing_is_lost_with(input);
     if (heard && !other && !input->state->force.id)
         other = who_need_not_catch_up(input);
+    if (heard && !other)
+        other = policy_preferred(input);
     if (heard && !other)
         return true;
     if (!heard)

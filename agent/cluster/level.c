@@ -1,4 +1,5 @@
 /* level.c - raising the feature level, and what a program does that is too old for the cluster's. */
+#include <stdio.h>
 
 #include "agent/cluster/policy_internal.h"
 #include "common/base/text.h"
@@ -55,19 +56,59 @@ void policy_raise_level(struct policy_tracker *tracker, const struct policy_inpu
     output->command = (struct cluster_command){.kind = COMMAND_LEVEL, .level = level};
 }
 
+static void list_laggards(const struct policy_input *input, unsigned wanted, char *text, size_t size)
+{
+    text[0] = '\0';
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        unsigned level = level_of(input, node);
+        if (node->arbiter || level >= wanted)
+            continue;
+        text_append(text, size, "%s%s (%s%s)", text[0] ? ", " : "waiting for ", node->name,
+                    level ? "its agent is " : "unreachable", level ? node->report->program_version : "");
+    }
+}
+
+/* A new cluster begins at the first level too, so there only an older agent shows an upgrade. */
+static bool is_upgrading(const struct policy_input *input, unsigned newest)
+{
+    if (input->state->level >= newest)
+        return false;
+    for (unsigned i = 0; i < input->node_count; i++)
+        if (!input->nodes[i].arbiter && input->nodes[i].report &&
+            input->nodes[i].report->feature_level < newest)
+            return true;
+    return input->state->level > LEVEL_FIRST;
+}
+
 void policy_explain_level(const struct policy_input *input, char *text, size_t size)
 {
     unsigned newest = level_of(input, input->self);
 
     text[0] = '\0';
-    for (unsigned i = 0; i < input->node_count; i++) {
-        const struct policy_node *node = &input->nodes[i];
-        unsigned level = level_of(input, node);
-        if (node->arbiter || level >= newest || input->state->level >= newest)
-            continue;
-        text_append(text, size, "%s%s (%s%s)", text[0] ? ", " : "waiting for ", node->name,
-                    level ? "its agent is " : "unreachable", level ? node->report->program_version : "");
-    }
+    if (is_upgrading(input, newest))
+        list_laggards(input, newest, text, size);
+}
+
+bool policy_level_is_due(const struct policy_input *input, unsigned level)
+{
+    return input->state->level < level && level_of_all(input) >= level && input->raft->leader &&
+           !input->state->pause.id;
+}
+
+bool policy_has_level(const struct policy_input *input, unsigned level, char *error, size_t size)
+{
+    char laggards[POLICY_WHY_BYTES];
+
+    if (input->state->level >= level)
+        return true;
+    list_laggards(input, level, laggards, sizeof laggards);
+    snprintf(error, size,
+             "this feature is enabled once every database host has confirmed that it supports it: %s",
+             laggards[0]              ? laggards
+             : input->state->pause.id ? "a pause delays that; end it with mhactl resume"
+                                      : "that takes ten seconds; try again");
+    return false;
 }
 
 /* A node that can apply what is committed, and so lead; a promotable one first. NULL: none. */

@@ -59,11 +59,15 @@ bool policy_refuse_to_lose(const struct policy_input *input, const struct policy
 {
     const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
     const char *name = policy_node_name(input, input->state->primary.node);
+    const struct policy_node *holder = policy_never_promoted_member(input);
 
     if (primary && strcmp(policy_node_role(input, primary), "primary") == 0)
         snprintf(why, why_size, "%s; %s serves", missing, name);
     else if (primary && first_start_goes_on(input, primary))
         snprintf(why, why_size, "%s; %s is about to accept writes", missing, name);
+    else if (holder)
+        snprintf(why, why_size, "%s: bring %s back, or allow the promotion of %s with mhactl priority %s 1",
+                 missing, name, holder->name, holder->name);
     else
         snprintf(why, why_size,
                  "%s: bring %s back, or accept the loss with mhactl failover --to %s --accept-data-loss",

@@ -4,7 +4,7 @@
 #include "agent/cluster/policy_internal.h"
 #include "agent/cluster/vip.h"
 
-/* How many others could be promoted and hold strictly more than this node, as they said last. The primary
+/* How many others could be promoted and hold strictly more than this node or outrank it, as they said last. The primary
  * does not count: a campaign is for the time without it. */
 static unsigned better_others(const struct policy_input *input)
 {
@@ -15,7 +15,8 @@ static unsigned better_others(const struct policy_input *input)
         const struct policy_node *node = &input->nodes[i];
         if (!node->self && node->id != input->state->primary.node &&
             cluster_sync_find(&input->state->sync, node->id) &&
-            policy_promotable(input, node, why, sizeof why) && policy_is_ahead(input, node))
+            policy_promotable(input, node, why, sizeof why) &&
+            (policy_is_ahead(input, node) || policy_rank(input, node) > policy_rank(input, input->self)))
             better++;
     }
     return better;
@@ -50,6 +51,9 @@ void policy_decide(struct policy_tracker *tracker, const struct policy_input *in
     }
     output->promotable =
         policy_promotable(input, input->self, output->waiting_for, sizeof output->waiting_for);
+    if (policy_never_promoted(input, input->self) && input->state->primary.epoch == input->raft->term &&
+        input->db && input->db->state == MHA__DB_STATE__DB_UP)
+        output->waiting_for[0] = '\0'; /* that is as intended, and nothing waits for it */
     output->campaign_delay_us = campaign_delay(input, output->promotable);
     if (input->raft->role != RAFT_LEADER) {
         policy_follow(tracker, input, output);

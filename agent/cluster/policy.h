@@ -14,6 +14,7 @@
  *   track.c          since when: what is remembered of earlier inputs
  *   service.c        since when nobody serves
  *   promotion.c      which node may be promoted: the promotion rule, on every node alike
+ *   priority.c       which of those the operator prefers
  *   first_start.c    the leader of a cluster that has had no primary yet
  *   lead.c           the leader: whom to promote, take over
  *   demote.c         the leader: how it is demoted, and who takes over
@@ -343,6 +344,12 @@ bool policy_request_drain(const struct policy_input *input, uint64_t node, struc
 /* A drain without a time limit, for work on that host: it lasts until `over`. */
 bool policy_request_maintenance(const struct policy_input *input, uint64_t node, bool over,
                                 struct cluster_command *command, char *error, size_t error_size);
+
+/* Whether the maintenance of `node` has begun, as far as its agent can confirm that. If so, `text` tells the
+ * operator what to expect. Any node may be asked. */
+bool policy_maintenance_has_begun(const struct policy_input *input, uint64_t node, char *text, size_t size);
+/* This feature level is not in force yet, but should be within LEVEL_CALM_US. Any node may be asked. */
+bool policy_level_is_due(const struct policy_input *input, unsigned level);
 
 /* A change of the replicated settings; `file` are this node's own, which count where one is unset. One that
  * gives up the promise of durability = "quorum", here or by another node's file, needs `accept_data_loss`. */

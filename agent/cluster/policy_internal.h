@@ -3,6 +3,7 @@
 #define MHA_CLUSTER_POLICY_INTERNAL_H
 
 #include "agent/cluster/policy.h"
+#include "agent/cluster/priority.h"
 
 /* A replica that had, a moment ago, what was then the end of the log may be counted on; and so long it may.
  */
@@ -310,6 +311,8 @@ bool policy_lags_little(const struct policy_input *input, const struct policy_no
 
 /* ---- level.c ---- */
 
+/* For a request that needs this feature level. false: `error` says what holds it back. */
+bool policy_has_level(const struct policy_input *input, unsigned level, char *error, size_t size);
 /* On the leader, after all else: proposes the level that every data member understands, once that has been so
  * for a while. */
 void policy_raise_level(struct policy_tracker *tracker, const struct policy_input *input,
@@ -318,6 +321,12 @@ void policy_raise_level(struct policy_tracker *tracker, const struct policy_inpu
  * leases, starts and follows nothing, and lets others lead. */
 void policy_stand_back(const struct policy_tracker *tracker, const struct policy_input *input,
                        struct policy_output *output);
+
+/* ---- maintenance.c ---- */
+
+/* The id of the maintenance during which that node's server is neither started nor killed for hanging; 0:
+ * none. It applies once the node has left the sync set: until then a failover may need its server. */
+uint64_t policy_maintenance(const struct cluster_state *state, uint64_t node);
 
 /* ---- first_start.c ---- */
 

@@ -329,7 +329,8 @@ bool policy_dead(const Mha__DbObservation *db)
 
 bool policy_can_start(const struct policy_input *input)
 {
-    return !input->server_busy && !input->db->ending && !input->db->left_alone;
+    return !input->server_busy && !input->db->ending && !input->db->left_alone &&
+           !policy_maintenance(input->state, input->self->id);
 }
 
 bool policy_may_be_open_unseen(const Mha__DbObservation *db)

@@ -229,7 +229,7 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
                  db->trouble[0] ? db->trouble : "its applier is stopped");
         return false;
     }
-    if (policy_kept_out(input, node, why, why_size))
+    if (policy_kept_out(input, node, why, why_size) || policy_priority_forbids(input, node, why, why_size))
         return false;
     if (state->force.id && state->force.node == node->id)
         return true;
@@ -277,7 +277,7 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
     return false;
 }
 
-/* Prefers a node that may campaign now to one just restarted; then the one that holds more. */
+/* Prefers a node that may campaign now to one just restarted; then the higher rank; then the one that holds more. */
 static bool is_better(const struct policy_input *input, const struct policy_node *node,
                       const struct policy_node *best)
 {
@@ -285,6 +285,8 @@ static bool is_better(const struct policy_input *input, const struct policy_node
 
     if (held != best_held)
         return best_held;
+    if (policy_rank(input, node) != policy_rank(input, best))
+        return policy_rank(input, node) > policy_rank(input, best);
     return policy_holds(policy_fresh_db(input, node)->received, policy_fresh_db(input, best)->received);
 }
 
@@ -392,6 +394,8 @@ const struct policy_node *policy_ahead_outside(const struct policy_input *input)
  * a replica. */
 static bool is_worth_a_moment(const struct policy_input *input, const struct policy_node *node)
 {
+    if (policy_never_promoted(input, node) && !cluster_sync_find(&input->state->sync, node->id))
+        return false;
     return policy_data_nodes(input) > 2 || (input->state->switchover.id && input->state->sync.acks > 0 &&
                                             node->report && node->report->term == input->raft->term);
 }
@@ -508,6 +512,9 @@ bool policy_ends_hung(const struct policy_input *input)
     uint64_t silent_us = input->db->silent_ms * 1000;
 
     if (input->db->answers_again)
+        return false;
+    /* A slow shutdown or upgrade looks like a hang. A state that is not current may lack a maintenance. */
+    if (!input->db->open && (!input->raft->current || policy_maintenance(input->state, input->self->id)))
         return false;
     if (input->db->waiting_commits && input->db->acks > input->state->sync.acks &&
         policy_serving_here(input) && silent_us >= OLD_RULE_TIMEOUT_FACTOR * input->settings.probe_timeout_us)

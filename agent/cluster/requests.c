@@ -25,7 +25,7 @@ static bool may_join(const struct policy_input *input, const struct policy_node 
     const struct sync_set *sync = &input->state->sync;
 
     return sync->acks > 0 && sync->count < CLUSTER_SYNC_MAX && !cluster_sync_find(sync, node->id) &&
-           policy_eligible_replica(input, node);
+           policy_eligible_replica(input, node) && !policy_never_promoted(input, node);
 }
 
 #define APPLIED_WITHIN_US 250000u
@@ -232,9 +232,28 @@ static bool fail_for_no_successor(const struct policy_input *input, char *error,
                         "no node may be promoted: %s is in maintenance (to end that: mhactl maintenance %s "
                         "off); see mhactl status for each node's reason",
                         node->name, node->name);
+        if (policy_never_promoted(input, node))
+            return fail(error, error_size,
+                        "no node may be promoted: the priority of %s is \"never\" (to change that: mhactl "
+                        "priority %s 1); see mhactl status for each node's reason",
+                        node->name, node->name);
     }
     return fail(error, error_size, "no node may be promoted; see mhactl status for each node's reason%s%s",
                 "", "");
+}
+
+/* A replica that stands by is chosen only for its rank, as it has to join the sync set first. */
+static const struct policy_node *best_target(const struct policy_input *input)
+{
+    const struct policy_node *best = policy_best_other(input);
+
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        const struct policy_node *rival = best ? best : policy_never_promoted_member(input);
+        if (rival && may_join(input, node) && policy_rank(input, node) > policy_rank(input, rival))
+            best = node;
+    }
+    return best;
 }
 
 bool policy_request_switchover(const struct policy_input *input, uint64_t to, uint64_t timeout_us,
@@ -252,7 +271,7 @@ bool policy_request_switchover(const struct policy_input *input, uint64_t to, ui
     if (input->state->pause.id)
         return fail(error, error_size, "a pause keeps %s the primary; end it first with mhactl resume%s",
                     policy_node_name(input, input->state->pause.holder), "");
-    target = to ? policy_find_node(input, to) : policy_best_other(input);
+    target = to ? policy_find_node(input, to) : best_target(input);
     if (!target && !to)
         return fail_for_no_successor(input, error, error_size);
     if (!target)
@@ -277,6 +296,7 @@ bool policy_request_failover(const struct policy_input *input, uint64_t to, bool
     const struct policy_node *target = policy_find_node(input, to);
     const struct policy_node *old = policy_find_node(input, input->state->primary.node);
     const Mha__DbObservation *db = target ? policy_fresh_db(input, target) : NULL;
+    char why[POLICY_WHY_BYTES];
 
     if (input->raft->role != RAFT_LEADER)
         return fail(error, error_size, "%s is not the leader now; try again%s", input->self->name, "");
@@ -296,6 +316,8 @@ bool policy_request_failover(const struct policy_input *input, uint64_t to, bool
                     input->self->name, "");
     if (!target || target->arbiter)
         return fail(error, error_size, "no data node of that name; see mhactl status%s%s", "", "");
+    if (policy_priority_forbids(input, target, why, sizeof why))
+        return fail(error, error_size, "%s cannot become the primary: %s", target->name, why);
     if (target->learner)
         return fail(error, error_size,
                     "%s has no vote yet, so it cannot lead; wait until mhactl member list shows that it "
@@ -386,17 +408,11 @@ bool policy_request_settings(const struct policy_input *input, const struct poli
 {
     struct dynamic_settings dynamic = input->state->settings;
     struct policy_settings after = *file;
-    char upgrade[POLICY_WHY_BYTES];
 
     if (input->raft->role != RAFT_LEADER || !input->raft->ready)
         return fail(error, error_size, "%s is not the leader now; try again%s", input->self->name, "");
-    if (input->state->level < LEVEL_SETTINGS) {
-        policy_explain_level(input, upgrade, sizeof upgrade);
-        return fail(error, error_size, "not all members support that yet: %s%s", upgrade,
-                    upgrade[0] ? ""
-                               : "settings can be changed ten seconds after the cluster's first start or an "
-                                 "upgrade; try again");
-    }
+    if (!policy_has_level(input, LEVEL_SETTINGS, error, error_size))
+        return false;
     dynamic_apply(&dynamic, change);
     dynamic_override(&dynamic, &after);
     if (after.durability_available && !input->settings.durability_available && !accept_data_loss)

@@ -34,6 +34,23 @@ const struct cluster_exclusion *cluster_exclusion_find(const struct cluster_stat
     return NULL;
 }
 
+/* priority_count: it is not listed. */
+static unsigned find_priority(const struct cluster_state *state, const char *name)
+{
+    unsigned i = 0;
+
+    while (i < state->priority_count && strcmp(state->priorities[i].name, name) != 0)
+        i++;
+    return i;
+}
+
+unsigned cluster_priority_of(const struct cluster_state *state, const char *name)
+{
+    unsigned i = find_priority(state, name);
+
+    return i < state->priority_count ? state->priorities[i].value : PRIORITY_DEFAULT;
+}
+
 /* What must hold for any rule: the primary is a member, nobody is named twice, and there are enough others to
  * acknowledge; k = 0 means that the primary is the only member, for nobody else is then sure to hold what it
  * acknowledged. */
@@ -296,6 +313,7 @@ static const char *apply_exclusion(struct cluster_state *state, const struct clu
                                             .by_operator = command->by_operator,
                                             .rate_mb = command->rate_mb};
     memcpy(exclusion->reason, command->text, sizeof exclusion->reason);
+    memcpy(exclusion->note, command->note, sizeof exclusion->note);
     return NULL;
 }
 
@@ -311,6 +329,24 @@ static const char *apply_exclusion_step(struct cluster_state *state, const struc
         return "it is cancelled already";
     else
         state->exclusions[exclusion - state->exclusions].cancelled = true;
+    return NULL;
+}
+
+static const char *apply_priority(struct cluster_state *state, const struct cluster_command *command)
+{
+    unsigned i = find_priority(state, command->priority.name);
+
+    if (command->priority.value == PRIORITY_NEVER && command->node == state->primary.node)
+        return "it is the primary";
+    if (command->priority.value != PRIORITY_DEFAULT) {
+        if (i == CLUSTER_PRIORITIES_MAX)
+            return "too many nodes have a priority";
+        state->priorities[i] = command->priority;
+        state->priority_count += i == state->priority_count;
+    } else if (i < state->priority_count) {
+        state->priorities[i] = state->priorities[--state->priority_count];
+        memset(&state->priorities[state->priority_count], 0, sizeof state->priorities[0]);
+    }
     return NULL;
 }
 
@@ -420,6 +456,8 @@ const char *cluster_state_apply(struct cluster_state *state, const struct cluste
             return "that feature level is in force already";
         state->level = command->level;
         return NULL;
+    case COMMAND_PRIORITY:
+        return apply_priority(state, command);
     case COMMAND_SETTINGS:
         dynamic_apply(&state->settings, &command->settings);
         return NULL;

@@ -14,10 +14,12 @@
 #include "agent/cluster/dynamic.h"
 #include "agent/cluster/level.h"
 #include "cluster.pb-c.h"
+#include "common/status/priority.h"
 
 #define CLUSTER_SYNC_MAX 7
 #define CLUSTER_HISTORY_MAX 32
 #define CLUSTER_EXCLUSIONS_MAX 16
+#define CLUSTER_PRIORITIES_MAX 16
 #define CLUSTER_TEXT_BYTES 192    /* reasons and outcomes */
 #define CLUSTER_POSITION_BYTES 64 /* one GTID */
 #define CLUSTER_BY_BYTES 96       /* user@host */
@@ -103,6 +105,7 @@ struct cluster_exclusion {
     bool cancelled;
     uint32_t rate_mb;                /* 0: as configured */
     char reason[CLUSTER_TEXT_BYTES]; /* "": an operator's request, or not known */
+    char note[CLUSTER_TEXT_BYTES];   /* the operator's --reason; "": none */
 };
 
 #define CLUSTER_VIP_NODES_MAX 16
@@ -122,6 +125,11 @@ struct cluster_init {
     char by[CLUSTER_BY_BYTES];
 };
 
+struct cluster_priority {
+    char name[64];
+    unsigned value;
+};
+
 struct cluster_state {
     unsigned level; /* the feature level in force (level.h), from LEVEL_FIRST */
     struct sync_set sync;
@@ -132,6 +140,8 @@ struct cluster_state {
     struct cluster_vip vip;
     struct cluster_init init;
     struct dynamic_settings settings;
+    unsigned priority_count;
+    struct cluster_priority priorities[CLUSTER_PRIORITIES_MAX]; /* those that are not the default */
     unsigned exclusion_count;
     struct cluster_exclusion exclusions[CLUSTER_EXCLUSIONS_MAX];
     unsigned history_count;
@@ -162,8 +172,9 @@ enum cluster_command_kind {
     COMMAND_FORMER,
     COMMAND_LEVEL,
     COMMAND_SETTINGS,
+    COMMAND_PRIORITY,
 };
-#define CLUSTER_COMMANDS (COMMAND_SETTINGS + 1)
+#define CLUSTER_COMMANDS (COMMAND_PRIORITY + 1)
 
 /* The fields mean what the messages of cluster.proto say; each kind uses those that its message has. */
 struct cluster_command {
@@ -183,6 +194,7 @@ struct cluster_command {
     bool discard_others;
     unsigned level; /* level */
     struct dynamic_change settings;
+    struct cluster_priority priority;
     Mha__ChangeKind change;
     struct sync_set sync;
     struct cluster_phases phases;
@@ -194,6 +206,7 @@ struct cluster_command {
     char by[CLUSTER_BY_BYTES]; /* from level 3 on */
     char position[CLUSTER_POSITION_BYTES];
     char text[CLUSTER_TEXT_BYTES]; /* reason, outcome; aside: from level 2 on */
+    char note[CLUSTER_TEXT_BYTES]; /* aside, from level 5 on */
 };
 
 void cluster_state_init(struct cluster_state *state);
@@ -204,6 +217,8 @@ const char *cluster_state_apply(struct cluster_state *state, const struct cluste
 bool cluster_vip_awaits(const struct cluster_vip *vip, uint64_t node);
 const struct sync_member *cluster_sync_find(const struct sync_set *sync,
                                             uint64_t node); /* NULL: not a member */
+
+unsigned cluster_priority_of(const struct cluster_state *state, const char *name);
 
 static inline bool cluster_exclusion_maintained(const struct cluster_exclusion *exclusion)
 {

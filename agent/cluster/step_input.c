@@ -1,6 +1,8 @@
 /* step_input.c - what counts of the facts. */
 #include "agent/cluster/step.h"
 
+#include "agent/cluster/policy_internal.h"
+
 static struct policy_settings step_settings(const struct step_facts *facts)
 {
     struct policy_settings settings = facts->settings;
@@ -55,6 +57,8 @@ void step_report(struct step *step)
     report_rebuild(step);
     report->durability_available = settings.durability_available;
     report->durability_available_in_file = facts->settings.durability_available;
+    if (!facts->server_command && !facts->fencing)
+        report->hands_off = policy_maintenance(facts->state, facts->id);
     report->leaving = step->stopping;
     report->feature_level = facts->feature_level;
     report->cannot_apply = facts->cannot_apply[0] != '\0';

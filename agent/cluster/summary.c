@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"
+#include "common/base/text.h"
+#include "common/status/drained.h"
 #include "common/status/writes_hang.h"
 
 const char *policy_node_health(const struct policy_input *input, const struct policy_node *node)
@@ -22,7 +24,7 @@ const char *policy_node_health(const struct policy_input *input, const struct po
         return "its durability setting differs from this node's";
     switch (db->state) {
     case MHA__DB_STATE__DB_DOWN:
-        return "database down";
+        return policy_maintenance(input->state, node->id) ? HEALTH_STOPPED_FOR_MAINTENANCE : "database down";
     case MHA__DB_STATE__DB_HUNG:
         return "database hangs";
     case MHA__DB_STATE__DB_REFUSED:
@@ -105,6 +107,21 @@ static bool writes_wait(const struct policy_input *input, const struct policy_no
     return true;
 }
 
+static void describe_no_primary(const struct policy_input *input, char *text, size_t size)
+{
+    const struct policy_node *leader = policy_find_node(input, input->raft->leader);
+    const struct policy_node *holder = policy_never_promoted_member(input);
+
+    snprintf(text, size, "No primary accepts writes; the last one was %s (epoch %llu).",
+             policy_node_name(input, input->state->primary.node),
+             (unsigned long long)input->state->primary.epoch);
+    if (holder && leader && leader->report && !leader->report->promotable)
+        text_append(text, size,
+                    " %s is in the sync set, but its priority is \"never\"; to allow its promotion, run: "
+                    "mhactl priority %s 1",
+                    holder->name, holder->name);
+}
+
 static void summarise(const struct policy_input *input, char *text, size_t size)
 {
     const struct cluster_state *state = input->state;
@@ -127,8 +144,7 @@ static void summarise(const struct policy_input *input, char *text, size_t size)
     if (state->primary.node == 0)
         snprintf(text, size, "Waiting for the first start.");
     else if (!open)
-        snprintf(text, size, "No primary accepts writes; the last one was %s (epoch %llu).",
-                 policy_node_name(input, state->primary.node), (unsigned long long)state->primary.epoch);
+        describe_no_primary(input, text, size);
     else if (policy_fresh_db(input, primary)->state != MHA__DB_STATE__DB_UP)
         snprintf(text, size,
                  "%s is the primary, but its agent cannot confirm that it accepts writes: %.300s.",

@@ -19,6 +19,9 @@
  *   within one detection time need an operator, or one of them back, even if the others live. M = all would
  *   need it whenever the primary and any other one are.
  *
+ * Priorities: the highest joins first, and where one replica counts it replaces a lower one. A node that is
+ * never promoted is a member only while no other replica is, even if k must be lower for that.
+ *
  * A replica that the server counts syncs each event that it receives (MySQL): so one that lags behind while
  * nothing waits for it stands by until it has caught up. So does one that its source has not let connect.
  *
@@ -76,20 +79,46 @@ static bool delays_less(const struct policy_input *input, const struct policy_no
 {
     const Mha__DbObservation *db = policy_fresh_db(input, node), *theirs = policy_fresh_db(input, other);
 
-    return db && theirs && db->applier_delay_s && !theirs->applier_delay_s;
+    return db && theirs && db->applier_delay_s && !theirs->applier_delay_s &&
+           !policy_never_promoted(input, other);
+}
+
+/* A replica that may be promoted is a member, and is not due to be dropped. */
+static bool has_candidate(const struct policy_tracker *tracker, const struct policy_input *input)
+{
+    for (unsigned i = 0; i < tracker->node_count; i++) {
+        const struct policy_member *member = &tracker->nodes[i];
+        if (!policy_never_promoted(input, policy_find_node(input, member->id)) &&
+            (!member->trouble_since_us || input->now_us < member->due_us))
+            return true;
+    }
+    return false;
+}
+
+/* `other` would be the better successor: by its priority, unless it has much more to apply. */
+static bool is_outranked(const struct policy_input *input, const struct policy_node *node,
+                         const struct policy_node *other)
+{
+    return policy_priority(input, other) > policy_priority(input, node) &&
+           (policy_never_promoted(input, node) || !delays_less(input, other, node));
 }
 
 /* The next node to join: one that is near, preferably not the last that failed, nor one that would have
- * much to apply before it could take over. NULL: nobody. */
+ * much to apply before it could take over; of those, the one with the highest priority. NULL: nobody. */
 static const struct policy_node *next_to_join(const struct policy_tracker *tracker,
                                               const struct policy_input *input)
 {
     const struct policy_node *next = NULL;
 
-    for (unsigned i = 0; i < input->node_count; i++)
-        if (policy_is_near(tracker, input, &input->nodes[i]) &&
-            (!next || next->id == tracker->failed_node || delays_less(input, next, &input->nodes[i])))
-            next = &input->nodes[i];
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        if (!policy_is_near(tracker, input, node) ||
+            (policy_never_promoted(input, node) && has_candidate(tracker, input)))
+            continue;
+        if (!next || next->id == tracker->failed_node || delays_less(input, next, node) ||
+            (node->id != tracker->failed_node && is_outranked(input, next, node)))
+            next = node;
+    }
     return next;
 }
 
@@ -397,13 +426,15 @@ static bool raise(struct policy_tracker *tracker, const struct policy_input *inp
 /* ---- keeping ---- */
 
 /* It acknowledges what it cannot apply, and so cannot be promoted, or what it applies much later; `other` has
- * applied that. */
+ * applied that. Or `other` outranks it. */
 static bool is_outdone(const struct policy_input *input, uint64_t member, uint64_t other)
 {
     const struct policy_node *node = policy_find_node(input, member), *by = policy_find_node(input, other);
     const Mha__DbObservation *db = node ? policy_fresh_db(input, node) : NULL;
     const Mha__DbObservation *theirs = by ? policy_fresh_db(input, by) : NULL;
 
+    if (db && theirs && !policy_cannot_apply(theirs) && is_outranked(input, node, by))
+        return true;
     return theirs && (policy_cannot_apply(db) || delays_less(input, node, by)) &&
            !policy_holds(db->executed, theirs->executed);
 }
@@ -436,10 +467,26 @@ static const struct policy_node *wanted(const struct policy_tracker *tracker,
         return next_to_join(tracker, input);
     for (unsigned i = 0; i < input->node_count && tracker->node_count == 1; i++)
         if (policy_is_near(tracker, input, &input->nodes[i]) &&
-            lately(input, near_of(tracker, input->nodes[i].id).applied_us) &&
+            (lately(input, near_of(tracker, input->nodes[i].id).applied_us) ||
+             !has_candidate(tracker, input)) &&
             is_outdone(input, tracker->nodes[0].id, input->nodes[i].id))
             return &input->nodes[i];
     return NULL;
+}
+
+/* A member that is never promoted leaves once a candidate has joined. true: that is the step now. */
+static bool drop_never_promoted(struct policy_tracker *tracker, const struct policy_input *input,
+                                struct policy_output *output)
+{
+    const struct policy_node *node = policy_never_promoted_member(input);
+
+    if (!node || !has_candidate(tracker, input))
+        return false;
+    if (tracker->node_count > input->state->sync.acks)
+        drop(tracker, input, output, node->id, "its priority is \"never\"");
+    else
+        weaken(tracker, input, output, node->id, "its priority is \"never\"");
+    return true;
 }
 
 /* All members are sound, k >= 1. */
@@ -463,6 +510,8 @@ static void keep_members(struct policy_tracker *tracker, const struct policy_inp
         drop(tracker, input, output, extra, "the set holds only one replica, and another has joined");
         return;
     }
+    if (drop_never_promoted(tracker, input, output))
+        return;
     if (tracker->change == RULE_CHANGE_DROP)
         policy_end_change(tracker); /* it has come back in time */
     if (raise(tracker, input, output))

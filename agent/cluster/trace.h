@@ -53,6 +53,7 @@ enum policy_request_kind {
     POLICY_REQUEST_DRAIN,
     POLICY_REQUEST_INIT,
     POLICY_REQUEST_MAINTENANCE,
+    POLICY_REQUEST_PRIORITY,
 };
 
 struct policy_request {
@@ -64,6 +65,8 @@ struct policy_request {
     bool over;                     /* maintenance */
     uint64_t donor;                /* rebuild */
     uint32_t rate_mb;
+    const char *name; /* priority */
+    unsigned priority;
 };
 
 /* It was asked of this input. `command` NULL: none (leave), or refused; `error` "": granted. */

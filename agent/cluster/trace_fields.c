@@ -31,7 +31,8 @@ const char *const policy_trace_commands[POLICY_TRACE_COMMANDS] = {[COMMAND_PROMO
                                                                   [COMMAND_VIP] = "vip",
                                                                   [COMMAND_FORMER] = "former",
                                                                   [COMMAND_LEVEL] = "level",
-                                                                  [COMMAND_SETTINGS] = "settings"};
+                                                                  [COMMAND_SETTINGS] = "settings",
+                                                                  [COMMAND_PRIORITY] = "priority"};
 static const char *const exclusions[] = {"rebuild", "drain", "init"};
 const char *const policy_trace_changes[POLICY_TRACE_CHANGES] = {"first-start", "failover", "switchover",
                                                                 "restart",     "forced",   "lossy"};
@@ -143,6 +144,7 @@ const struct field policy_trace_command_fields[] = {
     FIELD(struct cluster_command, by_operator, BOOL),
     FIELD(struct cluster_command, discard_others, BOOL),
     FIELD(struct cluster_command, level, UNSIGNED),
+    FIELD(struct cluster_command, priority.value, UNSIGNED),
     FIELD_OF_ENUM(struct cluster_command, change, policy_trace_changes),
     FIELD(struct cluster_command, at_us, U64),
     FIELD(struct cluster_command, outage_us, U64),
@@ -159,8 +161,9 @@ const struct field policy_trace_phases_fields[] = {FIELD(struct cluster_phases, 
                                                    FIELD(struct cluster_phases, announced_us, U64),
                                                    FIELD_END};
 
-static const char *const requests[] = {"none",    "switchover", "failover", "pause", "resume",     "leave",
-                                       "rebuild", "cancel",     "drain",    "init",  "maintenance"};
+static const char *const requests[] = {"none",   "switchover", "failover",    "pause",
+                                       "resume", "leave",      "rebuild",     "cancel",
+                                       "drain",  "init",       "maintenance", "priority"};
 
 const struct field policy_trace_request_fields[] = {FIELD_OF_ENUM(struct policy_request, kind, requests),
                                                     FIELD(struct policy_request, node, U64),
@@ -168,6 +171,8 @@ const struct field policy_trace_request_fields[] = {FIELD_OF_ENUM(struct policy_
                                                     FIELD(struct policy_request, old_primary_is_off, BOOL),
                                                     FIELD(struct policy_request, discard_others, BOOL),
                                                     FIELD(struct policy_request, over, BOOL),
+                                                    FIELD(struct policy_request, name, TEXT),
+                                                    FIELD(struct policy_request, priority, UNSIGNED),
                                                     FIELD(struct policy_request, donor, U64),
                                                     FIELD(struct policy_request, rate_mb, UNSIGNED),
                                                     FIELD_END};

@@ -155,6 +155,8 @@ static const char *obstacle_of(const struct policy_input *input, const struct po
 {
     if (!well)
         return health;
+    if (policy_never_promoted(input, node))
+        return "its priority is \"never\"";
     if (!cluster_sync_find(&input->state->sync, node->id) && !policy_may_lose(input))
         return "it is not in the sync set";
     if (policy_cannot_apply(policy_fresh_db(input, node)))
@@ -199,7 +201,8 @@ static bool has_standby(const struct policy_input *input)
 {
     for (unsigned i = 0; i < input->node_count; i++)
         if (!cluster_sync_find(&input->state->sync, input->nodes[i].id) &&
-            policy_eligible_replica(input, &input->nodes[i]))
+            policy_eligible_replica(input, &input->nodes[i]) &&
+            (input->state->sync.count == 2 || !policy_never_promoted(input, &input->nodes[i])))
             return true;
     return false;
 }
@@ -219,6 +222,10 @@ static struct outcome without_primary(const struct assessment *all)
             false};
     if (all->successors == 0)
         return (struct outcome){"no other node is fit to take over", false};
+    if (policy_never_promoted_member(input))
+        return (struct outcome){"the latest writes may be only on a node that is never promoted, which has "
+                                "yet to leave the sync set",
+                                false};
     if (is_endangered(all, NULL))
         return (struct outcome){"a safe takeover is not assured", false};
     if (has_fault(all))

@@ -72,6 +72,7 @@ enum ctl_exit ctl_rebuild(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_invite(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_history(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_priority(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_maintenance(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_config(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_list(struct ctl *ctl, int argc, char **argv); /* ctl_member.c */

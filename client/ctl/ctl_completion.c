@@ -42,18 +42,19 @@ static void print_words(FILE *out, const struct ctl_verb *verb)
 /* `found` becomes the words that fit: the same for both shells. */
 static void print_cases(FILE *out, const char *files)
 {
-    fprintf(out,
-            "case $before in\n"
-            "--to|--candidate|--node|--donor|--primary|reinit|maintenance|remove|replace)\n"
-            "\tfound=$(" NODES ") ;;\n"
-            "--output|-o) if [[ $verb = key ]]; then %s; return; fi; found='table json' ;;\n"
-            "--role) found='observer operator admin' ;;\n"
-            "--key|--socket|-s|--from) %s; return ;;\n"
-            "--timeout|--reason|--endpoints|--name|--cluster|--code|--length|--rate|--vip|--address) ;;\n"
-            "*)\n"
-            "\tcase $verb in\n"
-            "\t'') found='",
-            files, files);
+    fprintf(
+        out,
+        "case $before in\n"
+        "--to|--candidate|--node|--donor|--primary|reinit|maintenance|priority|remove|replace)\n"
+        "\tfound=$(" NODES ") ;;\n"
+        "--output|-o) if [[ $verb = key ]]; then %s; return; fi; found='table json' ;;\n"
+        "--role) found='observer operator admin' ;;\n"
+        "--key|--socket|-s|--from) %s; return ;;\n"
+        "--timeout|--reason|--endpoints|--name|--cluster|--code|--length|--wait|--rate|--vip|--address) ;;\n"
+        "*)\n"
+        "\tcase $verb in\n"
+        "\t'') found='",
+        files, files);
     for (const struct ctl_verb *verb = ctl_verbs; verb->name; verb++)
         fprintf(out, "%s ", verb->name);
     fprintf(out, COMMON_OPTIONS " --help --version' ;;\n");
@@ -128,7 +129,7 @@ static void print_fish(FILE *out)
     }
     fprintf(out, "function __mhactl_nodes; " NODES "; end\n"
                  "complete -c mhactl -n '__fish_prev_arg_in --to --candidate --node --donor --primary reinit "
-                 "maintenance remove replace' -a '(__mhactl_nodes)'\n"
+                 "maintenance priority remove replace' -a '(__mhactl_nodes)'\n"
                  "complete -c mhactl -n '__fish_prev_arg_in --role' -a 'observer operator admin'\n"
                  "complete -c mhactl -s o -l output -x -a 'table json'\n");
 }

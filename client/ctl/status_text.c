@@ -5,6 +5,8 @@
 #include "client/ctl/ctl.h"
 #include "client/ctl/table.h"
 #include "common/base/text.h"
+#include "common/status/drained.h"
+#include "common/status/priority.h"
 
 #define POSITION_WIDTH 32
 #define NOTE_BYTES 2048
@@ -96,6 +98,24 @@ static void show_standing_by(struct table *facts, const Mha__StatusReply *status
               "%s: replicates, but commits do not wait for it, so it may lack the latest", names);
 }
 
+static void show_priorities(struct table *facts, const Mha__StatusReply *status)
+{
+    char list[TABLE_CELL_BYTES] = "";
+
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        unsigned priority = node_priority(status, status->nodes[i]);
+        if (priority == PRIORITY_NEVER)
+            text_append(list, sizeof list, "%s%s: never promoted", list[0] ? ", " : "",
+                        status->nodes[i]->name);
+        else if (priority != PRIORITY_DEFAULT)
+            text_append(list, sizeof list, "%s%s: %u", list[0] ? ", " : "", status->nodes[i]->name, priority);
+    }
+    if (list[0] == '\0')
+        return;
+    heading(facts, "priority");
+    table_set(facts, 1, CTL_PLAIN, "%s", list);
+}
+
 static void show_durability(struct table *facts, const Mha__StatusReply *status)
 {
     if (!status->durability_available)
@@ -133,8 +153,8 @@ static void show_exclusions(struct table *facts, const Mha__StatusReply *status)
             rebuild_describe(node, progress, sizeof progress);
         if (exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN) {
             heading(facts, exclusion->reason[0] ? exclusion->reason : "drained");
-            table_set(facts, 1, CTL_YELLOW, "%s: it is kept out of the sync set",
-                      status_node_name(status, exclusion->node));
+            table_set(facts, 1, CTL_YELLOW, "%s: %s", status_node_name(status, exclusion->node),
+                      exclusion->note[0] ? exclusion->note : "it is kept out of the sync set");
             continue;
         }
         heading(facts, "rebuild");
@@ -249,6 +269,11 @@ static const char *short_health(const Mha__NodeStatus *node)
     return kind[0] ? kind : "see the notes";
 }
 
+static bool is_stopped_on_purpose(const Mha__NodeStatus *node)
+{
+    return strcmp(node->health, HEALTH_STOPPED_FOR_MAINTENANCE) == 0;
+}
+
 /* A fault stands whole in the notes, so its beginning will do. */
 static void show_health(struct table *nodes, unsigned column, const Mha__NodeStatus *node)
 {
@@ -259,8 +284,11 @@ static void show_health(struct table *nodes, unsigned column, const Mha__NodeSta
     if (cut)
         for (length = HEALTH_WIDTH - 3; length > 0 && health[length] != ' ';)
             length--;
-    table_set(nodes, column, strcmp(health, "ok") == 0 ? CTL_GREEN : CTL_RED, "%.*s%s", length, health,
-              cut ? "..." : "");
+    table_set(nodes, column,
+              strcmp(health, "ok") == 0     ? CTL_GREEN
+              : is_stopped_on_purpose(node) ? CTL_YELLOW
+                                            : CTL_RED,
+              "%.*s%s", length, health, cut ? "..." : "");
 }
 
 static void show_node(struct table *nodes, const Mha__StatusReply *status, const Mha__NodeStatus *node)
@@ -427,7 +455,7 @@ static void print_notes(const struct ctl *ctl, const Mha__StatusReply *status)
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
         bool primary = strcmp(node->role, "primary") == 0;
-        if (node->database)
+        if (node->database && !is_stopped_on_purpose(node))
             note_database(ctl, &any, status, node);
         if (node->database)
             note_receiver(ctl, &any, status, node);
@@ -471,6 +499,7 @@ void status_print(const struct ctl *ctl, const Mha__StatusReply *status)
         show_vip_change(&table, status);
         show_sync(&table, status);
         show_standing_by(&table, status);
+        show_priorities(&table, status);
         show_durability(&table, status);
     }
     show_quorum(&table, status);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/status/json.h"
+#include "common/status/priority.h"
 #include "common/status/status.h"
 
 /* The field names are part of mhactl's interface, documented in mhactl(1): they are added to, never changed.
@@ -146,8 +147,14 @@ static json_t *nodes_to_json(const Mha__StatusReply *status)
 {
     json_t *array = json_array();
 
-    for (size_t i = 0; i < status->n_nodes; i++)
-        json_array_append_new(array, node_to_json(status->nodes[i]));
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        const Mha__NodeStatus *node = status->nodes[i];
+        json_t *json = node_to_json(node);
+        bool known = node->kind == MHA__MEMBER_KIND__MEMBER_DATA && !status_is_arbiters(status);
+
+        json_object_set_new(json, "priority", known ? number(node_priority(status, node)) : json_null());
+        json_array_append_new(array, json);
+    }
     return array;
 }
 
@@ -249,12 +256,13 @@ static json_t *exclusions_to_json(const Mha__StatusReply *status)
     for (size_t i = 0; status->state && i < status->state->n_asides; i++) {
         const Mha__Aside *exclusion = status->state->asides[i];
         json_array_append_new(
-            array, json_pack("{s:o s:o s:s s:o s:b s:b s:i s:o}", "id", number(exclusion->id), "node",
+            array, json_pack("{s:o s:o s:s s:o s:b s:b s:i s:o s:o}", "id", number(exclusion->id), "node",
                              text_or_null(status_node_name(status, exclusion->node)), "kind",
                              exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? "drain" : "rebuild", "donor",
                              text_or_null(status_node_name(status, exclusion->donor)), "by_operator",
                              exclusion->by_operator, "cancelled", exclusion->cancelled, "rate_mb",
-                             (int)exclusion->rate_mb, "reason", text_or_null(exclusion->reason)));
+                             (int)exclusion->rate_mb, "reason", text_or_null(exclusion->reason), "note",
+                             text_or_null(exclusion->note)));
     }
     return array;
 }

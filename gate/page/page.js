@@ -192,7 +192,11 @@ function roleOf(node) {
 }
 
 // What is wrong there, or waited for, each once.
+const STOPPED = "stopped for maintenance";
+
 function troublesOf(node) {
+  if (node.health === STOPPED)
+    return [];
   const vip = node.vip && node.vip.trouble, failed = node.rebuild && node.rebuild.failed;
   const health = node.reachable || !node.health || /not heard|unreachable/.test(node.health) ? node.health : "unreachable: " + node.health;
   const troubles = [node.health === "ok" ? null : health, node.waiting_for, vip && !(health || "").includes(vip) && "VIP: " + vip, failed && "rebuild failed: " + failed];
@@ -208,6 +212,12 @@ function notesOf(status, node) {
     notes.push("has yet to change to the VIP " + status.vip.change.address);
   if (drain)
     notes.push(drain.reason ? "in maintenance, until mhactl maintenance " + node.name + " off" : "drained");
+  if (drain && drain.note)
+    notes.push("reason: " + drain.note);
+  if (node.health === STOPPED)
+    notes.push("its database is stopped");
+  if (node.priority === 0 || node.priority > 1)
+    notes.push(node.priority ? "priority " + node.priority : "never promoted");
   if (rebuild && rebuild.phase) {
     const share = rebuild.total_bytes ? " (" + Math.min(100, Math.floor(100 * rebuild.done_bytes / rebuild.total_bytes)) + " %)" : "";
     notes.push("rebuild: " + rebuild.phase + ", from " + rebuild.donor + share);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/cluster/priority.h"
 #include "agent/cluster/trace_fields.h"
 #include "common/base/error.h"
 #include "tests/sim/message_replay.h"
@@ -306,6 +307,10 @@ static bool replay_request(const struct step *step)
         break;
     case POLICY_REQUEST_DRAIN:
         granted = policy_request_drain(&input, request.node, &command, error, sizeof error);
+        break;
+    case POLICY_REQUEST_PRIORITY:
+        granted =
+            policy_request_priority(&input, request.name, request.priority, &command, error, sizeof error);
         break;
     case POLICY_REQUEST_MAINTENANCE:
         granted =

@@ -1,0 +1,66 @@
+#include "agent/api/deferred.h"
+
+#include "common/base/message.h"
+
+static unsigned level_wanted(const Mha__ControlRequest *asked)
+{
+    switch (asked->body_case) {
+    case MHA__CONTROL_REQUEST__BODY_CONFIG:
+        return LEVEL_SETTINGS;
+    case MHA__CONTROL_REQUEST__BODY_MAINTENANCE:
+        if (asked->maintenance->over)
+            return LEVEL_FIRST;
+        return asked->reason[0] ? LEVEL_OPERATIONS : LEVEL_EXCLUSION_REASON;
+    case MHA__CONTROL_REQUEST__BODY_PRIORITY:
+        return LEVEL_OPERATIONS;
+    default:
+        return LEVEL_FIRST;
+    }
+}
+
+bool deferred_add(struct deferred *deferred, struct agent *agent, struct control_request *request,
+                  const Mha__ControlRequest *asked)
+{
+    agent_gather(agent);
+    if (!policy_level_is_due(&agent->step.input, level_wanted(asked)))
+        return false;
+    for (unsigned i = 0; i < DEFERRED_MAX; i++) {
+        struct deferred_command *command = &deferred->commands[i];
+        if (command->asked)
+            continue;
+        /* A change of leader starts the period again. */
+        *command = (struct deferred_command){request, message_copy(&asked->base),
+                                             agent->step.input.now_us + 2 * LEVEL_CALM_US};
+        return command->asked != NULL;
+    }
+    return false;
+}
+
+bool deferred_take(struct deferred *deferred, const struct agent *agent, struct deferred_command *out)
+{
+    const struct policy_input *input = &agent->step.input;
+
+    for (unsigned i = 0; i < DEFERRED_MAX; i++) {
+        struct deferred_command *command = &deferred->commands[i];
+        if (!command->asked ||
+            (input->now_us < command->until_us && input->state->level < level_wanted(command->asked)))
+            continue;
+        *out = *command;
+        command->asked = NULL;
+        return true;
+    }
+    return false;
+}
+
+void deferred_stop(struct deferred *deferred, struct agent *agent)
+{
+    for (unsigned i = 0; i < DEFERRED_MAX; i++) {
+        struct deferred_command *command = &deferred->commands[i];
+        if (!command->asked)
+            continue;
+        requester_reply_text(agent, &(struct requester){.request = command->request},
+                             "the agent is being stopped", "");
+        mha__control_request__free_unpacked(command->asked, NULL);
+        command->asked = NULL;
+    }
+}
