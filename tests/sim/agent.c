@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/cluster/priority.h"
 #include "agent/cluster/verdict.h"
 #include "tests/sim/agent_internal.h"
 #include "tests/sim/cluster_check.h"
@@ -74,6 +75,7 @@ static void step(struct cluster *cluster, unsigned host)
 
     agent_gather(cluster, host);
     step_decide(&agent->step, &agent->tracer);
+    cluster_check_hands_off(cluster, host, &agent->step);
     agent_carry_out(cluster, host);
     if (!agent_is_up(cluster, host))
         return;
@@ -402,6 +404,9 @@ bool agent_request(struct cluster *cluster, unsigned host, enum agent_request re
                                                      [REQUEST_REBUILD] = POLICY_REQUEST_REBUILD,
                                                      [REQUEST_CANCEL] = POLICY_REQUEST_CANCEL,
                                                      [REQUEST_DRAIN] = POLICY_REQUEST_DRAIN,
+                                                     [REQUEST_MAINTENANCE] = POLICY_REQUEST_MAINTENANCE,
+                                                     [REQUEST_MAINTENANCE_OFF] = POLICY_REQUEST_MAINTENANCE,
+                                                     [REQUEST_PRIORITY] = POLICY_REQUEST_PRIORITY,
                                                      [REQUEST_INIT] = POLICY_REQUEST_INIT,
                                                      [REQUEST_INIT_DISCARD] = POLICY_REQUEST_INIT};
     struct policy_request asked = {.kind = kinds[request],
@@ -439,6 +444,18 @@ bool agent_request(struct cluster *cluster, unsigned host, enum agent_request re
         break;
     case REQUEST_DRAIN:
         sound = policy_request_drain(&agent->step.input, id, &command, error, error_size);
+        break;
+    case REQUEST_MAINTENANCE:
+    case REQUEST_MAINTENANCE_OFF:
+        asked.over = request == REQUEST_MAINTENANCE_OFF;
+        sound = policy_request_maintenance(&agent->step.input, id, asked.over, &command, error, error_size);
+        snprintf(command.note, sizeof command.note, "new disks");
+        break;
+    case REQUEST_PRIORITY:
+        asked.name = cluster_host_name(cluster, to);
+        asked.priority = (unsigned)time_us;
+        sound = policy_request_priority(&agent->step.input, asked.name, asked.priority, &command, error,
+                                        error_size);
         break;
     case REQUEST_RESUME:
         sound = policy_request_resume(&agent->step.input, &command, error, error_size);

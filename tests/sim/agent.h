@@ -44,6 +44,9 @@ enum agent_request {
     REQUEST_REBUILD,
     REQUEST_CANCEL,
     REQUEST_DRAIN,
+    REQUEST_MAINTENANCE,
+    REQUEST_MAINTENANCE_OFF,
+    REQUEST_PRIORITY, /* its value takes the place of the time */
     REQUEST_INIT,
     REQUEST_INIT_DISCARD
 };

@@ -96,7 +96,8 @@ static bool follows(const struct cluster *cluster, unsigned host)
 bool cluster_check_redundancy(struct cluster *cluster, char *missing, size_t missing_bytes)
 {
     const struct cluster_state *state = &cluster->check->state;
-    unsigned replicas = 0;
+    unsigned replicas = 0, candidates = 0;
+    const char *blocker = NULL;
 
     for (unsigned i = 0; i < cluster->data_count; i++) {
         const struct world_node *node = &cluster->world->nodes[i];
@@ -109,6 +110,14 @@ bool cluster_check_redundancy(struct cluster *cluster, char *missing, size_t mis
             return false;
         }
         replicas++;
+        if (cluster_priority_of(state, node->name) != PRIORITY_NEVER)
+            candidates++;
+        else if (cluster_sync_find(&state->sync, node->id))
+            blocker = node->name;
+    }
+    if (blocker && candidates > 0) {
+        snprintf(missing, missing_bytes, "%s is never promoted, and stays in the sync set", blocker);
+        return false;
     }
     if (replicas > 0 && state->sync.acks == 0 && !cluster->config.available) {
         snprintf(missing, missing_bytes, "commits wait for none of %u replicas", replicas);

@@ -91,6 +91,10 @@ void cluster_chaos_begin(struct cluster *cluster, struct chaos *chaos)
         operator_tend(cluster, dice_between(&dice, 2, 8) * world->config.election_us);
     if (dice_chance(&dice, 900))
         world_run(world, world->now_us + 4000000 + 3 * world->config.election_us);
+    if (cluster->config.program_level >= LEVEL_OPERATIONS && dice_chance(&dice, 400)) {
+        world_run(world, world->now_us + LEVEL_CALM_US);
+        operator_meddle(cluster, dice);
+    }
 }
 
 struct decision {

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/cluster/step.h"
 #include "tests/sim/agent.h"
 
 struct cluster_check *cluster_check_new(struct cluster *cluster)
@@ -262,6 +263,24 @@ void cluster_check_cut(struct cluster *cluster, unsigned host)
                       cluster_host_name(cluster, host));
 }
 
+void cluster_check_hands_off(struct cluster *cluster, unsigned host, const struct step *step)
+{
+    const struct cluster_exclusion *exclusion =
+        cluster_exclusion_find(&cluster->check->state, cluster->world->nodes[host].id);
+    uint64_t *promised = &cluster->check->hosts[host].hands_off;
+    const struct policy_output *output = &step->output;
+
+    if (step->report.hands_off > *promised)
+        *promised = step->report.hands_off;
+    if (!exclusion || exclusion->id != *promised)
+        return;
+    if (output->server_op != SERVER_OP_NONE || output->rebuild_from)
+        world_violate(cluster->world, "I11: %s is started or rebuilt in maintenance",
+                      cluster_host_name(cluster, host));
+    if (output->order.op == DB_OP_FENCE && step->input.db && !step->input.db->open)
+        world_violate(cluster->world, "I11: %s is killed in maintenance", cluster_host_name(cluster, host));
+}
+
 /* One that is cut off may finish what it began when another has begun anew: it opens nothing by that. */
 void cluster_check_epoch(struct cluster *cluster, unsigned host, uint64_t epoch)
 {
@@ -365,6 +384,8 @@ static void check_level(struct cluster *cluster, const struct cluster_command *c
         world_violate(cluster->world, "I10: a command has a reason under feature level %u", state->level);
     if (command->kind == COMMAND_VIP && state->level < LEVEL_OPERATIONS)
         world_violate(cluster->world, "I10: the virtual IP is changed under feature level %u", state->level);
+    if ((command->kind == COMMAND_PRIORITY || command->note[0]) && state->level < LEVEL_OPERATIONS)
+        world_violate(cluster->world, "I10: a priority or a note under feature level %u", state->level);
     if (command->kind == COMMAND_SETTINGS && state->level < LEVEL_SETTINGS)
         world_violate(cluster->world, "I10: settings are changed under feature level %u", state->level);
     if (command->kind != COMMAND_LEVEL || leader >= cluster->world->node_count)
@@ -395,6 +416,11 @@ void cluster_check_applied(struct cluster *cluster, uint64_t index, const struct
         accept_loss(cluster, cluster->hosts[cluster_host_of(command->node)].server, 0);
     else if (command->kind == COMMAND_PROMOTE && cluster->config.available)
         accept_what_lags(cluster, command);
+    if (command->kind == COMMAND_PROMOTE &&
+        cluster_priority_of(&check->state, cluster_host_name(cluster, cluster_host_of(command->node))) ==
+            PRIORITY_NEVER)
+        world_violate(cluster->world, "I11: %s is promoted against its priority",
+                      cluster_host_name(cluster, cluster_host_of(command->node)));
     if (command->kind == COMMAND_SYNC && check->state.sync.acks == 0)
         cluster->faults.rule_removed = false;
     check->changes += command->kind == COMMAND_PROMOTE;

@@ -63,4 +63,8 @@ struct cluster_totals cluster_check_totals(const struct cluster *cluster);
 /* The host that serves: open, its address here, and a commit would be answered; node_count: none. */
 unsigned cluster_serving(const struct cluster *cluster);
 
+/* After each decision. An agent that has confirmed a maintenance binds its successors, too. */
+struct step;
+void cluster_check_hands_off(struct cluster *cluster, unsigned host, const struct step *step);
+
 #endif

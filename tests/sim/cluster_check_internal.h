@@ -12,6 +12,7 @@ struct host_check {
     uint64_t probed_us;         /* when that was last looked at */
     uint64_t answers;           /* since the mark */
     uint64_t answered_us;       /* its last answered commit */
+    uint64_t hands_off;         /* the newest maintenance that its agent has confirmed */
     uint64_t calm_incarnation;  /* of its server when the faults ended; 0: not running then */
 };
 

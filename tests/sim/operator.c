@@ -273,6 +273,57 @@ void operator_tend(struct cluster *cluster, uint64_t every_us)
     after(cluster, every_us, look_around, &plan);
 }
 
+/* ---- priorities, and mhactl maintenance ---- */
+
+struct meddler {
+    struct cluster *cluster;
+    struct dice dice;
+};
+
+static void tidy_up(struct cluster *cluster, unsigned host)
+{
+    const struct cluster_exclusion *exclusion =
+        cluster_exclusion_find(cluster_check_state(cluster), cluster->world->nodes[host].id);
+    unsigned leader = leader_to_ask(cluster);
+    char summary[512] = "", unused[1], remedy[64];
+
+    if (leader < cluster->data_count)
+        agent_summary(cluster, leader, summary, sizeof summary, unused, sizeof unused);
+    snprintf(remedy, sizeof remedy, "mhactl priority %s 1", cluster_host_name(cluster, host));
+    if (strstr(summary, remedy))
+        ask(cluster, REQUEST_PRIORITY, host, PRIORITY_DEFAULT);
+    else if (exclusion && cluster_exclusion_maintained(exclusion))
+        ask(cluster, REQUEST_MAINTENANCE_OFF, host, 0);
+}
+
+static void meddle(struct world *world, void *context)
+{
+    struct meddler *meddler = context;
+    struct cluster *cluster = meddler->cluster;
+    struct dice *dice = &meddler->dice;
+    unsigned host = (unsigned)dice_between(dice, 0, cluster->data_count - 1);
+
+    if (cluster->calm) {
+        for (unsigned i = 0; i < cluster->data_count; i++)
+            tidy_up(cluster, i);
+    } else if (dice_chance(dice, 150)) {
+        uint64_t priority = dice_between(dice, PRIORITY_NEVER, 3);
+        cluster_trace(cluster, host, "operator: priority %" PRIu64, priority);
+        counts_add(&world->counts, COUNT_PRIORITY_SET, ask(cluster, REQUEST_PRIORITY, host, priority));
+    } else if (dice_chance(dice, 100)) {
+        ask(cluster, dice_chance(dice, 250) ? REQUEST_MAINTENANCE : REQUEST_MAINTENANCE_OFF, host, 0);
+    }
+    world_at(world, world->now_us + world->config.election_us / 2, meddle, meddler);
+}
+
+void operator_meddle(struct cluster *cluster, struct dice dice)
+{
+    struct meddler *meddler = cluster_keep(cluster, sizeof *meddler);
+
+    *meddler = (struct meddler){cluster, dice};
+    world_at(cluster->world, cluster->world->now_us, meddle, meddler);
+}
+
 /* ---- a lost host ---- */
 
 static const struct raft_member *find_member(const struct raft_membership *membership, uint64_t id)

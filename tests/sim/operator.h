@@ -4,6 +4,7 @@
 #define MHA_SIM_OPERATOR_H
 
 #include "tests/sim/cluster.h"
+#include "tests/sim/dice.h"
 
 /* Asked of whoever leads; false: refused, or nobody leads. */
 bool operator_switchover(struct cluster *cluster, unsigned to,
@@ -33,6 +34,9 @@ bool operator_drain(struct cluster *cluster, unsigned host);
 
 /* Looks every so often from now on, until the faults are over, and rebuilds what is set aside. */
 void operator_tend(struct cluster *cluster, uint64_t every_us);
+/* Changes priorities and begins or ends maintenance at random, from now on. Once the faults are over it ends
+ * all maintenance, and allows a promotion where the status asks for that. */
+void operator_meddle(struct cluster *cluster, struct dice dice);
 /* Loses a host with its disks and lets it in again, as a new member: the old one is removed, the new one
  * becomes a learner, then a voter. false: not while the cluster stands on that host, or a second time. */
 bool operator_replace(struct cluster *cluster, unsigned host);

@@ -581,6 +581,24 @@ static bool do_rebuilds(struct policy_story *story, unsigned count, char **words
     return true;
 }
 
+static bool do_maintenance(struct policy_story *story, unsigned count, char **words)
+{
+    unsigned host;
+
+    return policy_story_host(story, words[1], &host) &&
+           ask(story, strcmp(words[2], "on") == 0 ? REQUEST_MAINTENANCE : REQUEST_MAINTENANCE_OFF, host, 0,
+               strcmp(words[count - 1], "refused") == 0);
+}
+
+static bool do_priority(struct policy_story *story, unsigned count, char **words)
+{
+    unsigned host;
+
+    return policy_story_host(story, words[1], &host) &&
+           ask(story, REQUEST_PRIORITY, host, strtoul(words[2], NULL, 10),
+               strcmp(words[count - 1], "refused") == 0);
+}
+
 static bool do_pause(struct policy_story *story, unsigned count, char **words)
 {
     uint64_t us = 0;
@@ -672,6 +690,8 @@ static const struct {
     {"rebuild", 2, do_aside},
     {"cancel", 2, do_aside},
     {"drain", 2, do_aside},
+    {"maintenance", 3, do_maintenance},
+    {"priority", 3, do_priority},
     {"rebuilds", 2, do_rebuilds},
     {"pause", 2, do_pause},
     {"resume", 1, do_pause},

@@ -47,6 +47,7 @@
  *   runs-already A [writable | from B]   its server, started and set up by somebody else
  *   init A [discard-others] [refused]    mhactl init
  *   rebuild A [refused] | drain A [refused] | cancel A
+ *   maintenance A on | off [refused], priority A 2 [refused]     0: never promoted
  *   rebuilds fail | work          before they have destroyed anything
  *   quiet | busy                  clients write, or not
  *   mark
