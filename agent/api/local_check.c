@@ -133,6 +133,13 @@ static void report_down(struct local_check *check)
     else
         snprintf(remedy, sizeof remedy,
                  "journalctl -n 50 -u %s   (the server's own unit; its error log says why)", unit);
+    if (policy_maintenance(&check->agent->state, check->agent->step.input.self->id)) {
+        snprintf(remedy, sizeof remedy, "mhactl maintenance %s off   (once the work is done)",
+                 check->agent->step.input.self->name);
+        findings_add(&check->findings, "", false, FINDING_SERVER_DOWN, remedy,
+                     "its server is stopped for maintenance, and was not checked");
+        return;
+    }
     findings_add(&check->findings, "", true, FINDING_SERVER_DOWN, remedy, "its server is down: %s",
                  db->trouble);
 }

@@ -345,6 +345,9 @@ bool policy_request_drain(const struct policy_input *input, uint64_t node, struc
 bool policy_request_maintenance(const struct policy_input *input, uint64_t node, bool over,
                                 struct cluster_command *command, char *error, size_t error_size);
 
+/* The id of the maintenance during which that node's server is neither started nor killed for hanging; 0:
+ * none. It applies once the node has left the sync set: until then a failover may need its server. */
+uint64_t policy_maintenance(const struct cluster_state *state, uint64_t node);
 /* Whether the maintenance of `node` has begun, as far as its agent can confirm that. If so, `text` tells the
  * operator what to expect. Any node may be asked. */
 bool policy_maintenance_has_begun(const struct policy_input *input, uint64_t node, char *text, size_t size);

@@ -322,12 +322,6 @@ void policy_raise_level(struct policy_tracker *tracker, const struct policy_inpu
 void policy_stand_back(const struct policy_tracker *tracker, const struct policy_input *input,
                        struct policy_output *output);
 
-/* ---- maintenance.c ---- */
-
-/* The id of the maintenance during which that node's server is neither started nor killed for hanging; 0:
- * none. It applies once the node has left the sync set: until then a failover may need its server. */
-uint64_t policy_maintenance(const struct cluster_state *state, uint64_t node);
-
 /* ---- first_start.c ---- */
 
 void policy_first_start(const struct policy_input *input, struct policy_output *output);

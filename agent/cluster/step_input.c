@@ -1,8 +1,6 @@
 /* step_input.c - what counts of the facts. */
 #include "agent/cluster/step.h"
 
-#include "agent/cluster/policy_internal.h"
-
 static struct policy_settings step_settings(const struct step_facts *facts)
 {
     struct policy_settings settings = facts->settings;

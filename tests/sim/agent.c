@@ -48,12 +48,13 @@ const char *agent_waiting_for(const struct cluster *cluster, unsigned host)
     return agent_of(cluster, host)->step.output.waiting_for;
 }
 
-void agent_summary(const struct cluster *cluster, unsigned host, char *summary, size_t summary_size,
+void agent_summary(struct cluster *cluster, unsigned host, char *summary, size_t summary_size,
                    char *if_one_fails, size_t if_one_fails_size)
 {
     const struct policy_input *input = &agent_of(cluster, host)->step.input;
     struct verdict verdict;
 
+    agent_gather(cluster, host);
     policy_summary(input, summary, summary_size);
     verdict_make(input, NULL, &verdict);
     snprintf(if_one_fails, if_one_fails_size, "%.*s", (int)if_one_fails_size - 1, verdict.if_one_fails);

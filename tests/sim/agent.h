@@ -63,7 +63,7 @@ bool agent_may_leave(struct cluster *cluster, unsigned host, uint64_t id);
 const struct cluster_state *agent_state(const struct cluster *cluster, unsigned host);
 const char *agent_waiting_for(const struct cluster *cluster, unsigned host);
 /* What `mhactl status` says there, as of its last step. */
-void agent_summary(const struct cluster *cluster, unsigned host, char *summary, size_t summary_size,
+void agent_summary(struct cluster *cluster, unsigned host, char *summary, size_t summary_size,
                    char *if_one_fails, size_t if_one_fails_size);
 uint64_t agent_applied_index(const struct cluster *cluster, unsigned host);
 

@@ -32,6 +32,9 @@ static void random_command(const struct cluster_state *state, struct cluster_com
     command->settings.to.values[DYNAMIC_LAG_MAX_MS] = (uint32_t)rand() % 1000;
     if (rand() % 2)
         command->settings = (struct dynamic_change){.unset = command->settings.to.set};
+    snprintf(command->priority.name, sizeof command->priority.name, "db%d", rand() % 30);
+    command->priority.value = (unsigned)rand() % 4;
+    snprintf(command->note, sizeof command->note, "disk %d", rand());
     command->timeout_us = (uint64_t)rand();
     command->length_us = (uint64_t)rand();
     command->old_primary_is_off = rand() % 2;

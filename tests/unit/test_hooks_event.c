@@ -79,7 +79,7 @@ static void failover_failed(void)
 static void before_switchover(void)
 {
     stand_beside(0);
-    CU_ASSERT_TRUE_FATAL(hook_event_make_before(&event, &told, &view, "db2", "ada@db1"));
+    CU_ASSERT_TRUE_FATAL(hook_event_make_before(&event, &told, &view, "db2", "ada@db1 (new kernel (6.1))"));
     compare_event("hooks_before_switchover.txt");
 }
 

@@ -239,6 +239,26 @@ static void test_too_old_to_tell(void)
     CU_ASSERT_STRING_EQUAL(verdict.if_one_fails, "");
 }
 
+static void test_no_version_is_blamed_falsely(void)
+{
+    char text[256];
+
+    all_well();
+    w.report[A].feature_level = w.report[B].feature_level = LEVEL_NEWEST;
+    CU_ASSERT_TRUE(policy_level_is_due(&w.input, LEVEL_OPERATIONS));
+    w.state.pause.id = 1;
+    CU_ASSERT_FALSE(policy_level_is_due(&w.input, LEVEL_OPERATIONS));
+    CU_ASSERT_FALSE(policy_has_level(&w.input, LEVEL_OPERATIONS, text, sizeof text));
+    CU_ASSERT_PTR_NOT_NULL(strstr(text, "mhactl resume"));
+    w.state.pause.id = 0;
+    w.nodes[B - 1].heard_us = 0;
+    CU_ASSERT_FALSE(policy_level_is_due(&w.input, LEVEL_OPERATIONS));
+    CU_ASSERT_FALSE(policy_has_level(&w.input, LEVEL_OPERATIONS, text, sizeof text));
+    CU_ASSERT_PTR_NOT_NULL(strstr(text, "b (unreachable)"));
+    policy_explain_level(&w.input, text, sizeof text);
+    CU_ASSERT_STRING_EQUAL(text, "");
+}
+
 int main(void)
 {
     static const struct policy_test tests[] = {
@@ -246,6 +266,7 @@ int main(void)
         {"who is away keeps it down", test_who_is_away_keeps_it_down},
         {"a restart begins the calm anew", test_a_restart_begins_the_calm_anew},
         {"who is waited for", test_explained},
+        {"no version is blamed falsely", test_no_version_is_blamed_falsely},
         {"too old to lead", test_too_old_to_lead},
         {"too old to follow", test_too_old_to_follow},
         {"too old beside a foreign server", test_too_old_beside_a_foreign_server},

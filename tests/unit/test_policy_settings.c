@@ -102,7 +102,7 @@ static void test_the_promise_is_given_up_only_by_name(void)
     all_well();
     decide();
     w.state.level = LEVEL_HISTORY;
-    CU_ASSERT(!granted(&quorum, "quorum", true) && strstr(error, "not all members"));
+    CU_ASSERT(!granted(&quorum, "quorum", true) && strstr(error, "has confirmed that it supports it"));
     w.state.level = LEVEL_SETTINGS;
     CU_ASSERT(granted(&quorum, "quorum", false));
     CU_ASSERT(!granted(&quorum, "available", false) && strstr(error, "--accept-data-loss"));
