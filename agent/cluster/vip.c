@@ -28,7 +28,6 @@ static const char *obstacle(const struct policy_input *input)
 bool policy_request_vip(const struct policy_input *input, const char *address,
                         struct cluster_command *command, char *error, size_t size)
 {
-    char upgrade[POLICY_WHY_BYTES];
     struct in_addr binary;
 
     if (inet_pton(AF_INET, address, &binary) != 1) {
@@ -39,15 +38,8 @@ bool policy_request_vip(const struct policy_input *input, const char *address,
         snprintf(error, size, "%s", obstacle(input));
         return false;
     }
-    if (input->state->level < LEVEL_OPERATIONS) {
-        policy_explain_level(input, upgrade, sizeof upgrade);
-        snprintf(error, size, "%s%s",
-                 upgrade[0] ? "changing the virtual IP needs 0.3.0 or later on every database host: "
-                            : "the virtual IP can be changed ten seconds after the cluster's first start or "
-                              "an upgrade; try again",
-                 upgrade);
+    if (!policy_has_level(input, LEVEL_OPERATIONS, error, size))
         return false;
-    }
     *command = (struct cluster_command){.kind = COMMAND_VIP};
     snprintf(command->vip.address, sizeof command->vip.address, "%s", address);
     for (unsigned i = 0; i < input->node_count && command->vip.count < CLUSTER_VIP_NODES_MAX; i++)

@@ -98,6 +98,11 @@ static void test_all_of_it_comes_back(void)
         kinds |= 1u << COMMAND_INIT;
         round_trip(&state);
     }
+    /* A random promotion would usually end it first. */
+    command = (struct cluster_command){.kind = COMMAND_INIT_END, .id = state.init.id};
+    CU_ASSERT_PTR_NULL(cluster_state_apply(&state, &command));
+    kinds |= 1u << COMMAND_INIT_END;
+    round_trip(&state);
     for (unsigned i = 0; i < 3000; i++) {
         random_command(&state, &command);
         if (cluster_state_apply(&state, &command) != NULL)
