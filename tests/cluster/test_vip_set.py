@@ -84,7 +84,7 @@ def end_at_new(cluster):
     assert all(names(node, NEW) for node in cluster.data)
     cluster.wait_in_sync(120)
     cluster.stop_writer()
-    cluster.start_writer(address=NEW)
+    cluster.start_writer(address=NEW, keys_above=10**7)
     assert cluster.old.sights().holder() == []
     assert cluster.old.harm() == [] and cluster.harm() == []
 

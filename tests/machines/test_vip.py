@@ -57,7 +57,7 @@ def test_the_address_changes(hosts, server):
     db1.shell("systemctl restart mha4rdb-gate")
     assert db2.shell("mhactl vip set " + NEW).strip() == "the virtual IP is %s, held by db1" % NEW
     hosts.assert_nothing_lost()
-    print(db1.shell("journalctl -o short-precise -u mha4rdb-vipd -n 14; mhactl check"))
+    print(db1.shell("journalctl -o short-precise -u mha4rdb-vipd | grep -e released -e 'is on'; mhactl check"))
     assert names(db1, NEW) and names(db2, NEW) and VIP + "/" not in db1.shell("ip address")
     assert db1.status()["primary"]["epoch"] == epoch
     config = db1.do("bash", "-c", r"exec 3<>/dev/tcp/127.0.0.1/8008; printf 'GET /config HTTP/1.0\r\n\r\n' >&3; cat <&3")

@@ -204,11 +204,11 @@ class Cluster:
         if node.server:
             self._tell_watch("down", node.name)
 
-    def start_writer(self, pace_ms=None, address=VIP):
+    def start_writer(self, pace_ms=None, address=VIP, keys_above=0):
         pace_ms = pace_ms or self.pace_ms
         self.client.service("writer", [
             sys.executable, os.path.join(HERE, "writer.py"), address, str(self.port), APP_USER, self.app_password, self.writer_notes,
-            str(pace_ms)])
+            str(pace_ms)], env={"BED_KEYS_ABOVE": keys_above})
         self.client.start("writer")
         self.wait_acknowledged(wire.now_ns(), 20)
 

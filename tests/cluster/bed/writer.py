@@ -15,6 +15,7 @@ Only a login that the server has begun to answer holds the next attempt back, fo
 would never catch up.
 """
 
+import os
 import signal
 import socket
 import sys
@@ -43,7 +44,7 @@ class Writer:
         self.loop = Loop()
         self.sessions = []
         self.current = None
-        self.key = 0
+        self.key = int(os.environ.get("BED_KEYS_ABOVE", "0"))
         self.next_statement = self.next_attempt = self.next_drop = 0
         self.ended = False
 
