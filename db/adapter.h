@@ -32,6 +32,7 @@
 #include <sys/types.h>
 
 #include "common/base/error.h"
+#include "common/base/text.h"
 #include "db/catalogue.h"
 #include "db/finding.h"
 #include "db/order.h"
@@ -223,6 +224,9 @@ struct check_request {
     bool copies; /* MariaDB: mariadb-donate and mariadb-receive are to find their programs */
     /* The agent's own, every few seconds: the same fatal findings, without the warnings that cost much. */
     bool regular;
+    struct text *rules; /* gets DbReply.access_rules; NULL: not wanted */
+    /* Not NULL: nothing is checked, and this gets the server's part of a db/configuration.h. */
+    struct text *configuration;
 };
 
 struct adapter_kind {

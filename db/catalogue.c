@@ -1,6 +1,6 @@
 #include "db/catalogue.h"
 
-#include <stdbool.h>
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -26,12 +26,13 @@ enum catalogue_server catalogue_server_named(const char *kind)
     return strcmp(kind, "mysql") == 0 ? CATALOGUE_MYSQL : 0;
 }
 
-const struct catalogue_group *catalogue_find(enum catalogue_server server, const char *name)
+static const struct catalogue_group *find_in(const struct catalogue_group *table,
+                                             enum catalogue_server server, const char *name)
 {
     const struct catalogue_group *family = NULL;
     size_t longest = 0, length;
 
-    for (const struct catalogue_group *group = table_of(server); group->servers; group++) {
+    for (const struct catalogue_group *group = table; group->servers; group++) {
         if (!(group->servers & server))
             continue;
         for (const char *at = group->names; (length = next_name(&at)) > 0; at += length) {
@@ -45,6 +46,11 @@ const struct catalogue_group *catalogue_find(enum catalogue_server server, const
         }
     }
     return family;
+}
+
+const struct catalogue_group *catalogue_find(enum catalogue_server server, const char *name)
+{
+    return find_in(table_of(server), server, name);
 }
 
 unsigned catalogue_classes(enum catalogue_server server, const char *name)
@@ -81,4 +87,45 @@ void catalogue_report(enum catalogue_server server, const char *name, const char
         return;
     if ((size_t)snprintf(report + used, room, "%s=%s\n", name, value) >= room)
         report[used] = '\0';
+}
+
+static bool is_name(const char *name)
+{
+    size_t length = 0;
+
+    while (isalnum((unsigned char)name[length]) || name[length] == '_' || name[length] == '.')
+        length++;
+    return length > 0 && !name[length];
+}
+
+enum catalogue_carry catalogue_carry(enum catalogue_server server, const char *name, const char *value)
+{
+    const struct catalogue_group *exception = find_in(catalogue_carrying, server, name);
+    unsigned classes = catalogue_classes(server, name);
+
+    if (!is_name(name))
+        return CARRY_NEVER;
+    if (exception)
+        return (enum catalogue_carry)exception->classes;
+    if (classes & (CATALOGUE_EQUAL | CATALOGUE_LIMIT))
+        return CARRY_VALUE;
+    if (classes & (CATALOGUE_MANAGED | CATALOGUE_REQUIRED | CATALOGUE_LISTENS))
+        return CARRY_NEVER;
+    return value[0] == '/' ? CARRY_HOST : CARRY_VALUE;
+}
+
+bool catalogue_may_be_secret(enum catalogue_server server, const char *name, const char *value)
+{
+    unsigned classes = catalogue_classes(server, name);
+
+    if (!value[0] || strcasecmp(value, "on") == 0 || strcasecmp(value, "off") == 0)
+        return false;
+    return !classes || (classes & CATALOGUE_SECRET) || strcasecmp(name, "init_connect") == 0;
+}
+
+const char *catalogue_option(enum catalogue_server server, const char *name)
+{
+    if (server != CATALOGUE_POSTGRESQL && strcmp(name, "time_zone") == 0)
+        return "default_time_zone";
+    return server == CATALOGUE_MARIADB && strcmp(name, "tx_isolation") == 0 ? "transaction_isolation" : name;
 }

@@ -7,6 +7,8 @@
 #ifndef MHA_DB_CATALOGUE_H
 #define MHA_DB_CATALOGUE_H
 
+#include <stdbool.h>
+
 enum catalogue_server {
     CATALOGUE_POSTGRESQL = 1,
     CATALOGUE_MARIADB = 2,
@@ -23,7 +25,7 @@ enum catalogue_class {
     CATALOGUE_LIMIT = 32,     /* ... and one that is smaller than another member's */
     CATALOGUE_LISTENS = 64,   /* ... and a list of addresses that lacks the virtual IP */
     /* With CATALOGUE_EQUAL: */
-    CATALOGUE_SECRET = 128,   /* only whether it is set leaves the host */
+    CATALOGUE_SECRET = 128,   /* members compare only whether it is set */
     CATALOGUE_WITH_VIP = 256, /* only where there is a virtual IP */
 };
 
@@ -37,6 +39,27 @@ struct catalogue_group {
 };
 
 extern const struct catalogue_group catalogue_postgresql[], catalogue_mysql[];
+
+/* What `mhactl join` does with the primary's value. */
+enum catalogue_carry {
+    CARRY_NEVER,     /* the agent or `mhactl setup` sets it, or the name is not that of a setting */
+    CARRY_HOST,      /* it belongs to the host, and is left */
+    CARRY_VALUE,     /* it is taken over */
+    CARRY_MEMORY,    /* ... in proportion, on a host with less memory */
+    CARRY_LIBRARIES, /* ... and the host must have these libraries */
+    CARRY_LOCALE,    /* ... or this locale */
+    CARRY_FIXED,     /* the data directory must have been created with it */
+};
+
+/* Its `classes` are one enum catalogue_carry each, and any of them may have families. */
+extern const struct catalogue_group catalogue_carrying[];
+
+/* A setting without a class is carried, unless its value is an absolute path. */
+enum catalogue_carry catalogue_carry(enum catalogue_server server, const char *name, const char *value);
+/* Whether its value could hold a password, as any text in a setting without a class could. */
+bool catalogue_may_be_secret(enum catalogue_server server, const char *name, const char *value);
+/* What the server's files call it: nearly always `name`. */
+const char *catalogue_option(enum catalogue_server server, const char *name);
 
 /* By CheckFacts.server_kind. 0: there is no table for it. */
 enum catalogue_server catalogue_server_named(const char *kind);

@@ -34,18 +34,22 @@ const struct catalogue_group catalogue_mysql[] = {
               "sync_relay_log"},
     /* By STATEMENT_SESSION_SETUP. sql_big_selects lifts max_join_size. */
     {BOTH, OVERRIDDEN,
-     .names = "group_concat_max_len innodb_lock_wait_timeout lock_wait_timeout net_read_timeout "
-              "lc_messages long_query_time net_write_timeout sql_big_selects "
-              "sql_select_limit wait_timeout"},
+     .names = "net_read_timeout lc_messages long_query_time net_write_timeout sql_big_selects "
+              "sql_select_limit"},
     {BOTH, OVERRIDDEN | EQUAL,
-     .names = "autocommit sql_mode",
+     .names = "autocommit group_concat_max_len innodb_lock_wait_timeout lock_wait_timeout sql_mode "
+              "wait_timeout",
      .why = "clients would see the database behave differently after a change of the primary"},
-    {MARIADB, OVERRIDDEN,
-     .names = "max_statement_time"},
+    {MARIADB, OVERRIDDEN | EQUAL,
+     .names = "max_statement_time",
+     .why = "clients would see the database behave differently after a change of the primary"},
     {MARIADB, OVERRIDDEN | REQUIRED,
      .names = "tx_read_only"},
+    {MYSQL, OVERRIDDEN | EQUAL,
+     .names = "max_execution_time",
+     .why = "clients would see the database behave differently after a change of the primary"},
     {MYSQL, OVERRIDDEN,
-     .names = "max_execution_time session_track_gtids"},
+     .names = "session_track_gtids"},
     {MYSQL, OVERRIDDEN | REQUIRED,
      .names = "transaction_read_only"},
 
@@ -135,6 +139,14 @@ const struct catalogue_group catalogue_mysql[] = {
      .names = "enable_cascade_triggers sql_generate_invisible_primary_key sql_require_primary_key "
               "transaction_isolation xa_detach_on_prepare",
      .why = "clients would see the database behave differently after a change of the primary"},
+    /* Options without a variable: STATEMENT_PLUGIN_OPTIONS works them out. */
+    {BOTH, EQUAL,
+     .names = "plugin_load_add",
+     .why = "accounts and tables that need a plugin would work on one node only",
+     .remedy = "load the same plugins on all members   (plugin_load_add in their option files, and a restart)"},
+    {MYSQL, EQUAL,
+     .names = "mysql_native_password",
+     .why = "a client that can log in now might be refused after a change of the primary"},
     /* These have no option of the same name. */
     {BOTH, EQUAL,
      .names = "time_zone",

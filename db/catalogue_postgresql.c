@@ -20,12 +20,18 @@ const struct catalogue_group catalogue_postgresql[] = {
      .names = "synchronous_standby_names primary_conninfo primary_slot_name"},
     /* In session.c. */
     {PG, OVERRIDDEN,
-     .names = "application_name array_nulls bytea_output client_connection_check_interval "
-              "client_encoding client_min_messages datestyle "
-              "default_transaction_isolation exit_on_error extra_float_digits "
-              "idle_in_transaction_session_timeout idle_session_timeout intervalstyle jit lock_timeout "
-              "max_parallel_workers_per_gather plan_cache_mode quote_all_identifiers search_path "
-              "standard_conforming_strings statement_timeout transaction_timeout work_mem"},
+     .names = "application_name client_connection_check_interval client_encoding client_min_messages jit "
+              "max_parallel_workers_per_gather plan_cache_mode work_mem"},
+    {PG, OVERRIDDEN | EQUAL,
+     .names = "array_nulls bytea_output datestyle default_transaction_isolation exit_on_error "
+              "extra_float_digits idle_in_transaction_session_timeout idle_session_timeout intervalstyle "
+              "lock_timeout quote_all_identifiers standard_conforming_strings statement_timeout "
+              "transaction_timeout",
+     .why = "clients would see the database behave differently after a change of the primary"},
+    {PG, OVERRIDDEN | EQUAL,
+     .names = "search_path",
+     .why = "clients would see the database behave differently after a change of the primary",
+     .remedy = "give search_path the same value on all members   (and a reload)"},
     {PG, OVERRIDDEN | REQUIRED,
      .names = "default_transaction_read_only synchronous_commit"},
 
@@ -90,7 +96,7 @@ const struct catalogue_group catalogue_postgresql[] = {
               "default_table_access_method default_tablespace default_text_search_config event_triggers "
               "lo_compat_privileges old_snapshot_threshold restrict_nonsystem_relation_kind row_security "
               "session_replication_role timezone timezone_abbreviations transform_null_equals xmlbinary "
-              "xmloption",
+              "xmloption lc_monetary lc_numeric lc_time",
      .why = "clients would see the database behave differently after a change of the primary"},
 
     /* ---- irrelevant ---- */

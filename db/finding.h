@@ -29,6 +29,7 @@
     FINDING(ARBITER_LIMIT, "arbiter-limit", "open files") \
     FINDING(DISK, "disk", "disk") \
     FINDING(HOOKS_DOWN, "hooks-down", "hooks") \
+    FINDING(SERVICE_MISSING, "service-missing", NULL) \
     /* the virtual IP */ \
     FINDING(VIPD_MISSING, "vipd-missing", "VIP") \
     FINDING(VIP_TROUBLE, "vip-trouble", "VIP") \
@@ -48,6 +49,7 @@
     FINDING(SERVER_OLDER, "server-older", "server") \
     FINDING(SERVER_ID_TWICE, "server-id-twice", "server_id") \
     FINDING(LIMIT_SMALLER, "limit-smaller", NULL) \
+    FINDING(ACCESS_RULES_DIFFER, "access-rules-differ", NULL) \
     FINDING(NUMBERS_RESET, "numbers-reset", "GTIDs") \
     /* a server's settings */ \
     FINDING(SETTING, "setting", NULL) \
@@ -78,6 +80,8 @@
     FINDING(GUARD_MISSING, "guard-missing", "shared_preload_libraries") \
     FINDING(CONFIGURATION_ERROR, "configuration-error", "configuration") \
     FINDING(OPTION_FILES_NOT_CHECKED, "option-files-not-checked", "option files") \
+    FINDING(RESTART_PENDING, "restart-pending", "restart") \
+    FINDING(BINARY_REPLACED, "binary-replaced", "restart") \
     /* what is in a server */ \
     FINDING(RECORD_MISSING, "record-missing", "mha4rdb.epoch") \
     FINDING(SUBSCRIPTION_COMMITS, "subscription-commits", "subscriptions") \
@@ -131,6 +135,7 @@ enum finding { FINDINGS(FINDING_ID) FINDING_COUNT };
 
 /* In place of the remedy, for a finding that no server of the tests can have: it only describes the cause. */
 #define NO_REMEDY ""
+#define REMEDY_RESTART "restart this server   (replicas first, the primary after mhactl switchover)"
 
 const char *finding_name(enum finding what);
 const char *finding_subject(enum finding what); /* NULL: each one has its own */

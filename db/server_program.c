@@ -86,6 +86,42 @@ bool server_program_find(pid_t pid, const char *const *names, struct server_prog
     return true;
 }
 
+/* CLOCK_BOOTTIME, rounded up; 0: not known. Field 22 of proc_pid_stat(5), whose field 2 may hold anything. */
+static uint64_t started_us(pid_t pid)
+{
+    char text[1024];
+    const char *field;
+    FILE *file;
+
+    snprintf(text, sizeof text, "/proc/%d/stat", (int)pid);
+    file = fopen(text, "re");
+    if (!file)
+        return 0;
+    field = fgets(text, sizeof text, file) ? strrchr(text, ')') : NULL;
+    fclose(file);
+    for (int i = 2; field && i < 22; i++)
+        field = strchr(field + 1, ' ');
+    return field ? (strtoull(field, NULL, 10) + 1) * 1000000 / (uint64_t)sysconf(_SC_CLK_TCK) : 0;
+}
+
+bool server_program_replaced(pid_t pid, char path[PATH_MAX])
+{
+    struct server_program program = {0};
+    struct stat installed, running;
+    uint64_t began_us = started_us(pid), wall_us = clock_wall_us(), changed_us;
+    char link[64];
+
+    if (!began_us || !read_command_line(pid, &program) || !program_path_find(NULL, program.line, path) ||
+        stat(path, &installed) != 0)
+        return false;
+    snprintf(link, sizeof link, "/proc/%d/exe", (int)pid);
+    if (stat(link, &running) == 0)
+        return running.st_ino != installed.st_ino;
+    /* Not its mtime, which a package sets to the day of its build. */
+    changed_us = (uint64_t)installed.st_ctim.tv_sec * 1000000 + (uint64_t)installed.st_ctim.tv_nsec / 1000;
+    return changed_us <= wall_us && began_us + (wall_us - changed_us) < clock_now_us();
+}
+
 static bool wait_for_end(struct child *child, struct adapter_call *call, bool *well, struct error *err)
 {
     uint64_t until_us = clock_now_us() + RUN_US;

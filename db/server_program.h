@@ -26,6 +26,10 @@ struct server_program {
  * `err` says why. */
 bool server_program_find(pid_t pid, const char *const *names, struct server_program *out, struct error *err);
 
+/* Whether the file that the process was started from, `path`, has been replaced since. Of another user's
+ * process the kernel does not say: then any change of that file after the start counts. false: not known. */
+bool server_program_replaced(pid_t pid, char path[PATH_MAX]);
+
 /* Runs `argv` without an environment. `third` as in child.h. `printed` gets its standard error, and with
  * `with_output` its standard output too; `well`: its exit status was 0. false: it could not be run, or was
  * killed because `call` has been stopped or it took more than a few seconds; `err` says which, or why not

@@ -60,7 +60,7 @@ struct operation {
 /* A check request and its id. */
 struct check_order {
     uint64_t id;
-    bool switchover, copies, regular;
+    bool switchover, copies, regular, configuration;
     /* The server's state when the check began: check_request. */
     uint64_t lost_record;
     pid_t server;
@@ -301,7 +301,8 @@ struct worker {
     enum error_code check_code; /* the job's results */
     struct error check_error;
     struct db_findings findings;
-    bool would_not_start; /* by the last check that was completed */
+    struct text check_text; /* the access rules or the configuration, until they are sent */
+    bool would_not_start;   /* by the last check that was completed */
 
     /* the write permit and the fence */
     struct write_permit permit;

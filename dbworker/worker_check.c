@@ -1,10 +1,13 @@
 /* The agent's checks, on a connection of their own: they log in at other hosts and try locks, and a failover
  * must not wait for that. Nothing that they do changes anything. */
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "db/configuration.h"
+#include "db/server_program.h"
 #include "dbworker/worker.h"
 
 #define CHECK_LIMIT_US 20000000
@@ -25,8 +28,41 @@ static void fill_findings(struct worker *worker, Mha__DbReply *reply, Mha__Findi
     reply->server_id = worker->findings.server_id;
     reply->limits = worker->findings.limits;
     reply->settings = worker->findings.settings;
+    if (worker->check_text.data && worker->checking.configuration)
+        reply->configuration = worker->check_text.data;
+    else if (worker->check_text.data && !worker->check_text.failed)
+        reply->access_rules = worker->check_text.data;
     reply->n_findings = worker->findings.count;
     reply->findings = pointers;
+}
+
+static void check_binary(pid_t server, struct db_findings *out)
+{
+    char path[PATH_MAX];
+    struct db_finding *item;
+
+    if (out->count == FINDINGS_MAX || !server_program_replaced(server, path))
+        return;
+    item = &out->items[out->count++];
+    *item = (struct db_finding){.name = finding_name(FINDING_BINARY_REPLACED), .remedy = REMEDY_RESTART};
+    snprintf(item->subject, sizeof item->subject, "%s", finding_subject(FINDING_BINARY_REPLACED));
+    snprintf(item->problem, sizeof item->problem,
+             "%.140s has changed since the server started: an update takes effect only with a restart", path);
+}
+
+static enum error_code complete_configuration(struct worker *worker)
+{
+    struct text *configuration = &worker->check_text;
+
+    if (!configuration->size) /* the login failed, for example */
+        return error_set(&worker->check_error, ERR_REFUSED, "%s",
+                         worker->findings.count ? worker->findings.items[0].problem
+                                                : "this kind of server does not report them");
+    text_add(configuration, " " CONFIGURATION_MEMORY "=%" PRIu64, configuration_memory_mb());
+    if (configuration->failed || configuration->size > CONFIGURATION_BYTES_MAX)
+        return error_set(&worker->check_error, ERR_NO_MEMORY, "they take more than %d kB",
+                         CONFIGURATION_BYTES_MAX / 1000);
+    return ERR_OK;
 }
 
 static void check_job(void *context)
@@ -43,10 +79,16 @@ static void check_job(void *context)
         .source_port = order->port,
         .copies = order->copies,
         .regular = order->regular,
+        .rules = order->regular ? NULL : &worker->check_text,
+        .configuration = order->configuration ? &worker->check_text : NULL,
     };
 
     worker->check_code = worker->kind->check(worker->adapter, &worker->check_call, &request,
                                              &worker->findings, &worker->check_error);
+    if (worker->check_code == ERR_OK && order->configuration)
+        worker->check_code = complete_configuration(worker);
+    else if (worker->check_code == ERR_OK && !order->regular)
+        check_binary(order->server, &worker->findings);
 }
 
 /* A primary writes its record again (worker_upkeep.c), which corrects its replicas too. */
@@ -107,7 +149,8 @@ static void answer(struct worker *worker)
                             worker->check_error.text[0] ? worker->check_error.text : "check failed");
         return;
     }
-    worker->would_not_start = has_found(&worker->findings, FINDING_CONFIGURATION_ERROR);
+    if (!worker->checking.configuration)
+        worker->would_not_start = has_found(&worker->findings, FINDING_CONFIGURATION_ERROR);
     worker_fill_observation(worker, worker->view_us, &observation);
     reply.id = worker->checking.id;
     reply.observation = &observation;
@@ -122,6 +165,7 @@ static void on_check_done(void *context)
 
     timer_set(worker->check_timer, 0);
     answer(worker);
+    text_free(&worker->check_text);
     worker->check_pending.id = 0;
     if (next.id)
         begin(worker, &next);
@@ -133,6 +177,7 @@ void worker_check(struct worker *worker, uint64_t id, const Mha__DbCheck *check)
                                 .switchover = check->switchover,
                                 .copies = check->copies,
                                 .regular = check->regular,
+                                .configuration = check->configuration,
                                 .port = check->source_port};
 
     snprintf(order.host, sizeof order.host, "%s", check->source_host);

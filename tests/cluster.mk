@@ -37,7 +37,7 @@ $(BUILD)/tests/%-libpq: tests/%.c tests/cluster/drivers/sql.h
 	@echo "  CC    $@"
 	$(Q)$(CC) $(CFLAGS_COMMON) -D_FORTIFY_SOURCE=2 -DLIBPQ $(shell pkg-config --cflags libpq) $< -o $@ $(shell pkg-config --libs libpq) -pthread
 
-$(BUILD)/tests/cluster/joiner: $(BUILD)/tests/cluster/joiner.o $(CLIENT_LIB) $(COMMON_LIB)
+$(BUILD)/tests/cluster/joiner: $(BUILD)/tests/cluster/joiner.o $(CLIENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson
 
 $(BUILD)/tests/cluster/partners: $(BUILD)/tests/cluster/partners.o $(ARBITER_LIB) $(COMMON_LIB)

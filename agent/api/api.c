@@ -401,7 +401,9 @@ static void on_forwarded(struct api *api, uint64_t from, const Mha__ForwardedReq
 
     if (!asked)
         return;
-    if (asked->body_case == MHA__CONTROL_REQUEST__BODY_CHECK && asked->check->regular)
+    if (asked->body_case == MHA__CONTROL_REQUEST__BODY_CHECK && asked->check->configuration)
+        checks_give_configuration(api->checks, &requester);
+    else if (asked->body_case == MHA__CONTROL_REQUEST__BODY_CHECK && asked->check->regular)
         checks_kept(api->checks, &requester);
     else if (asked->body_case == MHA__CONTROL_REQUEST__BODY_CHECK)
         checks_local(api->checks, &requester, asked->check->switchover);
@@ -579,7 +581,7 @@ enum error_code api_start(struct agent *agent, struct api **out, struct error *e
     api->checks = checks_new(agent, &api->forwards, on_switchover_checked, api);
     api->switchover_hooks = switchover_hooks_new(agent, on_cleared, api);
     api->donor = donor_new(agent, &api->forwards);
-    api->join = join_new(agent, &api->forwards);
+    api->join = join_new(agent, &api->forwards, api->checks);
     api->watch = watch_new(agent);
     if (api->checks && api->switchover_hooks && api->donor && api->join && api->watch)
         code = listeners_new(agent, on_request, api, &api->listeners, err);

@@ -236,6 +236,10 @@ static void compare(const struct gathering *gathering, struct findings *out)
             nodes[i].address = member.address;
         }
     }
+    if (gathering->purpose == PURPOSE_SWITCHOVER) {
+        compare_alike(&input, out);
+        return;
+    }
     compare_nodes(&input, out);
     server_places_check(agent, 0, out);
 }
@@ -315,6 +319,7 @@ static void finish_switchover(struct gathering *gathering)
     char error[TROUBLE_BYTES + GROUP_NAME_BYTES] = "";
 
     take_findings(gathering, &findings);
+    compare(gathering, &findings);
     for (unsigned i = 0; i < gathering->count; i++) {
         const struct part *part = &gathering->parts[i];
         if (!part->reply)
@@ -424,6 +429,19 @@ static void on_kept(void *context, const Mha__ControlReply *reply)
 void checks_kept(struct checks *checks, const struct requester *requester)
 {
     local_check_kept(&checks->server, on_kept, &(struct kept_answer){checks->agent, requester});
+}
+
+void checks_configuration(struct checks *checks, Mha__ControlReply *reply)
+{
+    server_check_configuration(&checks->server, reply);
+}
+
+void checks_give_configuration(struct checks *checks, const struct requester *requester)
+{
+    Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
+
+    checks_configuration(checks, &reply);
+    requester_reply(checks->agent, requester, &reply);
 }
 
 void checks_all(struct checks *checks, const struct requester *requester)
@@ -536,6 +554,6 @@ void checks_free(struct checks *checks)
     if (checks->round.purpose != PURPOSE_NONE)
         free_gathering(&checks->round);
     regular_free(&checks->regular);
-    server_check_forget(&checks->server);
+    server_check_free(&checks->server);
     free(checks);
 }

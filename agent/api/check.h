@@ -29,6 +29,9 @@ void checks_free(struct checks *checks); /* waiting requesters get an error: the
 void checks_local(struct checks *checks, const struct requester *requester, bool switchover);
 /* Replies at once, with what the regular check found last. */
 void checks_kept(struct checks *checks, const struct requester *requester);
+/* server_check_configuration, for this agent and for another member. */
+void checks_configuration(struct checks *checks, Mha__ControlReply *reply);
+void checks_give_configuration(struct checks *checks, const struct requester *requester);
 /* The requester is answered with the findings of all. */
 void checks_all(struct checks *checks, const struct requester *requester);
 /* For unprivileged requesters: one check serves all requests until CHECKS_FRESH_US after it. */

@@ -413,6 +413,12 @@ static void check_disks(const struct compare_input *input, struct findings *out)
     }
 }
 
+void compare_alike(const struct compare_input *input, struct findings *out)
+{
+    compare_catalogue(input, out);
+    compare_hosts(input, out);
+}
+
 void compare_nodes(const struct compare_input *input, struct findings *out)
 {
     compare_members(input, out);
@@ -421,7 +427,7 @@ void compare_nodes(const struct compare_input *input, struct findings *out)
     compare_programs(input, out);
     compare_settings(input, out);
     compare_limits(input, out);
-    compare_catalogue(input, out);
+    compare_alike(input, out);
     compare_clocks(input, out);
     check_disks(input, out);
     compare_vip(input, out);

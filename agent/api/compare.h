@@ -44,6 +44,8 @@ struct compare_input {
 #define COMPARE_DISK_FREE_MB 64
 
 void compare_nodes(const struct compare_input *input, struct findings *out);
+/* The part of that which applications would notice after a switchover; only warnings. */
+void compare_alike(const struct compare_input *input, struct findings *out);
 
 /* For a host that cannot follow `mhactl vip set`. */
 #define COMPARE_VIP_CHANGE_REMEDY \

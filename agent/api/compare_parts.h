@@ -27,6 +27,7 @@ static inline const struct compare_node *find(const struct compare_input *input,
 }
 
 void compare_members(const struct compare_input *input, struct findings *out);
+void compare_hosts(const struct compare_input *input, struct findings *out);
 void compare_vip(const struct compare_input *input, struct findings *out);
 
 #endif

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/api/compare.h"
 #include "agent/api/findings.h"
@@ -33,6 +34,7 @@ struct local_check {
     uint64_t server_id;
     char limits[256];
     char server_settings[CATALOGUE_REPORT_BYTES];
+    struct text access_rules, services;
     struct reach *reach; /* NULL: not tried, or over */
     bool reached;
     char unreachable[128];
@@ -153,6 +155,8 @@ static void take_result(struct local_check *check, const Mha__DbReply *reply, co
         check->server_id = reply->server_id;
         snprintf(check->limits, sizeof check->limits, "%s", reply->limits);
         snprintf(check->server_settings, sizeof check->server_settings, "%s", reply->settings);
+        if (!check->regular)
+            text_add(&check->access_rules, "%s", reply->access_rules);
     } else if (check->agent->step.input.db && check->agent->step.input.db->state == MHA__DB_STATE__DB_DOWN) {
         report_down(check);
     } else {
@@ -311,6 +315,18 @@ static void judge_rebuild(struct local_check *check)
     rebuild_check(check->agent->settings, db ? db->version : "", &check->findings);
 }
 
+/* By the links that `systemctl enable` makes: asking systemd could block. */
+static void report_services(struct text *out)
+{
+    static const char *const units[] = {"mha4rdb-gate", "mha4rdb-hooks", "mha4rdb-remote"};
+
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
+        char link[128];
+        snprintf(link, sizeof link, "/etc/systemd/system/multi-user.target.wants/%s.service", units[i]);
+        text_add(out, "%s=%s\n", units[i], access(link, F_OK) == 0 ? "enabled" : "disabled");
+    }
+}
+
 static void answer(struct local_check *check)
 {
     struct agent *agent = check->agent;
@@ -328,6 +344,10 @@ static void answer(struct local_check *check)
     facts.server_id = check->server_id;
     facts.server_limits = check->limits;
     facts.server_settings = check->server_settings;
+    if (check->access_rules.data)
+        facts.access_rules = check->access_rules.data;
+    if (check->services.data)
+        facts.services = check->services.data;
     if (agent->step.input.db && agent->step.input.db->version[0]) {
         facts.server_version = agent->step.input.db->version;
         facts.server_kind = (char *)kind_of(agent, facts.server_version);
@@ -395,6 +415,7 @@ bool local_check_step(struct local_check *check)
     judge_program(check);
     judge_vip(check);
     judge_gtid_reset(check);
+    report_services(&check->services);
     hooks_check(agent->config_path, &check->findings);
     if (!check->switchover)
         judge_rebuild(check);
@@ -410,5 +431,7 @@ void local_check_free(struct local_check *check)
         return;
     reach_free(check->reach);
     findings_free(&check->findings);
+    text_free(&check->access_rules);
+    text_free(&check->services);
     free(check);
 }

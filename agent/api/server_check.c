@@ -1,6 +1,7 @@
 #include "agent/api/server_check.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/api/lasting.h"
@@ -15,8 +16,9 @@
 #define AGAIN_FOR_US 60000000u
 /* Operations that follow each other without a break do not put the check off for longer. */
 #define OVERDUE_US 5000000u
+#define CONFIGURATION_FRESH_US 3000000u
 
-void server_check_forget(struct server_check *check)
+static void server_check_forget(struct server_check *check)
 {
     mha__db_reply__free_unpacked(check->reply, NULL);
     check->reply = NULL;
@@ -127,6 +129,60 @@ static void follow_role(struct server_check *check, const Mha__DbObservation *db
         check->due_us = now_us + SETTLE_US;
 }
 
+static void drop_configuration(struct server_check *check)
+{
+    free(check->configuration.text);
+    check->configuration.text = NULL;
+}
+
+void server_check_free(struct server_check *check)
+{
+    server_check_forget(check);
+    drop_configuration(check);
+}
+
+static void on_configuration(void *context, enum error_code code, const char *why, const Mha__DbReply *reply)
+{
+    struct server_check *check = context;
+
+    drop_configuration(check);
+    check->configuration.asked = false;
+    check->configuration.read_us = clock_now_us();
+    snprintf(check->configuration.error, sizeof check->configuration.error, "%s", code == ERR_OK ? "" : why);
+    if (code == ERR_OK && reply)
+        check->configuration.text = strdup(reply->configuration);
+}
+
+static void ask_configuration(struct server_check *check)
+{
+    Mha__DbRequest request = MHA__DB_REQUEST__INIT;
+    Mha__DbCheck body = MHA__DB_CHECK__INIT;
+    struct error err = {.text = "mha4rdb-dbworker is not running"};
+
+    body.regular = body.configuration = true;
+    request.body_case = MHA__DB_REQUEST__BODY_CHECK;
+    request.check = &body;
+    if (check->agent->worker &&
+        dbworker_check(check->agent->worker, &request, clock_now_us() + LOCAL_CHECK_US, on_configuration,
+                       check, &err) == ERR_OK)
+        check->configuration.asked = true;
+    else
+        on_configuration(check, ERR_IO, err.text, NULL);
+}
+
+void server_check_configuration(struct server_check *check, Mha__ControlReply *reply)
+{
+    if (check->configuration.text && clock_now_us() < check->configuration.read_us + CONFIGURATION_FRESH_US) {
+        reply->configuration = check->configuration.text;
+        check->configuration.read_us = 0; /* the next host gets a new reading */
+        return;
+    }
+    if (!check->asked && !check->configuration.asked) /* they have one place between them */
+        ask_configuration(check);
+    reply->error = check->configuration.error[0] ? check->configuration.error
+                                                 : (char *)"its server has not answered yet";
+}
+
 void server_check_step(struct server_check *check)
 {
     const struct agent *agent = check->agent;
@@ -135,13 +191,16 @@ void server_check_step(struct server_check *check)
 
     if (!agent->worker || !db || db->state == MHA__DB_STATE__DB_DOWN ||
         db->state == MHA__DB_STATE__DB_UNKNOWN) {
-        server_check_forget(check);
+        server_check_free(check);
         *check = (struct server_check){.agent = check->agent, .due_us = now_us + SETTLE_US};
         return;
     }
     follow_role(check, db, now_us);
+    if (now_us >= check->configuration.read_us + CONFIGURATION_FRESH_US)
+        drop_configuration(check);
     /* A server that hangs or refuses the agent is in the status already, and needs no further session. */
-    if (check->asked || now_us < check->due_us || db->state != MHA__DB_STATE__DB_UP || agent->step.stopping)
+    if (check->asked || check->configuration.asked || now_us < check->due_us ||
+        db->state != MHA__DB_STATE__DB_UP || agent->step.stopping)
         return;
     if (dbworker_busy(agent->worker) &&
         (agent->step.running_op == DB_OP_NONE || now_us < check->due_us + OVERDUE_US))

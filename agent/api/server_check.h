@@ -24,6 +24,14 @@ struct server_check {
     struct server_role {
         uint64_t incarnation, epoch, source_epoch, open, primary_serves;
     } role;
+
+    /* The server's configuration, read for a joining host. */
+    struct {
+        bool asked;
+        char *text; /* NULL: there is none, for the reason `error` */
+        char error[ERROR_TEXT_BYTES];
+        uint64_t read_us;
+    } configuration;
 };
 
 /* After each step of the agent. */
@@ -33,6 +41,9 @@ void server_check_yield(struct server_check *check);
 /* The result of a whole check, as a dbworker_reply gets it. The other members are notified of the change. */
 void server_check_keep(struct server_check *check, enum error_code code, const char *why,
                        const Mha__DbReply *reply);
-void server_check_forget(struct server_check *check);
+/* Sets reply->configuration, if that was read a moment ago. Otherwise it sets reply->error and has it read:
+ * ask again shortly. Both are valid until the agent's next step. */
+void server_check_configuration(struct server_check *check, Mha__ControlReply *reply);
+void server_check_free(struct server_check *check);
 
 #endif

@@ -36,6 +36,7 @@ struct entering {
 struct join {
     struct agent *agent;
     struct forwards *forwards;
+    struct checks *checks;
     struct timer *timer; /* the next code that is to be forgotten */
     struct invited invited[JOIN_CODES_MAX];
     LIST_HEAD(entering_list, entering) entering;
@@ -184,12 +185,29 @@ static void on_leader_answered(void *context, const Mha__ControlReply *reply)
     free(entering);
 }
 
+/* `answered` gets the result as its context. NULL: it could not be sent. */
+static struct entering *forward(const struct invited *invited, struct net_conn *conn, uint64_t to,
+                                Mha__ControlRequest *request, forward_answered answered)
+{
+    struct join *join = invited->join;
+    struct entering *entering = calloc(1, sizeof *entering);
+
+    if (!entering || !forward_send(join->forwards, to, request, FORWARD_TIMEOUT_US, answered, entering)) {
+        free(entering);
+        return NULL;
+    }
+    entering->invited = invited;
+    entering->conn = conn;
+    LIST_INSERT_HEAD(&join->entering, entering, entry);
+    net_conn_set_user(conn, entering);
+    return entering;
+}
+
 static void ask_leader(const struct invited *invited, struct net_conn *conn, struct join_next *next)
 {
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     struct join *join = invited->join;
     struct agent *agent = join->agent;
-    struct entering *entering;
     char error[API_ANSWER_BYTES], message[API_ANSWER_BYTES];
 
     request.body_case = MHA__CONTROL_REQUEST__BODY_MEMBER;
@@ -199,18 +217,12 @@ static void ask_leader(const struct invited *invited, struct net_conn *conn, str
         answer_text(conn, error[0] ? error : next->text, true);
         return;
     }
-    entering = agent->raft.leader ? calloc(1, sizeof *entering) : NULL;
-    if (!entering || !forward_send(join->forwards, agent->raft.leader, &request, FORWARD_TIMEOUT_US,
-                                   on_leader_answered, entering)) {
-        free(entering);
+    struct entering *entering =
+        agent->raft.leader ? forward(invited, conn, agent->raft.leader, &request, on_leader_answered) : NULL;
+    if (entering)
+        memcpy(entering->text, next->text, sizeof entering->text);
+    else
         answer_text(conn, "no leader of the cluster is reachable; see mhactl status there", true);
-        return;
-    }
-    entering->invited = invited;
-    entering->conn = conn;
-    memcpy(entering->text, next->text, sizeof entering->text);
-    LIST_INSERT_HEAD(&join->entering, entering, entry);
-    net_conn_set_user(conn, entering);
 }
 
 static void carry_out(const struct invited *invited, struct net_conn *conn, struct join_next *next)
@@ -257,6 +269,61 @@ static void take_over(const struct invited *invited, struct net_conn *conn,
     carry_out(invited, conn, &next);
 }
 
+static void answer_configuration(struct net_conn *conn, const Mha__ControlReply *read)
+{
+    Mha__JoinReply reply = MHA__JOIN_REPLY__INIT;
+
+    reply.error = read ? read->error : (char *)"the primary's agent did not respond";
+    reply.again = reply.error[0] != '\0';
+    if (read)
+        reply.configuration = read->configuration;
+    answer(conn, &reply);
+}
+
+static void on_configuration(void *context, const Mha__ControlReply *reply)
+{
+    struct entering *entering = context;
+
+    if (entering->conn) {
+        net_conn_set_user(entering->conn, NULL);
+        answer_configuration(entering->conn, reply);
+    }
+    LIST_REMOVE(entering, entry);
+    free(entering);
+}
+
+/* 0: it is this node, or cannot be reached; the new host may be its replacement. */
+static uint64_t other_primary(struct agent *agent)
+{
+    const struct policy_input *input = &agent->step.input;
+
+    agent_gather(agent);
+    for (unsigned i = 0; i < input->node_count; i++)
+        if (input->nodes[i].id == agent->state.primary.node && !input->nodes[i].self &&
+            policy_node_reachable(input, &input->nodes[i]))
+            return input->nodes[i].id;
+    return 0;
+}
+
+static void give_configuration(const struct invited *invited, struct net_conn *conn)
+{
+    struct join *join = invited->join;
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+    Mha__CheckRequest check = MHA__CHECK_REQUEST__INIT;
+    Mha__ControlReply own = MHA__CONTROL_REPLY__INIT;
+    uint64_t primary = other_primary(join->agent);
+
+    check.local = check.regular = check.configuration = true;
+    request.body_case = MHA__CONTROL_REQUEST__BODY_CHECK;
+    request.check = &check;
+    if (!primary) {
+        checks_configuration(join->checks, &own);
+        answer_configuration(conn, &own);
+    } else if (!forward(invited, conn, primary, &request, on_configuration)) {
+        answer_configuration(conn, NULL);
+    }
+}
+
 static struct admission_cluster describe_cluster(struct agent *agent,
                                                  struct group_member members[GROUP_TOLD_MAX])
 {
@@ -297,6 +364,8 @@ static void take_question(struct invited *invited, struct net_conn *conn, const 
         let_in(invited, conn, &cluster, asked);
     } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_TAKE_OVER) {
         take_over(invited, conn, &cluster, asked);
+    } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_CONFIGURATION && !invited->admission.arbiter) {
+        give_configuration(invited, conn);
     } else {
         answer_text(conn, "this version does not know the request; install the same version on both hosts",
                     false);
@@ -429,7 +498,7 @@ void join_invite(struct join *join, const struct requester *requester, const Mha
 
 /* ---- life ---- */
 
-struct join *join_new(struct agent *agent, struct forwards *forwards)
+struct join *join_new(struct agent *agent, struct forwards *forwards, struct checks *checks)
 {
     struct join *join = calloc(1, sizeof *join);
 
@@ -437,6 +506,7 @@ struct join *join_new(struct agent *agent, struct forwards *forwards)
         return NULL;
     join->agent = agent;
     join->forwards = forwards;
+    join->checks = checks;
     LIST_INIT(&join->entering);
     join->timer = timer_new(agent->base, forget_old, join);
     if (join->timer)

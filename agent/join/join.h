@@ -9,6 +9,7 @@
 #ifndef MHA_JOIN_JOIN_H
 #define MHA_JOIN_JOIN_H
 
+#include "agent/api/check.h"
 #include "agent/api/forward.h"
 #include "agent/api/requester.h"
 #include "join.pb-c.h"
@@ -19,7 +20,7 @@
 struct join;
 
 /* NULL: no memory. */
-struct join *join_new(struct agent *agent, struct forwards *forwards);
+struct join *join_new(struct agent *agent, struct forwards *forwards, struct checks *checks);
 void join_free(struct join *join);
 /* Answers with a new code. */
 void join_invite(struct join *join, const struct requester *requester, const Mha__InviteRequest *asked);

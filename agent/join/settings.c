@@ -131,6 +131,7 @@ struct join_settings *join_settings_new(struct agent *agent, bool arbiter, Mha__
     if (!arbiter) {
         add_vip(all, agent, reply);
         reply->server_kind = (char *)settings->database.kind->name;
+        reply->gives_configuration = true;
         add_database_hosts(all, settings);
         add_passwords(all, &settings->database, reply);
     }

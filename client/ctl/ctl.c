@@ -43,7 +43,7 @@ const struct ctl_verb ctl_verbs[] = {
     {"invite", "[--arbiter] [--replace NODE]", "create a code that lets one new host join", ctl_invite},
     {"join",
      "HOST --code CODE [--arbiter] [--node NAME] [--address ADDRESS] [--interface NAME] [--server UNIT] "
-     "[--dry-run]",
+     "[--keep-settings] [--dry-run]",
      "add this host to the cluster of HOST", ctl_join},
     {"key",
      "generate [--client] [-o FILE] | derive --role ROLE --name NAME [--cluster NAME] [--from FILE] | "

@@ -8,6 +8,7 @@
 #include "client/ctl/join_exchange.h"
 #include "client/setup/arbiter.h"
 #include "client/setup/notice.h"
+#include "client/setup/plan.h"
 #include "client/setup/setup.h"
 #include "common/base/clock.h"
 
@@ -17,6 +18,7 @@
 #define REMIND_US (300 * 1000000ull)
 #define ACCOUNT_US (60 * 1000000ull)
 #define SETTINGS_TRIES 8 /* a second apart: the connections of a host that has lost power last for five */
+#define CONFIGURATION_US (30 * 1000000ull)
 #define CHECK_TIMEOUT_MS 30000
 /* Nobody tells by himself how far it is: so often is asked. */
 #define ASK_INTERVAL_US 200000
@@ -26,6 +28,8 @@ struct joining {
     const char *host, *node, *address, *interface, *server;
     char code[2 * INVITATION_TEXT_BYTES]; /* as it was typed */
     bool arbiter, dry_run;
+    bool keep_settings, gives_configuration;
+    Mha__JoinReply *configuration; /* NULL: none */
     struct join_listener listener;
     struct setup_host here;
     struct setup_spec spec;
@@ -137,8 +141,40 @@ static enum ctl_exit get_settings(struct joining *joining)
                 joining->listener.address);
         result = CTL_REFUSED;
     }
+    joining->gives_configuration = reply->gives_configuration;
     mha__join_reply__free_unpacked(reply, NULL);
     return result;
+}
+
+/* The settings and access rules of the primary's server. A server that an agent has run keeps its own. */
+static enum ctl_exit get_configuration(struct joining *joining)
+{
+    uint64_t deadline_us = clock_now_us() + CONFIGURATION_US;
+    struct error err;
+
+    if (joining->arbiter || joining->keep_settings || access(SETUP_STORE "/identity", F_OK) == 0)
+        return CTL_OK;
+    while (joining->gives_configuration) {
+        mha__join_reply__free_unpacked(joining->configuration, NULL);
+        if (ask(joining, MHA__JOIN_STEP__JOIN_STEP_CONFIGURATION, &joining->configuration, &err) != ERR_OK)
+            return complain(joining, &err);
+        if (!joining->configuration->error[0])
+            break;
+        if (!joining->configuration->again || clock_now_us() >= deadline_us)
+            return ctl_fail(
+                joining->ctl, CTL_REFUSED,
+                "mhactl join: cannot get the primary's settings and access rules: %s. Try again, or "
+                "copy them by hand and add --keep-settings\n",
+                joining->configuration->error);
+        usleep(ASK_INTERVAL_US);
+    }
+    if (joining->configuration && joining->configuration->configuration[0])
+        joining->spec.configuration = joining->configuration->configuration;
+    else
+        fprintf(joining->ctl->err,
+                "mhactl join: the cluster's agents are too old to pass on the primary's server "
+                "settings and access rules; copy them by hand\n");
+    return CTL_OK;
 }
 
 /* ---- this host ---- */
@@ -506,6 +542,7 @@ static bool read_arguments(struct joining *joining, int argc, char **argv)
                                          {.name = "address", .value = &joining->address},
                                          {.name = "interface", .value = &joining->interface},
                                          {.name = "server", .value = &joining->server},
+                                         {.name = "keep-settings", .flag = &joining->keep_settings},
                                          {.name = "dry-run", .flag = &joining->dry_run},
                                          {0}};
 
@@ -542,11 +579,14 @@ enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv)
     if (result == CTL_OK && joining.replaces[0])
         fprintf(ctl->err, "This host will replace the member %s.\n", joining.replaces);
     if (result == CTL_OK)
+        result = get_configuration(&joining);
+    if (result == CTL_OK)
         result = set_up(&joining);
     if (joining.arbiter && strcmp(ctl->socket, CONTROL_SOCKET) == 0)
         ctl->socket = arbiter_host_socket();
     if (result == CTL_OK && !joining.dry_run)
         result = become_member(&joining);
+    mha__join_reply__free_unpacked(joining.configuration, NULL);
     explicit_bzero(&joining.spec, sizeof joining.spec);
     explicit_bzero(&joining.listener, sizeof joining.listener);
     explicit_bzero(joining.code, sizeof joining.code);

@@ -126,6 +126,8 @@ static enum error_code do_step(const struct setup_plan *plan, const struct step 
     switch (step->kind) {
     case STEP_FILE:
         code = undo_log_file(step->path, err);
+        if (code == ERR_OK && step->reader)
+            code = file_restrict(step->path, step->reader, err);
         return code == ERR_OK ? file_write(step->path, step->text, step->manner, err) : code;
     case STEP_CERTIFICATE:
         code = undo_log_file(step->path, err);

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <limits.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -116,6 +117,25 @@ int file_lock(const char *folder)
     for (int i = 0; fd >= 0 && i < 300 && flock(fd, LOCK_EX | LOCK_NB) != 0; i++)
         usleep(10000);
     return fd;
+}
+
+enum error_code file_restrict(const char *path, const char *user, struct error *err)
+{
+    const struct passwd *reader = getpwnam(user);
+    enum error_code code = ERR_OK;
+    struct stat facts;
+    int fd;
+
+    if (lstat(path, &facts) == 0 && (S_ISLNK(facts.st_mode) || !(facts.st_mode & S_IROTH)))
+        return ERR_OK;
+    if (!reader)
+        return error_set(err, ERR_IO, "%s cannot be written: there is no user %s", path, user);
+    make_folder(path);
+    fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (fd < 0 || fchown(fd, (uid_t)-1, reader->pw_gid) != 0 || fchmod(fd, 0640) != 0)
+        code = error_set(err, ERR_IO, "%s cannot be written: %s", path, strerror(errno));
+    io_close(&fd);
+    return code;
 }
 
 enum error_code file_read_sample(const char *name, struct text *out, struct error *err)

@@ -28,6 +28,9 @@ enum error_code file_write(const char *path, const char *content, enum file_mann
 /* Waits up to 3 s for others that read, edit and write a file in `folder`. Closing the descriptor unlocks; -1: the
  * folder cannot be opened. */
 int file_lock(const char *folder);
+/* Before secrets are written to it: a file that is missing, or that everybody may read, becomes one with mode
+ * 0640 and the group of `user`. */
+enum error_code file_restrict(const char *path, const char *user, struct error *err);
 /* One of the samples that the packages have. */
 enum error_code file_read_sample(const char *name, struct text *out, struct error *err);
 

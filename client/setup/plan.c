@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "client/setup/arbiter.h"
+#include "client/setup/carry.h"
 #include "client/setup/encryption.h"
 #include "client/setup/find.h"
 #include "client/setup/notice.h"
@@ -183,6 +184,8 @@ static void plan_settings(struct setup_plan *plan, const struct rendering *rende
     if (rendering->facts->asked)
         settings_compare(options, host->server, rendering->facts, &now, &restart);
     encryption_compare(plan, rendering, &restart);
+    if (plan->carries)
+        text_add(&restart, "%sit gets the primary's settings", restart.size ? ", " : "");
     notice_options(plan, options, rendering->facts);
     if (!rendering->facts->asked) {
         plan_add_command(plan, STEP_RESTART, "start the server with its new options", "systemctl start %s",
@@ -247,6 +250,8 @@ static enum error_code plan_mysql(struct setup_plan *plan, const struct renderin
 
     if (rendering->facts->asked)
         plan_accounts(plan, rendering, err, &code);
+    if (code == ERR_OK)
+        code = carry_plan(plan, rendering->spec, rendering->facts, NULL, err);
     if (code == ERR_OK)
         code = encryption_plan(plan, rendering, err);
     if (code == ERR_OK)

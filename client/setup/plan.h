@@ -25,6 +25,8 @@ struct step {
     char *text;
     char *before; /* what `path` holds now, to be put back if the server does not restart; NULL: not kept */
     enum file_manner manner;
+    const char
+        *reader; /* not NULL: the file may hold secrets, is not shown, and if new is for this user only */
 };
 
 #define PLAN_STEPS_MAX 48
@@ -37,6 +39,7 @@ struct setup_plan {
     bool failed; /* no memory */
 
     struct text notices; /* one on each line (notice.h) */
+    bool carries;        /* it gets settings of the primary's, which takes a restart */
     bool holds_data;     /* the server has a user's data, or could not be asked */
 };
 

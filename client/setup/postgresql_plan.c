@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/setup/carry.h"
 #include "client/setup/certificate.h"
 #include "client/setup/encryption.h"
 #include "client/setup/find.h"
@@ -169,7 +170,8 @@ static enum error_code compare_with_primary(struct setup_plan *plan, const struc
     struct server_facts primary = {0};
     enum error_code code;
 
-    *login = (struct server_login){.port = plan->host.port, .user = POSTGRESQL_REPLICATION_USER};
+    *login =
+        (struct server_login){.port = carry_port(spec, &plan->host), .user = POSTGRESQL_REPLICATION_USER};
     snprintf(login->address, sizeof login->address, "%.*s", (int)strcspn(spec->vip, "/"), spec->vip);
     memcpy(login->password, spec->replication_password, sizeof login->password);
     code = server_ask_primary(&plan->host, login, IDENTITY, &primary.variables, err);
@@ -178,10 +180,8 @@ static enum error_code compare_with_primary(struct setup_plan *plan, const struc
     if (code == ERR_OK)
         code = check_joiner(rendering, &primary, err);
     else
-        error_prefix(
-            err,
-            "cannot log in to the primary on this server's port, %u, which must be the same on all hosts",
-            plan->host.port);
+        error_prefix(err, "cannot log in to the primary on port %u, which must be the same on all hosts",
+                     login->port);
     server_facts_free(&primary);
     return code;
 }
@@ -361,6 +361,8 @@ static enum error_code plan_server(struct setup_plan *plan, const struct renderi
                                    struct error *err)
 {
     struct text folders = {0}, settings = {0};
+    struct server_facts facts = {0};
+    const struct rendering carried = {.spec = rendering->spec, .host = rendering->host, .facts = &facts};
     enum error_code code = check_server(rendering, err);
 
     if (code == ERR_OK && rendering->spec->role == SETUP_DATABASE)
@@ -371,12 +373,16 @@ static enum error_code plan_server(struct setup_plan *plan, const struct renderi
         code = plan_accounts(plan, rendering->spec, err);
     plan_old_slot(plan, rendering->facts);
     if (code == ERR_OK)
-        code = plan_configuration(plan, rendering, &settings, err);
+        code = carry_plan(plan, rendering->spec, rendering->facts, &facts, err);
+    if (code == ERR_OK)
+        code = plan_configuration(plan, &carried, &settings, err);
     if (code == ERR_OK) {
         plan_restart(plan, rendering, settings.data);
+        carry_plan_archiving(plan);
         plan_boot(plan);
         announce(plan, rendering);
     }
+    server_facts_free(&facts);
     text_free(&folders);
     text_free(&settings);
     return code;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/setup/carry.h"
 #include "client/setup/edit.h"
 
 #define SERVER_ID_MAX 131071u /* MariaDB's limit for a node that may stand by */
@@ -67,14 +68,17 @@ static void drop_lines(struct text *text, const char *first, unsigned count)
     }
 }
 
-static void set_database(const struct setup_host *host, struct text *text)
+static void set_database(const struct setup_host *host, unsigned number, struct text *text)
 {
     char port[16];
 
-    snprintf(port, sizeof port, "%u", host->port);
+    snprintf(port, sizeof port, "%u", number);
     if (host->server != SETUP_POSTGRESQL) /* which has a sample of its own */
         conf_set_string(text, "database.kind", host->server == SETUP_MARIADB ? "mariadb" : "mysql");
     conf_set_string(text, "database.socket", host->socket);
+    if (host->server == SETUP_POSTGRESQL && number != host->port) /* .s.PGSQL.5432 */
+        set_format(text, "database.socket", "%.*s.%u", (int)(strrchr(host->socket, '.') - host->socket),
+                   host->socket, number);
     conf_set_string(text, "database.host", host->address);
     conf_set(text, "database.port", port);
     set_format(text, "database.start", "systemctl start %s", host->unit);
@@ -100,7 +104,7 @@ void render_agent(const struct rendering *rendering, bool sample, struct text *t
         set_format(text, "key_file", "/etc/mha4rdb/%s.key", spec->cluster);
         snprintf(vip, sizeof vip, "%.*s", (int)strcspn(spec->vip, "/"), spec->vip);
         conf_set_string(text, "vip.address", vip);
-        set_database(rendering->host, text);
+        set_database(rendering->host, carry_port(spec, rendering->host), text);
     }
     set_nodes(spec, "nodes", "", text);
     set_settings(spec, "", text);
@@ -194,6 +198,16 @@ static void keep_expiry(const struct server_facts *facts, struct text *text)
         keep_larger(facts, name, text);
 }
 
+/* Such a server may get no restart, and its logins must not change at some later one. */
+static bool goes_on_resolving(const struct server_facts *facts)
+{
+    char logs[8], skips[8];
+
+    server_variable(facts, "log_bin", logs, sizeof logs);
+    server_variable(facts, "skip_name_resolve", skips, sizeof skips);
+    return facts->listens_everywhere && strcmp(logs, "ON") == 0 && strcmp(skips, "OFF") == 0;
+}
+
 void render_options(const struct rendering *rendering, struct text *text)
 {
     char number[32];
@@ -204,8 +218,10 @@ void render_options(const struct rendering *rendering, struct text *text)
     keep_expiry(rendering->facts, text);
     keep_larger(rendering->facts, "slave_parallel_threads", text);
     keep_larger(rendering->facts, "replica_parallel_workers", text);
-    if (rendering->facts->named.size) /* accounts that name hosts would be refused */
+    /* Accounts that name hosts would be refused. */
+    if (rendering->facts->named.size || goes_on_resolving(rendering->facts))
         option_set(text, "skip_name_resolve", rendering->host->server == SETUP_MARIADB ? "0" : "OFF");
+    carry_render_options(rendering->spec, text);
 }
 
 /* ---- the accounts ---- */

@@ -82,6 +82,7 @@ struct setup_spec {
     char replication_password[SETUP_SECRET_BYTES];
     unsigned setting_count;
     struct setup_setting settings[SETUP_SETTINGS_MAX];
+    const char *configuration; /* of the primary's server, for carry.h; NULL: nothing is carried */
 };
 
 /* Where a PostgreSQL server has its files. Debian keeps the configuration outside the data directory, Red Hat

@@ -125,6 +125,10 @@ void setup_print(const struct setup_plan *plan, FILE *out)
         fprintf(out, "%s# %s\n", i ? "\n" : "", step->why);
         switch (step->kind) {
         case STEP_FILE:
+            if (step->reader) {
+                fprintf(out, "%s (not shown, as it may hold passwords)\n", step->path);
+                break;
+            }
             if (step->before) {
                 fprintf(out, "%s:\n", step->path);
                 print_difference(step->before, step->text, "  - ", out);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "client/setup/arbiter.h"
+#include "client/setup/carry.h"
 #include "client/setup/certificate.h"
 #include "client/setup/edit.h"
 #include "client/setup/plan.h"
@@ -90,6 +91,8 @@ static enum error_code put_back(void *context, const char *path, const char *cop
     if (plan->host.server == SETUP_POSTGRESQL && !strstr(path, FILES_CONFIGURATION "/") &&
         !strstr(path, "/etc/systemd/"))
         return ERR_OK; /* the server's own files: postgresql_plan_open */
+    if (strstr(path, CARRY_SUFFIX ".cnf"))
+        return ERR_OK;
     if (copy && strcmp(path, SERVER_FILE) == 0)
         return access(path, F_OK) == 0 ? take_include_out(plan, err) : ERR_OK;
     if (copy)

@@ -19,6 +19,11 @@ struct row {
 #define LOADED_PLUGINS \
     "SELECT PLUGIN_NAME, PLUGIN_LIBRARY FROM information_schema.PLUGINS WHERE PLUGIN_LIBRARY IS NOT NULL"
 
+#define PLUGIN_OPTIONS                                                                                  \
+    "SELECT 'plugin_load_add', COALESCE(GROUP_CONCAT(DISTINCT PLUGIN_LIBRARY ORDER BY PLUGIN_LIBRARY "  \
+    "SEPARATOR ';'), ''), COUNT(*) > 0 FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE' " \
+    "AND PLUGIN_LIBRARY NOT LIKE 'semisync%' AND PLUGIN_NAME <> 'clone'"
+
 #define OTHER_TABLES                                                                                       \
     "COUNT(*), MIN(name), SUBSTRING_INDEX(GROUP_CONCAT(name ORDER BY name SEPARATOR ', '), ', ', 3) FROM " \
     "(SELECT CONCAT('`', TABLE_SCHEMA, '`.`', TABLE_NAME, '`') AS name FROM " DIALECT_TABLES_AT_RISK       \
@@ -364,6 +369,16 @@ static const struct row rows[] = {
      "SET STATEMENT max_statement_time = 3 FOR SELECT " KEYLESS_TABLES("INNODB_SYS_")},
     /* There may be more such tables, one for each of gtid_pos_auto_engines. */
     {STATEMENT_LOADED_PLUGINS, MARIADB, LOADED_PLUGINS},
+    {STATEMENT_PLUGIN_OPTIONS, MARIADB, PLUGIN_OPTIONS},
+    {STATEMENT_ALL_VARIABLES, MARIADB,
+     "SELECT LOWER(VARIABLE_NAME), GLOBAL_VALUE, GLOBAL_VALUE_ORIGIN IN ('CONFIG', 'COMMAND-LINE') OR "
+     "(GLOBAL_VALUE_ORIGIN = 'SQL' AND COMMAND_LINE_ARGUMENT IS NOT NULL) OR (VARIABLE_NAME IN "
+     "('LC_MESSAGES', 'LC_TIME_NAMES') AND GLOBAL_VALUE <> 'en_US') FROM information_schema.SYSTEM_VARIABLES "
+     "ORDER BY 1"},
+    {STATEMENT_FOLLOW_FILES, MARIADB,
+     "SELECT GROUP_CONCAT(LOWER(VARIABLE_NAME) ORDER BY 1 SEPARATOR ', ') FROM "
+     "information_schema.SYSTEM_VARIABLES "
+     "WHERE FIND_IN_SET(LOWER(VARIABLE_NAME), ?1) AND GLOBAL_VALUE_ORIGIN NOT IN ('SQL', 'COMMAND-LINE')"},
     {STATEMENT_CHECK_POSITIONS, MARIADB,
      "SELECT MIN(ENGINE) FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'mysql' AND TABLE_NAME LIKE "
      "'gtid_slave_pos%' HAVING SUM(ENGINE = 'InnoDB') = 0"},
@@ -629,6 +644,17 @@ static const struct row rows[] = {
     {STATEMENT_CHECK_TABLES, MYSQL, "SELECT /*+ MAX_EXECUTION_TIME(5000) */ " OTHER_TABLES},
     {STATEMENT_CHECK_KEYS, MYSQL, "SELECT /*+ MAX_EXECUTION_TIME(3000) */ " KEYLESS_TABLES("INNODB_")},
     {STATEMENT_LOADED_PLUGINS, MYSQL, LOADED_PLUGINS},
+    {STATEMENT_PLUGIN_OPTIONS, MYSQL,
+     PLUGIN_OPTIONS " UNION ALL SELECT PLUGIN_NAME, IF(PLUGIN_STATUS = 'ACTIVE', 'ON', 'OFF'), 0 FROM "
+                    "information_schema.PLUGINS WHERE PLUGIN_NAME = 'mysql_native_password'"},
+    {STATEMENT_ALL_VARIABLES, MYSQL,
+     "SELECT VARIABLE_NAME, VARIABLE_VALUE, VARIABLE_SOURCE <> 'COMPILED' FROM "
+     "performance_schema.global_variables "
+     "LEFT JOIN performance_schema.variables_info USING (VARIABLE_NAME) ORDER BY 1"},
+    {STATEMENT_FOLLOW_FILES, MYSQL,
+     "SELECT GROUP_CONCAT(VARIABLE_NAME ORDER BY 1 SEPARATOR ', ') FROM performance_schema.variables_info "
+     "WHERE FIND_IN_SET(VARIABLE_NAME, ?1) AND VARIABLE_SOURCE NOT IN ('DYNAMIC', 'PERSISTED', "
+     "'COMMAND_LINE')"},
     {STATEMENT_CHECK_PLUGINS, MYSQL,
      "SELECT PLUGIN_NAME, PLUGIN_STATUS = 'ACTIVE' FROM information_schema.PLUGINS WHERE PLUGIN_NAME IN "
      "('rpl_semi_sync_source', 'rpl_semi_sync_replica', 'clone')"},

@@ -177,6 +177,9 @@ enum statement {
     STATEMENT_CHECK_VARIABLES,
     STATEMENT_CHECK_EVENTS,
     STATEMENT_CHECK_ORIGINS,
+    STATEMENT_ALL_VARIABLES,   /* name, value, and whether somebody has set it */
+    STATEMENT_PLUGIN_OPTIONS,  /* likewise: the options that would load the operator's plugins */
+    STATEMENT_FOLLOW_FILES,    /* those of the variables ?1 for which nothing overrides the option files */
     STATEMENT_CHECK_POSITIONS, /* MariaDB only: the engine of its position as a replica, if that is not InnoDB
                                 */
     STATEMENT_CHECK_PLUGINS,

@@ -10,6 +10,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/io.h"
 #include "db/mysql/sql.h"
+#include "db/mysql/sql_check_alike.h"
 #include "db/server_program.h"
 
 #define NOWHERE "/nonexistent"
@@ -295,20 +296,23 @@ static void report(bool fatal, struct db_findings *out)
                 last.problem);
 }
 
-enum error_code option_files_check(struct session *session, struct adapter_call *call, pid_t server,
-                                   bool fatal, struct db_findings *out, struct error *err)
+enum error_code option_files_check(struct session *session, struct adapter_call *call,
+                                   const struct check_request *request, bool fatal, struct db_findings *out,
+                                   struct error *err)
 {
     static const char *const names[] = {"mariadbd", "mysqld", NULL};
     const char *argv[SERVER_ARGUMENTS_MAX + 3];
     struct trial trial = {0};
     enum error_code code = ERR_OK;
-    bool found = server_program_find(server, names, &trial.program, &trial.why_not), parsed, ran;
+    bool found = server_program_find(request->server, names, &trial.program, &trial.why_not), parsed, ran;
 
     if (reads_no_files(&trial.program))
         return ERR_OK;
     ran = found && name_files(&trial.program, argv, &trial.why_not) &&
           server_program_run(argv, -1, true, call, &trial.printed, &parsed, &trial.why_not);
-    if (ran)
+    if (ran && parsed && !request->regular)
+        code = sql_check_pending(session, trial.printed.data, out, err);
+    if (ran && code == ERR_OK)
         code = judge(&trial, parsed, session, call, err);
     if (code == ERR_OK && ran && last.problem[0])
         report(fatal, out);

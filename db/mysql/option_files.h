@@ -12,9 +12,10 @@
 #include "db/adapter.h"
 #include "db/mysql/session.h"
 
-/* On the check connection, which is connected; adds at most one finding. `fatal`: a mistake is. Errors are
+/* On the check connection, which is connected; it also names values that wait for a restart. `fatal`: a mistake is. Errors are
  * the session's. */
-enum error_code option_files_check(struct session *session, struct adapter_call *call, pid_t server,
-                                   bool fatal, struct db_findings *out, struct error *err);
+enum error_code option_files_check(struct session *session, struct adapter_call *call,
+                                   const struct check_request *request, bool fatal, struct db_findings *out,
+                                   struct error *err);
 
 #endif

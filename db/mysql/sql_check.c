@@ -6,6 +6,7 @@
 
 #include "db/mysql/option_files.h"
 #include "db/mysql/sql.h"
+#include "db/mysql/sql_check_alike.h"
 #include "db/mysql/sql_check_settings.h"
 #include "db/password.h"
 
@@ -403,14 +404,18 @@ enum error_code sql_check(struct adapter *adapter, struct adapter_call *call,
         sql_finding(out, true, FINDING_PASSWORD_FILE, remedy, "%s", err->text);
     }
     code = sql_fresh_login(adapter, session, code == ERR_OK ? password : NULL, out, err);
-    if (code == ERR_OK && session_connected(session)) {
+    if (code == ERR_OK && session_connected(session) && request->configuration) {
+        code = sql_read_configuration(session, request->configuration, err);
+    } else if (code == ERR_OK && session_connected(session)) {
         bool is_source = false;
 
         code = request->switchover ? check_switchover(adapter, session, &is_source, out, err)
                                    : check_all(adapter, session, request, out, err);
+        if (code == ERR_OK && !request->regular)
+            code = sql_report_settings(session, out, err);
         /* A switchover does not restart its source, and leaving such a server is the safe move. */
         if (code == ERR_OK)
-            code = option_files_check(session, call, request->server, !is_source, out, err);
+            code = option_files_check(session, call, request, !is_source, out, err);
     }
     session_close(session); /* it is seldom needed: a slot less that is taken */
     if (sql_stopped(call, err) != ERR_OK)

@@ -137,5 +137,4 @@ void sql_check_setting(enum catalogue_server server, const char *name, const cha
         if ((harms[i].servers & server) && strcasecmp(name, harms[i].name) == 0 &&
             does_harm(&harms[i], value))
             report(server, &harms[i], value, out);
-    catalogue_report(server, name, value, out->settings);
 }

@@ -5,7 +5,7 @@
 
 #include "db/adapter.h"
 
-/* Adds a finding if the value does harm, and a line to out->settings if members compare the variable. */
+/* Adds a finding if the value does harm. */
 void sql_check_setting(enum catalogue_server server, const char *name, const char *value,
                        struct db_findings *out);
 

@@ -321,9 +321,13 @@ static enum error_code check_server(struct pg_check *check)
 
     if (code != ERR_OK || !check_version(check))
         return code;
+    if (check->request->configuration)
+        return pg_read_configuration(check);
     code = pg_check_own_privileges(check);
     if (code == ERR_OK)
         code = pg_check_files(check);
+    if (code == ERR_OK && !check->request->regular)
+        code = pg_check_alike(check);
     if (code != ERR_OK)
         return code;
     return check->request->switchover ? check_switchover(check) : check_all(check);

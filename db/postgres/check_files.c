@@ -13,9 +13,18 @@ enum column { FILE_NAME, LINE, ERROR, STOPS_RELOAD };
  * finding. */
 static const char can_ask[] =
     "SELECT EXISTS (SELECT FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace"
-    " JOIN pg_roles r ON r.oid = proowner WHERE nspname = 'mha4rdb' AND proname = 'file_errors'"
+    " JOIN pg_roles r ON r.oid = proowner WHERE nspname = 'mha4rdb' AND proname = $1::text"
     " AND rolsuper AND prosecdef AND has_schema_privilege(n.oid, 'USAGE')"
     " AND has_function_privilege(p.oid, 'EXECUTE'))";
+
+enum error_code pg_has_function(struct pg_check *check, const char *name, bool *has)
+{
+    int64_t can = 0;
+    enum error_code code = pg_number(check->session, can_ask, PG_PARAMETERS(name), &can, check->err);
+
+    *has = can != 0;
+    return code;
+}
 
 static void report(struct pg_check *check, const PGresult *rows, int row)
 {
@@ -36,8 +45,8 @@ static void report(struct pg_check *check, const PGresult *rows, int row)
 enum error_code pg_check_files(struct pg_check *check)
 {
     PGresult *rows;
-    int64_t can = 0;
-    enum error_code code = pg_number(check->session, can_ask, NULL, &can, check->err);
+    bool can;
+    enum error_code code = pg_has_function(check, "file_errors", &can);
 
     if (code != ERR_OK || !can)
         return code;

@@ -35,6 +35,12 @@ enum error_code pg_check_commit_setting(struct pg_check *check);
 
 /* check_files.c. Passed over where the schema lacks its function. */
 enum error_code pg_check_files(struct pg_check *check);
+/* Whether that function of the schema mha4rdb can be used. Accounts of earlier releases lack some. */
+enum error_code pg_has_function(struct pg_check *check, const char *name, bool *has);
+
+/* check_alike.c. The first follows pg_check_files; the second fills request->configuration. */
+enum error_code pg_check_alike(struct pg_check *check);
+enum error_code pg_read_configuration(struct pg_check *check);
 
 /* check_replication.c. */
 enum error_code pg_check_subscriptions(struct pg_check *check);

@@ -192,15 +192,6 @@ static void report_limits(const PGresult *rows, struct db_findings *out)
     }
 }
 
-static void report_settings(const PGresult *rows, struct db_findings *out)
-{
-    for (int row = 0; row < PQntuples(rows); row++) {
-        bool hidden = is(rows, row, SHOWN, "(disabled)"); /* archive_command without archive_mode */
-        catalogue_report(CATALOGUE_POSTGRESQL, PQgetvalue(rows, row, NAME),
-                         hidden ? "" : PQgetvalue(rows, row, SHOWN), out->settings);
-    }
-}
-
 /* ---- the extension ---- */
 
 static void check_guard_role(struct pg_check *check, const PGresult *rows)
@@ -246,7 +237,6 @@ enum error_code pg_check_settings(struct pg_check *check, bool all)
     if (all) {
         check_dormant_delay(check, rows);
         check_archive_mode(check, rows);
-        report_settings(rows, check->out);
     }
     PQclear(rows);
     code = pg_check_leftovers(check, all);

@@ -180,6 +180,50 @@ BEGIN
     END;
 END $$;
 
+-- What the server's files set. The agent's sessions override some settings, and cannot otherwise see what applications get.
+CREATE FUNCTION mha4rdb.file_settings() RETURNS TABLE (name text, setting text)
+LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+    SELECT DISTINCT ON (1) lower(f.name), f.setting FROM pg_file_settings f WHERE applied ORDER BY 1, seqno DESC
+$$;
+
+-- The hba_file or the ident_file, with the files and @lists that it includes written out: the hosts compare it, and one that joins gets it.
+-- NULL if a part cannot be read. As bytes, since comments can be in any encoding.
+CREATE FUNCTION mha4rdb.access_rules(setting text) RETURNS bytea
+LANGUAGE plpgsql STRICT SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+    lines text[] := ARRAY['include "' || current_setting(setting) || '"']; -- still to be read
+    folders text[] := '{""}';                                              -- of the file that each is from
+    result text := '';
+    inclusions integer := 0;
+    line text; folder text; path text; directive text[]; list text[]; more text[];
+BEGIN
+    IF setting NOT IN ('hba_file', 'ident_file') THEN RETURN NULL; END IF;
+    WHILE cardinality(lines) > 0 LOOP
+        line := lines[1]; lines := lines[2:]; folder := folders[1]; folders := folders[2:];
+        directive := regexp_match(line, '^\s*(include|include_if_exists|include_dir)\s+("[^"]+"|[^\s#]+)\s*(#.*)?$');
+        list := CASE WHEN line ~ '@' THEN regexp_match(line, '^((?:[^#"]|"[^"]*")*[\s,])@([^\s,#]+)(.*)$') END;
+        path := btrim(coalesce(directive[2], list[2]), '"');
+        IF path IS NULL THEN result := result || line || E'\n'; CONTINUE; END IF;
+        inclusions := inclusions + 1;
+        IF inclusions > 500 THEN RETURN NULL; END IF; -- a file includes itself
+        IF path !~ '^/' THEN path := folder || path; END IF;
+        IF directive[1] = 'include_dir' THEN
+            more := ARRAY(SELECT format('include "%s/%s"', path, f) FROM pg_ls_dir(path) f WHERE f ~ '^[^.].*\.conf$' ORDER BY f COLLATE "C");
+        ELSIF directive[1] = 'include_if_exists' AND (pg_stat_file(path, true)).size IS NULL THEN
+            CONTINUE;
+        ELSIF directive IS NOT NULL THEN
+            more := string_to_array(rtrim(encode(pg_read_binary_file(path), 'escape'), E'\n'), E'\n');
+            folder := substring(path FROM '.*/');
+        ELSE
+            more := ARRAY(SELECT list[1] || string_agg(m[1], ',') || list[3]
+                FROM regexp_matches(encode(pg_read_binary_file(path), 'escape'), '#[^\n]*|"[^"]*"|[^\s,#]+', 'g') m WHERE m[1] !~ '^#');
+        END IF;
+        lines := more || lines; folders := array_fill(folder, ARRAY[cardinality(more)]) || folders;
+    END LOOP;
+    RETURN decode(result, 'escape');
+EXCEPTION WHEN undefined_file OR insufficient_privilege OR wrong_object_type THEN RETURN NULL;
+END $$;
+
 -- A former primary is a standby, which archives nothing: this runs archive_command, in the background, for segments that still wait for it.
 CREATE FUNCTION mha4rdb.archive_wal(segments text[]) RETURNS void
 LANGUAGE plpgsql STRICT SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$

@@ -341,7 +341,8 @@ def test_what_a_member_reports(catalogue, make_server, make_worker, kind):
         worker = make_worker(server)
     worker.up()
     reported = dict(line.split("=", 1) for line in worker.ask("check", 30)["settings"].splitlines())
-    assert {name.lower() for name in reported} == catalogue.names(kind, "EQUAL", "LISTENS") & set(settings_of(server))
+    options = {"plugin_load_add", "mysql_native_password"} & set(reported)  # which are no variables
+    assert {name.lower() for name in reported} == catalogue.names(kind, "EQUAL", "LISTENS") & (set(settings_of(server)) | options)
     assert reported[secret] == "set" and reported["port"] == str(server.port)
 
 

@@ -1,0 +1,124 @@
+#include "db/access_rules.h"
+
+#include <string.h>
+
+#include "common/base/crc32c.h"
+
+#define CUT "..."
+#define CHECKSUM CUT " #"
+
+/* One logical line, as the server reads it: a backslash at the end continues even a comment. */
+static const char *read_rule(const char *at, struct text *rule)
+{
+    bool quoted = false, comment = false, space = false;
+
+    text_clear(rule);
+    for (; *at && *at != '\n'; at++) {
+        size_t to_end = 1 + strspn(at + 1, "\r");
+        if (*at == '\\' && at[to_end] == '\n') {
+            at += to_end;
+        } else if (comment || (*at == '#' && !quoted)) {
+            comment = true;
+        } else if (!quoted && strchr(" \t\r", *at)) {
+            space = rule->size && rule->data[rule->size - 1] != ',';
+        } else {
+            quoted ^= *at == '"';
+            text_add(rule, "%s%c", space ? " " : "", (unsigned char)*at < ' ' ? '?' : *at);
+            space = false;
+        }
+    }
+    return at + (*at == '\n');
+}
+
+static const char *next_field(const char *at)
+{
+    at += strcspn(at, " ");
+    return at + (*at == ' ');
+}
+
+static bool is_one_of(const char *text, size_t length, const char *const *words)
+{
+    for (; words && *words; words++)
+        if (strlen(*words) == length && strncmp(text, *words, length) == 0)
+            return true;
+    return false;
+}
+
+static bool is_for(const char *rule, const char *const *roles)
+{
+    const char *role = next_field(next_field(rule));
+    size_t length = strcspn(role, " ");
+
+    return length > 2 && role[0] == '"' ? is_one_of(role + 1, length - 2, roles)
+                                        : is_one_of(role, length, roles);
+}
+
+/* Where the part that must not be shown begins. */
+static const char *secret_part(const char *at)
+{
+    static const char *const harmless[] = {"map", "clientcert", "clientname", "pamservice", NULL};
+
+    while (*at) {
+        size_t name = strcspn(at, "=, ");
+        if (at[name] == '=' && !is_one_of(at, name, harmless))
+            break;
+        at += strcspn(at, ", ");
+        at += *at != '\0';
+    }
+    return at;
+}
+
+void access_rules_read(const char *file, const char *const *own_roles, struct text *out)
+{
+    struct text rule = {0};
+    uint32_t rest = 0;
+    bool full = false;
+
+    text_clear(out);
+    text_add(out, "%s", "");
+    while (*file) {
+        file = read_rule(file, &rule);
+        out->failed |= rule.failed;
+        if (!rule.size || is_for(rule.data, own_roles))
+            continue;
+        const char *secret = secret_part(rule.data);
+        full |= out->size + rule.size > ACCESS_RULES_BYTES_MAX;
+        if (full)
+            rest = crc32c(rest, rule.data, rule.size + 1);
+        else if (*secret)
+            text_add(out, "%.*s" CHECKSUM "%04x\n", (int)(secret - rule.data), rule.data,
+                     crc32c(0, secret, strlen(secret)) & 0xffff);
+        else
+            text_add(out, "%s\n", rule.data);
+    }
+    if (full)
+        text_add(out, "(one of the later rules) " CHECKSUM "%04x\n", rest & 0xffff);
+    text_free(&rule);
+}
+
+const char *access_rules_next(const char *rule)
+{
+    rule += strcspn(rule, "\n");
+    return rule + (*rule == '\n');
+}
+
+const char *access_rules_missing(const char *rules, const char *others)
+{
+    for (; *rules; rules = access_rules_next(rules)) {
+        size_t length = strcspn(rules, "\n") + 1;
+        const char *other = others;
+        while (*other && strncmp(other, rules, length) != 0)
+            other = access_rules_next(other);
+        if (!*other)
+            return rules;
+    }
+    return NULL;
+}
+
+int access_rules_shown(const char *rule)
+{
+    size_t length = strcspn(rule, "\n");
+    const char *checksum = memmem(rule, length, CHECKSUM, strlen(CHECKSUM));
+
+    return (int)(checksum ? (size_t)(checksum - rule) + strlen(CUT) : length);
+}

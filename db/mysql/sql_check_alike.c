@@ -1,0 +1,195 @@
+#include "db/mysql/sql_check_alike.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "db/configuration.h"
+#include "db/mysql/sql.h"
+
+#define MB (1024.0 * 1024)
+/* Not compared, but often changed. */
+#define TUNING ",innodb_buffer_pool_size,innodb_log_file_size,innodb_redo_log_capacity,performance_schema"
+
+struct reading {
+    enum catalogue_server server;
+    char *report;
+    struct text *text;
+    const char *printed;
+};
+
+static enum catalogue_server server_of(const struct session *session)
+{
+    return session->dialect.kind == DIALECT_MARIADB ? CATALOGUE_MARIADB : CATALOGUE_MYSQL;
+}
+
+static void take_setting(void *context, MYSQL_ROW row)
+{
+    const struct reading *reading = context;
+
+    if (!row[0] || !row[1])
+        return;
+    if (reading->report)
+        catalogue_report(reading->server, row[0], row[1], reading->report);
+    else
+        configuration_add_setting(reading->text, reading->server, row[0], row[1], sql_truth(row[2]));
+}
+
+enum error_code sql_report_settings(struct session *session, struct db_findings *out, struct error *err)
+{
+    struct reading reading = {.server = server_of(session), .report = out->settings};
+    char names[CATALOGUE_NAMES_BYTES];
+    enum error_code code;
+
+    catalogue_names(reading.server, CATALOGUE_EQUAL | CATALOGUE_LISTENS, names);
+    code =
+        session_ask_rows(session, STATEMENT_CHECK_VARIABLES, ARGUMENTS(names), take_setting, &reading, err);
+    if (code != ERR_OK)
+        return code;
+    return session_ask_rows(session, STATEMENT_PLUGIN_OPTIONS, NO_ARGUMENTS, take_setting, &reading, err);
+}
+
+enum error_code sql_read_configuration(struct session *session, struct text *configuration, struct error *err)
+{
+    struct reading reading = {.server = server_of(session), .text = configuration};
+    enum error_code code =
+        session_ask_rows(session, STATEMENT_ALL_VARIABLES, NO_ARGUMENTS, take_setting, &reading, err);
+
+    if (code != ERR_OK)
+        return code;
+    return session_ask_rows(session, STATEMENT_PLUGIN_OPTIONS, NO_ARGUMENTS, take_setting, &reading, err);
+}
+
+/* ---- what waits for a restart ---- */
+
+/* "16M", "ON". false: it is no number. */
+static bool read_number(const char *text, double *out)
+{
+    static const char units[] = "KMGT";
+    const char *unit;
+    char *end;
+
+    *out = strcasecmp(text, "ON") == 0 || strcasecmp(text, "TRUE") == 0;
+    if (*out || strcasecmp(text, "OFF") == 0 || strcasecmp(text, "FALSE") == 0)
+        return true;
+    *out = strtod(text, &end);
+    unit = *end ? strchr(units, toupper((unsigned char)*end)) : NULL;
+    if (unit)
+        *out *= (double)(1ull << 10 * (unit - units + 1));
+    return end != text && !end[unit != NULL];
+}
+
+static bool number_gives(const char *name, double wanted, double running)
+{
+    if (strcmp(name, "innodb_buffer_pool_size") == 0) /* rounded up to a chunk for each instance */
+        return running > wanted - MB && running < 2 * wanted;
+    if (strcmp(name, "max_allowed_packet") == 0 && wanted > 1024 * MB)
+        wanted = 1024 * MB;
+    if (strstr(name, "_timeout") && wanted > 31536000)
+        return running >= 31536000;
+    if (strstr(name, "_size") || strstr(name, "_packet") || strstr(name, "_capacity"))
+        return running >= wanted * 0.95 && running <= wanted * 1.05;
+    return wanted == running;
+}
+
+/* Whether `running` has a mode that the file neither lists nor implies by a combination such as ANSI. */
+static bool has_further_mode(const char *in_file, const char *running)
+{
+    char list[CATALOGUE_VALUE_BYTES], *rest;
+    bool further = false;
+
+    snprintf(list, sizeof list, "%s", running);
+    for (char *mode = strtok_r(list, ",", &rest); mode; mode = strtok_r(NULL, ",", &rest)) {
+        if (!strcasestr(in_file, mode))
+            further = true;
+        else if (!strchr(mode, '_'))
+            return false;
+    }
+    return further;
+}
+
+bool sql_option_gives(const char *name, const char *in_file, const char *running)
+{
+    char list[CATALOGUE_VALUE_BYTES], *rest;
+    double wanted, has;
+    bool numbers[] = {read_number(in_file, &wanted), read_number(running, &has)};
+
+    if (numbers[0] || numbers[1]) /* an enumeration can be set by its number */
+        return numbers[0] != numbers[1] || number_gives(name, wanted, has);
+    /* In pieces: utf8_bin is shown as utf8mb3_bin, and +2:00 as +02:00. */
+    snprintf(list, sizeof list, "%s", in_file);
+    for (char *word = strtok_r(list, ",_+- ", &rest); word; word = strtok_r(NULL, ",_+- ", &rest))
+        if (!strcasestr(running, word))
+            return false;
+    return strcmp(name, "sql_mode") != 0 || !has_further_mode(in_file, running);
+}
+
+/* What follows `word` in an option's name; NULL: it begins otherwise. */
+static const char *after(const char *option, const char *word)
+{
+    for (; *word; option++, word++)
+        if ((*option == '-' ? '_' : tolower((unsigned char)*option)) != *word)
+            return NULL;
+    return option;
+}
+
+/* The last one in "--one=a b --skip-two \n". false: there is none. */
+static bool find_option(const char *printed, const char *name, char value[CATALOGUE_VALUE_BYTES])
+{
+    static const char *const prefixes[][2] = {
+        {"", "ON"}, {"enable_", "ON"}, {"skip_", "OFF"}, {"disable_", "OFF"}};
+    bool found = false;
+
+    for (const char *at = printed; (at = strstr(at, "--")); at += 2) {
+        const char *option = after(at, "__loose_") ? after(at, "__loose_") : at + 2,
+                   *next = strstr(at, " --");
+        for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++) {
+            const char *end = after(option, prefixes[i][0]), *last = next ? next : strrchr(at, ' ');
+            if (!last || !end || !(end = after(end, name)) || (*end != '=' && *end != ' '))
+                continue;
+            found = *end == ' ' || i == 0;
+            if (*end == '=')
+                snprintf(value, CATALOGUE_VALUE_BYTES, "%.*s", (int)(last - end - 1), end + 1);
+            else
+                snprintf(value, CATALOGUE_VALUE_BYTES, "%s", prefixes[i][1]);
+        }
+    }
+    return found;
+}
+
+static void note_different(void *context, MYSQL_ROW row)
+{
+    const struct reading *reading = context;
+    char value[CATALOGUE_VALUE_BYTES];
+
+    if (row[0] && row[1] && find_option(reading->printed, catalogue_option(reading->server, row[0]), value) &&
+        !sql_option_gives(row[0], value, row[1]))
+        text_add(reading->text, "%s,", row[0]);
+}
+
+enum error_code sql_check_pending(struct session *session, const char *printed, struct db_findings *out,
+                                  struct error *err)
+{
+    struct text different = {0};
+    struct reading reading = {.server = server_of(session), .text = &different, .printed = printed};
+    char names[CATALOGUE_NAMES_BYTES];
+    enum error_code code;
+
+    catalogue_names(reading.server, CATALOGUE_EQUAL, names);
+    text_append(names, sizeof names, TUNING);
+    code =
+        session_ask_rows(session, STATEMENT_CHECK_VARIABLES, ARGUMENTS(names), note_different, &reading, err);
+    names[0] = '\0';
+    if (code == ERR_OK && different.size)
+        code = session_ask_text(session, STATEMENT_FOLLOW_FILES, ARGUMENTS(different.data), names,
+                                sizeof names, err);
+    if (code == ERR_OK && names[0])
+        sql_finding(
+            out, false, FINDING_RESTART_PENDING, REMEDY_RESTART,
+            "its option files have values that are not in force, and are waiting for a restart unless "
+            "the server has capped them: %s",
+            names);
+    text_free(&different);
+    return code == ERR_REFUSED && session_lacks_privilege(session) ? ERR_OK : code;
+}
