@@ -125,6 +125,22 @@ static bool key_is_being_replaced(const struct agent *agent)
     return group_keyring(agent->group)->count > 1;
 }
 
+/* By its last report; failing that, it is assumed to be set up like this node. */
+static void describe_namesake(const struct agent *agent, const struct group_member *namesake,
+                              char host[GROUP_ADDRESS_BYTES], Mha__JoinReply *reply)
+{
+    const struct policy_node *node = policy_find_named(&agent->step.input, namesake->name);
+    unsigned port;
+
+    if (node && node->report) {
+        reply->namesake_host = node->report->database_host;
+        reply->namesake_port = node->report->database_port;
+    } else if (config_parse_address(namesake->address, host, GROUP_ADDRESS_BYTES, &port)) {
+        reply->namesake_host = host;
+        reply->namesake_port = agent->settings->database.port;
+    }
+}
+
 /* A file that listed both the host and such a predecessor might have two arbiters, or one address twice. */
 static void leave_out(Mha__JoinReply *reply, const char *name)
 {
@@ -136,7 +152,7 @@ static void leave_out(Mha__JoinReply *reply, const char *name)
     reply->n_nodes = kept;
 }
 
-static void give_settings(const struct invited *invited, struct net_conn *conn, bool predecessor_first)
+static void give_settings(const struct invited *invited, struct net_conn *conn, struct admission_place place)
 {
     const struct admission *admission = &invited->admission;
     Mha__JoinReply reply = MHA__JOIN_REPLY__INIT;
@@ -161,7 +177,11 @@ static void give_settings(const struct invited *invited, struct net_conn *conn, 
                    admission->arbiter ? "" : " and passwords",
                    admission->arbiter ? "an arbiter" : "a database host");
         reply.replaces = (char *)admission->replaces;
-        if (predecessor_first)
+        char host[GROUP_ADDRESS_BYTES];
+        if (place.predecessor && !place.predecessor->arbiter && !admission->arbiter &&
+            strcmp(admission->replaces, admission->name) == 0)
+            describe_namesake(invited->join->agent, place.predecessor, host, &reply);
+        if (place.predecessor_first)
             leave_out(&reply, admission->replaces);
         answer(conn, &reply);
     }
@@ -359,7 +379,7 @@ static void take_question(struct invited *invited, struct net_conn *conn, const 
                         agent_member_named(invited->join->agent, asked->name, &namesake) && !namesake.self &&
                         strcmp(namesake.address, asked->address) != 0);
     } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_SETTINGS) {
-        give_settings(invited, conn, admission_find_place(admission, &cluster, asked).predecessor_first);
+        give_settings(invited, conn, admission_find_place(admission, &cluster, asked));
     } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_ENTER) {
         let_in(invited, conn, &cluster, asked);
     } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_TAKE_OVER) {

@@ -1,5 +1,6 @@
 /* `mhactl join`: the settings from the host that invited this one, this host set up with them, let in, and
  * waited for until it is what it was to become. */
+#include <arpa/inet.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -135,6 +136,12 @@ static enum ctl_exit get_settings(struct joining *joining)
     if (reply->error[0]) {
         fprintf(joining->ctl->err, "mhactl join: %s: %s\n", joining->listener.address, reply->error);
         result = CTL_REFUSED;
+    } else if (strcmp(reply->namesake_host, joining->here.address) != 0 && join_namesake_runs(reply)) {
+        result =
+            ctl_fail(joining->ctl, CTL_REFUSED,
+                     "mhactl join: the database server of the old %s is still running at %s, and both would "
+                     "replicate under one name; stop it, or give this host another name with --node\n",
+                     reply->replaces, reply->namesake_host);
     } else if (!fill_spec(joining, reply)) {
         fprintf(joining->ctl->err,
                 "mhactl join: the settings of %s are too large; set this host up by hand, see mha4rdb(7)\n",
@@ -349,6 +356,8 @@ enum join_progress join_progress(const Mha__StatusReply *status, char *text, siz
              node->waiting_for[0] ? node->waiting_for
              : node->health[0]    ? node->health
                                   : "its server is not replicating yet");
+    if (node->rebuild && node->rebuild->failed[0])
+        snprintf(text, size, "the last copy failed: %s", node->rebuild->failed);
     return JOIN_GOES_ON;
 }
 
@@ -434,6 +443,7 @@ struct waiting {
     uint64_t deadline_us;
     uint64_t accepted_us; /* when its account was last seen not to be refused */
     bool copies;          /* it has asked for a copy, or seen one under way */
+    bool no_failure;      /* the status before showed no copy that had failed */
     enum join_progress progress;
     char text[1024];
 };
@@ -450,7 +460,6 @@ static enum ctl_exit take_status(struct ctl *ctl, const Mha__StatusReply *status
 {
     const Mha__NodeStatus *node = status_find_name(status, status->self);
     const char *failed = node && node->rebuild ? node->rebuild->failed : "";
-    bool was_copying = waiting->progress == JOIN_COPIES;
     uint64_t now_us = clock_now_us();
     char text[sizeof waiting->text], ignored[8];
 
@@ -458,8 +467,11 @@ static enum ctl_exit take_status(struct ctl *ctl, const Mha__StatusReply *status
     if (waiting->progress != JOIN_DONE && waiting->copies && failed[0] &&
         rebuild_progress(status, status->self, ignored, sizeof ignored) == REBUILD_FAILED)
         return give_up(ctl, "the copy of the data failed", failed);
-    if (was_copying && waiting->progress != JOIN_COPIES && failed[0]) /* the agent may try again */
-        fprintf(ctl->err, "the copy failed: %s\n", failed);
+    /* The agent retries a copy that it began itself. A failure from before this command may be corrected. */
+    if (waiting->progress != JOIN_DONE && waiting->progress != JOIN_COPIES && failed[0] &&
+        waiting->no_failure)
+        return give_up(ctl, "the copy of the data failed", failed);
+    waiting->no_failure = !failed[0] || waiting->progress == JOIN_COPIES;
     if (waiting->progress != JOIN_IS_REFUSED)
         waiting->accepted_us = now_us;
     else if (now_us >= waiting->accepted_us + REFUSED_US)
@@ -509,14 +521,32 @@ static enum ctl_exit wait_until_ready(const struct joining *joining, bool last)
     }
 }
 
+/* A server's refusal does not say that the address is the reason. */
+static void mention_subnet(const struct joining *joining)
+{
+    const struct setup_host *here = &joining->here;
+    struct in_addr own, other;
+
+    if (here->prefix && inet_pton(AF_INET, here->address, &own) == 1 &&
+        inet_pton(AF_INET, joining->listener.ip, &other) == 1 &&
+        ntohl(own.s_addr ^ other.s_addr) >> (32 - here->prefix))
+        fprintf(joining->ctl->err,
+                "This host (%s/%u) is in another subnet than %s, and setup allows replication only within "
+                "one; to change that, see join in mhactl(1).\n",
+                here->address, here->prefix, joining->listener.ip);
+}
+
 static enum ctl_exit become_member(const struct joining *joining)
 {
     enum ctl_exit result = enter(joining);
 
-    if (result == CTL_OK)
-        result = wait_until_ready(joining, false);
+    if (result != CTL_OK)
+        return result;
+    result = wait_until_ready(joining, false);
     if (result == CTL_OK && !joining->arbiter)
         result = wait_for_account(joining->ctl);
+    if (result != CTL_OK && !joining->arbiter)
+        mention_subnet(joining);
     if (result == CTL_OK && joining->replaces[0])
         result = take_over(joining);
     /* Its part may have changed meanwhile. */

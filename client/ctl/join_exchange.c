@@ -10,8 +10,12 @@
 #include "client/ctl/endpoints.h"
 #include "common/base/clock.h"
 #include "common/base/config.h"
+#include "common/base/io.h"
 #include "common/base/message.h"
+#include "common/net/dial.h"
 #include "common/net/stream.h"
+
+#define NAMESAKE_MS 2000
 
 /* ---- where to ---- */
 
@@ -109,4 +113,22 @@ enum error_code join_ask(const struct join_listener *listener, const Mha__JoinRe
         failed = receive_reply(stream, reply, err);
     net_stream_free(stream);
     return failed;
+}
+
+bool join_namesake_runs(const Mha__JoinReply *reply)
+{
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found;
+    struct error ignored;
+    char port[16];
+    int fd;
+
+    snprintf(port, sizeof port, "%u", reply->namesake_port);
+    if (!reply->namesake_host[0] || getaddrinfo(reply->namesake_host, port, &hints, &found) != 0)
+        return false;
+    struct endpoint_timeout timeout = {reply->namesake_host, "", clock_now_us() + MS_TO_US(NAMESAKE_MS)};
+    const struct net_stream_waiter waiter = {endpoint_wait, &timeout};
+    bool runs = dial_any(found, reply->namesake_host, &waiter, &fd, &ignored) == ERR_OK;
+    io_close(&fd);
+    freeaddrinfo(found);
+    return runs;
 }

@@ -24,5 +24,9 @@ enum error_code join_find_listener(const char *host, const char *code, struct jo
  * error. ERR_REFUSED: nobody there knows the code. ERR_IO, ERR_TIMEOUT, ERR_INVALID. */
 enum error_code join_ask(const struct join_listener *listener, const Mha__JoinRequest *request,
                          Mha__JoinReply **reply, struct error *err);
+/* Does the server of the member whose name this host takes over still accept connections? Its agent would
+ * stop it from replicating, but is dead: the primary would take its acknowledgements for this host's. Takes
+ * two seconds at most. */
+bool join_namesake_runs(const Mha__JoinReply *reply);
 
 #endif

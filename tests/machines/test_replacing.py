@@ -90,6 +90,8 @@ def test_dead_hosts(hosts, server):
     wait_for("the arbiter is missed", lambda: db1.try_("mhactl", "status", "--redundant").returncode, 30, 0.5)
     join(db1, new_arb, "--arbiter")
 
+    db2.shell("systemctl stop mha4rdb-agent")
+    assert "still running at 192.0.2.12" in fails(new_db2, join_line(db1.shell("mhactl invite")))
     db2.power_off()
     join(db1, new_db2, "--replace db2")
     db2.boot()
@@ -134,7 +136,16 @@ def test_another_subnet(hosts, server):
     db3.shell("ip address flush dev eth0; ip address add 198.51.100.14/24 dev eth0; ip route add 192.0.2.0/24 dev eth0")
     for host in db1, arb:
         host.shell("ip route add 198.51.100.0/24 dev eth0")
-    assert "198.51.100.14" in fails(db3, "timeout 100 " + join_line(db1.shell("mhactl invite --replace db2"))).split("mhactl join:")[-1]
+    line = "timeout 150 " + join_line(db1.shell("mhactl invite --replace db2"))
+    assert "(198.51.100.14/24) is in another subnet" in fails(db3, line)
+    if server == "postgresql":
+        db1.shell("sed -i '/mha4rdb/s,192.0.2.0/24,all,' " + db1.sql("SHOW hba_file"))
+        db1.sql("SELECT pg_reload_conf()")
+    else:
+        for user in db1.sql("SELECT User FROM mysql.user WHERE Host = '192.0.2.%'").split():
+            db1.sql("SET SESSION sql_log_bin = 0; RENAME USER {0}@'192.0.2.%' TO {0}@'%'".format(user))
+    print(db3.shell(line))
+    db1.shell("mhactl status --redundant")
     hosts.assert_nothing_lost()
 
 
