@@ -8,7 +8,6 @@
 #include "client/setup/edit.h"
 #include "client/setup/postgresql.h"
 #include "common/base/secret.h"
-#include "db/postgres/rule.h"
 
 #define IN_AUTO_CONF "sourcefile LIKE '%/postgresql.auto.conf'"
 
@@ -100,8 +99,8 @@ static bool is_own_address(const char *address)
     return found;
 }
 
-/* Whether the cluster goes on without this host. If its primary is merely out of reach, that drops our slot
- * itself, at max_slot_wal_keep_size. */
+/* Does the cluster go on without this host? Its slot there is left to the agent, because a successor of the
+ * same name may be using it. */
 static bool find_primary(struct setup_plan *plan, const char *conf)
 {
     struct server_login *login = &plan->primary;
@@ -128,13 +127,8 @@ static void plan_statements(struct setup_plan *plan, const char *why, const char
 
 static void plan_standalone(struct setup_plan *plan, const char *conf)
 {
-    char node[SETUP_NAME_BYTES], slot[DB_NODE_BYTES];
-    bool goes_on = conf_get(conf, "node", node, sizeof node) && find_primary(plan, conf);
+    bool goes_on = find_primary(plan, conf);
 
-    if (goes_on) {
-        pg_slot_name(node, slot);
-        postgresql_plan_drop_slot(plan, slot);
-    }
     if (!has_database(&plan->host))
         return;
     /* Its next timeline has a number that the cluster will use too. */

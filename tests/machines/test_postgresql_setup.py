@@ -89,7 +89,7 @@ def test_a_pair_is_taken_over_and_upgraded(hosts):
 
     db1.shell(f"sed -i 's/mha4rdb_guard/auto_explain, &/' {db1.configuration}/mha4rdb.conf; mhactl leave")
     hosts.assert_nothing_lost()
-    assert db2.sql(SLOTS) == ""
+    wait_for("its slot is gone", lambda: db2.sql(SLOTS) == "", 30, 0.5)
     assert_standalone(db1)
     assert db1.sql("SHOW shared_preload_libraries") == "auto_explain"
 
@@ -142,7 +142,7 @@ def test_red_hat_layouts(hosts):
     hosts.wait_redundant()
     db2.shell("mhactl leave")
     hosts.assert_nothing_lost()
-    assert "db2" not in hosts.primary().sql(SLOTS)
+    wait_for("its slot is gone", lambda: "db2" not in hosts.primary().sql(SLOTS), 30, 0.5)
     assert_standalone(db2)
 
 
