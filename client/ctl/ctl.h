@@ -169,7 +169,7 @@ enum rebuild_progress { REBUILD_GOES_ON, REBUILD_OVER, REBUILD_FAILED };
 /* How far the rebuild of node `name` is, for --watch; ctl_rebuild.c */
 enum rebuild_progress rebuild_progress(const Mha__StatusReply *status, const char *name, char *text,
                                        size_t size);
-/* How far a host that joins is, by its own program's status; ctl_join.c */
+/* How far a host that joins is, by its own program's status; join_progress.c */
 enum join_progress { JOIN_GOES_ON, JOIN_WANTS_COPY, JOIN_COPIES, JOIN_IS_REFUSED, JOIN_DONE };
 enum join_progress join_progress(const Mha__StatusReply *status, char *text, size_t size);
 

@@ -137,9 +137,10 @@ def test_another_subnet(hosts, server):
     for host in db1, arb:
         host.shell("ip route add 198.51.100.0/24 dev eth0")
     line = "timeout 150 " + join_line(db1.shell("mhactl invite --replace db2"))
-    assert "(198.51.100.14/24) is in another subnet" in fails(db3, line)
+    cause = 'no pg_hba.conf entry for host "198.51.100.14"' if server == "postgresql" else "(198.51.100.14/24) is in another subnet"
+    assert cause in fails(db3, line)
     if server == "postgresql":
-        db1.shell("sed -i '/mha4rdb/s,192.0.2.0/24,all,' " + db1.sql("SHOW hba_file"))
+        db1.shell("sed -i '/mha4rdb/s,samenet,all,' " + db1.sql("SHOW hba_file"))
         db1.sql("SELECT pg_reload_conf()")
     else:
         for user in db1.sql("SELECT User FROM mysql.user WHERE Host = '192.0.2.%'").split():

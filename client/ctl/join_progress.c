@@ -1,0 +1,77 @@
+/* How far a host that joins has come, by the status of its own agent or arbiter. Pure. */
+#include "client/ctl/ctl.h"
+
+/* Its server is empty, and the primary's log does not go back to the beginning: nothing is lost with what it
+ * has, so that no further question is needed. */
+static bool wants_copy(const Mha__StatusReply *status, const Mha__DbObservation *db)
+{
+    const Mha__NodeStatus *primary = status_primary(status);
+
+    return !status->rejoin_auto && db && db->state == MHA__DB_STATE__DB_UP && db->empty && !db->received[0] &&
+           primary && primary->database &&
+           (primary->database->older_data || primary->database->numbers_since_us ||
+            db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_NOT_IN_LOG);
+}
+
+/* For good. The only replica stands by on its way into the sync set, and is not there yet. */
+static bool stands_by(const Mha__StatusReply *status, const Mha__NodeStatus *node)
+{
+    bool needed = !status->durability_available;
+
+    for (size_t i = 0; i < status->n_nodes; i++)
+        if (status->nodes[i]->in_sync && status->nodes[i] != status_primary(status))
+            needed = false;
+    return !needed && node->voter && node->database && node->database->standing_by;
+}
+
+enum join_progress join_progress(const Mha__StatusReply *status, char *text, size_t size)
+{
+    const Mha__NodeStatus *node = status_find_name(status, status->self);
+    const Mha__DbObservation *db = node ? node->database : NULL;
+    bool waits_for_third = node && !node->voter && status->n_nodes == 2;
+
+    if (!status->formed || !node || status->removed[0] || !status->leader[0]) {
+        snprintf(text, size, "%s is waiting for the members", status->self);
+        return JOIN_GOES_ON;
+    }
+    if (node->kind == MHA__MEMBER_KIND__MEMBER_ARBITER) {
+        bool votes = node->voter && !status->changing[0];
+        snprintf(text, size, "%s %s", status->self,
+                 votes             ? "votes"
+                 : waits_for_third ? "is a member"
+                                   : "is a member and is catching up");
+        return waits_for_third || votes ? JOIN_DONE : JOIN_GOES_ON;
+    }
+    rebuild_describe(node, text, size);
+    if (text[0])
+        return JOIN_COPIES;
+    if (db && !wants_copy(status, db) &&
+        (db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED ||
+         db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_ACCOUNT_REFUSED)) {
+        snprintf(text, size, "%s", db->trouble);
+        return JOIN_IS_REFUSED;
+    }
+    if (status_primary(status) == node || node->in_sync || stands_by(status, node)) {
+        snprintf(text, size, "%s votes, and its server %s", status->self,
+                 status_primary(status) == node ? "is the primary"
+                 : node->in_sync                ? "is in sync"
+                                                : "is a standby");
+        return JOIN_DONE;
+    }
+    /* Not as it did before it came: by its agent's word. */
+    if (waits_for_third && db && db->source_epoch && db->receiving && db->applying) {
+        snprintf(text, size, "%s is a member, and its server is replicating", status->self);
+        return JOIN_DONE;
+    }
+    if (wants_copy(status, db)) {
+        snprintf(text, size, "the server of %s is receiving a copy of the primary's data", status->self);
+        return JOIN_WANTS_COPY;
+    }
+    snprintf(text, size, "%s: %s", status->self,
+             node->waiting_for[0] ? node->waiting_for
+             : node->health[0]    ? node->health
+                                  : "its server is not replicating yet");
+    if (node->rebuild && node->rebuild->failed[0])
+        snprintf(text, size, "the last copy failed: %s", node->rebuild->failed);
+    return JOIN_GOES_ON;
+}
