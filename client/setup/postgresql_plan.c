@@ -350,6 +350,10 @@ static void announce(struct setup_plan *plan, const struct rendering *rendering)
                           "empty after each change of primary, and after any later restart.");
     else if (!facts->replicates && server_variable(facts, "server roles", value, sizeof value))
         plan_notice(plan, "This server's roles (%s) will be replaced by the primary's.", value);
+    if (rendering->spec->role == SETUP_FIRST &&
+        server_variable(facts, "synchronous_standby_names", value, sizeof value) && value[0])
+        plan_notice(plan, "The agent takes over synchronous_standby_names: commits will wait for no standby "
+                          "until the other two members have joined.");
     if (has(facts, "server unlimited slots"))
         plan_notice(plan,
                     "A replication slot that falls too far behind will be invalidated: see "
