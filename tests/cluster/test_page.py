@@ -196,8 +196,11 @@ def test_a_browser_shows_what_happens(make_cluster, browser):
     wait_for("the top says so", lambda: "One finding below is fatal" in screen.text("#now"), 60, 0.2)
     assert screen.value("document.querySelector('#now').className") == "warn"
     replica.server.query("SET GLOBAL sync_binlog = 1")
-    assert cluster.mhactl("maintenance", replica.name, "on", node=replica).returncode == 0
+    assert cluster.mhactl("maintenance", replica.name, "on", "--reason", "<b>new</b> disks", node=replica).returncode == 0
     wait_for("it shows the maintenance", lambda: "mhactl maintenance %s off" % replica.name in screen.text("#members"), 10)
+    assert "reason: <b>new</b> disks" in screen.text("#members")
+    assert cluster.mhactl("priority", replica.name, "5", node=replica).returncode == 0
+    wait_for("it shows the priority", lambda: "priority 5" in screen.text("#members"), 10)
 
     for dark in (False, True):
         for width, height, phone in ((360, 740, True), (1280, 800, False)):

@@ -55,6 +55,6 @@ def test_priorities_steer_switchover_and_failover(make_cluster, kind):
     assert {n["name"]: (n["priority"], n["in_sync"]) for n in cluster.status(preferred)["nodes"]} == {
         preferred.name: (5, True), successor.name: (1, True), never.name: (0, False)}
     wait_for("it still replicates", lambda: never.server.replicating_from(preferred.server), 20)
-    print(says(cluster, never, "status"))
+    wait_for("all are healthy", lambda: {n["health"] for n in cluster.status(never)["nodes"]} == {"ok"}, 10)
     assert fail_over(cluster, lambda old: old.power_off())[1] is successor
     cluster.judge(rejoined=False)

@@ -150,6 +150,21 @@ static void test_orchestrator_kept_out(void)
     expect_text("/api/downtimed", 200, "[]");
 }
 
+static void test_priorities(void)
+{
+    Mha__Priority priority = MHA__PRIORITY__INIT, *priorities[] = {&priority};
+
+    stand_beside(0);
+    priority.name = s("db2");
+    it.state.priorities = priorities;
+    it.state.n_priorities = 1;
+    expect_text("/cluster", 200, "\"nofailover\": true");
+    expect_text("/api/cluster/shop", 200, "\"PromotionRule\": \"must_not\"");
+    priority.value = 5;
+    expect_text("/cluster", 200, "\"failover_priority\": 5");
+    expect_text("/api/cluster/shop", 200, "\"PromotionRule\": \"prefer\"");
+}
+
 static void test_metrics(void)
 {
     static const struct hook_counts hooks = {.runs = {[HOOK_PROMOTED] = 3},
@@ -207,6 +222,7 @@ static void add(CU_pSuite suite)
     CU_ADD_TEST(suite, test_orchestrator_replicas);
     CU_ADD_TEST(suite, test_orchestrator_housekeeping);
     CU_ADD_TEST(suite, test_orchestrator_kept_out);
+    CU_ADD_TEST(suite, test_priorities);
     CU_ADD_TEST(suite, test_metrics);
     CU_ADD_TEST(suite, test_stale);
 }
