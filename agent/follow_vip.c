@@ -1,5 +1,7 @@
 /* follow_vip.c - carries out this host's part in a change of the virtual IP (agent/vip/change.h). */
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/agent.h"
@@ -9,7 +11,9 @@
 void agent_check_vip(struct agent *agent, struct vip_editor *editor, const char *address, bool in_service)
 {
     Mha__VipEdit edit = MHA__VIP_EDIT__INIT;
+    char path[PATH_MAX];
 
+    edit.config = realpath(agent->config_path, path) ? path : (char *)agent->config_path;
     edit.address = (char *)address;
     edit.port = agent->settings->database.port;
     edit.in_service = in_service;
@@ -47,6 +51,9 @@ void agent_follow_vip(struct agent *agent)
         break;
     case VIP_DO_ADOPT:
         adopt(agent, change->address);
+        break;
+    case VIP_DO_REVERT:
+        adopt(agent, change->previous);
         break;
     case VIP_DO_NOTHING:
         break;

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/api/vip_set.h"
 #include "common/base/clock.h"
 
 static uint64_t id_of(const struct agent *agent, const char *name)
@@ -20,10 +19,9 @@ void outcome_begin(const struct agent *agent, const Mha__ControlRequest *asked, 
     *out = (struct outcome){.what = asked->body_case,
                             .ended_before = state->last_request_id,
                             .epoch_before = state->primary.epoch,
-                            .pause_before = state->pause.id,
-                            .vip_before = state->vip.id};
+                            .pause_before = state->pause.id};
     if (asked->body_case == MHA__CONTROL_REQUEST__BODY_VIP)
-        snprintf(out->vip, sizeof out->vip, "%s", asked->vip->address);
+        vip_watch_begin(agent, asked->vip->address, &out->vip);
     if (asked->body_case == MHA__CONTROL_REQUEST__BODY_MEMBER)
         member_watch_begin(agent, asked->member, &out->member);
     if (asked->body_case == MHA__CONTROL_REQUEST__BODY_CONFIG)
@@ -193,8 +191,7 @@ bool outcome_seen(const struct agent *agent, struct outcome *outcome, char *erro
         snprintf(message, message_size, "the pause is over");
         return agent->state.pause.id != outcome->pause_before;
     case MHA__CONTROL_REQUEST__BODY_VIP:
-        return vip_set_seen(agent, outcome->vip_before, outcome->vip, error, error_size, message,
-                            message_size);
+        return vip_set_seen(agent, &outcome->vip, error, error_size, message, message_size);
     case MHA__CONTROL_REQUEST__BODY_INIT:
         return init_seen(agent, outcome, error, error_size, message, message_size);
     case MHA__CONTROL_REQUEST__BODY_REBUILD:

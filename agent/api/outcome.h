@@ -5,6 +5,7 @@
 
 #include "agent/api/accept.h"
 #include "agent/api/config.h"
+#include "agent/api/vip_set.h"
 
 struct outcome {
     Mha__ControlRequest__BodyCase what;
@@ -12,8 +13,7 @@ struct outcome {
     uint64_t ended_before; /* last_request_id when it was asked for */
     uint64_t epoch_before;
     uint64_t pause_before;
-    uint64_t vip_before;
-    char vip[VIP_ADDRESS_BYTES];
+    struct vip_watch vip;
     struct member_watch member;
     struct cluster_priority priority;
     struct config_watch config;

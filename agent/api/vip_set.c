@@ -153,20 +153,29 @@ void vip_set_stop(struct vip_set *set)
         finish(set, "the agent is being stopped");
 }
 
-bool vip_set_seen(const struct agent *agent, uint64_t id_before, const char *address, char *error,
-                  size_t error_size, char *message, size_t message_size)
+void vip_watch_begin(const struct agent *agent, const char *address, struct vip_watch *out)
+{
+    out->id_before = agent->state.vip.id;
+    out->had_primary = policy_vip_is_due(&agent->step.input);
+    snprintf(out->address, sizeof out->address, "%s", address);
+}
+
+bool vip_set_seen(const struct agent *agent, const struct vip_watch *watch, char *error, size_t error_size,
+                  char *message, size_t message_size)
 {
     const struct policy_input *input = &agent->step.input;
     const struct policy_node *holder = policy_vip_holder(input);
     const struct cluster_vip *vip = &agent->state.vip;
+    const char *address = watch->address;
 
-    if (vip->id == id_before)
+    if (vip->id == watch->id_before)
         return false;
     if (strcmp(vip->address, address) != 0) {
         snprintf(error, error_size, "another request has changed the virtual IP to %s", vip->address);
         return true;
     }
-    snprintf(message, message_size, "the virtual IP is %s, held by %s", address, holder ? holder->name : "");
+    snprintf(message, message_size, "the virtual IP is %s, held by %s", address,
+             holder ? holder->name : "nobody");
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
 
@@ -183,5 +192,5 @@ bool vip_set_seen(const struct agent *agent, uint64_t id_before, const char *add
         else
             return false;
     }
-    return error[0] || (holder && strcmp(policy_vip_in_service(input), address) == 0);
+    return error[0] || (holder ? strcmp(policy_vip_in_service(input), address) == 0 : !watch->had_primary);
 }

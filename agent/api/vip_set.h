@@ -36,8 +36,16 @@ void vip_set_check(struct vip_set *set, const struct requester *requester, const
 void vip_set_step(struct vip_set *set); /* after each step of the agent */
 void vip_set_stop(struct vip_set *set);
 
-/* As outcome_seen. `id_before`: of the state's change when `address` was asked for. */
-bool vip_set_seen(const struct agent *agent, uint64_t id_before, const char *address, char *error,
-                  size_t error_size, char *message, size_t message_size);
+/* How things stood when `address` was asked for. */
+struct vip_watch {
+    char address[VIP_ADDRESS_BYTES];
+    uint64_t id_before; /* of the state's change */
+    bool had_primary;   /* if not, the command does not wait for a holder */
+};
+
+void vip_watch_begin(const struct agent *agent, const char *address, struct vip_watch *out);
+/* As outcome_seen. */
+bool vip_set_seen(const struct agent *agent, const struct vip_watch *watch, char *error, size_t error_size,
+                  char *message, size_t message_size);
 
 #endif

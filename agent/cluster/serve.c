@@ -144,6 +144,10 @@ static bool another_could_hold_it(const struct policy_input *input)
     const struct policy_node *other = policy_best_other(input);
     const Mha__VipState *theirs = other && other->report ? other->report->vip : NULL;
 
+    /* One that still serves the old address gives way only to one that has the new. */
+    if (theirs && input->vip && input->vip->held && input->vip->link_up &&
+        policy_vip_progress(input, other) != MHA__VIP_PROGRESS__VIP_DONE)
+        return false;
     return theirs && theirs->link_up && !theirs->conflict && theirs->trouble[0] == '\0' &&
            !(input->vip && input->vip->conflict);
 }

@@ -93,6 +93,14 @@ bool policy_may_change_vip(const struct policy_input *input)
     return true;
 }
 
+bool policy_vip_is_due(const struct policy_input *input)
+{
+    const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
+    const Mha__DbObservation *db = primary ? policy_fresh_db(input, primary) : NULL;
+
+    return db && db->open;
+}
+
 const struct policy_node *policy_vip_holder(const struct policy_input *input)
 {
     const struct policy_node *holder = NULL;

@@ -19,6 +19,8 @@ Mha__VipProgress policy_vip_progress(const struct policy_input *input, const str
  * others find the address unused. */
 bool policy_may_change_vip(const struct policy_input *input);
 
+/* There is a writable primary, which should hold one. */
+bool policy_vip_is_due(const struct policy_input *input);
 /* The reachable node that holds a virtual IP, the primary before any other; NULL: none. */
 const struct policy_node *policy_vip_holder(const struct policy_input *input);
 /* Where clients connect: the holder's address, else the reachable primary's, else this node's; "": none. */

@@ -20,6 +20,14 @@ static enum vip_change_action fail(struct vip_change *change, uint64_t now_us, c
     return VIP_DO_NOTHING;
 }
 
+static enum vip_change_action succeed(struct vip_change *change)
+{
+    change->done = true;
+    change->trouble[0] = '\0';
+    enter(change, VIP_IDLE, 0);
+    return VIP_DO_NOTHING;
+}
+
 /* vipd names no interface for an address that is not in its file. */
 static bool is_in_force(const struct vip_change *change, const struct vip_change_facts *facts)
 {
@@ -31,6 +39,7 @@ static enum vip_change_action begin(struct vip_change *change, const struct vip_
     if (facts->id != change->id) {
         *change = (struct vip_change){.id = facts->id};
         snprintf(change->address, sizeof change->address, "%s", facts->address);
+        snprintf(change->previous, sizeof change->previous, "%s", facts->leased);
     }
     if (!change->id || change->done || !facts->may_begin || facts->now_us < change->until_us)
         return VIP_DO_NOTHING;
@@ -68,7 +77,7 @@ static enum vip_change_action hear_editor(struct vip_change *change, const struc
     return VIP_DO_NOTHING;
 }
 
-enum vip_change_action vip_change_next(struct vip_change *change, const struct vip_change_facts *facts)
+static enum vip_change_action advance(struct vip_change *change, const struct vip_change_facts *facts)
 {
     const struct vip_state *vipd = facts->vipd;
 
@@ -83,12 +92,14 @@ enum vip_change_action vip_change_next(struct vip_change *change, const struct v
             return save(change, facts->now_us);
         break;
     case VIP_RETURNING:
-        if (!is_in_force(change, facts))
+        if (!vipd->connected)
             break;
-        change->done = true;
-        change->trouble[0] = '\0';
-        enter(change, VIP_IDLE, 0);
-        return VIP_DO_NOTHING;
+        if (is_in_force(change, facts))
+            return succeed(change);
+        fail(
+            change, facts->now_us,
+            "it is in vipd.conf, but the running mha4rdb-vipd does not know it; restart vipd with that file");
+        return VIP_DO_REVERT;
     }
     if (facts->now_us < change->until_us)
         return VIP_DO_NOTHING;
@@ -96,6 +107,16 @@ enum vip_change_action vip_change_next(struct vip_change *change, const struct v
                 !vipd->connected   ? vipd->reason
                 : vipd->trouble[0] ? vipd->trouble
                                    : "mha4rdb-vipd has not released the old address");
+}
+
+enum vip_change_action vip_change_next(struct vip_change *change, const struct vip_change_facts *facts)
+{
+    enum vip_change_action action = advance(change, facts);
+
+    /* Whatever failed, the host has the address: its files were edited by hand, or vipd was only slow. */
+    if (change->phase == VIP_IDLE && change->trouble[0] && is_in_force(change, facts))
+        return succeed(change);
+    return action;
 }
 
 bool vip_change_releases(const struct vip_change *change)

@@ -24,7 +24,7 @@ enum vip_phase { VIP_IDLE, VIP_CHECKING, VIP_RELEASING, VIP_SAVING, VIP_RETURNIN
 /* Zeroed at first. */
 struct vip_change {
     uint64_t id; /* of the change that the rest is about; 0: none */
-    char address[VIP_ADDRESS_BYTES];
+    char address[VIP_ADDRESS_BYTES], previous[VIP_ADDRESS_BYTES];
     enum vip_phase phase;
     bool switches; /* this attempt has released the old address; false where only files are saved */
     bool done;
@@ -46,9 +46,10 @@ struct vip_change_facts {
 
 enum vip_change_action {
     VIP_DO_NOTHING,
-    VIP_DO_CHECK, /* connect to the editor */
-    VIP_DO_SAVE,  /* with a restart of vipd if `switches` */
-    VIP_DO_ADOPT, /* lease `address` from now on */
+    VIP_DO_CHECK,  /* connect to the editor */
+    VIP_DO_SAVE,   /* with a restart of vipd if `switches` */
+    VIP_DO_ADOPT,  /* lease `address` from now on */
+    VIP_DO_REVERT, /* lease `previous` again */
 };
 
 /* With each turn of the agent. The connection to the editor is to be closed whenever the phase is idle. */

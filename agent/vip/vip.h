@@ -73,8 +73,8 @@ void vip_lease(struct vip *vip, uint64_t epoch, uint64_t deadline_us);
  * sent once. */
 void vip_release(struct vip *vip, uint64_t epoch);
 
-/* Requests are for `address` from now on, which fits VIP_ADDRESS_BYTES. Only after a confirmed release. Dials
- * at once, as vipd has just been restarted. */
+/* Requests are for `address` from now on, which fits VIP_ADDRESS_BYTES. Only after a confirmed release, or if
+ * vipd does not know the present one. Dials at once, as vipd has just been restarted. */
 void vip_set_address(struct vip *vip, const char *address);
 
 /* Ask for a sign of life, unless an answer is outstanding. Without a lease to renew nothing else is sent, and

@@ -205,13 +205,28 @@ static enum error_code write_both(const struct draft *draft,
     return code == ERR_OK ? writer(&draft->agent, err) : code;
 }
 
+/* Otherwise a second agent on this host would change the address of the first one's cluster. */
+static enum error_code check_agent(const char *folder, const char *config, struct error *err)
+{
+    char path[PATH_MAX], real[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/agent.conf", folder);
+    if (realpath(path, real) && strcmp(real, config) == 0)
+        return ERR_OK;
+    return error_set(err, ERR_INVALID,
+                     "the agent uses %s, but only %s can be edited; see change_socket in mha4rdb.conf(5)",
+                     config, path);
+}
+
 enum error_code vip_edit_check(const char *folder, const Mha__VipEdit *edit, struct error *err)
 {
     struct draft draft = {0};
     struct vip_host host;
     int lock = file_lock(folder);
-    enum error_code code = make_draft(&draft, folder, edit->address, err);
+    enum error_code code = check_agent(folder, edit->config, err);
 
+    if (code == ERR_OK)
+        code = make_draft(&draft, folder, edit->address, err);
     if (code == ERR_OK)
         code = write_both(&draft, try_writing, err);
     io_close(&lock);

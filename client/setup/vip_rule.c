@@ -1,6 +1,7 @@
 #include "client/setup/vip_rule.h"
 
 #include <arpa/inet.h>
+#include <string.h>
 
 enum error_code vip_rule_judge(const struct vip_entry *entry, uint32_t wanted, const struct vip_host *host,
                                struct error *err)
@@ -14,7 +15,10 @@ enum error_code vip_rule_judge(const struct vip_entry *entry, uint32_t wanted, c
     if (wanted == entry->address)
         return ERR_OK;
     if (host->own_on[0])
-        return error_set(err, ERR_REFUSED, "%s is this host's own address, on %s", text, host->own_on);
+        return error_set(err, ERR_REFUSED, "%s is this host's own address, on %s%s", text, host->own_on,
+                         strcmp(host->own_on, entry->interface) == 0
+                             ? "; if it is in fact the virtual IP, write it into vipd.conf first"
+                             : "");
     if (host->gateway)
         return error_set(err, ERR_REFUSED, "%s is a gateway of this host", text);
     if (!host->link_up)

@@ -4,6 +4,7 @@ import contextlib
 import copy
 import os
 import pathlib
+import shutil
 import socket
 import sys
 
@@ -14,6 +15,7 @@ from bed import wire
 from bed.host import wait_for
 from bed.settings import NETWORK, VIP
 from steps import rewrite
+from test_hooks import add_hooks, wait_told
 from test_regular_check import member, wait_everywhere, wait_green
 
 NEW, THIRD = NETWORK + "50", NETWORK + "60"
@@ -31,26 +33,32 @@ for verb in (b"stop", b"start"):
 """
 
 
-def add_editor(node):
+def define_editor(node, folder="etc"):
     """What mha4rdb-vip.socket does."""
     host = node.host
-    tools, path = host.directory("tools", 0), host.dir + "/vip.sock"
-    host.file("tools/systemctl", SYSTEMCTL.format(python=sys.executable, dir=host.dir), mode=0o755)
+    tools, path = host.dir + "/tools", host.dir + "/vip.sock"
     host.service("editor", [sys.executable, os.path.join(clusters.HERE, "spawner.py"), "--packets", path, host.program("mhactl"), "vip", "serve",
-                            "--directory", host.dir + "/etc"], env={"PATH": tools + ":" + os.path.dirname(host.program("mha4rdb-vipd"))})
+                            "--directory", host.dir + "/" + folder], env={"PATH": tools + ":" + os.path.dirname(host.program("mha4rdb-vipd"))})
+    return path
+
+
+def add_editor(node):
+    node.host.directory("tools", 0)
+    node.host.file("tools/systemctl", SYSTEMCTL.format(python=sys.executable, dir=node.host.dir), mode=0o755)
     node.helpers.append("editor")
-    rewrite(node, "vip = {", 'vip = { change_socket = "%s";' % path)
+    rewrite(node, "vip = {", 'vip = { change_socket = "%s";' % define_editor(node))
 
 
 @pytest.fixture
 def begin(make_cluster, monkeypatch):
     """Afterwards the bed looks for the primary at `ends_at`. cluster.old has the watcher of the first address."""
-    def start(ends_at=NEW, **options):
+    def start(ends_at=NEW, hooks=False, **options):
         cluster = make_cluster(**options)
         for node in cluster.data:
             add_editor(node)
+            if hooks:
+                add_hooks(cluster, node)
         primary = cluster.begin()
-        wait_for("the feature level is in force", lambda: cluster.known_status()["feature_level"] >= 5, 60, 0.5)
         old = cluster.old = copy.copy(cluster)
         if ends_at != VIP:
             monkeypatch.setattr(clusters, "VIP", ends_at)
@@ -61,7 +69,7 @@ def begin(make_cluster, monkeypatch):
                 cluster.start_watch()
             tell = cluster._tell_watch
             cluster._tell_watch = lambda *words: (tell(*words), old._tell_watch(*words))
-        return cluster, primary, cluster.other(primary)
+        return cluster, primary, cluster.others(primary)[0]
     return start
 
 
@@ -71,6 +79,10 @@ def files(node):
 
 def names(node, address):
     return '"%s"' % address in files(node)[0] and '"%s/32"' % address in files(node)[1]
+
+
+def wait_level(cluster):
+    wait_for("the feature level is in force", lambda: cluster.known_status()["feature_level"] >= 5, 60, 0.5)
 
 
 def vip_set(cluster, node, address=NEW):
@@ -140,6 +152,17 @@ def test_refusals_change_nothing(begin):
     rewrite(replica, "peer_usr", "peer_user", FILES[1])
     replica.host.kill("editor")
     refused(NEW, "systemctl restart mha4rdb-vipd")
+    shutil.copytree(replica.host.dir + "/etc", replica.host.dir + "/another")  # as of another cluster on this host
+    path = define_editor(replica, "another")
+    os.unlink(path)
+    replica.host.start("editor")
+    wait_for("the editor listens", lambda: os.path.exists(path))
+    refused(NEW, "another/agent.conf can be edited")
+    for name in FILES:
+        rewrite(primary, VIP, THIRD, name)
+    refused(VIP, "write it into vipd.conf")
+    for name in FILES:
+        rewrite(primary, THIRD, VIP, name)
     assert cluster.mhactl("pause", node=primary).returncode == 0
     refused(NEW, "mhactl resume")
     assert [files(node) for node in cluster.data] == texts
@@ -151,6 +174,7 @@ def test_refusals_change_nothing(begin):
 @pytest.mark.parametrize("fault", ["power", "agent"])
 def test_the_primary_fails_between_the_addresses(begin, fault):
     cluster, primary, replica = begin()
+    wait_level(cluster)
     hold = primary.host.file("hold", "")
     command = cluster.run.spawn([replica.host.program("mhactl"), "-s", replica.control, "vip", "set", NEW])
     wait_for("the primary's files are saved", lambda: names(primary, NEW))
@@ -171,6 +195,7 @@ def test_the_primary_fails_between_the_addresses(begin, fault):
 @pytest.mark.full
 def test_a_host_that_was_away_follows_or_says_why_not(begin):
     cluster, primary, replica = begin()
+    wait_level(cluster)
     replica.host.stop("agent")
     wait_for("it is missed", lambda: not member(cluster.status(primary), replica)["reachable"])
     for address in (THIRD, NEW):
@@ -206,4 +231,49 @@ def test_files_that_are_edited_afterwards_count(begin):
     assert names(replica, VIP) and cluster.mhactl("check", node=primary).returncode == 1
     vip_set(cluster, primary)
     wait_green(cluster, 30)
+    end_at_new(cluster)
+
+
+@pytest.mark.full
+def test_a_vipd_that_is_not_restarted_keeps_the_old_address(begin):
+    """As where it runs under another unit, for which `systemctl try-restart` succeeds and does nothing."""
+    cluster, primary, _replica = begin(profile="wan")
+    for node in cluster.data:
+        rewrite(node, '(b"stop", b"start")', "[]", "tools/systemctl")
+    result = cluster.mhactl("vip", "set", NEW, node=primary)
+    assert result.returncode == 1 and "clients connect to " + VIP in result.stderr, result.stderr
+    cluster.wait_acknowledged(wire.now_ns())
+    for node in cluster.data:
+        rewrite(node, "[]", '(b"stop", b"start")', "tools/systemctl")
+    end_at_new(cluster)
+
+
+@pytest.mark.full
+def test_there_and_back_on_three_hosts(begin):
+    cluster, primary, away = begin(data=("db1", "db2", "db3"), arbiter=None, hooks=True, profile="wan")
+    primary.host.start("hooks")
+    epoch = cluster.status(primary)["primary"]["epoch"]
+    vip_set(cluster, away)
+    away.host.stop("agent")
+    away.host.kill("editor")  # it needs none, as it ends at the address that it has
+    wait_for("it is missed", lambda: not member(cluster.status(primary), away)["reachable"])
+    for address in (VIP, NEW):
+        assert vip_set(cluster, primary, address).startswith("the virtual IP is %s, held by %s;" % (address, primary.name))
+    away.host.start("agent")
+    wait_green(cluster, 30)
+    assert cluster.status(primary)["primary"]["epoch"] == epoch and os.listdir(primary.host.dir + "/told") == []
+    result = cluster.mhactl("switchover", node=primary)
+    assert result.returncode == 0, result
+    wait_told(primary, "may-we", ["from %s to %s" % (primary.name, cluster.wait_primary().name)])
+    end_at_new(cluster)
+
+
+@pytest.mark.full
+def test_without_a_primary(begin):
+    cluster, primary, replica = begin()
+    assert cluster.mhactl("priority", replica.name, "never", node=primary).returncode == 0
+    primary.power_off()
+    wait_for("the other one leads", lambda: cluster.status(replica)["leader"] == replica.name and not cluster.status(replica)["vip"]["holder"])
+    assert "held by nobody" in vip_set(cluster, replica)
+    primary.power_on()
     end_at_new(cluster)

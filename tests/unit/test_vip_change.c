@@ -73,7 +73,7 @@ static void reach(enum vip_phase phase)
         return;
     CU_ASSERT(next("") == VIP_DO_ADOPT && !vip_change_releases(&change));
     facts.leased = NEW;
-    vipd.interface[0] = '\0';
+    vipd.connected = false;
 }
 
 static void test_done_once_vipd_knows_it(void)
@@ -81,7 +81,7 @@ static void test_done_once_vipd_knows_it(void)
     reach(VIP_RETURNING);
     next("");
     CU_ASSERT_EQUAL(vip_change_progress(&change), MHA__VIP_PROGRESS__VIP_SWITCHING);
-    strcpy(vipd.interface, "eth0");
+    vipd.connected = true;
     next("");
     CU_ASSERT_EQUAL(vip_change_progress(&change), MHA__VIP_PROGRESS__VIP_DONE);
     CU_ASSERT_EQUAL(next(NULL), VIP_DO_NOTHING);
@@ -99,6 +99,7 @@ static void test_no_phase_lasts(void)
         CU_ASSERT_EQUAL(vip_change_progress(&change), MHA__VIP_PROGRESS__VIP_FAILED);
         CU_ASSERT(next(NULL) == VIP_DO_NOTHING && !vip_change_releases(&change));
         facts.now_us += VIP_CHANGE_RETRY_US;
+        vipd.connected = true;
         CU_ASSERT_EQUAL(next(NULL), VIP_DO_CHECK);
     }
 }
@@ -114,6 +115,20 @@ static void test_the_old_address_stays(void)
     reach(VIP_CHECKING);
     facts.may_begin = false;
     CU_ASSERT(next("") == VIP_DO_NOTHING && !vip_change_releases(&change));
+}
+
+static void test_a_host_that_has_the_address_has_not_failed(void)
+{
+    reach(VIP_CHECKING);
+    facts.leased = NEW;
+    next("the socket is masked");
+    CU_ASSERT_EQUAL(vip_change_progress(&change), MHA__VIP_PROGRESS__VIP_DONE);
+    reach(VIP_RETURNING);
+    facts.now_us += VIP_CHANGE_VIPD_US;
+    next("");
+    vipd.connected = true; /* late */
+    next(NULL);
+    CU_ASSERT(vip_change_progress(&change) == MHA__VIP_PROGRESS__VIP_DONE && !change.trouble[0]);
 }
 
 /* ---- the cluster ---- */
@@ -192,6 +207,9 @@ static void test_the_primary_moves_only_if_it_alone_fails(void)
     w.vip_b.trouble = (char *)"cannot change";
     CU_ASSERT(primary_stays() && w.out.vip_hold);
     w.vip_b.trouble = (char *)"";
+    w.vip_b.progress = MHA__VIP_PROGRESS__VIP_SWITCHING; /* it is trying again */
+    CU_ASSERT(primary_stays());
+    w.vip_b.progress = MHA__VIP_PROGRESS__VIP_DONE;
     CU_ASSERT_FALSE(primary_stays());
 }
 
@@ -202,6 +220,7 @@ int main(void)
         {"done once vipd knows it", test_done_once_vipd_knows_it},
         {"no phase lasts", test_no_phase_lasts},
         {"the old address stays", test_the_old_address_stays},
+        {"a host that has the address has not failed", test_a_host_that_has_the_address_has_not_failed},
         {"nodes are struck off", test_nodes_are_struck_off},
         {"the primary moves only if it alone fails", test_the_primary_moves_only_if_it_alone_fails},
     };
