@@ -51,7 +51,7 @@ Recommends: mha4rdb-client
 %description arbiter
 Two database hosts cannot tell a dead partner from a cut cable: the arbiter, on
 a third host, votes. It hosts no database, needs a few MB of memory, and serves
-any number of clusters.
+many clusters.
 
 %package client
 Group: Applications/Databases

@@ -68,6 +68,23 @@ def test_a_mistake_changes_nothing(crowd):
     assert not findings(crowd) and crowd.connections() == connections
 
 
+def test_saved_members_restart_nothing(crowd):
+    names = ["down", "live"]
+    begin(crowd, names)
+    saved = pathlib.Path(crowd.conf).read_text()
+    crowd.stop()
+    crowd.write(names, '"db2"; address = "%s:17422' % crowd.host, '"gone"; address = "%s:17425' % crowd.host)
+    crowd.start()
+    crowd.wait_led(["live"])
+    wait_for("both others have dialled db1", lambda: len(crowd.connections()) == 2, 10)
+    connections = crowd.connections()
+    script = 'mount -t tmpfs etc /etc && ln -s "$0" /etc/mha4rdb && "$1"/mhactl member save'
+    subprocess.check_call(["unshare", "--mount", "sh", "-c", script, crowd.dir, crowd.build])
+    assert pathlib.Path(crowd.conf).read_text() == saved and not findings(crowd)
+    crowd.reload()
+    assert crowd.connections() == connections
+
+
 def test_a_damaged_store(crowd):
     begin(crowd, ["hurt", "live"])
     crowd.stop()
