@@ -43,6 +43,7 @@ struct arbiter {
     void *by_name;                           /* tsearch(3) */
     unsigned cluster_count, running_count;
     struct event *work, *retry;
+    uint64_t paused_us; /* when work on the queue was last interrupted */
     bool started; /* each cluster has had its first turn */
     bool failed; /* the loop was ended because of a failure */
 };

@@ -9,7 +9,8 @@
 #include "common/base/clock.h"
 #include "common/base/loop.h"
 
-#define SLICE_US MS_TO_US(5)
+#define SLICE_MIN_US MS_TO_US(5)
+#define SLICE_MAX_US MS_TO_US(20) /* one heartbeat of the profile "fast" */
 #define RETRY_US MS_TO_US(5000)
 
 static void enqueue(struct arbiter_cluster *cluster)
@@ -294,16 +295,23 @@ static void take_turn(struct arbiter_cluster *cluster)
     }
 }
 
+/* As long as the other events took, so that a busy arbiter still gets through its queue. */
+static uint64_t slice_us(uint64_t pause_us)
+{
+    return pause_us < SLICE_MIN_US ? SLICE_MIN_US : pause_us < SLICE_MAX_US ? pause_us : SLICE_MAX_US;
+}
+
 static void on_work(evutil_socket_t fd, short what, void *context)
 {
     struct arbiter *arbiter = context;
-    uint64_t until_us = clock_now_us() + SLICE_US;
+    uint64_t now_us = clock_now_us(), until_us = now_us + slice_us(now_us - arbiter->paused_us);
 
     (void)fd;
     (void)what;
     while (!TAILQ_EMPTY(&arbiter->queue) && clock_now_us() < until_us)
         take_turn(TAILQ_FIRST(&arbiter->queue));
     if (!TAILQ_EMPTY(&arbiter->queue)) {
+        arbiter->paused_us = clock_now_us();
         loop_add_after(arbiter->work, 0);
         return;
     }

@@ -18,7 +18,7 @@ USES = {
     "agent": ("common", "db"),
     "dbworker": ("common", "db"),
     "rebuild": ("common", "db"),
-    "arbiter": ("common",),
+    "arbiter": ("common", "db"),
     "vipd": ("common",),
     "gate": ("common",),
     "hooks": ("common",),

@@ -2,6 +2,7 @@
 
 Only LIVE of them have running partners, as this machine must run those too; the others have never formed, and their hosts refuse connections.
 During the reloads each live cluster has lost one partner, so its leader depends on the arbiter's answers.
+Their files are in memory, to keep the run short; what a real disk adds to a start is measured with ON_DISK clusters.
 """
 
 import os
@@ -13,7 +14,8 @@ from bed.host import BedError
 from crowd import Crowd, descriptor_limit
 
 CLUSTERS = 10000
-LIVE = 200
+LIVE = 100
+ON_DISK = 500
 RELOADS = 5
 REST_S = 3
 
@@ -55,10 +57,21 @@ def measure_reloads(crowd, names, live):
     return reloads, answers
 
 
+def measure_on_disk():
+    """(ms of a restart, kB) for each cluster."""
+    with Crowd("release") as crowd:
+        crowd.write(["down%d" % i for i in range(ON_DISK)])
+        crowd.start()
+        crowd.stop()
+        return 1000 * seconds(crowd.start) / ON_DISK, crowd.disk_kb() / ON_DISK
+
+
 def bench_arbiter():
+    on_disk = measure_on_disk()
+    print("bench: arbiter on disk: start_ms_each=%.1f kb_each=%.0f" % on_disk, flush=True)
     live = ["live%d" % i for i in range(LIVE)]
     names = live + ["down%d" % i for i in range(CLUSTERS - LIVE)]
-    with Crowd("release") as crowd:
+    with Crowd("release", "/dev/shm") as crowd:
         crowd.write(live)
         crowd.start()
         crowd.start_partners(live)
@@ -71,15 +84,17 @@ def bench_arbiter():
         start = seconds(crowd.start)
         crowd.wait_led(live)
         memory_kb, load, descriptors = usage(crowd)
+        print("bench: arbiter in memory: adding_s=%.1f start_s=%.1f memory_kb=%.0f" % (adding, start, memory_kb), flush=True)
         crowd.stop("db2")
         crowd.wait_led(live, ["db1"])
         reloads, answers = measure_reloads(crowd, names, live)
-        rows = {"start, until the last cluster runs": "%.1f s" % start,
+        rows = {"start, until the last cluster runs, with files in memory": "%.1f s" % start,
+                "restart of %d clusters on disk" % ON_DISK: "%.1f ms and %.0f kB for each" % on_disk,
                 "reload that adds %d clusters" % (CLUSTERS - LIVE): "%.1f s" % adding,
                 "reload that replaces one, median of %d" % RELOADS: "%.2f s; no connection or leader lost" % statistics.median(reloads),
                 "slowest `mhactl status` during those": "%.0f ms" % (1000 * max(answers)),
                 "memory": "%.0f MB, %.0f kB for each cluster" % (memory_kb / 1024, memory_kb / CLUSTERS),
-                "disk": "%.0f kB for each cluster" % (crowd.disk_kb() / CLUSTERS),
+                "files": "%.0f kB for each cluster" % (crowd.disk_kb() / CLUSTERS),
                 "processor": "%.0f%% of one core" % load,
                 "open files": "%d, with a limit of %d" % (descriptors, descriptor_limit()),
                 "with only the live clusters": "%.0f kB of memory and %.0f kB of disk for each, %.0f%% of one core" % (
