@@ -1,5 +1,4 @@
 /* Readings of the file, one at a time, and those who wait for them. */
-#include <malloc.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -37,7 +36,6 @@ static void *read_file(void *context)
     if (stat(reload->path, &reload->found) != 0)
         reload->found = (struct stat){0};
     reload->err.code = arbiter_settings_load(reload->path, &reload->settings, &reload->err);
-    malloc_trim(0); /* the parser took ten times the file's size */
     eventfd_write(reload->done_fd, 1);
     return NULL;
 }

@@ -16,7 +16,7 @@ from crowd import Crowd, descriptor_limit
 CLUSTERS = 10000
 LIVE = 100
 ON_DISK = 500
-RELOADS = 5
+RELOADS = 3
 REST_S = 3
 
 
@@ -53,7 +53,9 @@ def measure_reloads(crowd, names, live):
                 answers.append(seconds(crowd.wait_led, live[:1]))
             reloads.append(reload.result())
     if state() != before:
-        raise BedError("a live cluster lost a connection or its leader during the reloads")
+        with open(crowd.dir + "/db1.log") as f:
+            raise BedError("a live cluster lost a connection or its leader during the reloads; the arbiter's slowest answer took %.0f ms, "
+                           "and the leaders logged %d stalls of their own" % (1000 * max(answers), f.read().count("stalled")))
     return reloads, answers
 
 

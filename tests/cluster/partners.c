@@ -24,7 +24,7 @@ int main(int argc, char **argv)
 
     if (argc != 5)
         fail(NULL, "usage: partners ARBITER_CONF NODE ADDRESS DIR");
-    log_open(argv[2], LOG_LEVEL_ERROR);
+    log_open(argv[2], LOG_LEVEL_WARNING);
     if (arbiter_settings_read(argv[1], &settings, &err) || net_new(base, &net, &err) ||
         net_listen(net, argv[3], &err))
         fail(NULL, err.text);
