@@ -1,5 +1,6 @@
 /* The clusters that run, brought into line with the file. Opening one waits for the disk several times, so
  * they queue, and votes are served in between. */
+#include <fcntl.h>
 #include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,10 +8,12 @@
 
 #include "arbiter/arbiter.h"
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/loop.h"
 
 #define SLICE_MIN_US MS_TO_US(5)
 #define SLICE_MAX_US MS_TO_US(20) /* one heartbeat of the profile "fast" */
+#define DESCRIPTORS_KEPT 4096     /* or a third of all */
 #define RETRY_US MS_TO_US(5000)
 
 static void enqueue(struct arbiter_cluster *cluster)
@@ -76,6 +79,18 @@ static void on_fatal(void *context, const char *why)
     event_base_loopbreak(cluster->arbiter->base);
 }
 
+/* Some are kept for connections and reloads. How many a store takes depends on its file system (files.h:
+ * pin), so the kernel is asked: it hands out the lowest free number. */
+static bool has_descriptors(void)
+{
+    uint64_t most = arbiter_descriptors_max();
+    int fd = open("/", O_PATH | O_CLOEXEC);
+    bool has = fd >= 0 && ((uint64_t)fd + DESCRIPTORS_KEPT < most || (uint64_t)fd < most / 3 * 2);
+
+    io_close(&fd);
+    return has;
+}
+
 static enum error_code open_group(struct arbiter_cluster *cluster, struct error *err)
 {
     static const struct group_callbacks callbacks = {
@@ -94,7 +109,7 @@ static enum error_code open_group(struct arbiter_cluster *cluster, struct error 
                                   .trace = arbiter->trace,
                                   .small = true};
 
-    if (arbiter->running_count >= arbiter_descriptors_max() / 2) /* the rest is for connections */
+    if (!has_descriptors())
         return error_set(err, ERR_BUSY,
                          "the limit of %llu open files leaves no room for it; raise LimitNOFILE",
                          (unsigned long long)arbiter_descriptors_max());

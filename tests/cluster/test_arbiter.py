@@ -113,7 +113,7 @@ def test_a_store_that_fails_is_tried_again(crowd):
 
 
 def test_too_few_descriptors(crowd):
-    crowd.write(["c%d" % i for i in range(130)])
+    crowd.write(["c%d" % i for i in range(150)])
     crowd.start(descriptors=200)
     assert set(findings(crowd)) == {"arbiter-limit", "arbiter-cluster"} and crowd.status("c0")
     crowd.stop()

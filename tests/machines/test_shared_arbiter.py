@@ -98,6 +98,8 @@ def test_the_ten_thousandth_cluster(hosts):
     entry = ('{ cluster = "c%d"; node = "arb"; key_file = "/etc/mha4rdb/all.key"; nodes = ( { name = "a"; address = "127.0.0.1:1"; }, '
              '{ name = "b"; address = "127.0.0.1:2"; }, { name = "arb"; address = "127.0.0.1:7420"; arbiter = true; } ); }')
     arb.write(CONF, 'listen = "0.0.0.0:7420";\nclusters = (\n%s\n);\n' % ",\n".join(entry % i for i in range(10000)))
+    # On the overlay each store takes two descriptors, and this machine may allow no more than 20,000.
+    arb.shell("mount -t tmpfs -o uid=mha4rdb,gid=mha4rdb stores /var/lib/mha4rdb/arbiter")
     arb.shell("mhactl key generate -o /etc/mha4rdb/all.key; systemctl enable --now --no-block mha4rdb-arbiter")
     wait_for("it has started", lambda: not arb.try_("systemctl", "is-active", "mha4rdb-arbiter").returncode, 600, 2)
     line = invitation(blog)
