@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/cluster/level.h"
 #include "common/base/config.h"
 #include "common/group/membership.h"
 
@@ -64,6 +65,17 @@ static bool judge_code(const struct admission *admission, const struct admission
     return error[0] == '\0';
 }
 
+/* 0.2.0, the only version without takes_over, would never replicate at a newer feature level, and gives its
+ * server no certificate. A lone database host reaches the newest level within seconds. */
+static bool is_too_old(const struct admission_cluster *cluster, const Mha__JoinRequest *asked)
+{
+    unsigned data = 0;
+
+    for (unsigned i = 0; i < cluster->count; i++)
+        data += !cluster->members[i].arbiter;
+    return !asked->arbiter && !asked->takes_over && (cluster->level > LEVEL_SETTINGS || data == 1);
+}
+
 /* Is it somebody who can be a member? */
 static bool judge_host(const struct admission_cluster *cluster, const Mha__JoinRequest *asked, char *error)
 {
@@ -75,6 +87,10 @@ static bool judge_host(const struct admission_cluster *cluster, const Mha__JoinR
                  "mhactl there (%.20s) uses version %u of the join protocol, and %s version %d; install the "
                  "same version on both",
                  asked->program_version, asked->version, cluster->self, ADMISSION_VERSION);
+    else if (is_too_old(cluster, asked))
+        snprintf(error, ADMISSION_TEXT_BYTES,
+                 "mha4rdb %.20s is too old for this cluster; install the version that %s runs",
+                 asked->program_version, cluster->self);
     else if (strlen(asked->name) >= GROUP_NAME_BYTES || !group_name_valid(asked->name))
         snprintf(error, ADMISSION_TEXT_BYTES,
                  "\"%.80s\" cannot be a node's name: use letters, digits, \"_\", \".\" and \"-\", %d at "

@@ -42,6 +42,7 @@ struct admission_cluster {
     const char *server_kind; /* mariadb, mysql */
     bool accounts_per_node;
     unsigned data_max;
+    unsigned level;   /* the feature level in force */
     uint64_t primary; /* the present one, or the last; 0: none yet */
     unsigned count;
     const struct group_member *members;

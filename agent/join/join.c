@@ -352,6 +352,7 @@ static struct admission_cluster describe_cluster(struct agent *agent,
                                               .accounts_per_node =
                                                   db_distinguishes_nodes(&agent->settings->database),
                                               .data_max = AGENT_DATA_NODES_MAX,
+                                              .level = agent->state.level,
                                               .primary = agent->state.primary.node,
                                               .count = group_member_count(agent->group),
                                               .members = members};

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/cluster/level.h"
 #include "agent/join/steps.h"
 
 #define NOW_US 5000000000ull
@@ -55,6 +56,27 @@ static void is_refused(struct admission *admission, const char *why)
         printf("\n    %s\n", error);
     CU_ASSERT_PTR_NOT_NULL(strstr(error, why));
     CU_ASSERT_EQUAL(memcmp(&before, admission, sizeof before), 0);
+}
+
+static void an_older_version(void)
+{
+    struct admission admission = begin(false);
+
+    request.takes_over = false;
+    cluster.level = LEVEL_FIRST; /* just after setup */
+    is_refused(&admission, "too old");
+    add("arb", "192.0.2.13:7420", true);
+    is_refused(&admission, "too old");
+    add("db3", "192.0.2.14:7420", false);
+    cluster.level = LEVEL_OPERATIONS;
+    is_refused(&admission, "too old");
+    cluster.level = LEVEL_SETTINGS; /* half upgraded */
+    CU_ASSERT(comes(&admission, "192.0.2.12:40000", 0));
+
+    admission = begin(true);
+    request.takes_over = false;
+    cluster.level = LEVEL_NEWEST;
+    CU_ASSERT(comes(&admission, "192.0.2.12:40000", 0));
 }
 
 static void one_host_for_a_time(void)
@@ -249,6 +271,7 @@ int main(void)
     CU_add_test(suite, "what cannot be a member", what_cannot_be_a_member);
     CU_add_test(suite, "a place that is free", a_place_that_is_free);
     CU_ADD_TEST(suite, only_a_dead_namesake_is_displaced);
+    CU_ADD_TEST(suite, an_older_version);
     CU_ADD_TEST(suite, the_primary_stays);
     CU_ADD_TEST(suite, mistakes_in_replacing);
     CU_ADD_TEST(suite, the_dead_go_first_and_the_living_last);
