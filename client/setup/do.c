@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "client/setup/certificate.h"
+#include "client/setup/encryption.h"
 #include "client/setup/plan.h"
 #include "client/setup/run.h"
 #include "client/setup/server.h"
@@ -109,6 +110,7 @@ static enum error_code restart(const struct setup_plan *plan, const struct step 
     if (code == ERR_OK)
         return plan->host.runs ? ERR_OK : check_started(&plan->host, &visitor, err);
     name_reason(plan->host.unit, err);
+    encryption_explain(&plan->host, err);
     for (const struct step *edit = step; edit > plan->steps;)
         if ((--edit)->before)
             file_write(edit->path, edit->before, FILE_PUBLIC, &second);

@@ -9,6 +9,7 @@
 #include "client/setup/edit.h"
 #include "client/setup/find.h"
 #include "client/setup/notice.h"
+#include "common/base/text.h"
 
 #define SETTING "database.replication_tls"
 
@@ -212,4 +213,13 @@ void encryption_compare(struct setup_plan *plan, const struct rendering *renderi
         plan_notice(plan,
                     "Only TLS needs the restart. --no-tls avoids it, and leaves replication unencrypted.");
     text_add(restart, "%sit has not loaded a TLS certificate", restart->size ? ", " : "");
+}
+
+void encryption_explain(const struct setup_host *host, struct error *err)
+{
+    if (strstr(err->text, "SSL") && uses_ours(host))
+        text_append(err->text, sizeof err->text,
+                    ". If AppArmor, SELinux or its unit confines the server, allow it to read %s, and run "
+                    "this again; or create the cluster with --no-tls",
+                    CERTIFICATE_FILE);
 }

@@ -34,5 +34,7 @@ enum error_code encryption_plan(struct setup_plan *plan, const struct rendering 
 void encryption_render(const struct rendering *rendering, struct text *options);
 /* Adds to the reasons for a restart, and announces what TLS changes for applications. */
 void encryption_compare(struct setup_plan *plan, const struct rendering *rendering, struct text *restart);
+/* `err` says why the server did not start. Adds a remedy if it blames TLS and the certificate is ours. */
+void encryption_explain(const struct setup_host *host, struct error *err);
 
 #endif

@@ -1,6 +1,8 @@
 """`mhactl setup` on MariaDB and MySQL: replication is encrypted, and the operator is told what changes first."""
 
 import contextlib
+import os
+import shutil
 import socket
 import subprocess
 import sys
@@ -8,7 +10,7 @@ import sys
 import pytest
 
 from hosts import join_line
-from machines import VIP, wait_for
+from machines import HERE, VIP, wait_for
 from one_host import files
 
 SETUP = "mhactl setup --cluster shop --vip " + VIP
@@ -16,6 +18,7 @@ OURS = "/etc/mha4rdb/server.pem"
 OWN_OPTIONS = "/etc/mysql/mariadb.conf.d/60-own.cnf"
 NEEDS_NO_RESTART = "[mysqld]\nlog_bin = own\nlog_slave_updates = 1\nbind_address = 0.0.0.0\n"
 QUESTION = "Continue? [y/N]"
+RELEASED = os.path.join(HERE, "../../build/releases/3af9eec/build/release/")
 ETH_P_ALL = 3
 SO_RCVBUFFORCE = 33
 
@@ -177,6 +180,42 @@ def test_restart_for_tls_alone(hosts):
     said = on_a_terminal(db1, SETUP + " --yes")
     assert said.returncode == 0 and QUESTION not in said.stdout
     assert presented(hosts, db1) in db1.read(OURS)
+
+
+def test_certificate_hidden_from_the_server(hosts):
+    """As under AppArmor: the server's user can read the file, but the server cannot."""
+    db1 = hosts.add("db1", "mariadb")
+    db1.write("/etc/systemd/system/mariadb.service.d/confined.conf", "[Service]\nInaccessiblePaths=-%s\n" % OURS)
+    db1.shell("systemctl daemon-reload")
+    db1.create_application()
+    said = db1.try_(*SETUP.split())
+    print(said.stdout)
+    reason = said.stdout.partition("running again with the old ones")[2]
+    assert said.returncode == 1 and OURS in reason and "--no-tls" in reason
+    db1.sql("INSERT INTO shop.writes VALUES (1)")
+    db1.shell(SETUP + " --no-tls")
+    assert "replication_tls = false" in db1.read("/etc/mha4rdb/agent.conf")
+
+
+def test_joins_across_versions(hosts):
+    new, old = hosts.add("db1", "mariadb"), hosts.add("db2", "mariadb")
+    shutil.copy(RELEASED + "mhactl", old.root + "/usr/bin")
+    for program in ("agent", "dbworker", "vipd"):
+        shutil.copy(RELEASED + "mha4rdb-" + program, old.root + "/usr/sbin")
+    shutil.copytree(RELEASED + "../../packaging/samples", old.root + "/usr/share/mha4rdb/samples", dirs_exist_ok=True)
+    # 0.2.0 does not find a server that its unit starts through a shell.
+    old.write("/etc/systemd/system/mariadb.service.d/direct.conf", "[Service]\nExecStart=\nExecStart=/usr/sbin/mariadbd\n")
+    old.shell("systemctl daemon-reload")
+    before = files(old)
+    said = old.try_("sh", "-c", join_line(new.shell(SETUP)))
+    assert said.returncode == 1 and "0.2.0 is too old" in said.stdout and files(old) == before
+
+    hosts.destroy(new)
+    new = hosts.add("db3", "mariadb")
+    print(new.shell(join_line(old.shell(SETUP))))
+    old.create_application()
+    wait_for("it replicates", lambda: "shop" in new.sql("SHOW DATABASES"), 60, 0.2)
+    assert "replication_tls = false" in new.read("/etc/mha4rdb/agent.conf") and OURS not in files(new)
 
 
 def test_postgresql_restart_is_announced(hosts):
