@@ -313,6 +313,7 @@ ELSEWHERE = {
     "arbiter-file": "cluster/test_arbiter.py::test_a_mistake_changes_nothing",
     "arbiter-cluster": "cluster/test_arbiter.py::test_a_damaged_store",
     "arbiter-limit": "cluster/test_arbiter.py::test_too_few_descriptors",
+    "two-voters": "machines/test_replacing.py::test_two_voters",
     "numbers-reset": "cluster/test_reset.py::test_reset_of_the_primary",
     "rebuild-socket": "cluster/test_rebuild_tools.py::test_a_socket_that_nobody_listens_on",
     "rebuild-program": "cluster/test_operator.py::test_check_names_a_program_that_a_rebuild_lacks",

@@ -109,8 +109,18 @@ def test_dead_hosts(hosts, server):
     join(new_db2, db3, "--replace db1")
     wait_for_files(new_db2, db3, new_arb)
     wait_forgotten("db1", new_db2, db3)
-    new_db2.shell("mhactl member remove arb")
-    assert "only two members vote" in new_db2.try_("mhactl", "check").stdout
+    hosts.assert_nothing_lost()
+
+
+def test_two_voters(hosts):
+    db1, db2, arb = hosts.cluster("mariadb")
+    db1.shell("mhactl member remove arb")
+    assert re.search(r"only two members vote.*\n +mhactl invite --arbiter\n", db1.shell("mhactl check"))
+    hosts.destroy(arb)
+    arb = hosts.add("arb", None, 23)
+    arb.shell(join_line(db1.shell("mhactl invite --arbiter")))
+    wait_for_files(db1, db2, arb)
+    assert "two members" not in db1.shell("mhactl check")
     hosts.assert_nothing_lost()
 
 
