@@ -191,6 +191,8 @@ static enum error_code plan_undo(struct setup_plan *plan, const char *conf, stru
     stop_programs(plan);
     if (postgresql)
         code = postgresql_plan_open(plan, conf, err);
+    else if (database && !plan->host.runs) /* crash recovery needs the binary log, which our options name */
+        plan_add_command(plan, STEP_COMMAND, "start the server", "systemctl start %s", plan->host.unit);
     forget_group(plan);
     if (code == ERR_OK && access(SETUP_UNDO_LOG, F_OK) == 0)
         code = undo_log_visit(&visitor, err);
@@ -198,7 +200,8 @@ static enum error_code plan_undo(struct setup_plan *plan, const char *conf, stru
     if (code == ERR_OK && !undo_log_made(FILES_AGENT))
         remove_manual(plan, conf);
     if (code == ERR_OK && database && !postgresql && !plan->host.runs)
-        plan_add_command(plan, STEP_COMMAND, "start the server", "systemctl start %s", plan->host.unit);
+        plan_add_command(plan, STEP_COMMAND, "restart the server with its own options",
+                         "systemctl restart %s", plan->host.unit);
     if (code == ERR_OK && database && !postgresql)
         open_server(plan, &facts);
     /* By that file a leave that goes on where another one failed knows that there is a server to open. */
