@@ -651,6 +651,11 @@ static const struct row rows[] = {
      "SELECT VARIABLE_NAME, VARIABLE_VALUE, VARIABLE_SOURCE <> 'COMPILED' FROM "
      "performance_schema.global_variables "
      "LEFT JOIN performance_schema.variables_info USING (VARIABLE_NAME) ORDER BY 1"},
+    {STATEMENT_PERSISTED_OPEN, MYSQL,
+     "SELECT NOT @@performance_schema OR EXISTS (SELECT 1 FROM performance_schema.persisted_variables WHERE "
+     "VARIABLE_NAME IN ('read_only', 'super_read_only', 'skip_replica_start', 'skip_slave_start', "
+     "'init_file') "
+     "AND VARIABLE_VALUE NOT IN ('ON', '1'))"},
     {STATEMENT_FOLLOW_FILES, MYSQL,
      "SELECT GROUP_CONCAT(VARIABLE_NAME ORDER BY 1 SEPARATOR ', ') FROM performance_schema.variables_info "
      "WHERE FIND_IN_SET(VARIABLE_NAME, ?1) AND VARIABLE_SOURCE NOT IN ('DYNAMIC', 'PERSISTED', "

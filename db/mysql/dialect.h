@@ -180,6 +180,7 @@ enum statement {
     STATEMENT_ALL_VARIABLES,   /* name, value, and whether somebody has set it */
     STATEMENT_PLUGIN_OPTIONS,  /* likewise: the options that would load the operator's plugins */
     STATEMENT_FOLLOW_FILES,    /* those of the variables ?1 for which nothing overrides the option files */
+    STATEMENT_PERSISTED_OPEN,  /* MySQL only: SET PERSIST may make it boot writable, or replicating */
     STATEMENT_CHECK_POSITIONS, /* MariaDB only: the engine of its position as a replica, if that is not InnoDB
                                 */
     STATEMENT_CHECK_PLUGINS,

@@ -193,3 +193,57 @@ enum error_code sql_check_pending(struct session *session, const char *printed, 
     text_free(&different);
     return code == ERR_REFUSED && session_lacks_privilege(session) ? ERR_OK : code;
 }
+
+/* ---- how it will start ---- */
+
+static bool turns_on(const char *options, const char *name)
+{
+    char value[CATALOGUE_VALUE_BYTES];
+    double number;
+
+    return find_option(options, name, value) && read_number(value, &number) && number == 1;
+}
+
+/* `all`: the files' options, then the command line's. */
+static bool ends_with_next_start(const struct db_finding *finding, const char *files, const char *all)
+{
+    const char *name = finding->subject;
+    char ignored[CATALOGUE_VALUE_BYTES];
+
+    if (strcmp(finding->name, finding_name(FINDING_BOOTS_WRITABLE)) == 0) {
+        if (!turns_on(all, "read_only"))
+            return false;
+    } else if (strcmp(name, "skip_slave_start") != 0 && strcmp(name, "skip_replica_start") != 0) {
+        return false;
+    }
+    return turns_on(files, name) && turns_on(all, name) && !find_option(all, "init_file", ignored);
+}
+
+enum error_code sql_check_next_start(struct session *session, const char *printed,
+                                     const struct server_program *program, struct db_findings *out,
+                                     struct error *err)
+{
+    const char *end = program->line + sizeof program->line;
+    enum error_code code = ERR_OK;
+    struct text all = {0};
+    uint64_t persisted = 0;
+
+    if (end[-2] || end[-3]) /* the command line was cut */
+        return ERR_OK;
+    text_add(&all, "%.*s", (int)strlen(printed) - 1, printed); /* without its newline */
+    for (const char *word = program->line; word < end; word += strlen(word) + 1)
+        if (strncmp(word, "--", 2) == 0)
+            text_add(&all, "%s ", word);
+    for (unsigned i = out->count; !all.failed && i-- > 0;) {
+        if (!ends_with_next_start(&out->items[i], printed, all.data))
+            continue;
+        if (server_of(session) == CATALOGUE_MYSQL)
+            code = session_ask_number(session, STATEMENT_PERSISTED_OPEN, NO_ARGUMENTS, &persisted, err);
+        if (code != ERR_OK || persisted)
+            break;
+        out->count--;
+        memmove(&out->items[i], &out->items[i + 1], (out->count - i) * sizeof out->items[i]);
+    }
+    text_free(&all);
+    return code == ERR_REFUSED ? ERR_OK : code;
+}

@@ -5,6 +5,7 @@
 
 #include "db/adapter.h"
 #include "db/mysql/session.h"
+#include "db/server_program.h"
 
 /* Fills out->settings. */
 enum error_code sql_report_settings(struct session *session, struct db_findings *out, struct error *err);
@@ -15,6 +16,11 @@ enum error_code sql_read_configuration(struct session *session, struct text *con
  * server's --print-defaults. */
 enum error_code sql_check_pending(struct session *session, const char *printed, struct db_findings *out,
                                   struct error *err);
+/* Takes back the findings that the server boots writable, or replicates at boot, where its next start is known
+ * not to: the files say so, and neither its command line, an init_file nor SET PERSIST could undo that. */
+enum error_code sql_check_next_start(struct session *session, const char *printed,
+                                     const struct server_program *program, struct db_findings *out,
+                                     struct error *err);
 
 /* Whether a server that started with that value in a file could show `running`. It rounds sizes, and expands
  * and reorders lists, so in doubt it could. Pure. */
