@@ -218,7 +218,7 @@ static enum ctl_exit set_up(struct joining *joining)
     }
     if (!failed)
         failed = setup_plan(&joining->spec, &joining->here, &plan, &err);
-    if (!failed && plan->holds_data)
+    if (!failed && (plan->holds_data || joining->spec.configuration))
         notice_print(plan, ctl->json ? ctl->err : ctl->out);
     if (!failed && joining->dry_run)
         setup_print(plan, ctl->out);

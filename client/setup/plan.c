@@ -186,7 +186,8 @@ static void plan_settings(struct setup_plan *plan, const struct rendering *rende
     encryption_compare(plan, rendering, &restart);
     if (plan->carries)
         text_add(&restart, "%sit gets the primary's settings", restart.size ? ", " : "");
-    notice_options(plan, options, rendering->facts);
+    if (plan->holds_data || rendering->spec->role == SETUP_FIRST)
+        notice_options(plan, options, rendering->facts);
     if (!rendering->facts->asked) {
         plan_add_command(plan, STEP_RESTART, "start the server with its new options", "systemctl start %s",
                          host->unit);
