@@ -196,7 +196,7 @@ typedef enum error_code adapter_operation(struct adapter *adapter, struct adapte
 struct db_finding {
     const char *name; /* of finding.h */
     char subject[64];
-    char problem[256];
+    char problem[320];
     char remedy[512];
     bool fatal;
 };

@@ -50,6 +50,29 @@ static void check_binary(pid_t server, struct db_findings *out)
              "%.140s has changed since the server started: an update takes effect only with a restart", path);
 }
 
+static bool has_found(const struct db_findings *findings, enum finding what)
+{
+    for (unsigned i = 0; i < findings->count; i++)
+        if (strcmp(findings->items[i].name, finding_name(what)) == 0)
+            return true;
+    return false;
+}
+
+/* Nobody is told to restart a server that would not start again. */
+static void check_restart(pid_t server, struct db_findings *out)
+{
+    unsigned kept = 0;
+
+    if (!has_found(out, FINDING_CONFIGURATION_ERROR)) {
+        check_binary(server, out);
+        return;
+    }
+    for (unsigned i = 0; i < out->count; i++)
+        if (strcmp(out->items[i].name, finding_name(FINDING_RESTART_PENDING)) != 0)
+            out->items[kept++] = out->items[i];
+    out->count = kept;
+}
+
 static enum error_code complete_configuration(struct worker *worker)
 {
     struct text *configuration = &worker->check_text;
@@ -88,7 +111,7 @@ static void check_job(void *context)
     if (worker->check_code == ERR_OK && order->configuration)
         worker->check_code = complete_configuration(worker);
     else if (worker->check_code == ERR_OK && !order->regular)
-        check_binary(order->server, &worker->findings);
+        check_restart(order->server, &worker->findings);
 }
 
 /* A primary writes its record again (worker_upkeep.c), which corrects its replicas too. */
@@ -126,14 +149,6 @@ static void on_check_timer(void *arg)
 
     atomic_store(&worker->check_call.stop, STOP_DEADLINE);
     worker->kind->interrupt(worker->adapter, CONN_CHECK);
-}
-
-static bool has_found(const struct db_findings *findings, enum finding what)
-{
-    for (unsigned i = 0; i < findings->count; i++)
-        if (strcmp(findings->items[i].name, finding_name(what)) == 0)
-            return true;
-    return false;
 }
 
 static void answer(struct worker *worker)

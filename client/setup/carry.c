@@ -18,6 +18,7 @@
 
 #define AGAIN ", and run this command again"
 #define NO_ARCHIVING "archive_mode = off # until mhactl join has restarted the server\n"
+#define PRIVATE "-private"
 #define OLD_RULES ".before-join"
 
 /* ---- what the server has now ---- */
@@ -156,6 +157,14 @@ static enum error_code plan_time_zone(struct setup_plan *plan, const struct carr
 
 /* ---- files ---- */
 
+static void name_file(const struct setup_host *host, const char *part, char path[SETUP_PATH_BYTES])
+{
+    const char *ours = host->options_file, *extension = strrchr(ours, '.');
+
+    snprintf(path, SETUP_PATH_BYTES, "%.*s%s" CARRY_SUFFIX "%s", (int)(extension - ours), ours, part,
+             extension);
+}
+
 /* A restart that fails empties a new file again. */
 static void plan_carried(struct setup_plan *plan, const char *why, const char *path, struct text *text,
                          bool secret)
@@ -201,13 +210,27 @@ static void plan_resets(struct setup_plan *plan, struct text *statements)
         text_free(&before);
 }
 
+static void plan_hidden(struct setup_plan *plan, const struct text *lines)
+{
+    char path[SETUP_PATH_BYTES];
+    struct text text = {0};
+
+    name_file(&plan->host, PRIVATE, path);
+    if (!lines->size && access(path, F_OK) != 0)
+        return;
+    text_add(&text, "# From mhactl join: settings of the primary that may hold passwords.\n[mysqld]\n%s",
+             lines->size ? lines->data : "");
+    plan_carried(plan, "the primary's settings that may hold passwords", path, &text, true);
+}
+
 static enum error_code plan_settings(struct setup_plan *plan, struct carry *carry, const char *path,
                                      struct error *err)
 {
     bool postgresql = plan->host.server == SETUP_POSTGRESQL;
     struct text text = {0};
 
-    if (!carry->file.size && access(path, F_OK) != 0)
+    plan_hidden(plan, &carry->hidden);
+    if (!carry->variables.size && !carry->file.size && access(path, F_OK) != 0)
         return ERR_OK;
     text_add(
         &text,
@@ -282,8 +305,11 @@ static enum error_code decide(struct setup_plan *plan, const struct words *prima
     struct server_facts own = {0};
     struct text earlier = {0}, ours = {0};
     enum error_code code = ask_own(&plan->host, facts, &own, err);
+    char hidden[SETUP_PATH_BYTES];
 
+    name_file(&plan->host, PRIVATE, hidden);
     file_read(path, &earlier, NULL);
+    file_read(hidden, &earlier, NULL);
     if (code == ERR_OK && server != SETUP_POSTGRESQL)
         code = file_read_sample(server == SETUP_MARIADB ? "mariadb.cnf" : "mysql.cnf", &ours, err);
     const struct carry_host host = {.server = carry_server(server),
@@ -302,20 +328,13 @@ static enum error_code decide(struct setup_plan *plan, const struct words *prima
     return code;
 }
 
-static void name_file(const struct setup_host *host, char path[SETUP_PATH_BYTES])
-{
-    const char *ours = host->options_file, *extension = strrchr(ours, '.');
-
-    snprintf(path, SETUP_PATH_BYTES, "%.*s" CARRY_SUFFIX "%s", (int)(extension - ours), ours, extension);
-}
-
 static enum error_code plan_all(struct setup_plan *plan, const struct words *primary,
                                 const struct server_facts *facts, struct carry *carry, struct error *err)
 {
     const struct setup_host *host = &plan->host;
     char path[SETUP_PATH_BYTES];
 
-    name_file(host, path);
+    name_file(host, "", path);
     if (decide(plan, primary, facts, path, carry, err) != ERR_OK)
         return err->code;
     if (!facts->replicates && words_find(primary, "archive_mode")) {
@@ -369,7 +388,7 @@ void carry_plan_archiving(struct setup_plan *plan)
     char path[SETUP_PATH_BYTES];
     struct text text = {0};
 
-    name_file(&plan->host, path);
+    name_file(&plan->host, "", path);
     if (plan_read(plan, path, &text, NULL) != ERR_OK)
         return;
     text_replace(&text, NO_ARCHIVING, "");

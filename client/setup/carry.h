@@ -26,8 +26,10 @@ struct carry_host {
 
 /* Zeroed at first. No secret is in `carried`, `scaled` or `left`, which are lists for people. */
 struct carry {
-    struct text file;      /* its lines; empty: none */
-    struct text variables; /* the same, as "name\tvalue" lines */
+    struct text file; /* its lines; empty: none */
+    struct text
+        hidden; /* MariaDB, MySQL: lines that may hold secrets; the agent must be able to read `file` */
+    struct text variables; /* both, as "name\tvalue" lines */
     struct text resets;    /* statements that remove what would override the file */
     struct text carried, scaled, left;
     struct text libraries, locales; /* that this host must have, separated by commas */

@@ -79,20 +79,21 @@ static void write_setting(const struct carry_host *host, const struct setting *s
     bool postgresql = host->server == CATALOGUE_POSTGRESQL;
     const char *name = setting->name;
     char quote = postgresql ? '\'' : '"', ignored[1];
+    bool secret = catalogue_may_be_secret(host->server, name, value);
+    struct text *file = secret && !postgresql ? &out->hidden : &out->file;
 
-    text_add(&out->file, "%s%s = %c", postgresql ? "" : "loose_", catalogue_option(host->server, name),
-             quote);
+    text_add(file, "%s%s = %c", postgresql ? "" : "loose_", catalogue_option(host->server, name), quote);
     for (const char *at = value; *at; at++)
         if (*at == '\n' || *at == '\r')
-            text_add(&out->file, "\\%c", *at == '\n' ? 'n' : 'r');
+            text_add(file, "\\%c", *at == '\n' ? 'n' : 'r');
         else
-            text_add(&out->file, "%s%c", *at == quote || *at == '\\' ? "\\" : "", *at);
-    text_add(&out->file, "%c\n", quote);
+            text_add(file, "%s%c", *at == quote || *at == '\\' ? "\\" : "", *at);
+    text_add(file, "%c\n", quote);
     text_add(&out->variables, "%s\t%.*s\n", name, (int)strcspn(value, "\n"), value);
     if (find_own(host, "auto ", name, ignored, sizeof ignored))
         text_add(&out->resets,
                  postgresql ? "ALTER SYSTEM RESET \"%s\";\n" : "RESET PERSIST IF EXISTS `%s`;\n", name);
-    out->secret |= catalogue_may_be_secret(host->server, name, value);
+    out->secret |= secret && postgresql;
     announce(host, name, value, out);
 }
 
@@ -227,16 +228,16 @@ enum error_code carry_decide(const struct words *primary, const struct carry_hos
         if (carry_setting(host, &setting, words_number(primary, CONFIGURATION_MEMORY), out, err) != ERR_OK)
             return err->code;
     }
-    if (out->file.failed || out->variables.failed || out->resets.failed || out->carried.failed ||
-        out->libraries.failed || out->locales.failed)
+    if (out->file.failed || out->hidden.failed || out->variables.failed || out->resets.failed ||
+        out->carried.failed || out->libraries.failed || out->locales.failed)
         return error_set(err, ERR_NO_MEMORY, "no memory for the primary's settings");
     return ERR_OK;
 }
 
 void carry_free(struct carry *carry)
 {
-    struct text *all[] = {&carry->file,   &carry->variables, &carry->resets,    &carry->carried,
-                          &carry->scaled, &carry->left,      &carry->libraries, &carry->locales};
+    struct text *all[] = {&carry->file,   &carry->hidden, &carry->variables, &carry->resets, &carry->carried,
+                          &carry->scaled, &carry->left,   &carry->libraries, &carry->locales};
 
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
         text_free(all[i]);

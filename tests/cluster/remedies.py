@@ -327,5 +327,6 @@ ELSEWHERE.update({name: "db/test_check_postgresql.py::test_" + test for name, te
 ELSEWHERE["slots-full"] = "db/test_check_postgresql.py::test_slots_that_are_all_taken"
 ELSEWHERE["subscription-commits"] = "db/test_subscriptions.py::test_without_the_guard"
 ELSEWHERE["configuration-error"] = "db/test_files_postgresql.py::test_each_mistake_is_named"
-ELSEWHERE.update(dict.fromkeys(("access-rules-differ", "service-missing", "restart-pending", "binary-replaced"), "machines/test_alike.py::test_postgresql"))
+ELSEWHERE.update(dict.fromkeys(("access-rules-differ", "service-missing", "restart-pending", "binary-replaced"),
+                               "machines/test_alike.py::test_postgresql"))
 ELSEWHERE["limit-smaller"] = "cluster/test_remedies_postgresql.py::test_a_limit_that_differs"

@@ -1,6 +1,7 @@
 """An application that works on one host works on the other: what `mhactl join` carries over, and the differences that `mhactl check` names."""
 
 import json
+import os
 import re
 import sys
 
@@ -79,7 +80,8 @@ def halve_memory(host):
 
 def assert_secret_kept(*hosts):
     for host in hosts:
-        assert SECRET not in host.shell("journalctl -u 'mha4rdb-*'; mhactl -o json status; runuser -u nobody -- grep -rs --include='*carried*' . /etc || true")
+        assert SECRET not in host.shell("journalctl -u 'mha4rdb-*'; mhactl -o json status; "
+                                        "runuser -u nobody -- grep -rs --include='*carried*' . /etc || true")
 
 
 @pytest.mark.parametrize("server", ["mariadb", "mysql"])
@@ -91,6 +93,7 @@ def test_option_files(hosts, server):
         host.write("/etc/hosts", CLIENT + " app1.example.com\n", "a")
         if server == "mysql":
             host.shell("update-alternatives --set my.cnf /etc/mysql/mysql.cnf")
+            host.do("ln", "-sf", os.environ["MHA_MYSQL"] + "/bin/mysql_tzinfo_to_sql", "/usr/bin")
     db1.shell("mysql_tzinfo_to_sql /usr/share/zoneinfo/Asia/Kathmandu Asia/Kathmandu | %s mysql" % db1.client)
     db1.write(options, r"""[mysqld]
         port = 3307
@@ -219,7 +222,8 @@ def test_postgresql(hosts):
     db1.sql("ALTER SYSTEM SET shared_buffers = '200MB'")
     replace_binary(db1, "/usr/lib/postgresql/*/bin/postgres")
     rules, setting, service, pending, _binary = expect(
-        db1, ("access-rules-differ", "db1", "pg_hba.conf"), ("settings-differ", "db1", "statement_timeout"), ("service-missing", "db1", "mha4rdb-gate"),
+        db1, ("access-rules-differ", "db1", "pg_hba.conf"), ("settings-differ", "db1", "statement_timeout"),
+        ("service-missing", "db1", "mha4rdb-gate"),
         ("restart-pending", "db1", "restart"), ("binary-replaced", "db1", "restart"))
     assert rules["problem"].endswith(rule) and pending["problem"].endswith(": shared_buffers")
     db1.write(hba, "\n" + rule.replace(" ", "\t") + " # as on db2", "a")
