@@ -92,15 +92,15 @@ def test_each_mistake_is_named(node):
 def test_what_is_no_mistake(node):
     for file, line in HARMLESS:
         node.configure(line, file)
-        name = line.split()[0]
-        assert [f for f in node.look() if not (f["name"] == "restart-pending" and name in f["problem"])] == [], line
+        assert [f["name"] for f in node.look()] == ["restart-pending"], line  # since the first of them
     assert starts(node.server)
     node.worker.up()
     path = os.path.join(node.server.data, CONF)
     kept = [line for line in lines(path) if not line.startswith("max_connections")]
     with open(path, "w") as f:
         f.writelines(kept)
-    assert node.look() == []
+    [pending] = node.look()
+    assert pending["name"] == "restart-pending" and "max_connections" in pending["problem"]
 
 
 @pytest.mark.full

@@ -39,6 +39,8 @@ def unlike(host, command="check"):
 def expect(host, *keys):
     found = unlike(host)
     assert set(found) == set(keys), found
+    # After each start Debian checks MariaDB's tables, under locks that hold a switchover up.
+    wait_for("the check of the tables is over", lambda: "backup-lock" not in host.try_("mhactl", "-o", "json", "switchover", "--check").stdout, 60, 1)
     assert unlike(host, "switchover --check") == found
     return [found[key] for key in keys]
 
@@ -101,8 +103,8 @@ def test_option_files(hosts, server):
         sql_mode = TRADITIONAL,PIPES_AS_CONCAT
         default_time_zone = Asia/Kathmandu
         transaction_isolation = READ-COMMITTED
-        character_set_server = utf8
-        collation_server = utf8_bin
+        character_set_server = latin1
+        collation_server = latin1_bin
         log_bin_trust_function_creators
         max_allowed_packet = 50000000
         innodb_buffer_pool_size = 512M
