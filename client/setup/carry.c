@@ -364,6 +364,7 @@ enum error_code carry_plan(struct setup_plan *plan, const struct setup_spec *spe
                          "the primary's server has port %u, which is in use on this host: free it (`ss "
                          "-ltnp` shows what has it)" AGAIN,
                          port);
+    plan->carried_port = port;
     if (spec->configuration && !words_read(&primary, spec->configuration))
         code = error_set(err, ERR_REFUSED,
                          "the primary's settings cannot be read; install the same version on both hosts");

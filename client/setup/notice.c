@@ -50,7 +50,7 @@ void notice_options(struct setup_plan *plan, const char *options, const struct s
         plan_notice(plan,
                     "The server will listen on all of this host's addresses, on port %u. Check your "
                     "firewall, and the accounts that may log in from any host.",
-                    plan->host.port);
+                    plan->carried_port ? plan->carried_port : plan->host.port);
     if (!logs && !has(facts, "log_bin_trust_function_creators", "ON"))
         plan_notice(plan, "The binary log will be on, so creating a trigger or a function without SUPER will "
                           "fail with error 1419 (or 1418). Existing ones keep working. To allow it, set "

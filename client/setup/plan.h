@@ -38,9 +38,10 @@ struct setup_plan {
     struct step steps[PLAN_STEPS_MAX];
     bool failed; /* no memory */
 
-    struct text notices; /* one on each line (notice.h) */
-    bool carries;        /* it gets settings of the primary's, which takes a restart */
-    bool holds_data;     /* the server has a user's data, or could not be asked */
+    struct text notices;   /* one on each line (notice.h) */
+    unsigned carried_port; /* the server's port afterwards; 0: host.port */
+    bool carries;          /* it gets settings of the primary's, which takes a restart */
+    bool holds_data;       /* the server has a user's data, or could not be asked */
 };
 
 /* Takes the text over, and leaves `text` empty. */
