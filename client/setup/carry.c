@@ -248,7 +248,6 @@ static void plan_rules(struct setup_plan *plan, const char *theirs, const char *
 {
     static const char *const own_roles[] = {"mha4rdb", POSTGRESQL_REPLICATION_USER, NULL};
     struct text file = {0}, own = {0}, wanted = {0};
-    char copy[SETUP_PATH_BYTES + sizeof OLD_RULES];
 
     if (!theirs) {
         plan_notice(plan,
@@ -263,6 +262,7 @@ static void plan_rules(struct setup_plan *plan, const char *theirs, const char *
     plan->failed |= own.failed || wanted.failed;
     if (!plan->failed && strcmp(own.data, wanted.data) != 0) {
         const char *lost = access_rules_missing(own.data, wanted.data);
+        char copy[SETUP_PATH_BYTES + sizeof OLD_RULES];
         snprintf(copy, sizeof copy, "%s" OLD_RULES, path);
         plan_notice(plan, "Carried from the primary: the rules in %s.", path);
         if (lost) {

@@ -113,7 +113,7 @@ bool sql_option_gives(const char *name, const char *in_file, const char *running
 {
     char list[CATALOGUE_VALUE_BYTES], *rest;
     double wanted, has;
-    bool numbers[] = {read_number(in_file, &wanted), read_number(running, &has)};
+    const bool numbers[] = {read_number(in_file, &wanted), read_number(running, &has)};
 
     if (numbers[0] || numbers[1]) /* an enumeration can be set by its number */
         return numbers[0] != numbers[1] || number_gives(name, wanted, has);
