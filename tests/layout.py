@@ -22,7 +22,7 @@ USES = {
     "vipd": ("common",),
     "gate": ("common",),
     "hooks": ("common",),
-    "client": ("common",),
+    "client": ("common", "db"),
 }
 
 

@@ -25,7 +25,7 @@ PLANTED = {
     "rebuild": ("rebuild/chunks.c", "    if (length == FAILED)\n        return read_failure(stream, err);\n    if (length > size || length > CHUNK_BYTES_MAX)", "    if (length > size || length > CHUNK_BYTES_MAX)\n        return ERR_OK;\n    if (0)"),
     "reply": ("common/status/status.c", "DOMAINS_SHOWN_MAX * DOMAIN_END_BYTES", "DOMAINS_SHOWN_MAX * 48"),
     "sealed": ("common/store/fileio.c", "if (le32toh(crc) != sealed_crc(bytes, whole - SEALED_HEADER_BYTES))", "if (0)"),
-    "tls": ("common/net/net.c", "strlen(group->cluster) == size &&", "strlen(group->cluster) <= size &&"),
+    "tls": ("common/net/net.c", "return strcmp(a, b);", "return strncmp(a, b, strlen(b));"),
     "vip": ("agent/vip/vip.c", "if (strcmp(message->address, vip->address) != 0)", "if (0)"),
     "vipd": ("vipd/lease.c", "if (epoch == 0 || epoch < lease->epoch)", "if (epoch == 0)"),
     "wal": ("common/store/recover.c", "if (i > 0 && entry.index != message->entries[i - 1]->index + 1)", "if (0)"),
