@@ -28,4 +28,4 @@ machines-ready: test-deps $(if $(FROM),build/releases/$(FROM)/built) $(if $(filt
 	$(if $(FROM),@$(MAKE) --no-print-directory -s -C build/releases/$(FROM) CFLAGS="-Wno-error -g0" deb >/dev/null)
 
 machines-operations: machines-ready servers build/releases/3af9eec/built ## the runbooks and other operator's tasks on such machines, with each server (TESTS= picks some, as pytest's -k does)
-	@$(AS_ROOT) env MHA_DEBIAN=$(DEBIAN) $(PYTEST) -v --timeout 1200 $(if $(TESTS),-k "$(TESTS)") tests/machines
+	@$(AS_ROOT) $(PYTEST) -v --timeout 1200 $(if $(TESTS),-k "$(TESTS)") tests/machines

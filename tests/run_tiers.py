@@ -44,6 +44,8 @@ SLICES = {
     "versions": {**BUILD, "mariadb": "other-mariadb", "postgresql": "other-postgresql", "old": "old-versions"},
     "machines": {"by-hand": "machines", "postgresql": "machines SERVER=postgresql", "units": "machines-units"},
     "machines-setup": {setup: "machines SETUP=" + setup for setup in ("1", "pair", "host", "readme")},
+    "machines-runbooks": {"runbooks": "machines-operations TESTS=runbooks"},
+    "machines-operations": {"operations": "machines-operations 'TESTS=not runbooks'"},
     "machines-upgrades": {**{release: "machines FROM=" + release for release in RELEASES}, "units": "machines-units FROM=" + RELEASES[-1]},
 }
 

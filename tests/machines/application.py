@@ -18,7 +18,8 @@ PACE_S = 0.05
 
 def connect(server, address, port):
     if server != "postgresql":
-        return pymysql.connect(host=address, port=port, database="shop", user="app", password="app", autocommit=True, connect_timeout=2, read_timeout=5)
+        return pymysql.connect(host=address, port=port, database="shop", user="app", password="app", autocommit=True, connect_timeout=2,
+                               read_timeout=5)
     connection = psycopg2.connect(host=address, port=port, dbname="shop", user="app", password="app", connect_timeout=2, keepalives_idle=2,
                                   keepalives_interval=1, tcp_user_timeout=5000)
     connection.autocommit = True

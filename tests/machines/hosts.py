@@ -204,7 +204,8 @@ class Hosts:
 
     def describe(self):
         script = ("mhactl status; mhactl check; journalctl --no-pager --no-hostname -n 40 -u 'mha4rdb-*'; "
-                  "journalctl --no-pager --no-hostname -q -n 15 -u 'postgresql*' -u mariadb -u mysql; tail -n 15 /var/log/postgresql/*.log 2>/dev/null")
+                  "journalctl --no-pager --no-hostname -q -n 15 -u 'postgresql*' -u mariadb -u mysql; "
+                  "tail -n 15 /var/log/postgresql/*.log 2>/dev/null")
         running = ["== %s\n%s" % (host.name, host.try_("sh", "-c", script).stdout) for host in self.all if not host.ended()]
         return "".join(running) + "== the application's last errors\n%s\n" % self.writes().failures[-2:]
 

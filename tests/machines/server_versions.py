@@ -26,7 +26,8 @@ def fetch(host, name, script):
     systems.inside(host.base, "cd /var/cache/apt/archives; " + script, [(folder, "/var/cache/apt/archives")])
     for package in glob.glob(folder + "/*.deb"):
         shutil.copy(package, host.root + "/var/cache/apt/archives")
-    host.write("/etc/apt/apt.conf.d/90answers", 'APT::Get::Assume-Yes "true";\nAPT::Install-Recommends "false";\nDpkg::Options {"--force-confold";};\n')
+    host.write("/etc/apt/apt.conf.d/90answers",
+               'APT::Get::Assume-Yes "true";\nAPT::Install-Recommends "false";\nDpkg::Options {"--force-confold";};\n')
     return folder
 
 
