@@ -107,7 +107,12 @@ static bool differs(const struct setting *setting, const char *value)
 static void carry_value(const struct carry_host *host, const struct setting *setting, const char *value,
                         struct carry *out)
 {
-    if (setting->earlier || differs(setting, value))
+    char ignored[1];
+    /* Even an equal value must move into the file, where carry_plan turns archiving off for a while. */
+    bool in_the_way = strcmp(setting->name, "archive_mode") == 0 &&
+                      find_own(host, "auto ", setting->name, ignored, sizeof ignored);
+
+    if (setting->earlier || in_the_way || differs(setting, value))
         write_setting(host, setting, value, out);
 }
 

@@ -75,6 +75,13 @@ static void test_text_stays_text_and_secrets_are_not_shown(void)
     CU_ASSERT(is(&carry.resets, "ALTER SYSTEM RESET \"a.b\";\n"));
 }
 
+static void test_alter_system_cannot_keep_an_empty_server_archiving(void)
+{
+    decide(CATALOGUE_POSTGRESQL, "archive_mode=on", "archive_mode\ton\nauto archive_mode\ton\n", "");
+    CU_ASSERT(is(&carry.resets, "ALTER SYSTEM RESET \"archive_mode\";\n"));
+    CU_ASSERT(is(&carry.file, "archive_mode = 'on'\n"));
+}
+
 static void test_memory(void)
 {
     decide(CATALOGUE_POSTGRESQL, "shared_buffers=4GB host:memory_mb=16000", "shared_buffers\t128MB\n", "");
@@ -174,6 +181,7 @@ int main(void)
         !CU_ADD_TEST(suite, test_a_second_run_keeps_what_the_first_wrote) ||
         !CU_ADD_TEST(suite, test_what_is_never_carried) ||
         !CU_ADD_TEST(suite, test_text_stays_text_and_secrets_are_not_shown) ||
+        !CU_ADD_TEST(suite, test_alter_system_cannot_keep_an_empty_server_archiving) ||
         !CU_ADD_TEST(suite, test_memory) || !CU_ADD_TEST(suite, test_rules) ||
         !CU_ADD_TEST(suite, test_rules_that_differ) || !CU_ADD_TEST(suite, test_options_in_force))
         return 2;
