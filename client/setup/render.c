@@ -68,19 +68,24 @@ static void drop_lines(struct text *text, const char *first, unsigned count)
     }
 }
 
-static void set_database(const struct setup_host *host, unsigned number, struct text *text)
+static void set_port(const struct setup_host *host, unsigned number, struct text *text)
 {
     char port[16];
 
     snprintf(port, sizeof port, "%u", number);
-    if (host->server != SETUP_POSTGRESQL) /* which has a sample of its own */
-        conf_set_string(text, "database.kind", host->server == SETUP_MARIADB ? "mariadb" : "mysql");
-    conf_set_string(text, "database.socket", host->socket);
+    conf_set(text, "database.port", port);
     if (host->server == SETUP_POSTGRESQL && number != host->port) /* .s.PGSQL.5432 */
         set_format(text, "database.socket", "%.*s.%u", (int)(strrchr(host->socket, '.') - host->socket),
                    host->socket, number);
+}
+
+static void set_database(const struct setup_host *host, unsigned number, struct text *text)
+{
+    if (host->server != SETUP_POSTGRESQL) /* which has a sample of its own */
+        conf_set_string(text, "database.kind", host->server == SETUP_MARIADB ? "mariadb" : "mysql");
+    conf_set_string(text, "database.socket", host->socket);
     conf_set_string(text, "database.host", host->address);
-    conf_set(text, "database.port", port);
+    set_port(host, number, text);
     set_format(text, "database.start", "systemctl start %s", host->unit);
     set_format(text, "database.stop", "systemctl stop %s", host->unit);
     set_format(text, "database.kill", "systemctl kill --signal=KILL %s; systemctl stop %s", host->unit,
@@ -105,6 +110,8 @@ void render_agent(const struct rendering *rendering, bool sample, struct text *t
         snprintf(vip, sizeof vip, "%.*s", (int)strcspn(spec->vip, "/"), spec->vip);
         conf_set_string(text, "vip.address", vip);
         set_database(rendering->host, carry_port(spec, rendering->host), text);
+    } else if (spec->configuration) {
+        set_port(rendering->host, carry_port(spec, rendering->host), text);
     }
     set_nodes(spec, "nodes", "", text);
     set_settings(spec, "", text);

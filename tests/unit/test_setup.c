@@ -208,6 +208,12 @@ static void test_agent_file(void)
     text_add(&again, "%s", text.data);
     render_agent(&rendering, false, &again);
     CU_ASSERT_STRING_EQUAL(again.data, text.data);
+    struct setup_spec moving = wanted;
+    moving.configuration = "port=3310";
+    render_agent(&(struct rendering){&moving, &mariadb, &facts}, false, &again);
+    render_agent(&(struct rendering){.spec = &wanted}, false, &again); /* as setup_save_members */
+    check_value(&again, "database.port", "3310");
+    check_value(&again, "database.host", "10.9.9.9");
     text_free(&text);
     text_free(&again);
 
