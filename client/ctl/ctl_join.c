@@ -313,6 +313,17 @@ static const Mha__Finding *account_finding(const Mha__ControlReply *check)
     return NULL;
 }
 
+/* The agent of 0.2.0, the oldest that invites, creates a node's account only when the node needs it. */
+static bool primary_defers_accounts(const struct joining *joining)
+{
+    Mha__ControlReply *reply = ctl_try_status(joining->ctl, joining->spec.cluster);
+    const Mha__NodeStatus *primary = reply ? status_primary(reply->status) : NULL;
+    bool defers = primary && strcmp(primary->program_version, "0.2.0") == 0;
+
+    control_client_reply_free(reply);
+    return defers;
+}
+
 /* A host that stands by replicates by a shared account. It needs its own, which the agents make, on the day
  * when it must replace the replica in the sync set. */
 static enum ctl_exit wait_for_account(struct ctl *ctl)
@@ -468,7 +479,7 @@ static enum ctl_exit become_member(const struct joining *joining)
     if (result != CTL_OK)
         return result;
     result = wait_until_ready(joining, false);
-    if (result == CTL_OK && !joining->arbiter)
+    if (result == CTL_OK && !joining->arbiter && !primary_defers_accounts(joining))
         result = wait_for_account(joining->ctl);
     if (result != CTL_OK && !joining->arbiter)
         mention_subnet(joining);
