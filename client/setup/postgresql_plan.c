@@ -1,8 +1,10 @@
 /* What makes a running PostgreSQL server ready for its agent. It stays what it is, a primary or a standby,
  * until the agent takes it over, so an interrupted setup leaves it serving. */
 #include <limits.h>
+#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "client/setup/carry.h"
@@ -21,6 +23,17 @@
 
 /* ---- what the server has ---- */
 
+/* Whether a user has created anything in this database; initdb's OIDs are below 16384. Whatever is in a schema
+ * depends on it. Of an extension only the tables count, as the rest can be installed again. */
+#define HAS_OBJECTS                                                                                   \
+    "EXISTS (SELECT FROM pg_class WHERE oid >= 16384 AND relkind IN ('r', 'p', 'm', 'S')"             \
+    "  AND relnamespace::regnamespace::text <> 'mha4rdb'"                                             \
+    " UNION ALL SELECT FROM pg_depend WHERE objid >= 16384 AND refclassid = 'pg_namespace'::regclass" \
+    "  AND refobjid::regnamespace::text <> 'mha4rdb' AND classid <> 'pg_extension'::regclass"         \
+    "  AND (classid, objid) NOT IN (SELECT classid, objid FROM pg_depend WHERE deptype = 'e')"        \
+    " UNION ALL SELECT FROM pg_largeobject_metadata UNION ALL SELECT FROM pg_foreign_server"          \
+    " UNION ALL SELECT FROM pg_publication UNION ALL SELECT FROM pg_subscription)"
+
 static const char questions[] = IDENTITY
     "SELECT 'server standby', 1 WHERE pg_is_in_recovery();\n"
     "SELECT 'server standbys', count(*) FROM pg_stat_replication;\n"
@@ -38,9 +51,7 @@ static const char questions[] = IDENTITY
     " WHERE oid >= 16384 AND rolname !~ '^mha4rdb' HAVING count(*) > 0;\n"
     "SELECT 'server data', string_agg(translate(datname, E'\\n', '?'), ', ') FROM pg_database"
     " WHERE datname NOT IN ('postgres', 'template0', 'template1') OR datname = 'postgres' AND"
-    " (EXISTS (SELECT FROM pg_class WHERE oid >= 16384 AND relkind IN ('r', 'p', 'm', 'S')"
-    "          AND relnamespace::regnamespace::text <> 'mha4rdb')"
-    "  OR EXISTS (SELECT FROM pg_largeobject_metadata)) HAVING count(*) > 0;\n"
+    " " HAS_OBJECTS " HAVING count(*) > 0;\n"
     /* server_variable takes the first row of a name. */
     "SELECT name, translate(value, E'\\n', ' ') FROM ("
     " SELECT name, setting, 1000000 FROM pg_settings WHERE source = 'command line'"
@@ -129,12 +140,51 @@ static enum error_code refuse_data(const struct setup_host *host, const char *wh
         what);
 }
 
+static enum error_code check_empty(const struct rendering *rendering, struct error *err)
+{
+    char databases[100], what[160];
+    struct text rows = {0};
+    enum error_code code;
+
+    if (server_variable(rendering->facts, "server data", databases, sizeof databases)) {
+        snprintf(what, sizeof what, "has data of its own (in %s)", databases);
+        return refuse_data(rendering->host, what, err);
+    }
+    code = server_ask(rendering->host, "\\connect template1\nSELECT 1 WHERE " HAS_OBJECTS ";\n", &rows, err);
+    if (code != ERR_OK)
+        error_prefix(err, "cannot check that this server's template1 is empty");
+    else if (rows.size)
+        code = refuse_data(rendering->host, "has data of its own (in template1)", err);
+    text_free(&rows);
+    return code;
+}
+
+/* The copy would fail without these folders, but only after this host has become a member. */
+static enum error_code check_tablespaces(const struct setup_host *host, const char *folders,
+                                         struct error *err)
+{
+    const struct passwd *owner = getpwnam(host->postgresql.owner);
+    char path[PATH_MAX];
+    struct stat found;
+
+    for (const char *line = folders; owner && line && *line; line += strspn(line, "\n")) {
+        snprintf(path, sizeof path, "%.*s", (int)strcspn(line, "\n"), line);
+        if (stat(path, &found) != 0 || !S_ISDIR(found.st_mode) || found.st_uid != owner->pw_uid)
+            return error_set(err, ERR_REFUSED,
+                             "the primary has a tablespace in %s: create that directory here, owned by %s, "
+                             "and run this command again",
+                             path, host->postgresql.owner);
+        line += strcspn(line, "\n");
+    }
+    return ERR_OK;
+}
+
 /* Only an empty server, or a standby of this primary, has nothing to lose. */
 static enum error_code check_joiner(const struct rendering *rendering, const struct server_facts *primary,
                                     struct error *err)
 {
     const struct server_facts *facts = rendering->facts;
-    char own[100], theirs[100], what[160];
+    char own[100], theirs[100];
 
     server_variable(facts, "server major", own, sizeof own);
     server_variable(primary, "server major", theirs, sizeof theirs);
@@ -143,12 +193,8 @@ static enum error_code check_joiner(const struct rendering *rendering, const str
             err, ERR_REFUSED,
             "the cluster runs PostgreSQL %s, but %s is version %s: install the same major version", theirs,
             rendering->host->unit, own);
-    if (!facts->replicates) {
-        if (!server_variable(facts, "server data", own, sizeof own))
-            return ERR_OK;
-        snprintf(what, sizeof what, "has data of its own (in %s)", own);
-        return refuse_data(rendering->host, what, err);
-    }
+    if (!facts->replicates)
+        return check_empty(rendering, err);
     server_variable(facts, "server system", own, sizeof own);
     server_variable(primary, "server system", theirs, sizeof theirs);
     if (strcmp(own, theirs) != 0)
@@ -182,6 +228,8 @@ static enum error_code compare_with_primary(struct setup_plan *plan, const struc
     else
         error_prefix(err, "cannot log in to the primary on port %u, which must be the same on all hosts",
                      login->port);
+    if (code == ERR_OK && !rendering->facts->replicates)
+        code = check_tablespaces(&plan->host, folders->data, err);
     server_facts_free(&primary);
     return code;
 }

@@ -165,6 +165,35 @@ def test_one_of_several_empty_servers(hosts):
     assert db1.sql("SELECT application_name FROM pg_stat_replication") == "db2"
 
 
+def test_own_objects_a_tablespace_and_an_archive_without_tls(hosts):
+    db1, db2 = hosts.add("db1", "postgresql"), hosts.add("db2", "postgresql")
+    db1.create_application()
+    for host in db1, db2:
+        host.shell("install -d -o postgres /srv/archive")
+        host.write(host.configuration + "/postgresql.conf", "ssl = off\narchive_mode = on\narchive_command = 'cp %p /srv/archive/'\n", "a")
+        host.sql("SELECT pg_reload_conf()")
+    db1.shell("install -d -o postgres '/srv/more room'")
+    db1.sql("CREATE TABLESPACE more LOCATION '/srv/more room'")
+    db1.sql("ALTER TABLE writes SET TABLESPACE more; INSERT INTO writes VALUES (0)", "shop")
+    db1.shell(SETUP + " --no-tls")
+    join, before = invitation(db1), files(db2)
+    for database, name, definition in (("template1", "TABLE t", "(k int)"), ("postgres", "FUNCTION f()", "RETURNS int RETURN 1"),
+                                       ("postgres", "VIEW v", "AS SELECT 1"), ("template1", "TYPE e", "AS ENUM ('a')")):
+        db2.sql(f"CREATE {name} {definition}", database)
+        assert f"has data of its own (in {database})" in refusal(db2, join)
+        db2.sql("DROP " + name, database)
+    db2.sql("CREATE EXTENSION pg_stat_statements")
+    assert "a tablespace in /srv/more room: create" in refusal(db2, join) and files(db2) == before
+    db2.shell("install -d -o postgres '/srv/more room'; " + join)
+    assert db1.sql("SELECT ssl FROM pg_stat_replication JOIN pg_stat_ssl USING (pid)") == "f"
+    assert db2.sql("SHOW archive_mode") == "on"
+
+    # The settings go where the steps by hand put them.
+    db2.shell(f"cd {db2.configuration}; mv mha4rdb.conf conf.d/; mhactl leave")
+    assert_standalone(db2)
+    assert db2.sql("SHOW archive_mode") == "off" and not db2.shell("ls /srv/archive")
+
+
 def test_mariadb_beside_a_stopped_postgresql(hosts):
     db1 = hosts.add("db1", "mariadb")
     for folder in "/usr/lib/postgresql", "/etc/postgresql":
