@@ -127,7 +127,8 @@ struct admission_place admission_find_place(const struct admission *admission,
     if (namesake && namesake->arbiter == asked->arbiter && !namesake->self) {
         if (strcmp(namesake->address, asked->address) == 0)
             place.itself = namesake;
-        else if (!place.predecessor && !is_alive(namesake))
+        /* A database host that is only cut off could acknowledge commits under its successor's name. */
+        else if (!place.predecessor && !is_alive(namesake) && namesake->arbiter)
             place.predecessor = namesake;
     }
     if (place.predecessor == place.itself)
@@ -189,7 +190,15 @@ static bool judge_clash(const struct admission_cluster *cluster, const struct gr
         const struct group_member *member = &cluster->members[i];
         if (member == leaving)
             continue;
-        if (strcmp(member->name, asked->name) == 0)
+        bool dead_namesake = strcmp(member->name, asked->name) == 0 && !is_alive(member) && !asked->arbiter;
+        if (dead_namesake && !admission_may_displace(cluster, member, error))
+            return false;
+        if (dead_namesake)
+            snprintf(error, ADMISSION_TEXT_BYTES,
+                     "the cluster has a node \"%s\" already, at %s; give the new one another name with "
+                     "--node. If that host is off for good, run on %s: mhactl invite --replace %s",
+                     member->name, member->address, cluster->self, member->name);
+        else if (strcmp(member->name, asked->name) == 0)
             snprintf(
                 error, ADMISSION_TEXT_BYTES,
                 "the cluster has a node \"%s\" already, %sat %s; give the new one another name with --node",

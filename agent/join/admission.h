@@ -6,8 +6,8 @@
  * admission, which reveals nothing, for as long as the code is remembered; for that long any other host that
  * presents it learns what became of it.
  *
- * The host may have a predecessor, whose place it takes: the member that the code names, or else a dead one of
- * its own name and kind. A dead predecessor is removed first, because a fourth voter beside a dead one would
+ * The host may have a predecessor, whose place it takes: the member that the code names, or else a dead
+ * arbiter of its own name. A dead predecessor is removed first, because a fourth voter beside a dead one would
  * make the majority depend on the new host. A live one is removed last, once the host is ready, unless both are
  * arbiters. Each step follows from the members as they are, so a join can be repeated at any point. */
 #ifndef MHA_JOIN_ADMISSION_H

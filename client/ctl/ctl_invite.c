@@ -93,6 +93,10 @@ enum ctl_exit ctl_invite(struct ctl *ctl, int argc, char **argv)
                 arbiter ? "arbiter's" : "database", reply->invitation->valid_s / 60, command);
     if (replace && !ctl->json)
         fprintf(ctl->out, "That host replaces %s. Nothing changes until then.\n", replace);
+    if (replace && !ctl->json && !arbiter)
+        fprintf(ctl->out, "Reuse a database host's name only if that host is off, not just unreachable, or "
+                          "writes can be lost.\n"
+                          "If in doubt, add --node with another name.\n");
     explicit_bzero(command, sizeof command);
     control_client_reply_free(reply);
     return result;

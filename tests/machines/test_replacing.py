@@ -91,7 +91,7 @@ def test_dead_hosts(hosts, server):
     join(db1, new_arb, "--arbiter")
 
     db2.shell("systemctl stop mha4rdb-agent")
-    assert "still running at 192.0.2.12" in fails(new_db2, join_line(db1.shell("mhactl invite")))
+    assert "still running at 192.0.2.12" in fails(new_db2, join_line(db1.shell("mhactl invite --replace db2")))
     db2.power_off()
     join(db1, new_db2, "--replace db2")
     db2.boot()

@@ -197,10 +197,17 @@ static void only_a_dead_namesake_is_displaced(void)
     members[1].calls = true;
     is_refused(&admission, "running at 192.0.2.12");
     members[1].calls = false;
+    is_refused(&admission, "If that host is off for good, run on db1: mhactl invite --replace db2");
+    CU_ASSERT(admission_replace(&admission, &cluster, "db2", error));
     CU_ASSERT(comes(&admission, "192.0.2.20:40000", 0));
     CU_ASSERT_STRING_EQUAL(admission.replaces, "db2");
     enters_by(&admission, MHA__MEMBER_CHANGE__MEMBER_CHANGE_REPLACE, "db2");
-    members[1].heard_us = NOW_US - JOIN_SILENT_US + 1;
+
+    admission = begin_with_three("arb", true); /* it acknowledges nothing, so any code will do */
+    members[2].connected = false;
+    CU_ASSERT(comes(&admission, "192.0.2.20:40000", 0));
+    enters_by(&admission, MHA__MEMBER_CHANGE__MEMBER_CHANGE_REPLACE, "arb");
+    members[2].heard_us = NOW_US - JOIN_SILENT_US + 1;
     join_next_to_enter(&admission, &cluster, &request, true, NOW_US, &next);
     CU_ASSERT_EQUAL(next.what, JOIN_NEXT_WAIT);
 }
