@@ -4,6 +4,7 @@ import argparse
 import functools
 import json
 import os
+import shlex
 import shutil
 import subprocess
 import sys
@@ -59,7 +60,8 @@ def test_every_test_is_in_a_slice_that_runs_its_folder():
 
 
 def test_every_file_of_tests_is_collected():
-    files = {str(path.relative_to(ROOT)) for path in ROOT.glob("tests/*/**/test_*.py") if path.parent.name != "chaos"}  # check-self has those
+    whole = ("chaos", "machines")  # check-self and machines-operations run these folders
+    files = {str(path.relative_to(ROOT)) for path in ROOT.glob("tests/*/**/test_*.py") if path.parent.name not in whole}
     assert files - {test.partition("::")[0] for test in every_test()} == {"tests/db/test_old_versions.py"}  # old-versions has that one
 
 
@@ -100,7 +102,7 @@ def test_cases_leave_the_others_out_and_skip_nothing():
 def test_make_has_every_target():
     calls = [*run_tiers.check_parts(tiers.SUITES, ["07"]).values(), *(call for parts in run_tiers.SLICES.values() for call in parts.values())]
     rules = subprocess.run(["make", "-pq", "FORCE"], cwd=ROOT, env={**os.environ, "MAKEFLAGS": ""}, capture_output=True, text=True).stdout
-    assert not {word for call in calls for word in call.split() if "=" not in word and "\n%s:" % word not in rules}
+    assert not {word for call in calls for word in shlex.split(call) if "=" not in word and "\n%s:" % word not in rules}
 
 
 # ---- what a change selects ----
