@@ -25,7 +25,7 @@ struct arbiter_cluster {
     bool unwanted;                  /* a reload has removed it */
     struct raft_group *group;       /* NULL: not running */
     char trouble[ERROR_TEXT_BYTES]; /* why not; "": its turn has not come yet */
-    uint64_t leader; /* as logged last */
+    uint64_t leader;                /* as logged last */
     uint64_t term;
 };
 TAILQ_HEAD(arbiter_clusters, arbiter_cluster);
@@ -38,14 +38,14 @@ struct arbiter {
     struct reload *reload;
     struct net *net;
     struct control *control;
-    struct trace *trace; /* every input and output of raft, of all clusters; NULL: none */
+    struct trace *trace;                     /* every input and output of raft, of all clusters; NULL: none */
     struct arbiter_clusters clusters, queue; /* the former in the order of the file */
     void *by_name;                           /* tsearch(3) */
     unsigned cluster_count, running_count;
     struct event *work, *retry;
     uint64_t paused_us; /* when work on the queue was last interrupted */
-    bool started; /* each cluster has had its first turn */
-    bool failed; /* the loop was ended because of a failure */
+    bool started;       /* each cluster has had its first turn */
+    bool failed;        /* the loop was ended because of a failure */
 };
 
 /* ---- arbiter.c ---- */

@@ -68,7 +68,8 @@ enum ctl_exit ctl_history(struct ctl *ctl, int argc, char **argv)
     self = status_find_name(reply->status, reply->status->self);
     arbiter = self && self->kind == MHA__MEMBER_KIND__MEMBER_ARBITER;
     if (arbiter) /* scripts get the empty list and the exit status that they always got */
-        fprintf(ctl->json ? ctl->err : ctl->out, "An arbiter keeps no history; run this on a database host.\n");
+        fprintf(ctl->json ? ctl->err : ctl->out,
+                "An arbiter keeps no history; run this on a database host.\n");
     if (ctl->json)
         result = ctl_print_json(ctl, history_to_json(reply->status));
     else if (!arbiter)
