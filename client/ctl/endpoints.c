@@ -67,6 +67,7 @@ bool endpoints_next(const char **list, char endpoint[ENDPOINT_BYTES])
 enum error_code endpoint_wait(void *context, int fd, short events, struct error *err)
 {
     const struct endpoint_timeout *timeout = context;
+    const char *colon = strrchr(timeout->address, ':');
     struct pollfd poll_fd = {.fd = fd, .events = events};
 
     for (;;) {
@@ -77,8 +78,9 @@ enum error_code endpoint_wait(void *context, int fd, short events, struct error 
         if (count > 0)
             return ERR_OK;
         if (count == 0)
-            return error_set(err, ERR_TIMEOUT, "%s does not respond; %sis a firewall blocking TCP port %s?",
-                             timeout->address, timeout->hint, strrchr(timeout->address, ':') + 1);
+            return error_set(err, ERR_TIMEOUT, "%s does not respond; %sis a firewall blocking %s%s?",
+                             timeout->address, timeout->hint, colon ? "TCP port " : "it",
+                             colon ? colon + 1 : "");
         if (errno != EINTR)
             return error_set(err, ERR_IO, "waiting for %s: %s", timeout->address, strerror(errno));
     }
