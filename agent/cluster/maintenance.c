@@ -28,15 +28,6 @@ bool policy_request_maintenance(const struct policy_input *input, uint64_t node,
     return true;
 }
 
-uint64_t policy_maintenance(const struct cluster_state *state, uint64_t node)
-{
-    const struct cluster_exclusion *exclusion = cluster_exclusion_find(state, node);
-
-    if (!exclusion || !cluster_exclusion_maintained(exclusion) || cluster_sync_find(&state->sync, node))
-        return 0;
-    return exclusion->id;
-}
-
 bool policy_maintenance_has_begun(const struct policy_input *input, uint64_t node, char *text, size_t size)
 {
     const struct policy_node *found = policy_find_node(input, node);

@@ -327,6 +327,15 @@ bool policy_dead(const Mha__DbObservation *db)
     return db && db->state == MHA__DB_STATE__DB_DOWN;
 }
 
+uint64_t policy_maintenance(const struct cluster_state *state, uint64_t node)
+{
+    const struct cluster_exclusion *exclusion = cluster_exclusion_find(state, node);
+
+    if (!exclusion || !cluster_exclusion_maintained(exclusion) || cluster_sync_find(&state->sync, node))
+        return 0;
+    return exclusion->id;
+}
+
 bool policy_can_start(const struct policy_input *input)
 {
     return !input->server_busy && !input->db->ending && !input->db->left_alone &&
