@@ -45,7 +45,7 @@ static void print_cases(FILE *out, const char *files)
     fprintf(
         out,
         "case $before in\n"
-        "--to|--candidate|--node|--donor|--primary|reinit|maintenance|priority|remove|replace)\n"
+        "--to|--candidate|--node|--donor|--primary|--replace|reinit|maintenance|priority|remove|replace)\n"
         "\tfound=$(" NODES ") ;;\n"
         "--output|-o) if [[ $verb = key ]]; then %s; return; fi; found='table json' ;;\n"
         "--role) found='observer operator admin' ;;\n"
