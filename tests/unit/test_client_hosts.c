@@ -16,7 +16,7 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
     (void)hints;
     for (unsigned i = 0; i < 3; i++) {
         addresses[i] = (struct sockaddr_in){.sin_family = AF_INET,
-                                            .sin_port = htons((uint16_t)atoi(service)),
+                                            .sin_port = htons((uint16_t)atoi(service ? service : "0")),
                                             .sin_addr = {htonl(INADDR_LOOPBACK + 2 - i)}};
         list[i] = (struct addrinfo){.ai_family = AF_INET,
                                     .ai_addr = (struct sockaddr *)&addresses[i],
