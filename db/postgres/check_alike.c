@@ -94,10 +94,11 @@ static enum error_code report_rules(struct pg_check *check)
     return ERR_OK;
 }
 
-/* Reading the files has marked these in this session, even if nobody has reloaded the server. */
+/* Reading the files has marked these in this session, even if nobody has reloaded the server. A recovery
+ * target has a finding of its own, whose remedy is to remove it. */
 static const char restart_pending[] =
     "SELECT 'new values in its files are waiting for a restart: ' || string_agg(name, ', ' ORDER BY name), "
-    "$1::text FROM pg_settings WHERE pending_restart HAVING count(*) > 0";
+    "$1::text FROM pg_settings WHERE pending_restart AND name !~ '^recovery_target' HAVING count(*) > 0";
 
 enum error_code pg_check_alike(struct pg_check *check)
 {
