@@ -55,6 +55,11 @@ def wait_until_writes_hang(hosts):
     wait_for("writes hang", lambda: wire.now_ns() - hosts.writes().acks[-1].acked > 2000 * MS, 30, 0.2)
 
 
+def wait_for_table_checks(hosts):
+    """Debian's, after each start of MariaDB. The page says to wait for them."""
+    wait_for("no tables are being checked", lambda: all(host.try_("pgrep", "debian-start").returncode for host in hosts.all), 120, 0.5)
+
+
 def test_every_runbook_has_a_test():
     source = pathlib.Path(__file__).read_text()
     assert [title for title in runbooks() if '"%s"' % title not in source] == []
@@ -80,6 +85,7 @@ def test_routine_work(hosts, server):
         follow(hosts, "Changing the virtual IP")
         hosts.start_application("192.0.2.50")
         assert VIP + "/" not in db1.shell("ip address")
+    wait_for_table_checks(hosts)
     follow(hosts, "Moving the primary")
     assert hosts.primary() is db2
     assert_well(hosts, db1, db2, arb)
@@ -114,6 +120,7 @@ def test_growing_and_shrinking(hosts, server):
         follow(hosts, "From two database hosts to three")
         assert_well(hosts, db1, db2, db3)
         follow(hosts, "Preferring a node")
+    wait_for_table_checks(hosts)
     hosts.wait_redundant().shell("mhactl switchover")
     assert hosts.wait_redundant() is db3
     db3.shell("mhactl switchover; mhactl priority db2 1")
@@ -206,7 +213,7 @@ def test_minor_upgrade(hosts, server):
     *data, arb = hosts.cluster(server, prepare=server_versions.go_back_a_minor)
     old = [running_binary(host) for host in data]
     with changes_of_primary(hosts, 1):
-        follow(hosts, "Minor upgrades")
+        follow(hosts, "Minor upgrades", before={"switchover": lambda: wait_for_table_checks(hosts)})
     for host in data:
         assert running_binary(host) not in old and "deleted" not in running_binary(host)
     assert_well(hosts, *data, arb)
