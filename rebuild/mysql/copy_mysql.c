@@ -381,7 +381,7 @@ static enum error_code copy(struct receive *receive, struct clone *clone, struct
         /* the copy is there once the server ends for it: a lost connection, or that nobody starts it again */
         if (code == ERR_OK && clone->code != ERR_OK && clone->code != ERR_IO &&
             clone->sql.last_errno != ER_RESTART_SERVER_FAILED)
-            code = error_set(err, clone->code, "%s%s", clone->err.text,
+            code = error_set(err, clone->code, "cloning the donor failed: %s%s", clone->err.text,
                              clone->sql.last_errno == ER_FILE_EXISTS_ERROR
                                  ? "; a power cut left that file behind: restart the server, so that "
                                    "mysqld-before-start removes it, and try again"
