@@ -8,7 +8,8 @@ import shutil
 import systems
 from systems import APT, ROOT, SUITES, sh
 
-MINOR = {"mariadb": ("mariadb-server", "mariadb-server-core"), "postgresql": ("postgresql-15",)}
+MINOR = {"mariadb": ("mariadb-server", "mariadb-server-core", "mariadb-client", "mariadb-client-core", "mariadb-backup"),
+         "postgresql": ("postgresql-15",)}
 MAJOR = {"mariadb": "mariadb-server mariadb-backup", "postgresql": "postgresql-17"}
 PG_CONFIG = """#!/bin/sh
 case $1 in

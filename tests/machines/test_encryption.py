@@ -1,4 +1,4 @@
-"""`mhactl setup` on MariaDB and MySQL: replication is encrypted, and the operator is told what changes first."""
+"""`mhactl setup` on MariaDB and MySQL: replication is encrypted, and it says what will change before it acts."""
 
 import contextlib
 import os

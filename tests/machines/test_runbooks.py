@@ -208,6 +208,7 @@ def test_a_survivor_keeps_what_it_has_not_applied_yet(hosts, server):
 @on_packaged_servers
 def test_minor_upgrade(hosts, server):
     def running_binary(host):
+        wait_for("systemd has finished starting the server", lambda: host.server_pid() != "0", 10, 0.2)
         return host.shell("readlink /proc/{0}/exe; stat -L -c %z /proc/{0}/exe".format(host.server_pid()))
 
     *data, arb = hosts.cluster(server, prepare=server_versions.go_back_a_minor)
