@@ -34,7 +34,8 @@ struct arbiter {
     struct event_base *base;
     /* The last sound reading of the file. Its clusters may be ahead of those that run. */
     struct arbiter_settings *settings;
-    struct error mistake; /* why the latest reading was refused; ERR_OK: it was not */
+    struct error mistake;            /* why the latest reading was refused; ERR_OK: it was not */
+    char outdated[GROUP_NAME_BYTES]; /* a cluster that the latest reading would add or restart; "": none */
     struct reload *reload;
     struct net *net;
     struct control *control;
@@ -66,18 +67,18 @@ uint64_t arbiter_descriptors_max(void);
 bool clusters_open(struct arbiter *arbiter);
 void clusters_close(struct arbiter *arbiter);
 struct arbiter_cluster *clusters_find(const struct arbiter *arbiter, const char *name); /* NULL: none */
-/* Would a reload add, remove or restart a cluster? Returns the name of one; NULL: no. */
+/* Would a reload of the latest reading add, remove or restart a cluster? Returns the name of one; NULL: no. */
 const char *clusters_find_outdated(const struct arbiter *arbiter);
-/* Queues the clusters that differ from arbiter->settings, and those that have failed. The loop works through
- * the queue a few milliseconds at a time. ERR_NO_MEMORY: some were not added. */
-enum error_code clusters_follow(struct arbiter *arbiter, struct error *err);
-/* ERR_REFUSED: `settings` would cut a connected cluster off, with a key that its members do not have. */
-enum error_code clusters_check_keys(const struct arbiter *arbiter, const struct arbiter_settings *settings,
-                                    struct error *err);
-/* Is it connected to another member? */
-bool cluster_is_connected(const struct arbiter_cluster *cluster);
+/* Compares one cluster of a reading with what runs, and notes it in `outdated` if they differ. ERR_REFUSED:
+ * it would cut a connected cluster off, with a key that its members do not have. */
+enum error_code clusters_compare(struct arbiter *arbiter, const struct group_settings *wanted,
+                                 struct error *err);
+/* To be called for each cluster of arbiter->settings, in order. Queues it if it differs or has failed, and
+ * after the last one, those that are no longer listed. The loop works through the queue a few milliseconds at
+ * a time. ERR_NO_MEMORY: it was not added; do not go on. */
+enum error_code clusters_follow(struct arbiter *arbiter, unsigned index, struct error *err);
 
-/* ---- reload.c: the file is read by a thread, because a large one would hold up the votes ---- */
+/* ---- reload.c ---- */
 
 /* Someone who waits for a reading. */
 struct arbiter_question {

@@ -68,7 +68,7 @@ static unsigned check_clusters(const struct arbiter *arbiter, struct report *rep
 
     TAILQ_FOREACH(cluster, &arbiter->clusters, entry)
     {
-        connected += cluster_is_connected(cluster);
+        connected += cluster->group && group_is_connected(cluster->group);
         if (cluster->trouble[0] && failed++ < CLUSTERS_NAMED_MAX)
             add(report, FINDING_ARBITER_CLUSTER, RELOAD "   (once that is corrected)",
                 "the arbiter does not vote in \"%s\": %s", cluster->settings.cluster, cluster->trouble);

@@ -176,18 +176,6 @@ struct arbiter_cluster *clusters_find(const struct arbiter *arbiter, const char 
     return found ? *found : NULL;
 }
 
-bool cluster_is_connected(const struct arbiter_cluster *cluster)
-{
-    struct group_member member;
-
-    for (unsigned i = 0; cluster->group && i < group_member_count(cluster->group); i++) {
-        group_member_at(cluster->group, i, &member);
-        if (member.connected && !member.self)
-            return true;
-    }
-    return false;
-}
-
 /* ---- what differs from the file ---- */
 
 static bool shares_a_key(const struct arbiter_cluster *cluster, const struct keyring *wanted)
@@ -232,20 +220,19 @@ static bool needs_restart(const struct arbiter_cluster *cluster, const struct gr
     return false;
 }
 
-enum error_code clusters_check_keys(const struct arbiter *arbiter, const struct arbiter_settings *settings,
-                                    struct error *err)
+enum error_code clusters_compare(struct arbiter *arbiter, const struct group_settings *wanted,
+                                 struct error *err)
 {
-    for (unsigned i = 0; i < settings->cluster_count; i++) {
-        const struct group_settings *wanted = &settings->clusters[i];
-        const struct arbiter_cluster *cluster = clusters_find(arbiter, wanted->cluster);
+    const struct arbiter_cluster *cluster = clusters_find(arbiter, wanted->cluster);
 
-        if (cluster && cluster->group && !shares_a_key(cluster, &wanted->keyring) &&
-            cluster_is_connected(cluster))
-            return error_set(
-                err, ERR_REFUSED,
-                "%s does not hold the key that cluster \"%s\" is using; copy it from another member",
-                wanted->key_file, wanted->cluster);
-    }
+    if (cluster && (!cluster->group || !needs_restart(cluster, wanted)))
+        return ERR_OK;
+    if (!arbiter->outdated[0])
+        memcpy(arbiter->outdated, wanted->cluster, sizeof arbiter->outdated);
+    if (cluster && !shares_a_key(cluster, &wanted->keyring) && group_is_connected(cluster->group))
+        return error_set(err, ERR_REFUSED,
+                         "%s does not hold the key that cluster \"%s\" is using; copy it from another member",
+                         wanted->key_file, wanted->cluster);
     return ERR_OK;
 }
 
@@ -254,11 +241,10 @@ const char *clusters_find_outdated(const struct arbiter *arbiter)
     const struct arbiter_settings *settings = arbiter->settings;
     const struct arbiter_cluster *cluster;
 
-    for (unsigned i = 0; i < settings->cluster_count; i++) {
-        cluster = clusters_find(arbiter, settings->clusters[i].cluster);
-        if (!cluster || (cluster->group && needs_restart(cluster, &settings->clusters[i])))
-            return settings->clusters[i].cluster;
-    }
+    if (arbiter->outdated[0])
+        return arbiter->outdated;
+    if (arbiter->cluster_count == settings->cluster_count)
+        return NULL;
     TAILQ_FOREACH(cluster, &arbiter->clusters, entry)
     {
         if (!cluster->unwanted && !arbiter_settings_find(settings, cluster->settings.cluster))
@@ -267,29 +253,31 @@ const char *clusters_find_outdated(const struct arbiter *arbiter)
     return NULL;
 }
 
-enum error_code clusters_follow(struct arbiter *arbiter, struct error *err)
+enum error_code clusters_follow(struct arbiter *arbiter, unsigned index, struct error *err)
 {
-    const struct arbiter_settings *settings = arbiter->settings;
-    struct arbiter_cluster *cluster;
+    const struct group_settings *wanted = &arbiter->settings->clusters[index];
+    struct arbiter_cluster *previous = index > 0 ? clusters_find(arbiter, wanted[-1].cluster) : NULL;
+    struct arbiter_cluster *cluster = clusters_find(arbiter, wanted->cluster);
 
+    if (!cluster && !(cluster = add(arbiter, wanted)))
+        return error_set(err, ERR_NO_MEMORY, "no memory for cluster \"%s\"", wanted->cluster);
+    if (!cluster->group || needs_restart(cluster, wanted))
+        enqueue(cluster);
+    cluster->settings = *wanted;
+    cluster->unwanted = false;
+    TAILQ_REMOVE(&arbiter->clusters, cluster, entry);
+    if (previous)
+        TAILQ_INSERT_AFTER(&arbiter->clusters, previous, cluster, entry);
+    else
+        TAILQ_INSERT_HEAD(&arbiter->clusters, cluster, entry);
+    if (index + 1 < arbiter->settings->cluster_count)
+        return ERR_OK;
+    while ((cluster = TAILQ_NEXT(cluster, entry))) {
+        cluster->unwanted = true;
+        enqueue(cluster);
+    }
+    arbiter->outdated[0] = '\0';
     loop_add_after(arbiter->work, 0); /* which reports an empty queue, too */
-    TAILQ_FOREACH(cluster, &arbiter->clusters, entry)
-    {
-        cluster->unwanted = !arbiter_settings_find(settings, cluster->settings.cluster);
-        if (cluster->unwanted)
-            enqueue(cluster);
-    }
-    for (unsigned i = 0; i < settings->cluster_count; i++) {
-        const struct group_settings *wanted = &settings->clusters[i];
-
-        if (!(cluster = clusters_find(arbiter, wanted->cluster)) && !(cluster = add(arbiter, wanted)))
-            return error_set(err, ERR_NO_MEMORY, "no memory for cluster \"%s\"", wanted->cluster);
-        if (!cluster->group || needs_restart(cluster, wanted))
-            enqueue(cluster);
-        cluster->settings = *wanted;
-        TAILQ_REMOVE(&arbiter->clusters, cluster, entry);
-        TAILQ_INSERT_TAIL(&arbiter->clusters, cluster, entry);
-    }
     return ERR_OK;
 }
 
@@ -355,10 +343,13 @@ bool clusters_open(struct arbiter *arbiter)
     TAILQ_INIT(&arbiter->queue);
     arbiter->work = evtimer_new(arbiter->base, on_work, arbiter);
     arbiter->retry = evtimer_new(arbiter->base, on_retry, arbiter);
-    if (!arbiter->work || !arbiter->retry || clusters_follow(arbiter, NULL) != ERR_OK)
+    if (!arbiter->work || !arbiter->retry)
         return false;
-    take_turn(
-        TAILQ_FIRST(&arbiter->queue)); /* so that an arbiter's only cluster is there for the first caller */
+    for (unsigned i = 0; i < arbiter->settings->cluster_count; i++)
+        if (clusters_follow(arbiter, i, NULL) != ERR_OK)
+            return false;
+    /* so that an arbiter's only cluster is there for the first caller */
+    take_turn(TAILQ_FIRST(&arbiter->queue));
     return true;
 }
 

@@ -1,4 +1,7 @@
-/* Readings of the file, one at a time, and those who wait for them. */
+/* Readings of the file, one at a time, and those who wait for them.
+ *
+ * A large file must not hold up the votes. So a thread reads it and frees the settings that it replaces, and
+ * the loop compares and applies it in steps. */
 #include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -7,19 +10,23 @@
 #include <sys/stat.h>
 
 #include "arbiter/arbiter.h"
+#include "common/base/clock.h"
 #include "common/base/io.h"
 #include "common/base/loop.h"
 
 #define QUESTIONS_MAX (4 * ARBITER_CLUSTERS_MAX)
+#define STEP_CLUSTERS 500 /* about a millisecond */
 
 STAILQ_HEAD(questions, arbiter_question);
 
 struct reload {
-    struct questions next, reading, applying; /* the thread runs while `reading` has any */
+    enum { IDLE, READING, COMPARING, FOLLOWING, FREEING } stage;
+    unsigned index;                                  /* of the next cluster to compare or follow */
+    struct questions next, looks, reloads, applying; /* the middle two wait for the present reading */
     unsigned count;
-    struct event *hangup, *done;
+    struct event *hangup, *done, *step;
     int done_fd;
-    pthread_t thread;
+    pthread_t thread; /* while READING or FREEING */
     struct stat seen; /* the file before the last finished reading */
 
     /* The thread's, while it runs. */
@@ -36,6 +43,15 @@ static void *read_file(void *context)
     if (stat(reload->path, &reload->found) != 0)
         reload->found = (struct stat){0};
     reload->err.code = arbiter_settings_load(reload->path, &reload->settings, &reload->err);
+    eventfd_write(reload->done_fd, 1);
+    return NULL;
+}
+
+static void *free_settings(void *context)
+{
+    struct reload *reload = context;
+
+    arbiter_settings_free(&reload->settings);
     eventfd_write(reload->done_fd, 1);
     return NULL;
 }
@@ -71,13 +87,19 @@ static void answer_all(struct arbiter *arbiter, struct questions *questions, con
 static void begin_reading(struct arbiter *arbiter)
 {
     struct reload *reload = arbiter->reload;
+    struct arbiter_question *question;
 
-    if (!STAILQ_EMPTY(&reload->reading) || STAILQ_EMPTY(&reload->next))
+    if (reload->stage != IDLE || STAILQ_EMPTY(&reload->next))
         return;
-    STAILQ_CONCAT(&reload->reading, &reload->next);
-    if (pthread_create(&reload->thread, NULL, read_file, reload) != 0)
-        answer_all(arbiter, &reload->reading,
-                   "the arbiter cannot start a thread to read its file; try again");
+    if (pthread_create(&reload->thread, NULL, read_file, reload) != 0) {
+        answer_all(arbiter, &reload->next, "the arbiter cannot start a thread to read its file; try again");
+        return;
+    }
+    reload->stage = READING;
+    while ((question = STAILQ_FIRST(&reload->next))) {
+        STAILQ_REMOVE_HEAD(&reload->next, entry);
+        STAILQ_INSERT_TAIL(question->reloads ? &reload->reloads : &reload->looks, question, entry);
+    }
 }
 
 static enum error_code check_fixed(const struct arbiter_settings *present,
@@ -98,55 +120,100 @@ static enum error_code check_fixed(const struct arbiter_settings *present,
                      present->path, key);
 }
 
+static void end_reading(struct arbiter *arbiter)
+{
+    struct reload *reload = arbiter->reload;
+
+    if (reload->err.code)
+        answer_all(arbiter, &reload->reloads, reload->err.text);
+    STAILQ_CONCAT(&reload->applying, &reload->reloads);
+    answer_all(arbiter, &reload->looks, NULL);
+    reload->stage = FREEING;
+    if (pthread_create(&reload->thread, NULL, free_settings, reload) == 0)
+        return;
+    arbiter_settings_free(&reload->settings);
+    reload->stage = IDLE;
+    begin_reading(arbiter);
+}
+
 static void take_reading(struct arbiter *arbiter)
 {
     struct reload *reload = arbiter->reload;
+    struct arbiter_settings old = *arbiter->settings;
 
     reload->seen = reload->found;
     arbiter->mistake = reload->err;
-    if (arbiter->mistake.code || check_fixed(arbiter->settings, &reload->settings, &arbiter->mistake) ||
-        clusters_check_keys(arbiter, &reload->settings, &arbiter->mistake)) {
-        arbiter_settings_free(&reload->settings);
+    if (!reload->err.code) {
+        *arbiter->settings = reload->settings;
+        reload->settings = old;
+    }
+    if (reload->err.code || STAILQ_EMPTY(&reload->reloads)) {
+        end_reading(arbiter);
         return;
     }
-    arbiter_settings_free(arbiter->settings);
-    *arbiter->settings = reload->settings;
+    reload->stage = FOLLOWING;
+    reload->index = 0;
 }
 
-static void apply(struct arbiter *arbiter, struct questions *questions)
+static void compare_next(struct arbiter *arbiter)
 {
-    struct error err = arbiter->mistake;
+    struct reload *reload = arbiter->reload;
 
-    if (err.code || clusters_follow(arbiter, &err) != ERR_OK) {
-        answer_all(arbiter, questions, err.text);
-        return;
+    if (reload->err.code ||
+        clusters_compare(arbiter, &reload->settings.clusters[reload->index], &reload->err) ||
+        ++reload->index == reload->settings.cluster_count)
+        take_reading(arbiter);
+}
+
+static void follow_next(struct arbiter *arbiter)
+{
+    struct reload *reload = arbiter->reload;
+
+    if (clusters_follow(arbiter, reload->index, &reload->err) != ERR_OK) {
+        end_reading(arbiter);
+    } else if (++reload->index == arbiter->settings->cluster_count) {
+        log_set_level(arbiter->settings->log_level);
+        log_notice("reloaded %s", arbiter->settings->path);
+        end_reading(arbiter);
     }
-    log_set_level(arbiter->settings->log_level);
-    log_notice("reloaded %s", arbiter->settings->path);
-    STAILQ_CONCAT(&arbiter->reload->applying, questions);
 }
 
-static void on_done(evutil_socket_t fd, short what, void *context)
+/* The thread has done its work. */
+static void collect_thread(struct arbiter *arbiter)
 {
-    struct questions looks = STAILQ_HEAD_INITIALIZER(looks), reloads = STAILQ_HEAD_INITIALIZER(reloads);
+    struct reload *reload = arbiter->reload;
+
+    if (pthread_tryjoin_np(reload->thread, NULL) != 0) { /* a busy host may take long to let it exit */
+        loop_add_after(reload->step, MS_TO_US(1));
+    } else if (reload->stage == FREEING) {
+        reload->stage = IDLE;
+        begin_reading(arbiter);
+    } else {
+        if (!reload->err.code)
+            check_fixed(arbiter->settings, &reload->settings, &reload->err);
+        arbiter->outdated[0] = '\0';
+        reload->stage = COMPARING;
+        reload->index = 0;
+    }
+}
+
+static void on_step(evutil_socket_t fd, short what, void *context)
+{
     struct arbiter *arbiter = context;
     struct reload *reload = arbiter->reload;
-    struct arbiter_question *question;
     eventfd_t count;
 
-    (void)what;
-    if (eventfd_read(fd, &count) != 0)
+    if ((what & EV_READ) && eventfd_read(fd, &count) != 0)
         return;
-    pthread_join(reload->thread, NULL);
-    take_reading(arbiter);
-    while ((question = STAILQ_FIRST(&reload->reading))) {
-        STAILQ_REMOVE_HEAD(&reload->reading, entry);
-        STAILQ_INSERT_TAIL(question->reloads ? &reloads : &looks, question, entry);
+    if (reload->stage == READING || reload->stage == FREEING)
+        collect_thread(arbiter);
+    for (unsigned i = 0; reload->stage == COMPARING || reload->stage == FOLLOWING; i++) {
+        if (i == STEP_CLUSTERS) {
+            loop_add_after(reload->step, 0);
+            return;
+        }
+        (reload->stage == COMPARING ? compare_next : follow_next)(arbiter);
     }
-    if (!STAILQ_EMPTY(&reloads))
-        apply(arbiter, &reloads);
-    answer_all(arbiter, &looks, NULL);
-    begin_reading(arbiter);
 }
 
 void reload_ask(struct arbiter *arbiter, struct arbiter_question question)
@@ -186,14 +253,16 @@ bool reload_open(struct arbiter *arbiter)
         return false;
     config_be_strict(); /* refusing a file costs nothing from here on */
     STAILQ_INIT(&reload->next);
-    STAILQ_INIT(&reload->reading);
+    STAILQ_INIT(&reload->looks);
+    STAILQ_INIT(&reload->reloads);
     STAILQ_INIT(&reload->applying);
     reload->path = arbiter->settings->path;
     reload->done_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (reload->done_fd >= 0)
-        reload->done = event_new(arbiter->base, reload->done_fd, EV_READ | EV_PERSIST, on_done, arbiter);
+        reload->done = event_new(arbiter->base, reload->done_fd, EV_READ | EV_PERSIST, on_step, arbiter);
+    reload->step = evtimer_new(arbiter->base, on_step, arbiter);
     reload->hangup = evsignal_new(arbiter->base, SIGHUP, on_hangup, arbiter);
-    return reload->done && reload->hangup && event_add(reload->done, NULL) == 0 &&
+    return reload->done && reload->step && reload->hangup && event_add(reload->done, NULL) == 0 &&
            event_add(reload->hangup, NULL) == 0;
 }
 
@@ -203,14 +272,15 @@ void reload_close(struct arbiter *arbiter)
 
     if (!reload)
         return;
-    if (!STAILQ_EMPTY(&reload->reading)) {
+    if (reload->stage == READING || reload->stage == FREEING)
         pthread_join(reload->thread, NULL);
-        arbiter_settings_free(&reload->settings);
-    }
-    STAILQ_CONCAT(&reload->next, &reload->reading);
+    arbiter_settings_free(&reload->settings);
+    STAILQ_CONCAT(&reload->next, &reload->looks);
+    STAILQ_CONCAT(&reload->next, &reload->reloads);
     STAILQ_CONCAT(&reload->next, &reload->applying);
     answer_all(arbiter, &reload->next, "the arbiter is being stopped");
     loop_free_event(&reload->done);
+    loop_free_event(&reload->step);
     loop_free_event(&reload->hangup);
     io_close(&reload->done_fd);
     free(reload);

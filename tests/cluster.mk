@@ -1,6 +1,6 @@
 # The test bed on network namespaces, and what runs on it: cluster, demo.
 
-BED_PROGRAMS := $(addprefix $(BUILD)/tests/cluster/,hostd hostctl powercut.so clockjump.so drivers/writes drivers/writes-libpq joiner partners)
+BED_PROGRAMS := $(addprefix $(BUILD)/tests/cluster/,hostd hostctl powercut.so clockjump.so stretches.so drivers/writes drivers/writes-libpq joiner partners)
 # The distribution's own: its modules are what `make test-deps` installs.
 PYTHON := /usr/bin/python3
 PYTEST := env PYTHONPATH=tests PYTHONDONTWRITEBYTECODE=1 $(PYTHON) -m pytest -p no:cacheprovider -p reporting

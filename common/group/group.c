@@ -129,6 +129,14 @@ bool group_formed(const struct raft_group *group)
     return group->formed;
 }
 
+bool group_is_connected(const struct raft_group *group)
+{
+    for (unsigned i = 0; i < group->peer_count; i++)
+        if (peers_connected(&group->peers[i]))
+            return true;
+    return false;
+}
+
 const char *group_forming(const struct raft_group *group)
 {
     formation_explain((struct raft_group *)group); /* the text is not part of what it knows */

@@ -169,6 +169,8 @@ const char *group_changing(const struct raft_group *group, char *text, size_t si
 void group_note_members(struct raft_group *group, const char *control_socket);
 /* Why this node takes no part any more, for a person; "" for a member. */
 const char *group_removed(const struct raft_group *group);
+/* Is our connection to any other member up? */
+bool group_is_connected(const struct raft_group *group);
 /* This node reaches other members, but none of them connects to it: it hears nothing, and what it knows of the
  * cluster is out of date. Then `text` says so, for a person; otherwise it is left alone. */
 bool group_is_unreachable(const struct raft_group *group, char *text, size_t size);

@@ -69,8 +69,10 @@ class Crowd:
         with open("%s/%s.log" % (self.dir, name), "w") as log:
             self.processes[name] = subprocess.Popen(["prlimit", "--nofile=%d" % (descriptors or descriptor_limit()), *command], stderr=log)
 
-    def start(self, descriptors=None, build=None):
-        self.spawn("arb", (build or self.build) + "/mha4rdb-arbiter", "-c", self.conf, descriptors=descriptors)
+    def start(self, descriptors=None, build=None, timed=False):
+        preload = ["env", "LD_PRELOAD=%s/tests/cluster/stretches.so" % self.build,
+                   "ASAN_OPTIONS=%s:verify_asan_link_order=0" % os.environ.get("ASAN_OPTIONS", "")] if timed else []
+        self.spawn("arb", *preload, (build or self.build) + "/mha4rdb-arbiter", "-c", self.conf, descriptors=descriptors)
         with open(self.dir + "/arb.log") as log:
             wait_for("the arbiter has started", lambda: "votes for" in log.read() or self.processes["arb"].poll() is not None, 600)
         assert self.processes["arb"].poll() is None, self.log()
@@ -95,6 +97,13 @@ class Crowd:
     def reload(self):
         result = self.arbiter("-r")
         assert result.returncode == 0, result.stderr
+
+    def longest_stretch_ms(self, action):
+        """Of processor time in the loop of a `timed` arbiter: see stretches.c."""
+        before = len(self.log())
+        action()
+        self.mhactl("status")  # the last stretch has ended
+        return max(map(int, re.findall(r"stretch_us=(\d+)", self.log()[before:]))) / 1000
 
     def mhactl(self, *arguments):
         return subprocess.run([self.build + "/mhactl", "-s", self.dir + "/sock", *arguments], capture_output=True, text=True)

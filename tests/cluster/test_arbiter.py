@@ -136,6 +136,35 @@ def test_ten_thousand(crowd):
 
 
 @pytest.mark.full
+@pytest.mark.skipif(resource.getrlimit(resource.RLIMIT_NOFILE)[1] < 20000, reason="needs 20,000 descriptors")
+def test_a_large_file_does_not_hold_up_the_loop(crowd):
+    crowd.write(["c%d" % i for i in range(10000)])
+    crowd.start(timed=True)
+    for action in (crowd.reload, lambda: findings(crowd)):
+        stretches = [crowd.longest_stretch_ms(action) for _ in range(3)]
+        print("longest stretches in ms:", stretches)
+        assert min(stretches) < 20, "one heartbeat of the profile fast"
+
+
+@pytest.mark.full
+def test_reloads_that_overlap(crowd):
+    """Enough clusters for several steps, so that a reading meets the queue of the one before."""
+    names = ["c%d" % i for i in range(600)]
+    connections = begin(crowd, ["live"])
+    for listed in (names + ["live"], ["live"]):
+        before = crowd.log().count("reloaded")
+        crowd.write(listed)
+        crowd.processes["arb"].send_signal(signal.SIGHUP)
+        wait_for("it has read the file", lambda: crowd.log().count("reloaded") > before, 30)
+    crowd.write(names[::-1] + ["live"])
+    assert "601 configured, 601 running, 1 connected" in crowd.arbiter("-r").stderr
+    assert json.loads(crowd.mhactl("-o", "json", "status").stdout)["cluster"] == "c599"
+    crowd.write(names[1:] + ["live"])
+    assert '"c0" that are not in force' in findings(crowd)["arbiter-file"]
+    assert crowd.connections() == connections
+
+
+@pytest.mark.full
 @pytest.mark.parametrize("release", pathlib.Path(REPOSITORY, "tests/cluster/upgrade/RELEASES").read_text().split())
 def test_releases_and_today_read_each_others_stores(crowd, release):
     begin(crowd, ["live"])
