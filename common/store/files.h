@@ -26,7 +26,7 @@ struct files {
     int (*list)(void *context, const char *path, int (*each)(void *each_context, const char *name),
                 void *each_context);
     int (*lock)(void *context, int handle); /* flock LOCK_EX|LOCK_NB; -EWOULDBLOCK when another holds it */
-    /* Asks that the lock of `handle` outlive the handle, until `unpin`. Not every file system obeys. NULL:
+    /* Makes the lock of `handle` outlive the handle, until `unpin`. NULL: not on this file system, or
      * failed. Both calls may be left out. */
     void *(*pin)(void *context, int handle);
     void (*unpin)(void *context, void *pinned);

@@ -4,12 +4,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <unistd.h>
 
 static int posix_sync_dir(void *context, const char *path)
@@ -158,10 +160,20 @@ static int posix_lock(void *context, int handle)
     return flock(handle, LOCK_EX | LOCK_NB) != 0 ? -errno : 0;
 }
 
-/* A lock lasts as long as the open file description, and a mapping holds a reference to that. */
+/* A lock lasts as long as the open file description, and on these file systems a mapping holds a reference to
+ * that. On a stacked one, such as overlayfs, it refers to the file underneath. */
+static bool mapping_keeps_lock(int handle)
+{
+    struct statfs found;
+    uint32_t type = fstatfs(handle, &found) == 0 ? (uint32_t)found.f_type : 0;
+
+    return type == EXT4_SUPER_MAGIC || type == XFS_SUPER_MAGIC || type == BTRFS_SUPER_MAGIC ||
+           type == TMPFS_MAGIC;
+}
+
 static void *posix_pin(void *context, int handle)
 {
-    void *mapping = mmap(NULL, 1, PROT_NONE, MAP_SHARED, handle, 0);
+    void *mapping = mapping_keeps_lock(handle) ? mmap(NULL, 1, PROT_NONE, MAP_SHARED, handle, 0) : MAP_FAILED;
 
     (void)context;
     return mapping == MAP_FAILED ? NULL : mapping;

@@ -50,7 +50,7 @@ static enum error_code lock_folder(struct store *store, struct error *err)
     return ERR_OK;
 }
 
-/* Gives the lock's descriptor back. Locking again shows whether the pin holds it; if not, that lock stays. */
+/* Gives the lock's descriptor back. Locking again is a safeguard: if the pin does not hold, that lock stays. */
 static enum error_code pin_lock(struct store *store, struct error *err)
 {
     const struct files *files = store->folder.files;

@@ -1,9 +1,11 @@
 """One arbiter for many clusters: what happens to one of them, or to the file, leaves the others alone."""
 
+import ctypes
 import json
 import os
 import pathlib
 import resource
+import select
 import shutil
 import signal
 import subprocess
@@ -191,4 +193,24 @@ def test_votes_on_a_full_disk(crowd):
         crowd.start()
         crowd.wait_led(["live"], {"db1", "db2"} - {leader})
     finally:
+        subprocess.check_call(["umount", "--lazy", crowd.data])
+
+
+@pytest.mark.skipif("overlay" not in pathlib.Path("/proc/filesystems").read_text(), reason="needs overlayfs")
+def test_the_lock_is_never_released_on_an_overlay(crowd):
+    """There, closing the file would release it despite a mapping."""
+    for name in ("lower", "upper", "upper/one", "work", "data"):
+        pathlib.Path(crowd.dir, name).mkdir()
+    subprocess.check_call(["mount", "-t", "overlay", "-o", "lowerdir=lower,upperdir=upper,workdir=work", "overlay", crowd.data], cwd=crowd.dir)
+    libc, in_close_write, lock = ctypes.CDLL(None), 8, pathlib.Path(crowd.data, "one/lock")
+    closings = libc.inotify_init()
+    try:
+        lock.touch()
+        assert libc.inotify_add_watch(closings, bytes(lock), in_close_write) > 0
+        crowd.write(["one"])
+        crowd.start()
+        assert not select.select([closings], [], [], 0)[0]
+        assert crowd.arbiter("--verify-store", lock.parent).returncode == 2, "it is locked"
+    finally:
+        os.close(closings)
         subprocess.check_call(["umount", "--lazy", crowd.data])
