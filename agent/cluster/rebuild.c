@@ -192,15 +192,46 @@ static uint64_t after_vain_us(const struct policy_tracker *tracker, const struct
     return input->rebuild_done_us + growing_us(least_us, tracker->rebuilds_in_vain);
 }
 
+static bool is_empty(const Mha__DbObservation *db)
+{
+    return db && db->state == MHA__DB_STATE__DB_UP && db->empty;
+}
+
+/* In the past tense, as the status still shows it afterwards. */
+static const char *reason_of(enum policy_need need, const Mha__DbObservation *db)
+{
+    if (need != NEED_UNFINISHED && is_empty(db))
+        return "its server was empty, and needed a first copy";
+    switch (need) { /* without a default: the compiler names the one that is forgotten */
+    case NEED_NONE:
+        break;
+    case NEED_DIVERGED:
+        return "it had errant transactions";
+    case NEED_PURGED:
+        return "its source's log did not continue from its position";
+    case NEED_UNFINISHED:
+        return "its last rebuild did not finish";
+    case NEED_OTHER_GTID_RESET:
+        return "its GTIDs, or the primary's, were reset by hand";
+    case NEED_LOST_LOG:
+        return "its server could not start without the binary log that it lost";
+    }
+    return "it could not replicate from the primary";
+}
+
 void policy_rebuild_reason(const struct policy_input *input, char *text, size_t size)
 {
     const struct cluster_exclusion *exclusion = cluster_exclusion_find(input->state, input->self->id);
+    const Mha__DbObservation *db = input->db;
+    const char *reason = reason_of(policy_needs_rebuild(input, input->self), db);
 
-    snprintf(text, size, "%s",
-             exclusion && exclusion->by_operator  ? "an operator asked for it"
-             : input->rebuild_unfinished          ? "its last rebuild did not finish"
-             : input->db && input->db->trouble[0] ? input->db->trouble
-                                                  : "it had errant transactions");
+    if (exclusion && exclusion->by_operator)
+        reason = "an operator asked for it";
+    else if (input->rebuild_unfinished)
+        reason = reason_of(NEED_UNFINISHED, db);
+    else if (db && db->trouble[0] && !is_empty(db))
+        reason = db->trouble;
+    snprintf(text, size, "%s", reason);
 }
 
 static void wait_after_vain(const struct policy_tracker *tracker, const struct policy_input *input,
@@ -387,25 +418,6 @@ static bool by_itself(const struct policy_input *input, const struct policy_node
     return input->settings.rejoin_auto;
 }
 
-static const char *reason_of(enum policy_need need)
-{
-    switch (need) { /* without a default: the compiler names the one that is forgotten */
-    case NEED_NONE:
-        break;
-    case NEED_DIVERGED:
-        return "it holds transactions that the primary lacks";
-    case NEED_PURGED:
-        return "its source's log does not continue from its position";
-    case NEED_UNFINISHED:
-        return "its last rebuild did not finish";
-    case NEED_OTHER_GTID_RESET:
-        return "its GTIDs, or the primary's, were reset by hand";
-    case NEED_LOST_LOG:
-        return "its server cannot start without the binary log that it lost";
-    }
-    return "";
-}
-
 static void exclude(struct policy_tracker *tracker, const struct policy_input *input,
                     struct policy_output *output)
 {
@@ -426,7 +438,8 @@ static void exclude(struct policy_tracker *tracker, const struct policy_input *i
         output->propose = true;
         output->command = (struct cluster_command){
             .kind = COMMAND_EXCLUSION, .node = node->id, .aside = MHA__ASIDE_KIND__ASIDE_REBUILD};
-        snprintf(output->command.text, sizeof output->command.text, "%s", reason_of(need));
+        snprintf(output->command.text, sizeof output->command.text, "%s",
+                 reason_of(need, policy_fresh_db(input, node)));
     }
 }
 

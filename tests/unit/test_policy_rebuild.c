@@ -136,6 +136,34 @@ static void test_the_reason_is_told(void)
     CU_ASSERT_PTR_NOT_NULL(strstr(w.out.command.text, "reset by hand"));
 }
 
+static bool c_gives_reason(const char *expected)
+{
+    char reason[256];
+
+    seen_from(C);
+    policy_rebuild_reason(&w.input, reason, sizeof reason);
+    return strstr(reason, expected);
+}
+
+static void test_errant_transactions_are_not_assumed(void)
+{
+    c_has_diverged();
+    CU_ASSERT_TRUE(c_gives_reason("errant transactions"));
+    w.db[A].tells_numbers = w.db[C].tells_numbers = true;
+    w.db[C].numbers_since_us = 1700000000000000;
+    CU_ASSERT_TRUE(c_gives_reason("reset by hand"));
+
+    c_has_diverged();
+    w.input.settings.rejoin_auto = true;
+    w.db[A].older_data = w.db[C].empty = true;
+    w.db[C].received = w.db[C].executed = (char *)"";
+    decide();
+    later(6 * E_US);
+    decide();
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.command.text, "was empty"));
+    CU_ASSERT_TRUE(c_gives_reason("was empty"));
+}
+
 /* "its removal is committed first" */
 static void test_never_a_member(void)
 {
@@ -519,6 +547,7 @@ int main(void)
     static const struct policy_test tests[] = {
         {"who is set aside by itself", test_who_is_set_aside},
         {"the reason is told", test_the_reason_is_told},
+        {"errant transactions are not assumed", test_errant_transactions_are_not_assumed},
         {"no member of the sync set is rebuilt", test_never_a_member},
         {"while it runs, and after it broke off", test_while_it_runs},
         {"a failure", test_a_failure},

@@ -108,7 +108,7 @@ cluster A B X rejoin-auto
         | 75.05 B its commits wait for 0 acknowledgements
         | 75.05 - B serves
         | 75.37 A server starts in place
-        | 76.39 - A is to be rebuilt: it holds transactions that the primary lacks
+        | 76.39 - A is to be rebuilt: it had errant transactions
         | 76.40 A is rebuilt from B
         | 76.40 A dbworker ends
         | 76.43 A server dies
