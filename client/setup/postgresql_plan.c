@@ -14,6 +14,7 @@
 #include "client/setup/notice.h"
 #include "client/setup/postgresql.h"
 #include "client/setup/units.h"
+#include "db/postgres/objects.h"
 
 #define RECEIVE_DROP_IN "/etc/systemd/system/mha4rdb-postgresql-receive@.service.d/50-setup.conf"
 #define TABLESPACES "SELECT path FROM pg_tablespace, pg_tablespace_location(oid) path WHERE path LIKE '/%';\n"
@@ -22,17 +23,6 @@
     "SELECT 'server major', current_setting('server_version_num')::int / 10000;\n"
 
 /* ---- what the server has ---- */
-
-/* Whether a user has created anything in this database; initdb's OIDs are below 16384. Whatever is in a schema
- * depends on it. Of an extension only the tables count, as the rest can be installed again. */
-#define HAS_OBJECTS                                                                                   \
-    "EXISTS (SELECT FROM pg_class WHERE oid >= 16384 AND relkind IN ('r', 'p', 'm', 'S')"             \
-    "  AND relnamespace::regnamespace::text <> 'mha4rdb'"                                             \
-    " UNION ALL SELECT FROM pg_depend WHERE objid >= 16384 AND refclassid = 'pg_namespace'::regclass" \
-    "  AND refobjid::regnamespace::text <> 'mha4rdb' AND classid <> 'pg_extension'::regclass"         \
-    "  AND (classid, objid) NOT IN (SELECT classid, objid FROM pg_depend WHERE deptype = 'e')"        \
-    " UNION ALL SELECT FROM pg_largeobject_metadata UNION ALL SELECT FROM pg_foreign_server"          \
-    " UNION ALL SELECT FROM pg_publication UNION ALL SELECT FROM pg_subscription)"
 
 static const char questions[] = IDENTITY
     "SELECT 'server standby', 1 WHERE pg_is_in_recovery();\n"
@@ -51,7 +41,7 @@ static const char questions[] = IDENTITY
     " WHERE oid >= 16384 AND rolname !~ '^mha4rdb' HAVING count(*) > 0;\n"
     "SELECT 'server data', string_agg(translate(datname, E'\\n', '?'), ', ') FROM pg_database"
     " WHERE datname NOT IN ('postgres', 'template0', 'template1') OR datname = 'postgres' AND"
-    " " HAS_OBJECTS " HAVING count(*) > 0;\n"
+    " " PG_HAS_OBJECTS " HAVING count(*) > 0;\n"
     /* server_variable takes the first row of a name. */
     "SELECT name, translate(value, E'\\n', ' ') FROM ("
     " SELECT name, setting, 1000000 FROM pg_settings WHERE source = 'command line'"
@@ -150,7 +140,8 @@ static enum error_code check_empty(const struct rendering *rendering, struct err
         snprintf(what, sizeof what, "has data of its own (in %s)", databases);
         return refuse_data(rendering->host, what, err);
     }
-    code = server_ask(rendering->host, "\\connect template1\nSELECT 1 WHERE " HAS_OBJECTS ";\n", &rows, err);
+    code =
+        server_ask(rendering->host, "\\connect template1\nSELECT 1 WHERE " PG_HAS_OBJECTS ";\n", &rows, err);
     if (code != ERR_OK)
         error_prefix(err, "cannot check that this server's template1 is empty");
     else if (rows.size)

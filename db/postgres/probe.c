@@ -7,6 +7,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/text.h"
+#include "db/postgres/objects.h"
 #include "db/postgres/record.h"
 #include "db/postgres/rule.h"
 
@@ -65,11 +66,9 @@ enum {
     NEW_HISTORY,
 };
 
-#define IS_EMPTY                                                                                   \
-    "SELECT NOT EXISTS (SELECT FROM pg_database WHERE datname NOT IN ('postgres', 'template0', "   \
-    "'template1')) "                                                                               \
-    "AND NOT EXISTS (SELECT FROM pg_class WHERE oid >= 16384 AND relkind IN ('r', 'p', 'm', 'S') " \
-    "AND relnamespace <> 'mha4rdb'::regnamespace) AND NOT EXISTS (SELECT FROM pg_largeobject_metadata)"
+#define IS_EMPTY                                                                                 \
+    "SELECT NOT EXISTS (SELECT FROM pg_database WHERE datname NOT IN ('postgres', 'template0', " \
+    "'template1')) AND NOT " PG_HAS_OBJECTS
 
 static uint64_t number_at(const PGresult *result, int column)
 {

@@ -77,6 +77,17 @@ def test_a_server_starts_closed_and_stays_so_when_it_is_promoted(node):
     assert writer.told == [1]
 
 
+@pytest.mark.parametrize("statement", ("CREATE FUNCTION answer() RETURNS int RETURN 42",
+                                       pytest.param("CREATE VIEW answer AS SELECT 42", marks=pytest.mark.full)))
+def test_a_server_without_tables_need_not_be_empty(make_server, make_worker, statement):
+    server = make_server(1)
+    server.query("SELECT pg_promote()")
+    server.query("SET synchronous_commit = local; " + statement)
+    worker = make_worker(server, kill=server.kill_command, replication_user=REPLICATION_USER)
+    worker.up()
+    assert not worker.fresh()["empty"]
+
+
 def test_an_opening_needs_a_promotion_and_a_lease(node):
     worker = node(1)
     worker.lease(3, 600)
