@@ -50,6 +50,7 @@
     FINDING(SERVER_ID_TWICE, "server-id-twice", "server_id") \
     FINDING(LIMIT_SMALLER, "limit-smaller", NULL) \
     FINDING(ACCESS_RULES_DIFFER, "access-rules-differ", NULL) \
+    FINDING(ACCESS_RULES_UNREADABLE, "access-rules-unreadable", NULL) \
     FINDING(NUMBERS_RESET, "numbers-reset", "GTIDs") \
     /* a server's settings */ \
     FINDING(SETTING, "setting", NULL) \

@@ -1,5 +1,6 @@
 /* The preflight: the settings and access rules that applications meet on this server, for the members to
  * compare or for a joining host to take over. */
+#include <stdio.h>
 #include <string.h>
 
 #include "db/access_rules.h"
@@ -70,6 +71,17 @@ static void report_file(struct pg_check *check, const char *key, const char *hex
     text_free(&rules);
 }
 
+static void report_unreadable(struct pg_check *check, const char *name, const char *path)
+{
+    char remedy[PG_REMEDY_BYTES];
+
+    snprintf(remedy, sizeof remedy, "make sure that the server's user can read %s and all that it includes",
+             path);
+    pg_finding(check, false, FINDING_ACCESS_RULES_UNREADABLE, name, remedy,
+               "its rules were not compared with those of the other hosts: the file or one that it includes "
+               "is missing, is unreadable or includes itself");
+}
+
 static enum error_code report_rules(struct pg_check *check)
 {
     const struct db_settings *settings = check->session->settings;
@@ -81,15 +93,21 @@ static enum error_code report_rules(struct pg_check *check)
         return code;
     code = pg_query(check->session,
                     "SELECT encode(mha4rdb.access_rules('hba_file'), 'hex'), "
-                    "encode(mha4rdb.access_rules('ident_file'), 'hex')",
+                    "encode(mha4rdb.access_rules('ident_file'), 'hex'), "
+                    "coalesce((SELECT setting FROM pg_settings WHERE name = 'hba_file'), 'pg_hba.conf'), "
+                    "coalesce((SELECT setting FROM pg_settings WHERE name = 'ident_file'), 'pg_ident.conf')",
                     NULL, &row, check->err);
     if (code != ERR_OK)
         return code;
     if (!PQgetisnull(row, 0, 0))
         report_file(check, CONFIGURATION_HBA, PQgetvalue(row, 0, 0),
                     PG_PARAMETERS(settings->user, settings->replication_user));
+    else
+        report_unreadable(check, "pg_hba.conf", PQgetvalue(row, 0, 2));
     if (!PQgetisnull(row, 0, 1))
         report_file(check, CONFIGURATION_IDENT, PQgetvalue(row, 0, 1), NULL);
+    else
+        report_unreadable(check, "pg_ident.conf", PQgetvalue(row, 0, 3));
     PQclear(row);
     return ERR_OK;
 }

@@ -329,4 +329,5 @@ ELSEWHERE["subscription-commits"] = "db/test_subscriptions.py::test_without_the_
 ELSEWHERE["configuration-error"] = "db/test_files_postgresql.py::test_each_mistake_is_named"
 ELSEWHERE.update(dict.fromkeys(("access-rules-differ", "service-missing", "restart-pending", "binary-replaced"),
                                "machines/test_alike.py::test_postgresql"))
+ELSEWHERE["access-rules-unreadable"] = "db/test_files_postgresql.py::test_rules_that_cannot_be_compared"
 ELSEWHERE["limit-smaller"] = "cluster/test_remedies_postgresql.py::test_a_limit_that_differs"

@@ -114,12 +114,23 @@ def test_the_server_agrees(make_server, file, line):
 
 def test_rules_that_are_gone(node):
     path = os.path.join(node.server.data, RULES)
-    for harm in (lambda: os.truncate(path, 0), lambda: os.unlink(path)):
+    for harm, also in ((lambda: os.truncate(path, 0), set()), (lambda: os.unlink(path), {"access-rules-unreadable"})):
         harm()
-        assert RULES in node.find(FINDING)[0]["problem"]
+        found = node.look()
+        assert names(found) == {FINDING} | also and RULES in found[0]["problem"]
         with open(path, "w") as f:
             f.write(HBA)
         node.expect_nothing()
+
+
+def test_rules_that_cannot_be_compared(node):
+    """The server would start without this file."""
+    path = os.path.join(node.server.data, "pg_ident.conf")
+    os.rename(path, path + ".old")
+    [found] = node.look()
+    assert (found["name"], found["subject"], found["fatal"]) == ("access-rules-unreadable", "pg_ident.conf", False) and path in found["remedy"]
+    os.rename(path + ".old", path)
+    node.expect_nothing()
 
 
 def make_certificate(server, key="server.key"):
