@@ -37,12 +37,21 @@ bool deferred_add(struct deferred *deferred, struct agent *agent, struct control
     return false;
 }
 
-bool deferred_take(struct deferred *deferred, const struct agent *agent, struct deferred_command *out)
+static void refuse(struct deferred_command *command, struct agent *agent, const char *why)
+{
+    requester_reply_text(agent, &(struct requester){.request = command->request}, why, "");
+    mha__control_request__free_unpacked(command->asked, NULL);
+    command->asked = NULL;
+}
+
+bool deferred_take(struct deferred *deferred, struct agent *agent, struct deferred_command *out)
 {
     const struct policy_input *input = &agent->step.input;
 
     for (unsigned i = 0; i < DEFERRED_MAX; i++) {
         struct deferred_command *command = &deferred->commands[i];
+        if (command->asked && control_request_uid(command->request) == (uid_t)-1)
+            refuse(command, agent, "it was interrupted while it waited for the feature level");
         if (!command->asked ||
             (input->now_us < command->until_us && input->state->level < level_wanted(command->asked)))
             continue;
@@ -55,13 +64,7 @@ bool deferred_take(struct deferred *deferred, const struct agent *agent, struct 
 
 void deferred_stop(struct deferred *deferred, struct agent *agent)
 {
-    for (unsigned i = 0; i < DEFERRED_MAX; i++) {
-        struct deferred_command *command = &deferred->commands[i];
-        if (!command->asked)
-            continue;
-        requester_reply_text(agent, &(struct requester){.request = command->request},
-                             "the agent is being stopped", "");
-        mha__control_request__free_unpacked(command->asked, NULL);
-        command->asked = NULL;
-    }
+    for (unsigned i = 0; i < DEFERRED_MAX; i++)
+        if (deferred->commands[i].asked)
+            refuse(&deferred->commands[i], agent, "the agent is being stopped");
 }

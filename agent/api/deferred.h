@@ -19,8 +19,9 @@ struct deferred {
 /* false: the command need not or cannot wait, and is the caller's to handle. */
 bool deferred_add(struct deferred *deferred, struct agent *agent, struct control_request *request,
                   const Mha__ControlRequest *asked);
-/* After each step, until false: a command whose wait is over. The caller handles it, and frees `asked`. */
-bool deferred_take(struct deferred *deferred, const struct agent *agent, struct deferred_command *out);
+/* After each step, until false: a command whose wait is over. The caller handles it, and frees `asked`.
+ * Commands whose client has gone are dropped. */
+bool deferred_take(struct deferred *deferred, struct agent *agent, struct deferred_command *out);
 /* Refuses all that still wait. */
 void deferred_stop(struct deferred *deferred, struct agent *agent);
 
