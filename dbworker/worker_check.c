@@ -58,7 +58,7 @@ static bool has_found(const struct db_findings *findings, enum finding what)
     return false;
 }
 
-/* Nobody is told to restart a server that would not start again. */
+/* Advises a restart only if the server would start again. */
 static void check_restart(pid_t server, struct db_findings *out)
 {
     unsigned kept = 0;

@@ -108,8 +108,9 @@ bool policy_foreign_replicas_acknowledge(const struct policy_input *input, struc
         return false;
     policy_set_reason(
         output,
-        "%u replicas acknowledge to this server, but only %u may: one is connected with an account "
-        "that belongs to no node; find that replica, and switch %s off there, not on this server",
+        "%u replicas acknowledge to this server, but only %u may: the extra one may be using a member's "
+        "account, as a replaced or cloned host would; find it with SHOW PROCESSLIST, "
+        "and switch %s off there, not on this server",
         input->db->acknowledging_clients, who->count, input->settings.kind->words.acknowledging);
     return true;
 }

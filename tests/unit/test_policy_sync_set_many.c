@@ -466,6 +466,7 @@ static void test_first_member_is_prepared(void)
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
     CU_ASSERT_PTR_NOT_NULL(
         strstr(w.out.waiting_for, "2 replicas acknowledge to this server, but only 1 may"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "may be using a member's account"));
     w.db[A].acknowledging_clients = 1;
     operated(NULL);
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_SET_COMMIT_RULE);
