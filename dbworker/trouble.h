@@ -13,6 +13,7 @@
 #include "dbworker.pb-c.h"
 
 #define TROUBLE_OVER_US 1000000
+#define CHANGE_OVER_US 2000000 /* for a withdrawn replica to change to the standby account */
 
 struct trouble {
     Mha__DbTrouble kind; /* what counts */

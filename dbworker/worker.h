@@ -226,6 +226,7 @@ struct worker {
 
     /* health */
     struct trouble trouble;
+    uint64_t withdrawn_us;            /* since when probed.withdrawn; 0: it is not */
     Mha__DbTrouble hung_kind;         /* while it hangs */
     uint64_t silent_us;               /* how long it has not responded, if that is the only symptom */
     bool answers_again;               /* the same */

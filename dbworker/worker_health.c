@@ -180,11 +180,24 @@ static bool intruded_lately(const struct worker *worker, uint64_t now_us)
     return worker->intruded_us && now_us < worker->intruded_us + INTRUDED_US;
 }
 
+/* The primary locks a replica's account before the replica learns that it is to stand by. */
+static Mha__DbTrouble probed_trouble(struct worker *worker, uint64_t now_us)
+{
+    const struct probe_result *probed = &worker->probed;
+
+    if (!probed->withdrawn || !worker->withdrawn_us)
+        worker->withdrawn_us = probed->withdrawn ? now_us : 0;
+    if (probed->withdrawn && probed->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED &&
+        now_us < worker->withdrawn_us + CHANGE_OVER_US)
+        return MHA__DB_TROUBLE__DB_TROUBLE_NONE;
+    return probed->trouble_kind;
+}
+
 /* What is wrong with a server that does not hang. */
 static void judge_trouble(struct worker *worker, uint64_t now_us, const struct hang *late)
 {
     struct trouble before = worker->trouble;
-    Mha__DbTrouble kind = worker->probed.trouble_kind;
+    Mha__DbTrouble probed = probed_trouble(worker, now_us), kind = probed;
     const char *text = worker->probed.trouble;
     enum trouble_change change;
 
@@ -215,7 +228,7 @@ static void judge_trouble(struct worker *worker, uint64_t now_us, const struct h
         text = UNACKED_COMMITS;
     }
     if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE) {
-        kind = worker->probed.trouble_kind;
+        kind = probed;
         text = worker->probed.trouble;
     }
     change = trouble_probe(&worker->trouble, now_us, kind, text);

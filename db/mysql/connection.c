@@ -115,9 +115,9 @@ static bool dial(MYSQL *mysql, const struct db_settings *settings, const char *h
     return mysql_real_connect(mysql, host, user, password, NULL, port, NULL, 0) != NULL;
 }
 
-bool connection_is_locked_out(MYSQL *mysql)
+bool connection_is_locked_out(unsigned number)
 {
-    return mysql_errno(mysql) == LOCKED_MYSQL || mysql_errno(mysql) == LOCKED_MARIADB;
+    return number == LOCKED_MYSQL || number == LOCKED_MARIADB;
 }
 
 const char *connection_tls_note(MYSQL *mysql)
@@ -136,8 +136,9 @@ bool connection_needs_tls(const struct db_settings *settings, const char *host, 
 {
     MYSQL *mysql = settings->replication_tls ? NULL : connection_new(timeout_s, timeout_s);
     /* an account that is locked has got further than without TLS */
-    bool taken = mysql && (dial(mysql, settings, host, port, user, true) ? mysql_get_ssl_cipher(mysql) != NULL
-                                                                         : connection_is_locked_out(mysql));
+    bool taken = mysql && (dial(mysql, settings, host, port, user, true)
+                               ? mysql_get_ssl_cipher(mysql) != NULL
+                               : connection_is_locked_out(mysql_errno(mysql)));
 
     if (mysql)
         mysql_close(mysql);

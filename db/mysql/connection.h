@@ -25,9 +25,9 @@ bool connection_to_own(MYSQL *mysql, const struct db_settings *settings, const c
 enum error_code connection_as_replica(MYSQL *mysql, const struct db_settings *settings, const char *host,
                                       unsigned port, const char *user, struct error *err);
 
-/* After a refusal: the account is locked. A node's is so on purpose while its acknowledgements do not count.
- */
-bool connection_is_locked_out(MYSQL *mysql);
+/* Whether that error number means a locked account. A node's is locked on purpose while its
+ * acknowledgements do not count. */
+bool connection_is_locked_out(unsigned number);
 /* After a refusal, to end a message with: what else it can mean on a server without TLS; "": nothing. */
 const char *connection_tls_note(MYSQL *mysql);
 /* After a refusal: that server takes the same login by TLS, which replication_tls does not ask for. So it is

@@ -373,13 +373,13 @@ static bool check_login(const struct adapter *adapter, const char *host, unsigne
     code = connection_as_replica(mysql, settings, host, port, user, &err);
     if (code == ERR_REFUSED)
         sql_finding(out, true, FINDING_REPLICATION_TLS, adapter->sql->check->offer_tls, "%s", err.text);
-    else if (code != ERR_OK && !connection_is_locked_out(mysql) &&
+    else if (code != ERR_OK && !connection_is_locked_out(mysql_errno(mysql)) &&
              connection_needs_tls(settings, host, port, user, LOGIN_TIMEOUT_S))
         sql_finding(out, true, FINDING_REPLICATION_NEEDS_TLS,
                     "in agent.conf, database: replication_tls = true;   (on every node, and a restart of "
                     "mha4rdb-agent, in mhactl pause)",
                     "%.60s:%u requires TLS for %.60s, and replication_tls is false here", host, port, user);
-    else if (code != ERR_OK && !connection_is_locked_out(mysql)) {
+    else if (code != ERR_OK && !connection_is_locked_out(mysql_errno(mysql))) {
         char both[512];
 
         snprintf(both, sizeof both, "%s%s", remedy, connection_tls_note(mysql));

@@ -85,7 +85,8 @@ static enum error_code try_as(const struct adapter *adapter, const char *host, u
     number = mysql_errno(mysql);
     snprintf(where, sizeof where, "%.200s:%u", host, port);
     /* ERR_REFUSED stays: no TLS, which is demanded, say */
-    if (code == ERR_IO && (session_answer_to_login(number) != ERR_REFUSED || connection_is_locked_out(mysql)))
+    if (code == ERR_IO &&
+        (session_answer_to_login(number) != ERR_REFUSED || connection_is_locked_out(number)))
         code = ERR_OK;
     else if (code == ERR_IO)
         code = refuse(adapter, where, user, mysql,

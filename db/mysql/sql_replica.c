@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "db/mysql/connection.h"
 #include "db/mysql/sql.h"
 
 /* A column has one name or another, by the server. */
@@ -248,4 +249,6 @@ void sql_judge_account(const struct db_settings *settings, const struct replica_
     probed->acknowledging = replica->receiving && acknowledges && strcmp(replica->user, own) == 0;
     probed->standby_account = replica->configured && strcmp(replica->user, standby) == 0;
     probed->standing_by = replica->receiving && gives_none && probed->standby_account;
+    probed->withdrawn = replica->configured && !replica->receiving && !probed->standby_account &&
+                        strcmp(replica->user, own) == 0 && connection_is_locked_out(replica->receiver_errno);
 }

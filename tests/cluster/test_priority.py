@@ -1,5 +1,7 @@
 """mhactl priority, while a client writes."""
 
+import subprocess
+
 import pytest
 
 from bed import wire
@@ -58,3 +60,32 @@ def test_priorities_steer_switchover_and_failover(make_cluster, kind):
     wait_for("all are healthy", lambda: {n["health"] for n in cluster.status(never)["nodes"]} == {"ok"}, 10)
     assert fail_over(cluster, lambda old: old.power_off())[1] is successor
     cluster.judge(rejoined=False)
+
+
+@pytest.mark.full
+def test_an_interrupted_command_is_not_carried_out_later(cluster):
+    primary = cluster.begin()
+    replica = cluster.other(primary)
+    if cluster.status(primary)["feature_level"] >= 5:
+        pytest.skip("the cluster started too slowly: no command waits for the feature level")
+    with pytest.raises(subprocess.TimeoutExpired):
+        cluster.mhactl("priority", replica.name, "never", node=primary, timeout_s=0.5)
+    says(cluster, primary, "priority", primary.name, "5")
+    assert {n["name"]: n["priority"] for n in cluster.status(primary)["nodes"]}[replica.name] == 1
+    cluster.judge()
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("kind", ("mariadb", "mysql"))
+def test_leaving_the_sync_set_is_no_trouble(make_cluster, kind):
+    cluster = make_cluster(kind=kind, **THREE)
+    primary = cluster.begin()
+    for leave, back in ((("priority", "never"), ("priority", "1")), (("maintenance", "on"), ("maintenance", "off"))) * 2:
+        leaver = next(node for node in cluster.others(primary) if in_sync(cluster, node))
+        logged = len(leaver.host.log("agent"))
+        says(cluster, primary, leave[0], leaver.name, leave[1])
+        wait_for("it stands by", lambda: not in_sync(cluster, leaver) and leaver.server.replicating_from(primary.server), 30)
+        says(cluster, primary, back[0], leaver.name, back[1])
+        cluster.wait_in_sync()
+        assert "trouble: the receiver" not in leaver.host.log("agent")[logged:]
+    cluster.judge()
