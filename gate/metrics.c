@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/status/drained.h"
 #include "common/status/status.h"
 
 struct writer {
@@ -214,6 +215,8 @@ static void write_node(struct writer *writer, const struct status_view *view, co
                "Whether this host holds the virtual IP; absent if none is configured.");
     simple(writer, "database_up", up, "Whether the database responds.");
     simple(writer, "database_writable", up && database->open, "Whether the database accepts writes.");
+    simple(writer, "in_maintenance", node_is_in_maintenance(view->status, self),
+           "Whether this member is in maintenance.");
     simple(writer, "in_sync", self->in_sync, "Whether this member is in the sync set.");
     simple(writer, "replicating", up && replicating,
            "Whether the receiver and the applier are running; 0 on the primary.");

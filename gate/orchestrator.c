@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/status/drained.h"
 #include "common/status/json.h"
 #include "common/status/place.h"
 #include "common/status/priority.h"
@@ -65,18 +66,6 @@ static bool replicates(const Mha__NodeStatus *node)
     return is_up(node) && database->source[0] && database->receiving && database->applying;
 }
 
-/* A drain without a reason is that of a node that leaves. */
-static bool is_in_maintenance(const Mha__StatusReply *status, const Mha__NodeStatus *node)
-{
-    for (size_t i = 0; status->state && i < status->state->n_asides; i++) {
-        const Mha__Aside *exclusion = status->state->asides[i];
-        if (exclusion->node == node->id && exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN &&
-            exclusion->reason[0])
-            return !exclusion->cancelled;
-    }
-    return false;
-}
-
 /* A server with transactions of its own is taken out of replication, so one that replicates has none. Of
  * any other it is not known here, and scripts take null for a reason to keep away. */
 static json_t *errant_transactions(const Mha__NodeStatus *node)
@@ -111,8 +100,9 @@ static json_t *instance(const Mha__StatusReply *status, const Mha__NodeStatus *n
         "ReplicationSQLThreadRuning", applier == 1, "ReplicationLagSeconds", "Int64",
         (json_int_t)(database->lag_ms / 1000), "Valid", receiver == 1 && applier == 1, "LastIOError", "",
         "LastSQLError", text_to_json(is_housekeeping(database) ? "" : database->trouble), "IsLastCheckValid",
-        is_up(node), "IsDowntimed", is_in_maintenance(status, node), "GtidErrant", errant_transactions(node),
-        "DataCenter", "", "PromotionRule", promotion_rule(node_priority(status, node)));
+        is_up(node), "IsDowntimed", node_is_in_maintenance(status, node), "GtidErrant",
+        errant_transactions(node), "DataCenter", "", "PromotionRule",
+        promotion_rule(node_priority(status, node)));
 }
 
 static json_t *success(const char *message, const char *details)
@@ -215,7 +205,7 @@ static bool can_be_watched(const Mha__StatusReply *status, const Mha__NodeStatus
 static bool is_downtimed(const Mha__StatusReply *status, const Mha__NodeStatus *node, const void *by)
 {
     (void)by;
-    return is_in_maintenance(status, node);
+    return node_is_in_maintenance(status, node);
 }
 
 /* `by`: a part of its host:port, its name, its version or its cluster's name. */

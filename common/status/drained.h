@@ -19,4 +19,16 @@ static inline bool node_is_drained(const Mha__StatusReply *status, const Mha__No
     return false;
 }
 
+/* A drain without a reason is that of a node that leaves. */
+static inline bool node_is_in_maintenance(const Mha__StatusReply *status, const Mha__NodeStatus *node)
+{
+    for (size_t i = 0; status->state && i < status->state->n_asides; i++) {
+        const Mha__Aside *exclusion = status->state->asides[i];
+        if (exclusion->node == node->id && exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN &&
+            exclusion->reason[0])
+            return !exclusion->cancelled;
+    }
+    return false;
+}
+
 #endif

@@ -60,21 +60,21 @@ groups:
       summary: Without one more member {{ $labels.scope }} has no quorum
       description: A member is not heard. "mhactl member list" says which.
   - alert: Mha4rdbMemberOut
-    expr: mha4rdb_primary == 0 and on (scope, name) mha4rdb_replica == 0
+    expr: mha4rdb_primary == 0 and on (scope, name) mha4rdb_replica == 0 unless on (scope, name) mha4rdb_in_maintenance == 1
     for: 2m
     labels: {severity: warning}
     annotations:
       summary: The database of {{ $labels.name }} is neither primary nor replica
       description: It is down, being rebuilt, or kept out. "mhactl status" says why.
   - alert: Mha4rdbReplicaLags
-    expr: mha4rdb_replication_lag_seconds > 30
+    expr: mha4rdb_replication_lag_seconds > 30 unless on (scope, name) mha4rdb_in_maintenance == 1
     for: 1m
     labels: {severity: warning}
     annotations:
       summary: '{{ $labels.name }} is {{ $value | humanizeDuration }} behind'
       description: A failover to it would first have to apply all that.
   - alert: Mha4rdbReplicationStopped
-    expr: mha4rdb_replica == 1 and on (scope, name) mha4rdb_replicating == 0
+    expr: mha4rdb_replica == 1 and on (scope, name) mha4rdb_replicating == 0 unless on (scope, name) mha4rdb_in_maintenance == 1
     for: 1m
     labels: {severity: warning}
     annotations:

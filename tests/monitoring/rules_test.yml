@@ -53,6 +53,25 @@ tests:
     eval_time: 5m
     exp_samples: [{labels: 'ALERTS{alertname="Mha4rdbVipNowhere",alertstate="firing",scope="shop",severity="critical"}', value: 1}]
 
+- name: maintenance silences the alerts about that server, but not the loss of redundancy
+  interval: 15s
+  input_series:
+  - {series: 'mha4rdb_successors{scope="shop",name="db1"}', values: '0x40'}
+  - {series: 'mha4rdb_in_maintenance{scope="shop",name="db2"}', values: '1x20 0x20'}
+  - {series: 'mha4rdb_primary{scope="shop",name="db2"}', values: '0x40'}
+  - {series: 'mha4rdb_replica{scope="shop",name="db2"}', values: '0x40'}
+  - {series: 'mha4rdb_in_maintenance{scope="shop",name="db3"}', values: '1x40'}
+  - {series: 'mha4rdb_replica{scope="shop",name="db3"}', values: '1x40'}
+  - {series: 'mha4rdb_replicating{scope="shop",name="db3"}', values: '0x40'}
+  - {series: 'mha4rdb_replication_lag_seconds{scope="shop",name="db3"}', values: '45x40'}
+  promql_expr_test:
+  - expr: ALERTS{alertstate="firing"}
+    eval_time: 4m
+    exp_samples: [{labels: 'ALERTS{alertname="Mha4rdbNoSuccessor",alertstate="firing",scope="shop",severity="warning"}', value: 1}]
+  - expr: ALERTS{alertstate="firing",name!=""}
+    eval_time: 9m
+    exp_samples: [{labels: 'ALERTS{alertname="Mha4rdbMemberOut",alertstate="firing",name="db2",scope="shop",severity="warning"}', value: 1}]
+
 - name: each of the others
   interval: 15s
   input_series:

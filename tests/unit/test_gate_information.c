@@ -183,6 +183,9 @@ static void test_metrics(void)
     expect_body("/metrics", METRICS, "gate_metrics_replica.txt");
     it.database[1].applying = false;
     expect_text("/metrics", 200, "\nmha4rdb_replicating{scope=\"a \\\"b\\\\\\n\",name=\"db2\"} 0\n");
+    stand_beside(1);
+    maintain_db2();
+    expect_text("/metrics", 200, "\nmha4rdb_in_maintenance{scope=\"shop\",name=\"db2\"} 1\n");
     make_forming(&it);
     expect_text("/metrics", 200, "\nmha4rdb_serving{scope=\"shop\",name=\"db1\"} 0\n");
     expect_text("/metrics", 200, "\nmha4rdb_quorum_margin{scope=\"shop\",name=\"db1\"} -1\n");
