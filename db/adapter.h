@@ -109,7 +109,7 @@ struct probe_result {
     uint64_t lag_ms;
     uint64_t applier_delay_s; /* it stays so far behind on purpose */
     bool standby_account;
-    bool withdrawn;        /* the source has locked this node's own account, as when it leaves the sync set */
+    bool withdrawn;        /* the receiver found its account locked, as when the node leaves the sync set */
     uint64_t received_log; /* where the receiver is in its source's log; 0: not known */
     bool acknowledging;
     /* What shows that the receiver has reconnected between two probes (MariaDB, tried on 10.11): its

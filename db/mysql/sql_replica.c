@@ -213,6 +213,8 @@ void sql_judge_replica(const struct replica_status *replica, const struct sql_wo
         snprintf(probed->trouble, sizeof probed->trouble, "the applier stopped: %s (%u)",
                  replica->applier_error, replica->applier_errno);
     } else if (replica->receiver_errno && !replica->receiving) {
+        /* Whichever account is configured: the error outlasts a change to the standby account. */
+        probed->withdrawn = connection_is_locked_out(replica->receiver_errno);
         probed->trouble_kind = sql_receiver_trouble(replica->receiver_errno, replica->receiver_error);
         snprintf(probed->trouble, sizeof probed->trouble, "the receiver fails: %s (%u)",
                  replica->receiver_error, replica->receiver_errno);
@@ -249,6 +251,4 @@ void sql_judge_account(const struct db_settings *settings, const struct replica_
     probed->acknowledging = replica->receiving && acknowledges && strcmp(replica->user, own) == 0;
     probed->standby_account = replica->configured && strcmp(replica->user, standby) == 0;
     probed->standing_by = replica->receiving && gives_none && probed->standby_account;
-    probed->withdrawn = replica->configured && !replica->receiving && !probed->standby_account &&
-                        strcmp(replica->user, own) == 0 && connection_is_locked_out(replica->receiver_errno);
 }
