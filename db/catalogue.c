@@ -120,7 +120,7 @@ bool catalogue_may_be_secret(enum catalogue_server server, const char *name, con
 
     if (!value[0] || strcasecmp(value, "on") == 0 || strcasecmp(value, "off") == 0)
         return false;
-    return !classes || (classes & CATALOGUE_SECRET) || strcasecmp(name, "init_connect") == 0;
+    return !classes || (classes & CATALOGUE_SECRET);
 }
 
 const char *catalogue_option(enum catalogue_server server, const char *name)

@@ -13,7 +13,7 @@ const struct catalogue_group catalogue_carrying[] = {
               "ssl_ecdh_curve ssl_groups ssl_min_protocol_version ssl_max_protocol_version "
               "ssl_prefer_server_ciphers ssl_tls13_ciphers"},
     {BOTH, CARRY_VALUE,
-     .names = "binlog_expire_logs_seconds init_connect max_user_connections ssl_cipher"},
+     .names = "binlog_expire_logs_seconds max_user_connections ssl_cipher"},
 
     {PG, CARRY_MEMORY,
      .names = "autovacuum_work_mem effective_cache_size maintenance_work_mem min_dynamic_shared_memory "

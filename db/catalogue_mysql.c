@@ -56,7 +56,7 @@ const struct catalogue_group catalogue_mysql[] = {
     /* ---- required: sql_check*.c, mariadb_check.c and mysqld_check.c say why ---- */
 
     {BOTH, REQUIRED,
-     .names = "binlog_expire_logs_seconds binlog_format init_connect innodb_doublewrite "
+     .names = "binlog_expire_logs_seconds binlog_format innodb_doublewrite "
               "innodb_flush_log_at_trx_commit innodb_flush_method innodb_force_recovery innodb_read_only "
               "log_bin max_binlog_size relay_log_space_limit skip_networking sync_binlog thread_handling"},
     {MARIADB, REQUIRED,
@@ -165,6 +165,10 @@ const struct catalogue_group catalogue_mysql[] = {
      .names = "foreign_key_checks sql_safe_updates unique_checks",
      .why = "clients would see the database behave differently after a change of the primary",
      .remedy = "give it the same value on all members, with SET GLOBAL"},
+    {BOTH, EQUAL | REQUIRED | SECRET,
+     .names = "init_connect",
+     .why = "clients' sessions would start differently after a change of the primary",
+     .remedy = "set it on all members, or on none"},
     {BOTH, EQUAL | SECRET,
      .names = "init_file",
      .why = "its statements run at every start, even on a read-only server",

@@ -76,6 +76,7 @@
     FINDING(REPLICATION_FILTER, "replication-filter", NULL) \
     FINDING(BINLOG_FILTER, "binlog-filter", NULL) \
     FINDING(LOST_AND_FOUND, "lost-and-found", "datadir") \
+    FINDING(TLS_FILE_MISSING, "tls-file-missing", NULL) \
     FINDING(REBUILD_PROGRAM, "rebuild-program", "rebuild") \
     FINDING(REBUILD_SOCKET, "rebuild-socket", "rebuild") \
     FINDING(GUARD_MISSING, "guard-missing", "shared_preload_libraries") \

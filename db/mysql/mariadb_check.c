@@ -244,11 +244,24 @@ static void name_session(void *context, MYSQL_ROW row)
         row[2]);
 }
 
+/* Only a warning: the event may not be due for hours, and the switchover may be urgent. */
+static void warn_of_event(void *context, MYSQL_ROW row)
+{
+    struct db_findings *out = context;
+    unsigned at = out->count;
+
+    name_event(out, row);
+    if (at < out->count)
+        out->items[at].fatal = false;
+}
+
 static enum error_code check_source(struct adapter *adapter, struct session *session, struct db_findings *out,
                                     struct error *err)
 {
     enum error_code code = check_waiting(session, out, err);
 
+    if (code == ERR_OK)
+        code = session_ask_rows(session, STATEMENT_CHECK_EVENTS, NO_ARGUMENTS, warn_of_event, out, err);
     return code == ERR_OK ? session_ask_rows(session, STATEMENT_PRIVILEGED_SESSIONS,
                                              ARGUMENTS(adapter->settings->user), name_session, out, err)
                           : code;

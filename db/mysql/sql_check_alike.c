@@ -1,9 +1,11 @@
 #include "db/mysql/sql_check_alike.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "db/configuration.h"
 #include "db/mysql/sql.h"
@@ -219,6 +221,44 @@ static bool ends_with_next_start(const struct db_finding *finding, const char *f
     return turns_on(files, name) && turns_on(all, name) && !find_option(all, "init_file", ignored);
 }
 
+/* Only a warning: a file that the agent cannot read may have it. */
+static void check_stays_closed(enum catalogue_server server, const char *all, struct db_findings *out)
+{
+    const char *name = server == CATALOGUE_MYSQL ? "super_read_only" : "read_only";
+    char value[CATALOGUE_VALUE_BYTES], remedy[128];
+    double number;
+
+    for (unsigned i = 0; i < out->count; i++)
+        if (strcmp(out->items[i].name, finding_name(FINDING_BOOTS_WRITABLE)) == 0)
+            return;
+    if (find_option(all, name, value) && (!read_number(value, &number) || number != 0))
+        return;
+    snprintf(remedy, sizeof remedy, "[mysqld] %s = 1   (if mha4rdb's option file is missing, put it back)",
+             name);
+    sql_finding_about(out, false, FINDING_BOOTS_WRITABLE, name, remedy,
+                      "the option files that the agent can read do not turn it on, so the server may be "
+                      "writable after its next start");
+}
+
+static void check_tls_files(enum catalogue_server server, const char *all, struct db_findings *out)
+{
+    static const char *const names[] = {"ssl_cert", "ssl_key", "ssl_ca"};
+    const bool stops = server == CATALOGUE_MARIADB;
+    char path[CATALOGUE_VALUE_BYTES];
+
+    if (find_option(all, "ssl", path) && !turns_on(all, "ssl"))
+        return;
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (find_option(all, names[i], path) && path[0] == '/' && access(path, F_OK) != 0 &&
+            errno == ENOENT) {
+            sql_finding_about(out, false, FINDING_TLS_FILE_MISSING, names[i],
+                              "put that file back, or correct the option",
+                              "%.300s does not exist, so the server would %s", path,
+                              stops ? "not start again" : "have no TLS after its next start");
+            return;
+        }
+}
+
 enum error_code sql_check_next_start(struct session *session, const char *printed,
                                      const struct server_program *program, struct db_findings *out,
                                      struct error *err)
@@ -234,6 +274,10 @@ enum error_code sql_check_next_start(struct session *session, const char *printe
     for (const char *word = program->line; word < end; word += strlen(word) + 1)
         if (strncmp(word, "--", 2) == 0)
             text_add(&all, "%s ", word);
+    if (!all.failed) {
+        check_stays_closed(server_of(session), all.data, out);
+        check_tls_files(server_of(session), all.data, out);
+    }
     for (unsigned i = out->count; !all.failed && i-- > 0;) {
         if (!ends_with_next_start(&out->items[i], printed, all.data))
             continue;

@@ -17,7 +17,8 @@ enum error_code sql_read_configuration(struct session *session, struct text *con
 enum error_code sql_check_pending(struct session *session, const char *printed, struct db_findings *out,
                                   struct error *err);
 /* Takes back the findings that the server boots writable, or replicates at boot, where its next start is known
- * not to: the files say so, and neither its command line, an init_file nor SET PERSIST could undo that. */
+ * not to: the files say so, and neither its command line, an init_file nor SET PERSIST could undo that. Warns
+ * where the files no longer make it read-only, or name a TLS file that is missing. */
 enum error_code sql_check_next_start(struct session *session, const char *printed,
                                      const struct server_program *program, struct db_findings *out,
                                      struct error *err);

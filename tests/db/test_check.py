@@ -150,8 +150,8 @@ def test_an_account_that_is_refused(server, worker, statement):
     assert findings_of(worker, "account") == []
 
 
-def event_findings(worker):
-    return [f for f in worker.ask("check")["findings"] if f["subject"] == "event_scheduler"]
+def event_findings(worker, **request):
+    return [f for f in worker.ask("check", **request)["findings"] if f["subject"] == "event_scheduler"]
 
 
 @cures("event-writes", "event-off")
@@ -165,9 +165,10 @@ def test_events(make_server, make_worker):
     first.server.query("CREATE EVENT shop.tidy ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO DELETE FROM shop.orders WHERE v = 7")
     (finding,) = event_findings(first)
     assert finding["fatal"] and "'root'@'localhost'" in finding["problem"]
+    assert finding["problem"] == event_findings(first, switchover=True)[0]["problem"]
     first.server.query("CREATE USER app@localhost")
     first.server.query(finding["remedy"].split(";")[0].replace("...", "app@localhost"))
-    assert event_findings(first) == []
+    assert event_findings(first) == event_findings(first, switchover=True) == []
     wanted = first.fresh()["executed"]
     second.wait(lambda o: o["executed"] == wanted)
     assert event_findings(second) == []  # a replica runs none

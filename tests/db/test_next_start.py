@@ -47,3 +47,23 @@ def test_the_command_line_prevails(start_open, kind):
     assert about_start(options) == ["boots-writable"]
     [pending] = named(options.worker, "restart-pending")
     assert pending["problem"].endswith(": max_allowed_packet")
+
+
+def test_files_that_have_gone(start_open, make_worker, kind):
+    options = start_open("--init-connect=SET @secret = 1")
+    options.worker.end()
+    options.write(CLOSED[kind])
+    assert options.starts()
+    options.worker = make_worker(options.server)
+    options.worker.up()
+    assert about_start(options) == []
+    options.write("")
+    assert about_start(options) == ["boots-writable"]
+    options.write(CLOSED[kind] + "ssl_cert = /nonexistent/server.pem")
+    reply = options.worker.ask("check", 30)
+    assert "init_connect=set\n" in reply["settings"]
+    [finding] = [f for f in reply["findings"] if "/nonexistent/server.pem" in f["problem"]]
+    options.write(CLOSED[kind])
+    assert not named(options.worker, finding["name"])
+    options.write(CLOSED[kind] + "ssl_cert = /nonexistent/server.pem")
+    assert options.starts() != ("would not start" in finding["problem"])
