@@ -47,25 +47,19 @@ static void name_reason(const char *unit, struct error *err)
     text_free(&said);
 }
 
-struct putting_back {
-    const char *path;
-    bool done;
-};
-
-static enum error_code put_back_file(void *context, const char *path, const char *copy, struct error *err)
+static enum error_code put_back_file(void *options_file, const char *path, const char *copy,
+                                     struct error *err)
 {
-    struct putting_back *one = context;
     struct text old = {0};
     enum error_code code = ERR_OK;
 
-    if (strcmp(path, one->path) != 0)
+    if (strcmp(path, options_file) != 0)
         return ERR_OK;
     if (!copy)
         unlink(path);
     else if ((code = file_read(copy, &old, err)) == ERR_OK)
         code = file_write(path, old.data, FILE_PUBLIC, err);
     text_free(&old);
-    one->done = code == ERR_OK;
     return code;
 }
 
@@ -99,26 +93,47 @@ static enum error_code check_started(const struct setup_host *host, const struct
     return code;
 }
 
+/* Restores as much as it can of what the steps before `step` changed in the server's options. */
+static bool restore_options(const struct setup_plan *plan, const struct step *step,
+                            const struct undo_log_visitor *put_back, struct error *err)
+{
+    bool restored = true;
+
+    while (step > plan->steps)
+        if ((--step)->before && file_write(step->path, step->before, FILE_PUBLIC, err) != ERR_OK)
+            restored = false;
+    return undo_log_visit(put_back, err) == ERR_OK && restored;
+}
+
 /* A server that does not start with the new options gets its old ones, so that the service is back. */
 static enum error_code restart(const struct setup_plan *plan, const struct step *step, struct error *err)
 {
-    struct putting_back options = {.path = plan->host.options_file};
-    const struct undo_log_visitor visitor = {put_back_file, enable_unit, &options};
-    struct error second;
-    enum error_code code = run_words(step->text, err);
+    const struct undo_log_visitor visitor = {put_back_file, enable_unit, (char *)plan->host.options_file};
+    const char *unit = plan->host.unit;
+    struct error restoring, starting;
+    bool restored, runs;
 
-    if (code == ERR_OK)
+    if (run_words(step->text, err) == ERR_OK)
         return plan->host.runs ? ERR_OK : check_started(&plan->host, &visitor, err);
-    name_reason(plan->host.unit, err);
+    name_reason(unit, err);
     encryption_explain(&plan->host, err);
-    for (const struct step *edit = step; edit > plan->steps;)
-        if ((--edit)->before)
-            file_write(edit->path, edit->before, FILE_PUBLIC, &second);
-    if (undo_log_visit(&visitor, &second) != ERR_OK || !options.done ||
-        run(RUN("systemctl", "restart", plan->host.unit), NULL, COMMAND_MS, NULL, &second) != ERR_OK)
-        return error_prefix(err, "the server does not start, even with its old options");
+    if (access(SETUP_STORE "/identity", F_OK) == 0) /* without our options a member would start writable */
+        return error_prefix(err, "the server does not start");
+    restored = restore_options(plan, step, &visitor, &restoring);
+    /* The failed starts may have used up the unit's start limit. */
+    run(RUN("systemctl", "reset-failed", unit), NULL, RUN_QUERY_MS, NULL, NULL);
+    runs = run(RUN("systemctl", "restart", unit), NULL, COMMAND_MS, NULL, &starting) == ERR_OK;
+    if (!restored)
+        return error_prefix(
+            err, "the server is %s, and setup could not undo all its changes (%.150s). The first failure",
+            runs ? "running again" : "down", restoring.text);
+    if (runs)
+        return error_prefix(
+            err, "the server does not start with the new options, and is running again with the old ones");
+    name_reason(unit, &starting);
     return error_prefix(
-        err, "the server does not start with the new options, and is running again with the old ones");
+        err, "the server is down: removing the new options did not help (%.150s). The first failure",
+        starting.text);
 }
 
 static enum error_code do_step(const struct setup_plan *plan, const struct step *step, struct error *err)
