@@ -96,12 +96,9 @@ static const char *const source_questions[] = {
     [SETUP_MYSQL] = "SELECT Host FROM mysql.slave_master_info WHERE Host <> '';\n",
 };
 
-/* An operator's own account may begin with the same word, a monitor's say: ours replicate. */
 static const char questions[] =
     "SELECT 'replica' FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%';\n"
-    "SELECT 'account', User, Host FROM mysql.user WHERE User = 'mha4rdb' OR User LIKE 'mha4rdb!_%' ESCAPE "
-    "'!' "
-    "AND Repl_slave_priv = 'Y';\n"
+    "SELECT 'account', User, Host FROM " SERVER_OUR_ACCOUNTS ";\n"
     "SELECT 'named', User, Host FROM mysql.user WHERE @@skip_name_resolve = 0 AND Host REGEXP '[a-zA-Z]' "
     "AND Host NOT LIKE '%:%' AND User NOT LIKE 'mha4rdb%' "
     /* A login from 127.0.0.1 matches localhost only while names are resolved. */

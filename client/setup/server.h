@@ -6,6 +6,10 @@
 #include "client/setup/setup.h"
 #include "common/base/text.h"
 
+/* Our accounts on MariaDB and MySQL. An operator's may begin with the same word, but ours replicate. */
+#define SERVER_OUR_ACCOUNTS \
+    "mysql.user WHERE User = 'mha4rdb' OR User LIKE 'mha4rdb!_%' ESCAPE '!' AND Repl_slave_priv = 'Y'"
+
 struct server_facts {
     bool asked;              /* false: it does not run, and nothing below is known */
     struct text variables;   /* "name\tvalue\n", as SHOW GLOBAL VARIABLES has them */

@@ -134,6 +134,15 @@ static void remove_manual(struct setup_plan *plan, const char *conf)
 
 /* ---- the server ---- */
 
+/* For a server that was stopped when the plan was made, and could not list them. */
+static const char drop_accounts[] =
+    "SET SESSION group_concat_max_len = 1000000;\n"
+    "SELECT GROUP_CONCAT(QUOTE(User), '@', QUOTE(Host)) INTO @accounts\n"
+    "    FROM " SERVER_OUR_ACCOUNTS ";\n"
+    "SET @statement = IF(@accounts IS NULL, 'DO 0', CONCAT('DROP USER ', @accounts));\n"
+    "PREPARE drop_accounts FROM @statement;\n"
+    "EXECUTE drop_accounts;\n";
+
 /* The schema mha4rdb stays: its rows are part of the history that this server would bring back to a cluster.
  */
 static void open_server(struct setup_plan *plan, const struct server_facts *facts)
@@ -152,7 +161,7 @@ static void open_server(struct setup_plan *plan, const struct server_facts *fact
         if (value[0]) /* MySQL has it by a plugin */
             text_add(&text, "SET GLOBAL %s = 0;\n", rules[i]);
     }
-    text_add(&text, "SET SESSION sql_log_bin = 0;\n");
+    text_add(&text, "SET SESSION sql_log_bin = 0;\n%s", facts->asked ? "" : drop_accounts);
     for (const char *line = facts->accounts.data; line && *line; line += strcspn(line, "\n") + 1) {
         size_t user = strcspn(line, "\t"), host = strcspn(line, "\n") - user - 1;
         text_add(&text, "DROP USER IF EXISTS '%.*s'@'%.*s';\n", (int)user, line, (int)host, line + user + 1);
