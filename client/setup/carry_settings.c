@@ -168,6 +168,16 @@ static void carry_libraries(const struct carry_host *host, const struct setting 
         carry_value(host, setting, kept, out);
 }
 
+/* The server must start with its own WAL segments, which may be larger, before it gets the primary's data. */
+static bool is_below_two_segments(const struct carry_host *host, const struct setting *setting)
+{
+    char segment[32];
+
+    return (strcmp(setting->name, "min_wal_size") == 0 || strcmp(setting->name, "max_wal_size") == 0) &&
+           find_own(host, "", "wal_segment_size", segment, sizeof segment) &&
+           megabytes(setting->value) < 2 * megabytes(segment);
+}
+
 static enum error_code carry_setting(const struct carry_host *host, const struct setting *setting,
                                      uint64_t primary_mb, struct carry *out, struct error *err)
 {
@@ -202,7 +212,9 @@ static enum error_code carry_setting(const struct carry_host *host, const struct
         carry_value(host, setting, value, out);
         break;
     case CARRY_VALUE:
-        if (!option_get(host->ours, name, ignored, sizeof ignored))
+        if (is_below_two_segments(host, setting))
+            add_item(&out->left, name);
+        else if (!option_get(host->ours, name, ignored, sizeof ignored))
             carry_value(host, setting, value, out);
         else if (differs(setting, value) && (catalogue_classes(host->server, name) & CATALOGUE_EQUAL))
             announce(host, name, value, out);
