@@ -441,9 +441,10 @@ static enum error_code find_member_server(const char *wanted, struct setup_host 
             err, ERR_REFUSED,
             "database.start in " FILES_AGENT
             " names no PostgreSQL unit, so this host must be managed by hand: see mha4rdb-postgresql(7)");
-    if (code == ERR_OK && strncmp(host->unit, wanted, strlen(wanted)) != 0)
-        return error_set(err, ERR_REFUSED, "this host is already set up, for %s: run `mhactl leave` first",
-                         host->unit);
+    if (code == ERR_OK ? strncmp(host->unit, wanted, strlen(wanted)) != 0 : postgresql_is_gone(host))
+        return error_set(err, ERR_REFUSED, "this host is already set up for %s%s: run `mhactl leave%s` first",
+                         host->unit, code == ERR_OK ? "" : ", whose database is gone",
+                         access(SETUP_STORE "/identity", F_OK) == 0 ? "" : " --removed");
     return code;
 }
 

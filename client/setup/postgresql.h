@@ -20,6 +20,8 @@
 void postgresql_list(struct text *units);
 /* Fills in what `host` says about the server of `unit`. ERR_REFUSED: the text names the remedy. */
 enum error_code postgresql_find(const char *unit, struct setup_host *host, struct error *err);
+/* Whether that failed because there is no such server, or it has no database. */
+bool postgresql_is_gone(const struct setup_host *host);
 
 /* ---- texts (postgresql_render.c; pure) ---- */
 

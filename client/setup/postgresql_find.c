@@ -198,3 +198,8 @@ enum error_code postgresql_find(const char *unit, struct setup_host *host, struc
     snprintf(server->owner, sizeof server->owner, "%s", owner->pw_name);
     return ERR_OK;
 }
+
+bool postgresql_is_gone(const struct setup_host *host)
+{
+    return host->server == SETUP_POSTGRESQL && !host->postgresql.config_file[0];
+}

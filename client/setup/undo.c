@@ -234,8 +234,8 @@ enum error_code setup_undo(bool dry_run, FILE *out, struct error *err)
         code = file_read(FILES_AGENT, &conf, err);
     if (code == ERR_OK && database)
         code = setup_find(SETUP_DATABASE, "", "", &plan->host, err);
-    if (plan->host.server == SETUP_POSTGRESQL && !plan->host.postgresql.config_file[0])
-        code = ERR_OK; /* the server has been dropped */
+    if (postgresql_is_gone(&plan->host))
+        code = ERR_OK;
     if (code == ERR_OK)
         code = plan_undo(plan, database ? conf.data : NULL, err);
     if (code == ERR_OK && dry_run && out)
