@@ -103,20 +103,13 @@ enum error_code certificate_create(const char *path, const char *user, const cha
     return code;
 }
 
-static bool is_same_file(const char *a, const char *b)
-{
-    struct stat x, y;
-
-    return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
-}
-
 static bool will_mention(const struct setup_plan *plan, const char *file, const char *path)
 {
     struct text text = {0};
     bool found;
 
     for (unsigned i = plan->count; i-- > 0;)
-        if (is_same_file(plan->steps[i].path, file))
+        if (file_is_same(plan->steps[i].path, file))
             return plan->steps[i].text && strstr(plan->steps[i].text, path);
     found = file_read(file, &text, NULL) == ERR_OK && strstr(text.data, path);
     text_free(&text);

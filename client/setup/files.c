@@ -109,6 +109,13 @@ enum error_code file_write(const char *path, const char *content, enum file_mann
                      number ? strerror(number) : "there is no group mha4rdb; install the package first");
 }
 
+bool file_is_same(const char *a, const char *b)
+{
+    struct stat x, y;
+
+    return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+}
+
 int file_lock(const char *folder)
 {
     int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -25,6 +25,8 @@ enum error_code file_read_line(const char *path, char *out, size_t size, struct 
 /* In place whole, and on disk: a reader sees the old file or the new one. A link stays one. The folder is
  * made if it is not there. */
 enum error_code file_write(const char *path, const char *content, enum file_manner manner, struct error *err);
+/* Whether both exist and are one file, following links. */
+bool file_is_same(const char *a, const char *b);
 /* Waits up to 3 s for others that read, edit and write a file in `folder`. Closing the descriptor unlocks; -1: the
  * folder cannot be opened. */
 int file_lock(const char *folder);

@@ -1,5 +1,6 @@
 /* What makes a running PostgreSQL server ready for its agent. It stays what it is, a primary or a standby,
  * until the agent takes it over, so an interrupted setup leaves it serving. */
+#include <glob.h>
 #include <limits.h>
 #include <pwd.h>
 #include <stdlib.h>
@@ -150,6 +151,29 @@ static enum error_code check_empty(const struct rendering *rendering, struct err
     return code;
 }
 
+/* A copy overwrites only tablespaces of this host's own server. */
+static enum error_code check_leftovers(const struct setup_host *host, const char *folder, struct error *err)
+{
+    char pattern[PATH_MAX + 32];
+    enum error_code code = ERR_OK;
+    glob_t links = {0}, found = {0};
+    bool own = false;
+
+    snprintf(pattern, sizeof pattern, "%s/pg_tblspc/*", host->postgresql.data);
+    glob(pattern, 0, NULL, &links);
+    for (size_t i = 0; i < links.gl_pathc; i++)
+        own = own || file_is_same(links.gl_pathv[i], folder);
+    snprintf(pattern, sizeof pattern, "%s/PG_%d_*", folder, atoi(host->version));
+    if (!own && glob(pattern, 0, NULL, &found) == 0)
+        code = error_set(err, ERR_REFUSED,
+                         "%s belongs to another server, and the primary has a tablespace there: move it "
+                         "away, and run this command again",
+                         found.gl_pathv[0]);
+    globfree(&links);
+    globfree(&found);
+    return code;
+}
+
 /* The copy would fail without these folders, but only after this host has become a member. */
 static enum error_code check_tablespaces(const struct setup_host *host, const char *folders,
                                          struct error *err)
@@ -165,6 +189,8 @@ static enum error_code check_tablespaces(const struct setup_host *host, const ch
                              "the primary has a tablespace in %s: create that directory here, owned by %s, "
                              "and run this command again",
                              path, host->postgresql.owner);
+        if (check_leftovers(host, path, err) != ERR_OK)
+            return err->code;
         line += strcspn(line, "\n");
     }
     return ERR_OK;
