@@ -1,0 +1,209 @@
+/* What a joining host asks of the agent that invited it. */
+#include <string.h>
+#include <unistd.h>
+
+#include "client/ctl/joining.h"
+#include "client/setup/plan.h"
+#include "common/base/clock.h"
+
+#define ENTER_US (60 * 1000000ull)
+#define SETTINGS_TRIES 8 /* a second apart: the connections of a host that has lost power last for five */
+#define CONFIGURATION_US (30 * 1000000ull)
+
+enum ctl_exit join_fail(const struct joining *joining, const struct error *err)
+{
+    fprintf(joining->ctl->err, "mhactl join: %s\n", err->text);
+    return err->code == ERR_IO || err->code == ERR_TIMEOUT ? CTL_UNREACHABLE
+           : err->code == ERR_INVALID                      ? CTL_USAGE
+                                                           : CTL_REFUSED;
+}
+
+static enum error_code ask(const struct joining *joining, Mha__JoinStep step, Mha__JoinReply **reply,
+                           struct error *err)
+{
+    static const char *const kinds[] = {[SETUP_NO_SERVER] = "",
+                                        [SETUP_MARIADB] = "mariadb",
+                                        [SETUP_MYSQL] = "mysql",
+                                        [SETUP_POSTGRESQL] = "postgresql"};
+    Mha__JoinRequest request = MHA__JOIN_REQUEST__INIT;
+    enum error_code failed;
+
+    request.version = 1;
+    request.step = step;
+    request.takes_over = true;
+    request.name = (char *)joining->spec.node;
+    request.address = (char *)joining->own_address;
+    request.arbiter = joining->arbiter;
+    request.server_kind = (char *)kinds[joining->here.server];
+    request.server_version = (char *)joining->here.version;
+    request.program_version = (char *)MHA_VERSION;
+    failed = join_ask(&joining->listener, &request, reply, err);
+    if (!failed)
+        ctl_make_printable(&(*reply)->base);
+    return failed;
+}
+
+static bool take_text(char *out, size_t size, const char *text)
+{
+    snprintf(out, size, "%s", text);
+    return strlen(text) < size;
+}
+
+static bool add_node(struct setup_spec *spec, const char *name, const char *address, bool arbiter)
+{
+    struct setup_node *node = &spec->nodes[spec->node_count];
+
+    if (spec->node_count == SETUP_NODES_MAX)
+        return false;
+    spec->node_count++;
+    node->arbiter = arbiter;
+    return take_text(node->name, sizeof node->name, name) &&
+           take_text(node->address, sizeof node->address, address);
+}
+
+/* false: something does not fit. */
+static bool fill_spec(struct joining *joining, const Mha__JoinReply *reply)
+{
+    struct setup_spec *spec = &joining->spec;
+    bool fits =
+        take_text(spec->cluster, sizeof spec->cluster, reply->cluster) &&
+        take_text(joining->replaces, sizeof joining->replaces, reply->replaces) &&
+        take_text(spec->key, sizeof spec->key, reply->key) &&
+        take_text(spec->vip, sizeof spec->vip, reply->vip) &&
+        take_text(spec->agent_password, sizeof spec->agent_password, reply->agent_password) &&
+        take_text(spec->replication_password, sizeof spec->replication_password, reply->replication_password);
+
+    fits = fits && reply->n_settings <= SETUP_SETTINGS_MAX &&
+           add_node(spec, spec->node, joining->own_address, joining->arbiter);
+    for (size_t i = 0; i < reply->n_nodes && fits; i++)
+        if (strcmp(reply->nodes[i]->name, spec->node) != 0)
+            fits = add_node(spec, reply->nodes[i]->name, reply->nodes[i]->address, reply->nodes[i]->arbiter);
+    /* Not so many can form a group: until the next one comes this host is a guest in its own list. */
+    spec->nodes[0].joins = spec->node_count % 2 == 0;
+    setup_sort_nodes(spec->nodes, spec->node_count);
+    for (size_t i = 0; i < reply->n_settings && fits; i++) {
+        struct setup_setting *setting = &spec->settings[spec->setting_count++];
+        fits = take_text(setting->name, sizeof setting->name, reply->settings[i]->name) &&
+               take_text(setting->value, sizeof setting->value, reply->settings[i]->value);
+    }
+    return fits;
+}
+
+enum ctl_exit join_get_settings(struct joining *joining)
+{
+    Mha__JoinReply *reply;
+    struct error err;
+    enum ctl_exit result = CTL_OK;
+
+    for (unsigned tries = 1;; tries++) {
+        if (ask(joining, MHA__JOIN_STEP__JOIN_STEP_SETTINGS, &reply, &err) != ERR_OK)
+            return join_fail(joining, &err);
+        if (!reply->again || tries == SETTINGS_TRIES)
+            break;
+        mha__join_reply__free_unpacked(reply, NULL);
+        sleep(1);
+    }
+    if (reply->error[0]) {
+        fprintf(joining->ctl->err, "mhactl join: %s: %s\n", joining->listener.address, reply->error);
+        result = CTL_REFUSED;
+    } else if (strcmp(reply->namesake_host, joining->here.address) != 0 && join_namesake_runs(reply)) {
+        result =
+            ctl_fail(joining->ctl, CTL_REFUSED,
+                     "mhactl join: the database server of the old %s is still running at %s, and both would "
+                     "replicate under one name; stop it, or give this host another name with --node\n",
+                     reply->replaces, reply->namesake_host);
+    } else if (!fill_spec(joining, reply)) {
+        fprintf(joining->ctl->err,
+                "mhactl join: the settings of %s are too large; set this host up by hand, see mha4rdb(7)\n",
+                joining->listener.address);
+        result = CTL_REFUSED;
+    }
+    joining->gives_configuration = reply->gives_configuration;
+    mha__join_reply__free_unpacked(reply, NULL);
+    return result;
+}
+
+/* A server that an agent has run keeps its own. */
+enum ctl_exit join_get_configuration(struct joining *joining)
+{
+    uint64_t deadline_us = clock_now_us() + CONFIGURATION_US;
+    struct error err;
+
+    if (joining->arbiter || joining->keep_settings || access(SETUP_STORE "/identity", F_OK) == 0)
+        return CTL_OK;
+    while (joining->gives_configuration) {
+        mha__join_reply__free_unpacked(joining->configuration, NULL);
+        if (ask(joining, MHA__JOIN_STEP__JOIN_STEP_CONFIGURATION, &joining->configuration, &err) != ERR_OK)
+            return join_fail(joining, &err);
+        if (!joining->configuration->error[0])
+            break;
+        if (!joining->configuration->again || clock_now_us() >= deadline_us)
+            return ctl_fail(
+                joining->ctl, CTL_REFUSED,
+                "mhactl join: cannot get the primary's settings and access rules: %s. Try again, or "
+                "copy them by hand and add --keep-settings\n",
+                joining->configuration->error);
+        usleep(JOIN_POLL_US);
+    }
+    if (joining->configuration && joining->configuration->configuration[0])
+        joining->spec.configuration = joining->configuration->configuration;
+    else
+        fprintf(joining->ctl->err,
+                "mhactl join: the cluster's agents are too old to pass on the primary's server "
+                "settings and access rules; copy them by hand\n");
+    return CTL_OK;
+}
+
+/* Asks until the inviting agent says that the step is done. false: `err` has its last word. */
+static bool complete_step(const struct joining *joining, Mha__JoinStep step, struct error *err)
+{
+    uint64_t deadline_us = clock_now_us() + ENTER_US;
+
+    for (;;) {
+        Mha__JoinReply *reply;
+        bool done = false, again = true;
+        if (ask(joining, step, &reply, err) == ERR_OK) {
+            done = reply->member;
+            again = reply->again;
+            error_set(err, ERR_REFUSED, "%s", reply->error);
+            mha__join_reply__free_unpacked(reply, NULL);
+        }
+        if (done || !again || clock_now_us() >= deadline_us)
+            return done;
+        usleep(JOIN_POLL_US);
+    }
+}
+
+enum ctl_exit join_enter(const struct joining *joining)
+{
+    struct error err;
+
+    if (complete_step(joining, MHA__JOIN_STEP__JOIN_STEP_ENTER, &err))
+        return CTL_OK;
+    return ctl_fail(joining->ctl, CTL_REFUSED,
+                    "mhactl join: this host is set up and running, but was not admitted: %s. Run the same "
+                    "command to retry\n",
+                    err.text);
+}
+
+enum ctl_exit join_take_over(const struct joining *joining)
+{
+    struct error err;
+
+    if (complete_step(joining, MHA__JOIN_STEP__JOIN_STEP_TAKE_OVER, &err))
+        return CTL_OK;
+    return ctl_fail(joining->ctl, CTL_REFUSED,
+                    "mhactl join: this host is a member, but the replacement of %s is not complete: %s. Run "
+                    "the same command to retry\n",
+                    joining->replaces, err.text);
+}
+
+/* The inviting agent forgets a code that is not used, and a copy may take hours. */
+void join_remind(const struct joining *joining)
+{
+    Mha__JoinReply *reply;
+    struct error ignored;
+
+    if (ask(joining, MHA__JOIN_STEP__JOIN_STEP_ENTER, &reply, &ignored) == ERR_OK)
+        mha__join_reply__free_unpacked(reply, NULL);
+}

@@ -1,0 +1,216 @@
+/* Follows a joining host from its admission until it is ready. */
+#include <arpa/inet.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/ctl/joining.h"
+#include "common/base/clock.h"
+
+#define REPLICATES_US (600 * 1000000ull) /* not counting a copy of the data that is advancing */
+#define REFUSED_US (30 * 1000000ull)     /* the agents have created its account long before */
+#define REMIND_US (300 * 1000000ull)
+#define ACCOUNT_US (60 * 1000000ull)
+#define CHECK_TIMEOUT_MS 30000
+
+static enum ctl_exit ask_for_copy(struct ctl *ctl, const char *node)
+{
+    Mha__RebuildRequest rebuild = MHA__REBUILD_REQUEST__INIT;
+    Mha__ControlReply *reply;
+    enum ctl_exit result;
+
+    rebuild.node = (char *)node;
+    result = ctl_ask(ctl, &rebuild.base, CTL_COMMAND_TIMEOUT_MS, &reply);
+    if (result == CTL_OK)
+        control_client_reply_free(reply);
+    return result;
+}
+
+/* NULL: this host's check has logged in to the primary with its replication account, and has found that
+ * account on its own server too. */
+static const Mha__Finding *account_finding(const Mha__ControlReply *check)
+{
+    static const char *const names[] = {"replication-account-missing", "replication-login",
+                                        "server-not-checked"};
+
+    for (size_t i = 0; i < check->n_findings; i++)
+        for (size_t k = 0; k < sizeof names / sizeof names[0]; k++)
+            if (strcmp(check->findings[i]->name, names[k]) == 0)
+                return check->findings[i];
+    return NULL;
+}
+
+/* The agent of 0.2.0, the oldest that invites, creates a node's account only when the node needs it. */
+static bool primary_defers_accounts(const struct joining *joining)
+{
+    Mha__ControlReply *reply = ctl_try_status(joining->ctl, joining->spec.cluster);
+    const Mha__NodeStatus *primary = reply ? status_primary(reply->status) : NULL;
+    bool defers = primary && strcmp(primary->program_version, "0.2.0") == 0;
+
+    control_client_reply_free(reply);
+    return defers;
+}
+
+/* A host that stands by replicates by a shared account. It needs its own, which the agents make, on the day
+ * when it must replace the replica in the sync set. */
+static enum ctl_exit wait_for_account(struct ctl *ctl)
+{
+    uint64_t deadline_us = clock_now_us() + ACCOUNT_US;
+    Mha__CheckRequest check = MHA__CHECK_REQUEST__INIT;
+
+    check.local = true;
+    for (;;) {
+        Mha__ControlReply *reply;
+        enum ctl_exit result = ctl_ask(ctl, &check.base, CHECK_TIMEOUT_MS, &reply);
+        bool late = clock_now_us() >= deadline_us;
+
+        if (result != CTL_OK)
+            return result;
+        const Mha__Finding *finding = account_finding(reply);
+        if (finding && late)
+            fprintf(ctl->err,
+                    "mhactl join: this host is a member, but its replication account is not known to work: "
+                    "%s\n    %s\n",
+                    finding->problem, finding->remedy);
+        result = finding ? CTL_REFUSED : CTL_OK;
+        control_client_reply_free(reply);
+        if (result == CTL_OK || late)
+            return result;
+        sleep(1); /* each check costs its server some dozens of statements */
+    }
+}
+
+static void print_end(const struct joining *joining, const Mha__StatusReply *status, const char *text)
+{
+    struct ctl *ctl = joining->ctl;
+
+    if (ctl->json) {
+        ctl_print_json(ctl, json_pack("{s:o s:o s:o s:o}", "cluster", text_to_json(status->cluster),
+                                      "message", text_to_json(text), "changing",
+                                      status->changing[0] ? text_to_json(status->changing) : json_null(),
+                                      "replaced",
+                                      joining->replaces[0] ? text_to_json(joining->replaces) : json_null()));
+        return;
+    }
+    fprintf(ctl->out, "%s\n", text);
+    if (status->changing[0])
+        fprintf(ctl->out, "%s\n", status->changing);
+    if (joining->replaces[0])
+        fprintf(ctl->out,
+                "This host has replaced %s. If the old host still exists, run `mhactl leave` there.\n",
+                joining->replaces);
+}
+
+/* What the wait for this host remembers from one status to the next. */
+struct waiting {
+    uint64_t deadline_us;
+    uint64_t accepted_us; /* when its account was last seen not to be refused */
+    bool copies;          /* it has asked for a copy, or seen one under way */
+    bool no_failure;      /* the status before showed no copy that had failed */
+    enum join_progress progress;
+    char text[1024];
+};
+
+static enum ctl_exit give_up(struct ctl *ctl, const char *what, const char *why)
+{
+    return ctl_fail(
+        ctl, CTL_REFUSED,
+        "mhactl join: this host is a member, but %s: %s\nCorrect that, then run the same command again.\n",
+        what, why);
+}
+
+static enum ctl_exit take_status(struct ctl *ctl, const Mha__StatusReply *status, struct waiting *waiting)
+{
+    const Mha__NodeStatus *node = status_find_name(status, status->self);
+    const char *failed = node && node->rebuild ? node->rebuild->failed : "";
+    uint64_t now_us = clock_now_us();
+    char text[sizeof waiting->text], ignored[8];
+
+    waiting->progress = join_progress(status, text, sizeof text);
+    if (waiting->progress != JOIN_DONE && waiting->copies && failed[0] &&
+        rebuild_progress(status, status->self, ignored, sizeof ignored) == REBUILD_FAILED)
+        return give_up(ctl, "the copy of the data failed", failed);
+    /* The agent retries a copy that it began itself. A failure from before this command may be corrected. */
+    if (waiting->progress != JOIN_DONE && waiting->progress != JOIN_COPIES && failed[0] &&
+        waiting->no_failure)
+        return give_up(ctl, "the copy of the data failed", failed);
+    waiting->no_failure = !failed[0] || waiting->progress == JOIN_COPIES;
+    if (waiting->progress != JOIN_IS_REFUSED)
+        waiting->accepted_us = now_us;
+    else if (now_us >= waiting->accepted_us + REFUSED_US)
+        return give_up(ctl, "its server cannot replicate", text);
+    if (strcmp(text, waiting->text) != 0) {
+        if (waiting->progress == JOIN_COPIES && node && node->rebuild->done_bytes)
+            waiting->deadline_us = now_us + REPLICATES_US;
+        if (waiting->progress == JOIN_GOES_ON || waiting->progress == JOIN_COPIES ||
+            (waiting->progress == JOIN_WANTS_COPY && !waiting->copies))
+            fprintf(ctl->err, "%s\n", text);
+    }
+    memcpy(waiting->text, text, sizeof text);
+    if (!waiting->copies)
+        waiting->copies = waiting->progress == JOIN_COPIES ||
+                          (waiting->progress == JOIN_WANTS_COPY && ask_for_copy(ctl, status->self) == CTL_OK);
+    return CTL_OK;
+}
+
+/* `last`: the result is printed. */
+static enum ctl_exit wait_until_ready(const struct joining *joining, bool last)
+{
+    struct ctl *ctl = joining->ctl;
+    uint64_t reminded_us = clock_now_us();
+    struct waiting waiting = {
+        .deadline_us = reminded_us + REPLICATES_US, .accepted_us = reminded_us, .progress = JOIN_GOES_ON};
+
+    for (;;) {
+        bool late = clock_now_us() >= waiting.deadline_us;
+        Mha__ControlReply *reply = ctl_try_status(ctl, joining->spec.cluster);
+        if (late && !reply)
+            ctl_ask_status(ctl, joining->spec.cluster, false, &reply); /* which says why there is none */
+        enum ctl_exit result = reply ? take_status(ctl, reply->status, &waiting) : CTL_OK;
+        if (reply && waiting.progress == JOIN_DONE && last)
+            print_end(joining, reply->status, waiting.text);
+        control_client_reply_free(reply);
+        if (result != CTL_OK || waiting.progress == JOIN_DONE)
+            return result;
+        if (late)
+            return ctl_fail(ctl, CTL_REFUSED,
+                            "mhactl join: this host is a member, but is not ready yet; see mhactl status, "
+                            "then run the same command again\n");
+        if (joining->replaces[0] && clock_now_us() >= reminded_us + REMIND_US) {
+            join_remind(joining);
+            reminded_us = clock_now_us();
+        }
+        usleep(JOIN_POLL_US);
+    }
+}
+
+/* A server's refusal does not say that the address is the reason. */
+static void mention_subnet(const struct joining *joining)
+{
+    const struct setup_host *here = &joining->here;
+    struct in_addr own, other;
+
+    if (here->prefix && inet_pton(AF_INET, here->address, &own) == 1 &&
+        inet_pton(AF_INET, joining->listener.ip, &other) == 1 &&
+        ntohl(own.s_addr ^ other.s_addr) >> (32 - here->prefix))
+        fprintf(joining->ctl->err,
+                "This host (%s/%u) is in another subnet than %s, and setup allows replication only within "
+                "one; to change that, see join in mhactl(1).\n",
+                here->address, here->prefix, joining->listener.ip);
+}
+
+enum ctl_exit join_become_member(const struct joining *joining)
+{
+    enum ctl_exit result = join_enter(joining);
+
+    if (result != CTL_OK)
+        return result;
+    result = wait_until_ready(joining, false);
+    if (result == CTL_OK && !joining->arbiter && !primary_defers_accounts(joining))
+        result = wait_for_account(joining->ctl);
+    if (result != CTL_OK && !joining->arbiter)
+        mention_subnet(joining);
+    if (result == CTL_OK && joining->replaces[0])
+        result = join_take_over(joining);
+    /* Its part may have changed meanwhile. */
+    return result == CTL_OK ? wait_until_ready(joining, true) : result;
+}

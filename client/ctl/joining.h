@@ -1,0 +1,46 @@
+/* joining.h - the state of one `mhactl join`, and its stages. A stage that fails has printed why. */
+#ifndef MHA_CLIENT_CTL_JOINING_H
+#define MHA_CLIENT_CTL_JOINING_H
+
+#include "client/ctl/ctl.h"
+#include "client/ctl/join_exchange.h"
+#include "client/setup/setup.h"
+
+#define JOIN_POLL_US 200000
+
+struct joining {
+    struct ctl *ctl;
+    const char *host, *node, *address, *interface, *server;
+    char code[2 * INVITATION_TEXT_BYTES]; /* as it was typed */
+    bool arbiter, dry_run;
+    bool keep_settings, gives_configuration;
+    Mha__JoinReply *configuration; /* NULL: none */
+    struct join_listener listener;
+    struct setup_host here;
+    struct setup_spec spec;
+    char own_address[SETUP_ADDRESS_BYTES];
+    char replaces[SETUP_NAME_BYTES]; /* "": nobody */
+};
+
+/* ---- requests to the inviting agent (join_requests.c) ---- */
+
+/* Prints the error, and returns its exit status. */
+enum ctl_exit join_fail(const struct joining *joining, const struct error *err);
+/* Fills in `spec`, `replaces` and `gives_configuration`. */
+enum ctl_exit join_get_settings(struct joining *joining);
+/* Sets spec.configuration to the primary's settings and access rules, unless this server keeps its own. It
+ * points into `configuration`, which the caller frees. */
+enum ctl_exit join_get_configuration(struct joining *joining);
+/* Has this host admitted as a member. */
+enum ctl_exit join_enter(const struct joining *joining);
+/* Has it take the place of the member that it replaces. */
+enum ctl_exit join_take_over(const struct joining *joining);
+/* Keeps the code valid. */
+void join_remind(const struct joining *joining);
+
+/* ---- waiting (join_wait.c) ---- */
+
+/* For a host that is set up: enters, waits until it is ready, and prints the result. */
+enum ctl_exit join_become_member(const struct joining *joining);
+
+#endif
