@@ -19,7 +19,7 @@ static enum ctl_exit invitation_ask(struct ctl *ctl, bool arbiter, const char *r
         return result;
     if (!(*reply)->invitation || strcmp((*reply)->invitation->replaces, replace) != 0) {
         fprintf(ctl->err, "mhactl: the agent %s: is it a different version? See `mhactl version`\n",
-                (*reply)->invitation ? "does not know --replace" : "returned no code");
+                (*reply)->invitation ? "does not support --replace" : "returned no code");
         control_client_reply_free(*reply);
         *reply = NULL;
         return CTL_REFUSED;

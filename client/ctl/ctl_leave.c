@@ -170,7 +170,7 @@ static enum ctl_exit choose(struct ctl *ctl, const char *cluster, struct leaving
         snprintf(leaving->arbiter, sizeof leaving->arbiter, "%s", cluster);
     } else if (!cluster && file_read(FILES_ARBITER, &arbiter, NULL) == ERR_OK) {
         if (!arbiter_conf_next(arbiter.data, &entry) || !entry.cluster[0])
-            result = refuse(ctl, "no cluster can be made out in " FILES_ARBITER "; see `mha4rdb-arbiter -t`");
+            result = refuse(ctl, "cannot find a cluster in " FILES_ARBITER "; run `mha4rdb-arbiter -t`");
         else if (arbiter_conf_next(arbiter.data, &entry))
             result = refuse(
                 ctl, "the arbiter here votes for several clusters; name one: mhactl leave --cluster NAME");

@@ -61,7 +61,7 @@ static enum ctl_exit serve(struct ctl *ctl, int argc, char **argv)
         return CTL_USAGE;
     if (!(check = receive()))
         return ctl_fail(ctl, CTL_USAGE,
-                        "mhactl vip serve: no request came; only mha4rdb-vip.socket runs this\n");
+                        "mhactl vip serve: no request received; only mha4rdb-vip.socket runs this\n");
     if (respond(ctl, vip_edit_check(folder, check, &err), &err) && (order = receive()) && order->save)
         respond(ctl, save(ctl, folder, check->address, order->restart, &err), &err);
     mha__vip_edit__free_unpacked(check, NULL);

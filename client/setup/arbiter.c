@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "client/setup/files.h"
@@ -111,12 +110,10 @@ bool setup_arbiter_uses(const char *path, const char *except)
     bool uses = strcmp(path, FILES_ARBITER) == 0;
     struct arbiter_entry entry = {0};
     struct text text = {0};
-    struct stat file, key;
 
-    if (stat(path, &file) == 0 && file_read(FILES_ARBITER, &text, NULL) == ERR_OK)
+    if (access(path, F_OK) == 0 && file_read(FILES_ARBITER, &text, NULL) == ERR_OK)
         while (!uses && arbiter_conf_next(text.data, &entry))
-            uses = strcmp(entry.cluster, except) != 0 && stat(entry.key_file, &key) == 0 &&
-                   key.st_dev == file.st_dev && key.st_ino == file.st_ino;
+            uses = strcmp(entry.cluster, except) != 0 && file_is_same(entry.key_file, path);
     text_free(&text);
     return uses;
 }

@@ -196,20 +196,6 @@ static enum error_code plan_include(struct setup_plan *plan, const char *path, s
     return ERR_OK;
 }
 
-static void plan_resets(struct setup_plan *plan, struct text *statements)
-{
-    char path[2 * SETUP_PATH_BYTES] = "";
-    struct text before = {0};
-
-    if (plan->host.server == SETUP_POSTGRESQL)
-        snprintf(path, sizeof path, "%s/postgresql.auto.conf", plan->host.postgresql.data);
-    plan_add(plan, STEP_STATEMENTS, "reset the values that would override the primary's", path, statements);
-    if (!plan->failed && path[0] && file_read(path, &before, NULL) == ERR_OK)
-        plan->steps[plan->count - 1].before = before.data;
-    else
-        text_free(&before);
-}
-
 static void plan_hidden(struct setup_plan *plan, const struct text *lines)
 {
     char path[SETUP_PATH_BYTES];
@@ -239,7 +225,7 @@ static enum error_code plan_settings(struct setup_plan *plan, struct carry *carr
         postgresql ? "" : "[mysqld]\n", carry->file.size ? carry->file.data : "");
     plan_carried(plan, "the primary's settings", path, &text, carry->secret);
     if (carry->resets.size)
-        plan_resets(plan, &carry->resets);
+        plan_persist(plan, "reset the values that would override the primary's", &carry->resets);
     return postgresql ? plan_include(plan, path, err) : ERR_OK;
 }
 

@@ -56,6 +56,8 @@ enum error_code plan_read(const struct setup_plan *plan, const char *path, struc
 /* As plan_add with STEP_FILE, for an edit of the operator's file: no step if nothing changes, and a dry run
  * shows only the lines that do. */
 void plan_write(struct setup_plan *plan, const char *why, const char *path, struct text *text);
+/* As plan_add, for ALTER SYSTEM or RESET PERSIST. A failed restart undoes only the former. */
+void plan_persist(struct setup_plan *plan, const char *why, struct text *statements);
 
 struct rendering; /* render.h */
 typedef void (*renderer)(const struct rendering *rendering, bool sample, struct text *text);

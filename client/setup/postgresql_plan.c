@@ -331,19 +331,6 @@ static enum error_code plan_configuration(struct setup_plan *plan, const struct 
     return ERR_OK;
 }
 
-static void plan_overrides(struct setup_plan *plan, struct text *statements)
-{
-    char path[2 * SETUP_PATH_BYTES];
-    struct text before = {0};
-
-    snprintf(path, sizeof path, "%s/postgresql.auto.conf", plan->host.postgresql.data);
-    plan_add(plan, STEP_STATEMENTS, "change the settings that postgresql.auto.conf would override", path,
-             statements);
-    if (!plan->failed && file_read(path, &before, NULL) == ERR_OK)
-        plan->steps[plan->count - 1].before = strdup(before.data);
-    text_free(&before);
-}
-
 static void plan_restart(struct setup_plan *plan, const struct rendering *rendering, const char *settings)
 {
     struct text statements = {0}, restart = {0};
@@ -351,7 +338,7 @@ static void plan_restart(struct setup_plan *plan, const struct rendering *render
 
     postgresql_compare(settings, rendering->facts, &statements, &restart);
     if (statements.size)
-        plan_overrides(plan, &statements);
+        plan_persist(plan, "change the settings that postgresql.auto.conf would override", &statements);
     snprintf(why, sizeof why, "restart the server: it has to apply %.400s",
              restart.size ? restart.data : "the cluster's settings");
     if (restart.size || rendering->spec->role == SETUP_DATABASE)
@@ -470,10 +457,9 @@ enum error_code postgresql_plan(struct setup_plan *plan, const struct setup_spec
     if (find_check_version(host->server, host->version, err) != ERR_OK)
         return err->code;
     if (!host->runs)
-        return error_set(
-            err, ERR_REFUSED,
-            "%s is not running, so there is no telling what it holds; start it: systemctl start %s",
-            host->unit, host->unit);
+        return error_set(err, ERR_REFUSED,
+                         "%s is not running, so its contents cannot be checked; start it: systemctl start %s",
+                         host->unit, host->unit);
     code = postgresql_probe(host, &facts, err);
     if (code == ERR_OK)
         code = plan_server(plan, &(struct rendering){.spec = spec, .host = host, .facts = &facts}, err);

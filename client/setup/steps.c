@@ -61,6 +61,20 @@ void plan_write(struct setup_plan *plan, const char *why, const char *path, stru
     text_free(text);
 }
 
+void plan_persist(struct setup_plan *plan, const char *why, struct text *statements)
+{
+    char path[2 * SETUP_PATH_BYTES] = "";
+    struct text before = {0};
+
+    if (plan->host.server == SETUP_POSTGRESQL)
+        snprintf(path, sizeof path, "%s/postgresql.auto.conf", plan->host.postgresql.data);
+    plan_add(plan, STEP_STATEMENTS, why, path, statements);
+    if (!plan->failed && path[0] && file_read(path, &before, NULL) == ERR_OK)
+        plan->steps[plan->count - 1].before = before.data;
+    else
+        text_free(&before);
+}
+
 void setup_plan_free(struct setup_plan *plan)
 {
     if (!plan)
