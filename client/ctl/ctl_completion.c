@@ -129,7 +129,7 @@ static void print_fish(FILE *out)
     }
     fprintf(out, "function __mhactl_nodes; " NODES "; end\n"
                  "complete -c mhactl -n '__fish_prev_arg_in --to --candidate --node --donor --primary reinit "
-                 "maintenance priority remove replace' -a '(__mhactl_nodes)'\n"
+                 "maintenance priority remove replace --replace' -a '(__mhactl_nodes)'\n"
                  "complete -c mhactl -n '__fish_prev_arg_in --role' -a 'observer operator admin'\n"
                  "complete -c mhactl -s o -l output -x -a 'table json'\n");
 }

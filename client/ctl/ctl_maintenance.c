@@ -12,6 +12,7 @@ enum ctl_exit ctl_maintenance(struct ctl *ctl, int argc, char **argv)
                         "mhactl maintenance NODE off\n");
     maintenance.node = argv[1];
     maintenance.over = strcmp(argv[2], "off") == 0;
+    argv[2] = argv[0];
     if (!ctl_read_options(ctl, argc - 2, argv + 2, NULL))
         return CTL_USAGE;
     return ctl_command(ctl, &maintenance.base, CTL_COMMAND_TIMEOUT_MS);

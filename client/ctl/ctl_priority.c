@@ -20,6 +20,7 @@ enum ctl_exit ctl_priority(struct ctl *ctl, int argc, char **argv)
                         "mhactl priority NODE 2\n",
                         PRIORITY_MAX);
     priority.node = argv[1];
+    argv[2] = argv[0];
     if (!ctl_read_options(ctl, argc - 2, argv + 2, NULL))
         return CTL_USAGE;
     return ctl_command(ctl, &priority.base, CTL_COMMAND_TIMEOUT_MS);
