@@ -247,6 +247,7 @@ enum ctl_exit ctl_member(struct ctl *ctl, int argc, char **argv)
                         "mhactl member: name an action: member list, or member add NODE, member remove "
                         "NODE, member replace NODE\n");
     member.name = argv[2];
+    argv[2] = argv[0];
     if (!ctl_read_options(ctl, argc - 2, argv + 2, options))
         return CTL_USAGE;
     if (drain && member.change == MHA__MEMBER_CHANGE__MEMBER_CHANGE_ADD)
