@@ -82,6 +82,7 @@
     FINDING(GUARD_MISSING, "guard-missing", "shared_preload_libraries") \
     FINDING(CONFIGURATION_ERROR, "configuration-error", "configuration") \
     FINDING(OPTION_FILES_NOT_CHECKED, "option-files-not-checked", "option files") \
+    FINDING(LOCALE_MISSING, "locale-missing", "locale") \
     FINDING(RESTART_PENDING, "restart-pending", "restart") \
     FINDING(BINARY_REPLACED, "binary-replaced", "restart") \
     /* what is in a server */ \

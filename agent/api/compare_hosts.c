@@ -1,4 +1,4 @@
-/* What one database host has and another lacks, besides settings: access rules, and optional services. All
+/* What one database host has and another lacks, besides settings: access rules, and enabled services. All
  * findings are warnings. What a member does not report, as older ones do not, is not compared. */
 #include <stdio.h>
 
@@ -48,8 +48,9 @@ static void compare_rules(const struct compare_node *node, const struct compare_
 }
 
 static const struct service {
-    const char *unit, *files, *why;
+    const char *unit, *files, *why; /* files NULL: the host has them */
 } services[] = {
+    {"mha4rdb-agent", NULL, "neither the agent nor its server starts when this host boots"},
     {"mha4rdb-gate", "gate.conf", "load balancers and monitoring get no answer from this host"},
     {"mha4rdb-hooks", "hooks.conf and the hooks' programs", "no hooks run on this host"},
     {"mha4rdb-remote", "client.key and gate.conf",
@@ -75,9 +76,10 @@ static void compare_service(const struct compare_input *input, const struct serv
             other = input->nodes[i].name;
     if (!other)
         return;
-    snprintf(remedy, sizeof remedy,
-             "systemctl enable --now %s   (first copy %s from %s, with the same owners and modes)",
-             service->unit, service->files, other);
+    snprintf(remedy, sizeof remedy, "systemctl enable --now %s", service->unit);
+    if (service->files)
+        text_append(remedy, sizeof remedy, "   (first copy %s from %s, with the same owners and modes)",
+                    service->files, other);
     for (unsigned i = 0; i < input->count; i++)
         if (reports(&input->nodes[i], service->unit, "disabled"))
             findings_add_about(out, input->nodes[i].name, false, FINDING_SERVICE_MISSING, service->unit,

@@ -177,13 +177,29 @@ static void on_checked(void *context, enum error_code code, const char *why, con
     agent_wake(check->agent);
 }
 
-/* A replica tries its own account where it would follow: at the primary, if that is there; the primary,
- * before a switchover, at the target. */
+static const struct policy_node *first_successor(const struct policy_input *input)
+{
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        const Mha__DbObservation *db = node->report ? node->report->database : NULL;
+        if (!node->self && db && db->state == MHA__DB_STATE__DB_UP && policy_node_reachable(input, node) &&
+            cluster_sync_find(&input->state->sync, node->id))
+            return node;
+    }
+    return NULL;
+}
+
+/* A node tries its own account where it would follow: a replica at the primary, if that is there, and the
+ * primary at the target of a switchover. PostgreSQL's primary otherwise tries a standby, because no agent
+ * maintains pg_hba.conf. */
 static void name_source(const struct local_check *check, Mha__DbCheck *body)
 {
     const struct agent *agent = check->agent;
     const struct policy_node *source = check->switchover ? node_of(agent, check->target) : primary_of(agent);
 
+    if (source && source->self && !check->switchover &&
+        agent->settings->database.kind->waits == DB_WAITS_NAMED)
+        source = first_successor(&agent->step.input);
     if (!source || source->self || !source->report || !agent->state.primary.opened ||
         !policy_node_reachable(&agent->step.input, source))
         return;
@@ -318,7 +334,7 @@ static void judge_rebuild(struct local_check *check)
 /* By the links that `systemctl enable` makes: asking systemd could block. */
 static void report_services(struct text *out)
 {
-    static const char *const units[] = {"mha4rdb-gate", "mha4rdb-hooks", "mha4rdb-remote"};
+    static const char *const units[] = {"mha4rdb-agent", "mha4rdb-gate", "mha4rdb-hooks", "mha4rdb-remote"};
 
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
         char link[128];

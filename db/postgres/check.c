@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "db/postgres/check_parts.h"
+#include "db/postgres/check_host.h"
 #include "db/postgres/rule.h"
 
 /* ---- the server ---- */
@@ -326,6 +326,8 @@ static enum error_code check_server(struct pg_check *check)
     code = pg_check_own_privileges(check);
     if (code == ERR_OK)
         code = pg_check_files(check);
+    if (code == ERR_OK)
+        code = pg_check_host(check);
     if (code == ERR_OK && !check->request->regular)
         code = pg_check_alike(check);
     if (code != ERR_OK)

@@ -90,9 +90,9 @@ static void report_replication_login(struct pg_check *check, const char *host, u
     if (lacks_hba_line(err)) {
         seen_address(check, err, address);
         snprintf(remedy, sizeof remedy,
-                 "in pg_hba.conf of %.100s: host replication," PG_DATABASE
+                 "in pg_hba.conf of %.100s: host%s replication," PG_DATABASE
                  " \"%.63s\" %.100s scram-sha-256" IN_HBA,
-                 host, settings->replication_user, address);
+                 host, settings->replication_tls ? "ssl" : "", settings->replication_user, address);
     } else if (settings->replication_tls && strstr(err->text, "SSL")) {
         what = FINDING_REPLICATION_TLS;
         snprintf(remedy, sizeof remedy,

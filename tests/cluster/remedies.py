@@ -331,4 +331,5 @@ ELSEWHERE["configuration-error"] = "db/test_files_postgresql.py::test_each_mista
 ELSEWHERE.update(dict.fromkeys(("access-rules-differ", "service-missing", "restart-pending", "binary-replaced"),
                                "machines/test_alike.py::test_postgresql"))
 ELSEWHERE["access-rules-unreadable"] = "db/test_files_postgresql.py::test_rules_that_cannot_be_compared"
+ELSEWHERE["locale-missing"] = "machines/test_alike.py::test_what_a_postgresql_standby_lacks_later"
 ELSEWHERE["limit-smaller"] = "cluster/test_remedies_postgresql.py::test_a_limit_that_differs"

@@ -213,6 +213,30 @@ def test_the_guard(node):
     one.server.query("ALTER ROLE app SET synchronous_commit = off")
     assert one.all_findings() == []
 
+    one.server.query("ALTER SYSTEM SET shared_preload_libraries = 'plpgsql'")
+    [finding] = [f for f in one.all_findings(switchover=True) if f["name"] == GUARD[0]]
+    one.paste(finding)
+    one.restart()
+    assert one.server.value("current_setting('shared_preload_libraries')") == "plpgsql, mha4rdb_guard"
+
+
+@pytest.mark.full
+def test_a_server_that_would_stop_listening(primary):
+    primary.configure("listen_addresses = 'localhost'")
+    for request in ({"regular": True}, {"switchover": True}):
+        [finding] = [f for f in primary.look(**request) if f["fatal"]]
+    primary.paste(finding)
+    primary.expect_nothing()
+
+
+@pytest.mark.full
+def test_a_locale_that_the_host_lacks(primary):
+    primary.server.query("UPDATE pg_database SET datcollate = 'xx_YY' WHERE datname = 'template1'")
+    [finding] = primary.find("locale-missing", regular=True)
+    assert finding["fatal"] and "template1" in finding["problem"] and "xx_YY" in finding["problem"]
+    with pytest.raises(AssertionError, match="incompatible with operating system"):
+        primary.paste(finding, "template1")
+
 
 @pytest.mark.full
 def test_a_start_past_the_hook(primary, make_worker):

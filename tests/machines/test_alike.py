@@ -245,3 +245,38 @@ def test_postgresql(hosts):
     assert "Not carried: " + hba in join(db3, db1)  # a standby invites, and the values are still the primary's
     db3.shell("mhactl leave; systemctl restart " + db3.unit)
     assert [db3.sql("SHOW " + name) for name in ("timezone", "shared_preload_libraries")] == ["Asia/Tokyo", "pg_stat_statements"]
+
+
+def test_what_a_postgresql_standby_lacks_later(hosts):
+    def found(name):
+        return [f for f in json.loads(db1.try_("sh", "-c", "mhactl -o json check 2>/dev/null").stdout)["findings"] if f["name"] == name]
+
+    make_locale = "localedef -i fr_FR -f ISO-8859-1 fr_FR"
+    db1, db2, _arb = hosts.cluster("postgresql", prepare=lambda host: host.name == "db1" and host.shell(make_locale))
+    db1.sql("CREATE DATABASE fr TEMPLATE template0 ENCODING 'LATIN1' LOCALE 'fr_FR'")
+    wait_for("the status names the locale", lambda: "fr_FR" in db1.try_("mhactl", "status").stdout, 90, 1)
+    assert "fr_FR" in db1.try_("mhactl", "switchover").stdout and hosts.primary() is db1
+    db2.shell(make_locale)
+    restart(hosts, db2)
+    assert db2.sql("SELECT 1", "fr") == "1"
+
+    db2.shell("systemctl disable mha4rdb-agent")
+    db2.shell(expect(db1, ("service-missing", "db2", "mha4rdb-agent"))[0]["remedy"])
+    expect(db1)
+
+    hba = db2.configuration + "/pg_hba.conf"
+    db2.do("sed", "-i", "/mha4rdb_replication/d", hba)
+    db2.sql("SELECT pg_reload_conf()")
+    for finding in found("replication-login"):
+        db2.write(hba, re.search(r": (hostssl .*?)   ", finding["remedy"])[1] + "\n", "a")
+    db2.sql("SELECT pg_reload_conf()")
+    assert not found("replication-login")
+    switch(hosts, db2)
+
+    for host in db1, db2:
+        host.shell("install -d -o postgres /srv/later")
+    db2.sql("CREATE TABLESPACE later LOCATION '/srv/later'")
+    db2.sql("ALTER TABLE writes SET TABLESPACE later", "shop")
+    db2.shell("mhactl rebuild --node db1 --watch")
+    switch(hosts, db1)
+    hosts.assert_nothing_lost()

@@ -1,0 +1,87 @@
+#include "db/postgres/check_host.h"
+
+#include <string.h>
+
+#define STATE_INVALID_VALUE "22023"
+
+/* ---- locales ---- */
+
+static const char locales[] =
+    "SELECT locale, min(quote_ident(datname)) FROM pg_database, unnest(ARRAY[datcollate, datctype]) locale"
+    " WHERE datallowconn AND locale NOT IN ('C', 'POSIX') GROUP BY 1 ORDER BY 1";
+
+/* The server is asked, because it does not see locales that were generated after its start. */
+static enum error_code check_locale(struct pg_check *check, const char *locale, const char *database)
+{
+    enum error_code code =
+        pg_run(check->session, "SELECT set_config('lc_time', $1, true)", PG_PARAMETERS(locale), check->err);
+
+    if (code == ERR_OK || strcmp(check->session->state, STATE_INVALID_VALUE) != 0)
+        return code;
+    pg_finding(check, true, FINDING_LOCALE_MISSING, NULL,
+               "dpkg-reconfigure locales   (on Red Hat: dnf install glibc-all-langpacks; then restart this "
+               "server)",
+               "it lacks the locale %.100s, so nobody can connect to the database %.130s there", locale,
+               database);
+    return ERR_OK;
+}
+
+static enum error_code check_locales(struct pg_check *check)
+{
+    PGresult *rows;
+    enum error_code code = pg_query(check->session, locales, NULL, &rows, check->err);
+
+    if (code != ERR_OK)
+        return code;
+    for (int i = 0; code == ERR_OK && i < PQntuples(rows); i++)
+        code = check_locale(check, PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1));
+    PQclear(rows);
+    return code;
+}
+
+/* ---- the next start ---- */
+
+/* The setting $1 as it is, and as the files have it (`coming`). Files with a syntax error are read only in
+ * part, and have a finding of their own. */
+#define FROM_SETTING                                                                                   \
+    " FROM pg_settings, coalesce((SELECT setting FROM pg_show_all_file_settings() WHERE lower(name) =" \
+    "  $1::text ORDER BY seqno DESC LIMIT 1), boot_val) coming"                                        \
+    " WHERE name = $1::text AND source = 'configuration file'"                                         \
+    " AND NOT EXISTS (SELECT FROM pg_show_all_file_settings() WHERE error ~ '^(syntax|could not open)')"
+
+static const char stops_listening[] =
+    "SELECT 'its files no longer make it listen on the network: after its next start neither clients nor "
+    "standbys could connect', format('ALTER SYSTEM SET listen_addresses = %L;   (or put back the line or "
+    "the include that had this)', setting)" FROM_SETTING
+    " AND coming IN ('', 'localhost') AND coming <> setting";
+
+static const char drops_guard[] =
+    "SELECT 'its files no longer load mha4rdb_guard: after its next start a failover could lose cancelled "
+    "commits', format('ALTER SYSTEM SET shared_preload_libraries = %s''mha4rdb_guard'';',"
+    "  (SELECT string_agg(quote_literal(btrim(library, ' \"')) || ', ', '')"
+    "   FROM string_to_table(coming, ',') library))" FROM_SETTING
+    " AND setting ~ 'mha4rdb_guard' AND coming !~ 'mha4rdb_guard'";
+
+static enum error_code check_next_start(struct pg_check *check)
+{
+    int64_t may = 0;
+    enum error_code code =
+        pg_number(check->session, "SELECT has_function_privilege('pg_show_all_file_settings()', 'EXECUTE')",
+                  NULL, &may, check->err);
+
+    if (code == ERR_OK && may)
+        code = pg_find(check, true, FINDING_CONFIGURATION_ERROR, stops_listening,
+                       PG_PARAMETERS("listen_addresses"));
+    if (code == ERR_OK && may && !check->request->regular)
+        code = pg_find(check, false, FINDING_GUARD_MISSING, drops_guard,
+                       PG_PARAMETERS("shared_preload_libraries"));
+    return code;
+}
+
+enum error_code pg_check_host(struct pg_check *check)
+{
+    bool leaving = check->request->switchover && !check->standby;
+    enum error_code code = leaving ? ERR_OK : check_locales(check);
+
+    return code == ERR_OK ? check_next_start(check) : code;
+}
