@@ -118,6 +118,7 @@ static const struct row rows[] = {
     {STATEMENT_SEMI_SYNC_STATUS, MARIADB, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync%'"},
     /* of named connections, too */
     {STATEMENT_REPLICA_STATUS, MARIADB, "SHOW ALL SLAVES STATUS"},
+    {STATEMENT_WRITTEN_BY, MARIADB, "SELECT node FROM mha4rdb.epoch ORDER BY epoch DESC LIMIT 1"},
     {STATEMENT_WRITTEN_EPOCH, MARIADB, "SELECT COALESCE(MAX(epoch), 0) FROM mha4rdb.epoch"},
     {STATEMENT_OLDER_DATA_NOTE, MARIADB,
      "INSERT IGNORE INTO mha4rdb.epoch (epoch, node) VALUES (0, 'had data')"},
@@ -445,6 +446,7 @@ static const struct row rows[] = {
      "performance_schema.replication_applier_status_by_worker WHERE "
      "CHANNEL_NAME = '' AND LAST_ERROR_NUMBER <> 0 ORDER BY LAST_ERROR_NUMBER = 3030, LAST_ERROR_TIMESTAMP "
      "DESC LIMIT 1"},
+    {STATEMENT_WRITTEN_BY, MYSQL, "SELECT node FROM mha4rdb.epoch ORDER BY epoch DESC LIMIT 1"},
     {STATEMENT_WRITTEN_EPOCH, MYSQL, "SELECT COALESCE(MAX(epoch), 0) FROM mha4rdb.epoch"},
     {STATEMENT_OLDER_DATA_NOTE, MYSQL,
      "INSERT IGNORE INTO mha4rdb.epoch (epoch, node) VALUES (0, 'had data')"},

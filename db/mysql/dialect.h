@@ -48,6 +48,7 @@ enum statement {
     STATEMENT_REPLICA_STATUS,
     STATEMENT_APPLIER_REASON, /* of a worker of its; NULL: the status has it */
     STATEMENT_WRITTEN_EPOCH,
+    STATEMENT_WRITTEN_BY, /* the author of the newest record */
     STATEMENT_USER_SCHEMAS,
     STATEMENT_OLDER_DATA_NOTE,
     STATEMENT_RECORDS, /* for a probe: the newest epoch, and whether older data are noted */

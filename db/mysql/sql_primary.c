@@ -156,6 +156,21 @@ static enum error_code ask_written(struct session *session, uint64_t *written, s
     return code == ERR_REFUSED && sql_table_missing(session) ? ERR_OK : code;
 }
 
+/* An epoch has one primary. So another node's record of it is from an earlier cluster of the same name, which
+ * this server has survived: *written becomes FOREIGN_RECORDS. */
+static enum error_code check_author(const struct adapter *adapter, struct session *session, const char *node,
+                                    uint64_t *written, struct error *err)
+{
+    char own[DB_AUTHOR_BYTES], author[4 * DB_TEXT_BYTES];
+    enum error_code code =
+        session_ask_text(session, STATEMENT_WRITTEN_BY, NO_ARGUMENTS, author, sizeof author, err);
+
+    db_record_author(adapter->settings, node, own, sizeof own);
+    if (code == ERR_OK && strcmp(author, own) != 0 && strcmp(author, node) != 0)
+        *written = FOREIGN_RECORDS;
+    return code;
+}
+
 /* A session in rollback cannot write. */
 static enum error_code end_clients(struct adapter *adapter, struct session *session, uint64_t deadline_us,
                                    struct error *err)
@@ -206,6 +221,8 @@ static enum error_code promote(struct adapter *adapter, struct session *session,
             (unsigned long long)written, (unsigned long long)epoch);
     if (call->foreign_records)
         written = FOREIGN_RECORDS;
+    if (code == ERR_OK && written == epoch && call->leased)
+        code = check_author(adapter, session, call->order->node, &written, err);
     if (code == ERR_OK)
         code = sql_stopped(call, err);
     if (code == ERR_OK && adapter->sql->leave_replication) {

@@ -95,3 +95,22 @@ def test_rows_that_may_be_ours_close_it_and_the_status_says_why(foreign, make_wo
             c.execute(statement)
     worker.start().up()
     stays(worker, 0.3, lambda o: o["open"] and o["foreign"])
+
+
+@full
+def test_an_earlier_cluster_of_the_same_name_had_this_epoch(make_server, make_worker):
+    """Its survivor, a replica, starts a new cluster."""
+    old, survivor = (make_worker(make_server(i), cluster="shop") for i in (1, 2))
+    old.open(1)
+    survivor.up()
+    survivor.follow(old.server, 1)
+    survivor.wait(lambda o: o["written_epoch"] == 1)
+    survivor.ask("freeze", term=2)
+    lose_the_agents_data(survivor)
+    worker = make_worker(survivor.server, cluster="shop")
+    worker.up()
+    worker.lease(1, 600)
+    for _ in range(2):
+        worker.ask("promote", epoch=1, acks=0, node="survivor")
+    assert worker.ask("open", epoch=1)["observation"]["open"]
+    assert worker.server.query("SELECT epoch, node FROM mha4rdb.epoch WHERE epoch") == [{"epoch": 1, "node": "survivor@shop"}]
