@@ -152,7 +152,7 @@ static void judge_unformed(const struct raft_group *group, const struct wire_hel
                      group->name, group->name);
         else
             snprintf(why, WIRE_REFUSED_BYTES,
-                     "the group of %s was formed without %s; add it with `mhactl member add %s`", hello->name,
+                     "%s is not a member yet; run `mhactl join` again, or `mhactl member add %s`",
                      group->name, group->name);
     } else if (!peers_by_name((struct raft_group *)group, hello->name)) {
         snprintf(why, WIRE_REFUSED_BYTES,
