@@ -88,7 +88,7 @@ def test_a_replicas_file_counts_when_durability_is_unset(cluster):
     with open(os.path.join(replica.host.dir, "etc/agent.conf"), "a") as f:
         f.write('durability = "available";\n')
     replica.host.start("agent")
-    wait_for("it is back", lambda: settings(cluster, replica), 30)
+    wait_for("it knows the leader", lambda: (cluster.status(replica) or {}).get("leader"), 30)
     cluster.wait_in_sync(60)
     change(cluster, replica, "set", "rejoin=manual")  # the leader has heard from its new agent
     assert "agent.conf of %s says durability = available" % replica.name in refusal(cluster, primary, "unset", "durability")

@@ -5,7 +5,7 @@ import pytest
 from bed import wire
 from bed.host import wait_for
 from releases import RELEASES, RELEASES_AND_KINDS, TODAY, Running, back, calm, database_dies, felt_ms, hand_over, newest_level, packages, wait_level
-from steps import ELECTION_MS, in_sync, no_primary_for
+from steps import ELECTION_MS, no_primary_for
 
 pytestmark = pytest.mark.full
 
@@ -63,7 +63,7 @@ def test_back_too_late(cluster_of, release):
     no_primary_for(cluster, [replica], 2 * ELECTION_MS)
     cluster.wait_acknowledged(wire.now_ns(), 20)
     assert cluster.primary() is primary
-    assert not in_sync(cluster, replica)
+    assert [n["name"] for n in cluster.status(primary)["nodes"] if n["in_sync"]] == [primary.name]  # the old agent's view is stale
 
     replica.host.install(TODAY)
     replica.host.stop("agent")

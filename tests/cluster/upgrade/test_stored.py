@@ -51,7 +51,8 @@ def members(status):
 
 
 def in_todays_words(report):
-    """The releases' --verify-store words the size of the log differently."""
+    """The releases' --verify-store words the promise and the size of the log differently."""
+    report = re.sub(r"no vote within (\d+) ms of hearing", r"does not vote for \1 ms after hearing from", report)
     return re.sub(r" of together (\d+) bytes", r", \1 bytes in total", report)
 
 
