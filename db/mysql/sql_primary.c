@@ -221,7 +221,7 @@ static enum error_code promote(struct adapter *adapter, struct session *session,
             (unsigned long long)written, (unsigned long long)epoch);
     if (call->foreign_records)
         written = FOREIGN_RECORDS;
-    if (code == ERR_OK && written == epoch && call->leased)
+    if (code == ERR_OK && written == epoch && read_only && call->leased)
         code = check_author(adapter, session, call->order->node, &written, err);
     if (code == ERR_OK)
         code = sql_stopped(call, err);
