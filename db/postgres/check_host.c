@@ -55,19 +55,17 @@ static const char stops_listening[] =
     "the include that had this)', setting)" FROM_SETTING
     " AND coming IN ('', 'localhost') AND coming <> setting";
 
+#define COMING PG_LIBRARY_LITERALS("coming")
+
 static const char drops_guard[] =
     "SELECT 'its files no longer load mha4rdb_guard: after its next start a failover could lose cancelled "
-    "commits', format('ALTER SYSTEM SET shared_preload_libraries = %s''mha4rdb_guard'';',"
-    "  (SELECT string_agg(quote_literal(btrim(library, ' \"')) || ', ', '')"
-    "   FROM string_to_table(coming, ',') library))" FROM_SETTING
-    " AND setting ~ 'mha4rdb_guard' AND coming !~ 'mha4rdb_guard'";
+    "commits', format('ALTER SYSTEM SET shared_preload_libraries = %s''mha4rdb_guard'';'," COMING
+    ")" FROM_SETTING " AND setting ~ 'mha4rdb_guard' AND coming !~ 'mha4rdb_guard'";
 
 static enum error_code check_next_start(struct pg_check *check)
 {
     int64_t may = 0;
-    enum error_code code =
-        pg_number(check->session, "SELECT has_function_privilege('pg_show_all_file_settings()', 'EXECUTE')",
-                  NULL, &may, check->err);
+    enum error_code code = pg_number(check->session, "SELECT " PG_MAY_SEE_FILES, NULL, &may, check->err);
 
     if (code == ERR_OK && may)
         code = pg_find(check, true, FINDING_CONFIGURATION_ERROR, stops_listening,

@@ -5,7 +5,6 @@
 
 #define TARGETS "'^recovery_target(_lsn|_name|_time|_xid)?$'"
 #define FILE_SETTINGS "pg_show_all_file_settings()"
-#define MAY_SEE_FILES "has_function_privilege('" FILE_SETTINGS "', 'EXECUTE')"
 
 enum column { NAME, VALUE, WHERE };
 
@@ -85,7 +84,7 @@ enum error_code pg_check_leftovers(struct pg_check *check, bool all)
     /* Without pg_monitor no setting has a file, and all would seem to be options. */
     if (check->lacks_privilege)
         return ERR_OK;
-    code = pg_number(check->session, "SELECT " MAY_SEE_FILES, NULL, &sees_files, check->err);
+    code = pg_number(check->session, "SELECT " PG_MAY_SEE_FILES, NULL, &sees_files, check->err);
     /* The target that a primary was started with is dead: only what its next start reads matters. */
     if (code == ERR_OK)
         code = report_all(check, in_force, PG_PARAMETERS(check->standby || !sees_files ? "true" : "false"),

@@ -9,6 +9,11 @@
 
 #define PG_REMEDY_BYTES sizeof(((struct db_finding *)NULL)->remedy)
 #define PG_ON_PRIMARY "   (on the primary)"
+#define PG_MAY_SEE_FILES "has_function_privilege('pg_show_all_file_settings()', 'EXECUTE')"
+/* "'a', 'b', " for an expression that gives "a, b": ALTER SYSTEM takes one literal for each element. */
+#define PG_LIBRARY_LITERALS(list)                                            \
+    "  (SELECT string_agg(quote_literal(btrim(library, ' \"')) || ', ', '')" \
+    "   FROM string_to_table(" list ", ',') library)"
 
 struct pg_check {
     struct pg_session *session;

@@ -209,15 +209,14 @@ static void check_guard_role(struct pg_check *check, const PGresult *rows)
                PQgetvalue(rows, row, VALUE), user);
 }
 
-/* ALTER SYSTEM takes a list as one literal for each element. */
+#define LOADED PG_LIBRARY_LITERALS("current_setting('shared_preload_libraries')")
+
 static const char guard_missing[] =
     "SELECT 'mha4rdb_guard is not loaded: a client that cancels a commit while it waits for a standby, or "
     "lowers synchronous_commit, sees commits succeed that a failover can lose',"
     " format('ALTER SYSTEM SET shared_preload_libraries = %s''mha4rdb_guard'';   (only once the package "
     "mha4rdb-postgresql-%s-guard is installed; then a restart of the server: standbys first, the primary "
-    "after mhactl switchover)',"
-    "  (SELECT string_agg(quote_literal(btrim(library, ' \"')) || ', ', '')"
-    "   FROM string_to_table(current_setting('shared_preload_libraries'), ',') library),"
+    "after mhactl switchover)'," LOADED ","
     "  current_setting('server_version_num')::int / 10000)";
 
 enum error_code pg_check_settings(struct pg_check *check, bool all)
