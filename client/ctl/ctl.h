@@ -12,7 +12,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "client/ctl/control_client.h"
+#include "common/net/control_client.h"
 #include "common/net/keyring.h"
 #include "common/status/json.h"
 #include "common/status/status.h"

@@ -4,7 +4,7 @@
 #ifndef MHA_REBUILD_MYSQL_REBUILD_H
 #define MHA_REBUILD_MYSQL_REBUILD_H
 
-#include "rebuild/mysql/query.h"
+#include "db/mysql/query.h"
 #include "rebuild/receive.h"
 
 /* replica.c */

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "client/ctl/control_client.c"
 #include "client/ctl/ctl.h"
+#include "common/net/control_client.c"
 #include "tests/fuzz/fuzz.h"
 
 static const char *const words[] = {"alpha", "beta", "0-1-5,1-2-3",

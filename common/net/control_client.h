@@ -17,8 +17,8 @@
  *     }
  *     control_client_close(connection);
  */
-#ifndef MHA_CLIENT_CTL_CONTROL_CLIENT_H
-#define MHA_CLIENT_CTL_CONTROL_CLIENT_H
+#ifndef MHA_NET_CONTROL_CLIENT_H
+#define MHA_NET_CONTROL_CLIENT_H
 
 #include <stdint.h>
 

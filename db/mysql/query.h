@@ -1,9 +1,9 @@
-/* query.h - sessions with the own server and with the donor, for the few statements of a rebuild.
+/* query.h - sessions with the own server and with the donor, for rebuilds and backups.
  *
  * Not the dbworker's sessions: no lines that interrupt each other here, and the donor is another host. All
  * calls block, with the library's timeouts behind them. */
-#ifndef MHA_REBUILD_MYSQL_QUERY_H
-#define MHA_REBUILD_MYSQL_QUERY_H
+#ifndef MHA_DB_MYSQL_QUERY_H
+#define MHA_DB_MYSQL_QUERY_H
 
 #include <mysql.h>
 #include <stdbool.h>

@@ -1,4 +1,4 @@
-#include "client/ctl/control_client.h"
+#include "common/net/control_client.h"
 
 #include <errno.h>
 #include <poll.h>

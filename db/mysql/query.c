@@ -1,4 +1,4 @@
-#include "rebuild/mysql/query.h"
+#include "db/mysql/query.h"
 
 #include <errmsg.h>
 #include <mysqld_error.h>
