@@ -55,6 +55,7 @@ DBWORKER_LIB := $(BUILD)/libdbworker.a
 REBUILD_LIB := $(BUILD)/librebuild.a
 # What needs libpq is apart, so that the other programs build without it.
 POSTGRES_LIB := $(BUILD)/libpostgres.a
+BACKUP_LIB := $(BUILD)/libbackup.a
 VIPD_LIB := $(BUILD)/libvipd.a
 ARBITER_LIB := $(BUILD)/libarbiter.a
 CLIENT_LIB := $(BUILD)/libclient.a
@@ -94,14 +95,14 @@ $(BUILD)/proto/%.o: $(BUILD)/proto/%.c | $(PROTO_H)
 	@echo "  CC    $@"
 	$(Q)$(CC) $(ALL_CFLAGS) -c $< -o $@
 
-$(BUILD)/db/mysql/%.o $(BUILD)/rebuild/mysql/%.o: ALL_CFLAGS += $(MYSQL_CFLAGS) -pthread
-$(BUILD)/db/postgres/%.o $(BUILD)/db/opengauss/%.o $(BUILD)/rebuild/postgres/%.o: ALL_CFLAGS += $(PQ_CFLAGS) -pthread
+$(BUILD)/db/mysql/%.o $(BUILD)/rebuild/mysql/%.o $(BUILD)/backup/mysql/%.o: ALL_CFLAGS += $(MYSQL_CFLAGS) -pthread
+$(BUILD)/db/postgres/%.o $(BUILD)/db/opengauss/%.o $(BUILD)/rebuild/postgres/%.o $(BUILD)/backup/postgres/%.o: ALL_CFLAGS += $(PQ_CFLAGS) -pthread
 $(BUILD)/dbworker/%.o $(BUILD)/rebuild/%.o: ALL_CFLAGS += -pthread
 $(BUILD)/vipd/%.o: ALL_CFLAGS += $(NL_CFLAGS)
 $(BUILD)/tests/unit/%.o: ALL_CFLAGS += $(NL_CFLAGS) $(MYSQL_CFLAGS)
 
 # What says the version is compiled again once that is another one.
-SAY_VERSION := $(shell grep -rl --include=*.c MHA_VERSION common agent arbiter vipd client gate hooks db dbworker rebuild)
+SAY_VERSION := $(shell grep -rl --include=*.c MHA_VERSION common agent arbiter vipd client gate hooks db dbworker rebuild backup)
 $(SAY_VERSION:%.c=$(BUILD)/%.o): $(BUILD)/version
 $(BUILD)/version: FORCE
 	@mkdir -p $(@D)
@@ -122,10 +123,11 @@ $(BUILD)/gate/page_text.h: $(addprefix gate/page/page.,html css js)
 
 $(COMMON_LIB): $(call objects,common/*) $(PROTO_O)
 $(DB_LIB): $(call objects,db db/position db/mysql)
-$(POSTGRES_LIB): $(call library_of,db/postgres db/opengauss rebuild/postgres)
+$(POSTGRES_LIB): $(call library_of,db/postgres db/opengauss rebuild/postgres backup/postgres)
 $(AGENT_LIB): $(call library_of,agent agent/*)
 $(DBWORKER_LIB): $(call objects,dbworker)
 $(REBUILD_LIB): $(call library_of,rebuild rebuild/mysql)
+$(BACKUP_LIB): $(call library_of,backup backup/base backup/repository backup/archive backup/restore backup/mysql)
 $(VIPD_LIB): $(call library_of,vipd)
 $(ARBITER_LIB): $(call library_of,arbiter)
 $(CLIENT_LIB): $(BUILD)/db/postgres/rule.o $(call library_of,client/ctl client/setup)
@@ -152,6 +154,10 @@ $(BUILD)/mariadb-trim-binlog: $(call objects,db/mysql/trim) $(BUILD)/common/base
 	$(link) -lz
 $(BUILD)/mha4rdb-rebuild: $(BUILD)/rebuild/mysql/main.o $(REBUILD_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(MYSQL_LIBS) -lz -pthread
+$(BUILD)/mha4rdb-backup: $(BUILD)/backup/mysql/main.o $(BACKUP_LIB) $(DB_LIB) $(COMMON_LIB)
+	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(MYSQL_LIBS) -ljansson -lz -pthread
+$(BUILD)/mha4rdb-backup-postgresql: $(BUILD)/backup/postgres/main.o $(POSTGRES_LIB) $(BACKUP_LIB) $(DB_LIB) $(COMMON_LIB)
+	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(PQ_LIBS) -ljansson -lz -pthread
 $(BUILD)/mha4rdb-vipd: $(BUILD)/vipd/main.o $(VIPD_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(NL_LIBS) -lcap-ng
 $(BUILD)/mha4rdb-arbiter: $(BUILD)/arbiter/main.o $(ARBITER_LIB) $(BUILD)/db/finding.o $(COMMON_LIB)
@@ -206,7 +212,7 @@ $(LIBRARY_A): $(LIBRARY_O) $(BUILD)/libproto-pic.a
 	$(Q)ar qcs $@ $(@D)/mha4rdb.o
 
 # A unit test links the part that it names and what lies below; the archives give each what it uses.
-$(BUILD)/tests/unit/test_%: $(BUILD)/tests/unit/test_%.o $(REBUILD_LIB) $(DBWORKER_LIB) $(ARBITER_LIB) $(LIBRARY_LIB) $(HOOKS_LIB) $(GATE_LIB) $(CLIENT_LIB) $(VIPD_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
+$(BUILD)/tests/unit/test_%: $(BUILD)/tests/unit/test_%.o $(BACKUP_LIB) $(REBUILD_LIB) $(DBWORKER_LIB) $(ARBITER_LIB) $(LIBRARY_LIB) $(HOOKS_LIB) $(GATE_LIB) $(CLIENT_LIB) $(VIPD_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(NL_LIBS) $(MYSQL_LIBS) -lcap-ng -ljansson -lz -pthread
 # These need common/ alone.
 COMMON_TESTS := $(patsubst tests/unit/%.c,%,$(wildcard tests/unit/test_net*.c tests/unit/test_group*.c))

@@ -18,6 +18,7 @@ USES = {
     "agent": ("common", "db"),
     "dbworker": ("common", "db"),
     "rebuild": ("common", "db"),
+    "backup": ("common", "db"),
     "arbiter": ("common", "db"),
     "vipd": ("common",),
     "gate": ("common",),

@@ -45,6 +45,7 @@ SUITES = {
     "vipd": ("vip/", "cluster/test_vip_set.py", "cluster/test_idle_clients.py", "cluster/scenarios/*::test_08_", "cluster/scenarios/*::test_2[56]_",
              "cluster/scenarios/*::test_3[23]_"),
     "gate": ("cluster/test_gate", "cluster/test_haproxy.py", "cluster/test_page.py", "cluster/test_prometheus.py", "cluster/test_remote.py"),
+    "backup": ("cluster/backup/",),
     "hooks": ("cluster/test_hooks.py",),
     "client": ("cluster/test_operator.py", "cluster/test_remedies", "cluster/test_join.py", "cluster/test_config.py", "cluster/test_history.py",
                "cluster/test_members.py", "cluster/test_remote.py", "cluster/upgrade/test_scripts.py"),
@@ -77,6 +78,7 @@ PATHS = {
     "dbworker/postgres/*": "postgres",
     "dbworker/*": "mysql postgres",
     "rebuild/*": "rebuild",
+    "backup/*": "backup",
     "agent/cluster/*": "sim agent",
     "agent/api/*": "agent client",
     "agent/join/*": "client",
@@ -106,6 +108,7 @@ PATHS = {
     "tests/vip/*": "vipd",
     "tests/cluster/test_*": "",  # a changed file of tests always runs its own quick ones
     "tests/cluster/scenarios/test_*": "",
+    "tests/cluster/backup/*": "backup",
     "tests/cluster/upgrade/*": "agent",
     "tests/unit/*": "sim",  # it has the slow unit tests
     "tests/sim/*": "sim",

@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -37,11 +38,13 @@ static bool place_descriptors(const struct child_order *order)
 }
 
 /* Between fork and exec: async-signal-safe calls only (glibc's execvpe, too, allocates nothing). */
-static void become(const struct child_order *order)
+static void become(const struct child_order *order, pid_t parent)
 {
     struct sigaction action = {.sa_handler = SIG_DFL};
     sigset_t none;
 
+    if (order->dies_with_parent && (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent))
+        _exit(127);
     if (!order->shares_session)
         setsid();
     sigemptyset(&none);
@@ -59,10 +62,12 @@ static void become(const struct child_order *order)
 
 enum error_code child_start(struct child *child, const struct child_order *order, struct error *err)
 {
+    pid_t parent = getpid();
+
     *child = CHILD_NONE;
     child->pid = fork();
     if (child->pid == 0)
-        become(order);
+        become(order, parent);
     if (child->pid < 0) {
         *child = CHILD_NONE;
         return error_set(err, ERR_IO, "no process for %s: %s", order->argv[0], strerror(errno));

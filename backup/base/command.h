@@ -1,0 +1,36 @@
+/* command.h - what the commands of mha4rdb-backup share. `mhactl backup` and `mhactl restore` run them. */
+#ifndef MHA_BACKUP_BASE_COMMAND_H
+#define MHA_BACKUP_BASE_COMMAND_H
+
+#include "backup/base/settings.h"
+#include "control.pb-c.h"
+
+struct backup_kind;
+
+/* The command line; program.c says which command takes which option. NULL: not given. */
+struct command_options {
+    const char *argument;
+    const char *to, *into, *line, *from, *key, *cluster, *rclone_config;
+    const char *since, *table, *reason;
+    bool over, yes, check, take_over, json;
+};
+
+struct command {
+    struct backup_settings settings; /* with --from, --key, --cluster and --rclone-config applied */
+    const struct backup_kind *kind;
+    struct command_options options;
+};
+
+/* A command prints its results on standard output. Its error is printed for it; ERR_INVALID is a usage error.
+ */
+typedef enum error_code command_run(struct command *command, struct error *err);
+
+/* Asks the local agent; `body` is one of ControlRequest's. ERR_REFUSED has the agent's error. Free *reply with
+ * control_client_reply_free. */
+enum error_code command_ask_agent(const struct command *command, const ProtobufCMessage *body,
+                                  uint32_t timeout_ms, Mha__ControlReply **reply, struct error *err);
+/* Root becomes the owner of the agent's data_dir for good, so that the service can use what it writes.
+ * Nothing happens to other users, or on a host without an agent. */
+enum error_code command_become_service(const struct command *command, struct error *err);
+
+#endif

@@ -1,0 +1,21 @@
+/* moment.h - times as people type and read them, in microseconds since 1970. Pure. */
+#ifndef MHA_BACKUP_BASE_MOMENT_H
+#define MHA_BACKUP_BASE_MOMENT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/base/error.h"
+
+struct moment_text {
+    char text[40];
+};
+
+/* "2026-12-26T13:15:00Z", with a fraction only if there is one; moment_parse reads it back. */
+struct moment_text moment_format(uint64_t wall_us);
+/* "2026-12-26 14:15[:00[.5]] +01:00", also with T, Z or UTC. ERR_INVALID, also without a zone. */
+enum error_code moment_parse(const char *text, uint64_t *wall_us, struct error *err);
+/* "90s", "30m", "2h", "7d". */
+bool moment_parse_span(const char *text, uint64_t *us);
+
+#endif

@@ -1,0 +1,48 @@
+/* settings.h - backup.conf, and the part of agent.conf that backups use. mha4rdb-backup(8) has the keys. */
+#ifndef MHA_BACKUP_BASE_SETTINGS_H
+#define MHA_BACKUP_BASE_SETTINGS_H
+
+#include "common/base/log.h"
+#include "db/rebuild_settings.h"
+
+#define BACKUP_FILE "/etc/mha4rdb/backup.conf"
+#define BACKUP_PATH_BYTES 512
+#define BACKUP_IDENTITY_BYTES 33
+
+struct backup_settings {
+    char path[BACKUP_PATH_BYTES];       /* of backup.conf */
+    char agent_path[BACKUP_PATH_BYTES]; /* of agent.conf, which lies beside it */
+    bool configured;                    /* backup.conf exists; otherwise its keys have their defaults */
+    bool member;                        /* agent.conf exists */
+
+    /* backup.conf */
+    char repository[BACKUP_PATH_BYTES];    /* "/directory" or "rclone:REMOTE:PATH", without the cluster */
+    char key_file[BACKUP_PATH_BYTES];      /* an age identity */
+    char rclone_config[BACKUP_PATH_BYTES]; /* the only source of rclone's credentials */
+    char identity[BACKUP_IDENTITY_BYTES];  /* this cluster writes only while the repository's owner has it */
+    unsigned interval_s;
+    unsigned copy_at_minute; /* of the day, local time */
+    unsigned keep_days, keep_monthly;
+    unsigned verify_days; /* 0: never */
+    unsigned timeout_s;   /* without any progress */
+    char state_dir[BACKUP_PATH_BYTES];
+    char verify_dir[BACKUP_PATH_BYTES]; /* "": a verification only reads */
+    char clone_dir[BACKUP_PATH_BYTES];  /* MySQL */
+    char donate[DB_COMMAND_BYTES];      /* reads the server's files as their owner; "": the kind's default */
+    char
+        server_programs[BACKUP_PATH_BYTES]; /* the folder with the server and its tools; "": the usual ones */
+    char server_user[DB_NODE_BYTES];        /* as whom root restores; "": the kind's default */
+
+    /* agent.conf */
+    char cluster[DB_NODE_BYTES];
+    char data_dir[BACKUP_PATH_BYTES];
+    char control_socket[BACKUP_PATH_BYTES], observe_socket[BACKUP_PATH_BYTES];
+    enum log_level log_level;
+    struct db_settings database; /* kind is NULL unless `member` */
+    struct rebuild_settings rebuild;
+};
+
+/* Either file may be missing. ERR_INVALID or ERR_IO with "file:line: problem; remedy". */
+enum error_code backup_settings_read(const char *path, struct backup_settings *out, struct error *err);
+
+#endif

@@ -1,0 +1,94 @@
+/* kind.h - where backups differ by the kind of server. Calls block, and can be cancelled (task.h). */
+#ifndef MHA_BACKUP_KIND_H
+#define MHA_BACKUP_KIND_H
+
+#include "backup/repository/repository.h"
+
+/* ---- the log ---- */
+
+/* A transaction; in WAL, the record that commits or prepares it. Valid during the visit. */
+struct log_entry {
+    const char *id; /* as in a target: a GTID, or the LSN where the record begins */
+    const struct position *before, *after;
+    uint64_t time_us;
+    uint64_t bytes;
+    /* Only from a scan that describes. */
+    bool destroys;       /* a DROP, a TRUNCATE, removed files */
+    const char *summary; /* for people */
+    const char *tables;  /* "database.table\n" for each one that it is known to touch */
+};
+
+/* false ends the scan. */
+typedef bool log_visit(void *context, const struct log_entry *entry);
+
+/* Reads the local server's log, and remembers its place between rounds. */
+struct log_source;
+
+struct log_kind {
+    /* Connects when it needs to, also after an error. NULL: no memory. */
+    struct log_source *(*open)(const struct backup_settings *settings);
+    void (*close)(struct log_source *source);
+    /* Where a new line begins, so that it covers a copy that a replica starts now; and the server's mark. */
+    enum error_code (*begin)(struct log_source *source, const struct position *settled, struct position *from,
+                             uint64_t *mark, struct error *err);
+    /* Writes the piece that follows head->from to the empty file `out`, and fills the head except time_us. It
+     * never goes beyond `settled`, and may hold nothing. ERR_CORRUPT, and only this, means that the line
+     * cannot go on: the log no longer reaches back, it is another history, or head->mark is not the server's. */
+    enum error_code (*fetch)(struct log_source *source, const struct position *settled,
+                             struct piece_head *head, int out, struct error *err);
+    /* Optional. The server may discard its log up to `stored`; NULL: backups are off, so it keeps nothing. */
+    enum error_code (*release)(struct log_source *source, const struct position *stored, struct error *err);
+
+    /* Visits the entries of the unpacked piece `plain`, in bounded memory. Needs no server. ERR_CORRUPT. */
+    enum error_code (*scan)(const struct piece_head *head, int plain, bool describe, log_visit *visit,
+                            void *context, struct error *err);
+    /* Whether `position` holds the entry `id`. ERR_INVALID, with an example: that is not an id of this kind. */
+    enum error_code (*holds)(const struct position *position, const char *id, bool *held, struct error *err);
+};
+
+/* ---- restoring ---- */
+
+/* What a restore reads. Another process, which may read the repository and the key, supplies it. */
+struct feed;
+
+/* As repository_get_stream. */
+enum error_code feed_stream(struct feed *feed, unsigned stream, int out, struct error *err);
+/* As piece_reader_next. The first piece may begin before the copy does, and the last end after the target. */
+enum error_code feed_piece(struct feed *feed, struct piece_head *head, int *plain, struct error *err);
+
+struct restore_order {
+    const struct backup_settings *settings;
+    const struct manifest *manifest;
+    struct position until; /* the result holds exactly this */
+    uint64_t log_bytes;    /* roughly, between the copy and `until` */
+    const char *directory; /* absolute, empty, and this user's */
+    /* It is DATADIR/.mha4rdb-new, and will replace the local server's files. What belongs outside DATADIR is
+     * staged as a rebuild stages it. Otherwise nothing outside `directory` is touched, now or when it runs. */
+    bool in_place;
+    /* It will follow the cluster that was backed up, so it keeps its mark, timeline and epoch records.
+     * Otherwise it becomes a server that was never ours, whose numbers lie above all of `ends`. */
+    bool as_replica;
+    const struct position *ends; /* of all lines, and of the running cluster */
+    size_t end_count;
+};
+
+struct backup_kind {
+    const char *name;        /* database.kind */
+    const char *server_user; /* the default */
+    const struct log_kind *log;
+
+    /* Stores the local server's streams, and fills the manifest's server_version, from, to, mark and detail. */
+    enum error_code (*copy)(const struct backup_settings *settings, struct repository *repository,
+                            struct line_name line, struct manifest *manifest, struct error *err);
+    /* Runs as the server's user, and announces its phases. Leaves a synced data directory that dials nobody,
+     * and no process. `advice` gets the commands that start it on a socket alone and connect to it, and
+     * anything else that the operator must know. The caller empties the directory after an error. */
+    enum error_code (*restore)(const struct restore_order *order, struct feed *feed, struct text *advice,
+                               struct error *err);
+};
+
+/* Each is linked only into the program that lists it. */
+extern const struct log_kind log_mariadb, log_mysql, log_postgresql;
+extern const struct backup_kind backup_mariadb, backup_mysql, backup_postgresql;
+
+#endif

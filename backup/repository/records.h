@@ -1,0 +1,53 @@
+/* records.h - what describes a piece of the log and a full copy. Times are microseconds since 1970. */
+#ifndef MHA_BACKUP_REPOSITORY_RECORDS_H
+#define MHA_BACKUP_REPOSITORY_RECORDS_H
+
+#include "db/position/position.h"
+#include "db/settings.h"
+
+#define PIECE_BYTES (64u << 20) /* a piece ends at the first boundary after so many */
+#define RECORD_DETAIL_BYTES 32768
+#define COPY_STREAMS_MAX 128
+#define COPY_NAME_BYTES 96
+
+/* What a piece's file name says. */
+struct piece_name {
+    uint64_t number;         /* from 1 in each line */
+    uint64_t epoch;          /* of the primary that archived it */
+    uint64_t previous_epoch; /* of the piece before; 0: it is the first */
+    uint64_t time_us;        /* its head's, in whole seconds */
+    uint64_t stored_bytes;   /* from the listing */
+};
+
+/* A piece has what `to` holds and `from` does not. The two may be equal: an idle archive still marks the time.
+ */
+struct piece_head {
+    struct position from, to;
+    uint64_t time_us;   /* the chain up to here has all that was settled by then */
+    uint64_t latest_us; /* the latest stamp of its transactions; 0: it has none */
+    uint64_t mark;      /* tells histories with the same numbers apart */
+    uint64_t bytes;     /* unpacked */
+    uint64_t transactions;
+    char detail[RECORD_DETAIL_BYTES]; /* the kind's own, as words (text.h) */
+};
+
+struct copy_stream {
+    char name[32]; /* letters, digits and hyphens */
+    unsigned parts;
+    uint64_t bytes, stored_bytes;
+};
+
+struct manifest {
+    char name[COPY_NAME_BYTES]; /* "20261226T020000Z-db2" */
+    char node[DB_NODE_BYTES];
+    char server_version[64];
+    uint64_t began_us, ended_us;
+    struct position from; /* a restore needs the log from here on */
+    struct position to;   /* the earliest target */
+    uint64_t mark;
+    struct copy_stream streams[COPY_STREAMS_MAX];
+    unsigned stream_count;
+    char detail[RECORD_DETAIL_BYTES]; /* the kind's own, as words; not encrypted */
+};
+
+#endif

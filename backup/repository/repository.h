@@ -1,0 +1,118 @@
+/* repository.h - one cluster's backups, in a directory or behind rclone. mha4rdb-backup(8) has the layout.
+ *
+ * Calls block, and can be cancelled (task.h). ERR_IO: the storage or a tool failed. ERR_TIMEOUT: no progress
+ * for timeout_s. ERR_CORRUPT: a file is damaged or missing. ERR_REFUSED: the wrong key. ERR_NEWER: a later
+ * format. Each error names the file. Descriptors stay the caller's. */
+#ifndef MHA_BACKUP_REPOSITORY_REPOSITORY_H
+#define MHA_BACKUP_REPOSITORY_REPOSITORY_H
+
+#include "backup/base/settings.h"
+#include "backup/repository/records.h"
+
+struct repository;
+
+/* Reads the key, and does not touch the storage. `settings` outlives it. */
+enum error_code repository_open(const struct backup_settings *settings, struct repository **out,
+                                struct error *err);
+void repository_close(struct repository *repository); /* NULL is allowed */
+/* Fills an empty settings->cluster with the only cluster in the storage. The error lists those there are. */
+enum error_code repository_find_cluster(struct backup_settings *settings, struct error *err);
+
+struct repository_owner {
+    char identity[BACKUP_IDENTITY_BYTES]; /* "": there is no repository */
+    char kind[16];
+};
+
+/* Also checks that the key is the repository's. */
+enum error_code repository_read_owner(struct repository *repository, struct repository_owner *out,
+                                      struct error *err);
+/* Creates the repository, with its README and script, or takes it over. */
+enum error_code repository_claim(struct repository *repository, const struct repository_owner *owner,
+                                 struct error *err);
+/* ERR_REFUSED: it is missing (not mounted?), or its owner is not settings->identity. */
+enum error_code repository_check_owner(struct repository *repository, struct error *err);
+
+/* ---- lines: histories without a fork or a gap ---- */
+
+struct line_name {
+    unsigned number; /* from 1 */
+    uint64_t epoch;  /* in which it began */
+};
+
+struct copy_entry {
+    char name[COPY_NAME_BYTES];
+    uint64_t began_us;
+    bool whole;           /* it has a manifest */
+    uint64_t verified_us; /* 0: never */
+    bool damaged;         /* by its last verification */
+};
+
+struct line {
+    struct line_name name;
+    struct piece_name *pieces; /* the chain, ascending; numbers are skipped where pieces are pruned or lost */
+    size_t piece_count;
+    struct copy_entry *copies; /* oldest first */
+    size_t copy_count;
+};
+
+/* Oldest first; the caller frees *names. */
+enum error_code repository_list_lines(struct repository *repository, struct line_name **names, size_t *count,
+                                      struct error *err);
+/* From names alone. `end_only`: the chain may lack all but its last piece, which is quick. */
+enum error_code repository_read_line(struct repository *repository, struct line_name name, bool end_only,
+                                     struct line *out, struct error *err);
+void line_free(struct line *line);
+
+/* ---- pieces ---- */
+
+/* Compresses and encrypts the whole file `plain` into the empty file `packed`. */
+enum error_code repository_pack_piece(struct repository *repository, const struct piece_head *head, int plain,
+                                      int packed, struct error *err);
+/* Stores the whole file `packed`. May be repeated with the same content. */
+enum error_code repository_put_piece(struct repository *repository, struct line_name line,
+                                     const struct piece_name *name, int packed, struct error *err);
+enum error_code repository_read_head(struct repository *repository, struct line_name line,
+                                     const struct piece_name *name, struct piece_head *out,
+                                     struct error *err);
+
+/* Reads consecutive pieces, ahead of its caller and in bounded room. */
+struct piece_reader;
+
+/* `line` outlives it; `first` and `count` select from line->pieces. NULL: no memory. */
+struct piece_reader *piece_reader_new(struct repository *repository, const struct line *line, size_t first,
+                                      size_t count);
+/* *plain is a file without a name, at offset 0, for the caller to close; -1 after the last piece. ERR_CORRUPT
+ * also for one that does not begin where the one before ended. */
+enum error_code piece_reader_next(struct piece_reader *reader, struct piece_head *head, int *plain,
+                                  struct error *err);
+void piece_reader_free(struct piece_reader *reader); /* NULL is allowed */
+
+/* ---- copies ---- */
+
+struct stream_writer;
+
+/* Adds a stream to the copy manifest->name; `manifest` outlives the writer. */
+enum error_code stream_writer_open(struct repository *repository, struct line_name line,
+                                   struct manifest *manifest, const char *stream, struct stream_writer **out,
+                                   struct error *err);
+/* Counts as progress (task_advance). */
+enum error_code stream_writer_add(struct stream_writer *writer, const void *data, size_t size,
+                                  struct error *err);
+/* Waits until all is stored, and enters the stream in the manifest. */
+enum error_code stream_writer_finish(struct stream_writer *writer, struct error *err);
+void stream_writer_free(struct stream_writer *writer); /* NULL is allowed */
+
+/* Writes the unpacked stream to the pipe or file `out`, as progress; ERR_OK only if it was whole. */
+enum error_code repository_get_stream(struct repository *repository, struct line_name line,
+                                      const struct manifest *manifest, unsigned stream, int out,
+                                      struct error *err);
+enum error_code repository_put_manifest(struct repository *repository, struct line_name line,
+                                        const struct manifest *manifest, struct error *err);
+enum error_code repository_read_manifest(struct repository *repository, struct line_name line,
+                                         const char *copy, struct manifest *out, struct error *err);
+enum error_code repository_remove_copy(struct repository *repository, struct line_name line, const char *copy,
+                                       struct error *err);
+/* Sets manifest->name from its began_us and node. */
+void manifest_set_name(struct manifest *manifest);
+
+#endif

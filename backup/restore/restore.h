@@ -1,0 +1,49 @@
+/* restore.h - from a target to a data directory. */
+#ifndef MHA_BACKUP_RESTORE_RESTORE_H
+#define MHA_BACKUP_RESTORE_RESTORE_H
+
+#include "backup/base/command.h"
+#include "backup/kind.h"
+
+struct restore_plan {
+    struct line line;
+    struct manifest manifest;
+    size_t first_piece, piece_count; /* of line.pieces */
+    struct position until;
+    uint64_t until_us; /* about when that was */
+    uint64_t log_bytes;
+    struct position *ends; /* of all lines */
+    size_t end_count;
+};
+
+/* `target` and `line` (may be NULL) are as typed. ERR_INVALID: not a target. ERR_REFUSED: it cannot be reached,
+ * and the text names the nearest one. Free the plan in every case. */
+enum error_code restore_make_plan(struct repository *repository, const struct log_kind *log,
+                                  const char *target, const char *line, struct restore_plan *out,
+                                  struct error *err);
+void restore_free_plan(struct restore_plan *plan);
+/* The copy, the log and the position, for people. */
+void restore_print_plan(const struct restore_plan *plan);
+
+/* As in struct restore_order. */
+struct restore_place {
+    const char *directory; /* missing or empty; an earlier attempt in place is removed */
+    bool in_place, as_replica;
+    const struct position *running; /* the running cluster's position; may be NULL */
+};
+
+/* Checks for room, and builds the directory. Root does that as the server's user. */
+enum error_code restore_build(const struct command *command, struct repository *repository,
+                              const struct restore_plan *plan, const struct restore_place *place,
+                              struct text *advice, struct error *err);
+/* Runs `work` in a child process, which root makes the server's user's. */
+enum error_code restore_as_server(const struct command *command,
+                                  enum error_code (*work)(void *context, struct error *err), void *context,
+                                  struct error *err);
+/* Removes a directory that restore_build has made. */
+enum error_code restore_remove(const struct command *command, const char *directory, struct error *err);
+
+/* mhactl restore --into */
+command_run restore_into;
+
+#endif
