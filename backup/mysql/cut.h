@@ -1,0 +1,22 @@
+/* cut.h - what copies and restores need of the binary log.
+ *
+ * MariaDB's positions are whole states, as the agent reports them: one item for each domain and server, and
+ * nothing that mha4rdb.unchanged notes. */
+#ifndef MHA_BACKUP_MYSQL_CUT_H
+#define MHA_BACKUP_MYSQL_CUT_H
+
+#include "backup/repository/records.h"
+
+struct query;
+
+/* Appends to the file `relay` those transactions of the unpacked piece `plain` that `until` holds and `from`
+ * does not, and adds their number to *transactions. Before the first it writes the piece's format event and,
+ * in an empty file, all else that a relay log begins with. Without any it writes nothing. ERR_CORRUPT, ERR_IO.
+ */
+enum error_code cut_piece(const struct piece_head *head, int plain, const struct position *from,
+                          const struct position *until, int relay, uint64_t *transactions, struct error *err);
+
+/* The server's mark (row 2 of mha4rdb.probe); 0 if it has none. */
+enum error_code cut_read_mark(struct query *own, uint64_t *mark, struct error *err);
+
+#endif
