@@ -50,4 +50,10 @@ struct manifest {
     char detail[RECORD_DETAIL_BYTES]; /* the kind's own, as words; not encrypted */
 };
 
+enum verdict {
+    VERDICT_VERIFIED,
+    VERDICT_FAILED,  /* the copy itself may be sound */
+    VERDICT_DAMAGED, /* it is not */
+};
+
 #endif

@@ -29,7 +29,8 @@ enum error_code repository_read_owner(struct repository *repository, struct repo
 /* Creates the repository, with its README and script, or takes it over. */
 enum error_code repository_claim(struct repository *repository, const struct repository_owner *owner,
                                  struct error *err);
-/* ERR_REFUSED: it is missing (not mounted?), or its owner is not settings->identity. */
+/* ERR_REFUSED: it is missing (not mounted?), or its owner is not settings->identity. ERR_IO also for a
+ * directory in which this user cannot write. */
 enum error_code repository_check_owner(struct repository *repository, struct error *err);
 
 /* ---- lines: histories without a fork or a gap ---- */
@@ -37,6 +38,7 @@ enum error_code repository_check_owner(struct repository *repository, struct err
 struct line_name {
     unsigned number; /* from 1 */
     uint64_t epoch;  /* in which it began */
+    unsigned owner;  /* from 1; each take-over adds one, and its epochs start again */
 };
 
 struct copy_entry {
@@ -44,7 +46,8 @@ struct copy_entry {
     uint64_t began_us;
     bool whole;           /* it has a manifest */
     uint64_t verified_us; /* 0: never */
-    bool damaged;         /* by its last verification */
+    uint64_t failed_us;   /* its last verification failed then, perhaps because of the log; 0: it did not */
+    bool damaged;         /* a verification found the copy itself unusable, and none has passed since */
 };
 
 struct line {
@@ -55,13 +58,18 @@ struct line {
     size_t copy_count;
 };
 
-/* Oldest first; the caller frees *names. */
+/* Oldest first: by owner, then by the epoch of the last piece, then by number. The caller frees *names. */
 enum error_code repository_list_lines(struct repository *repository, struct line_name **names, size_t *count,
                                       struct error *err);
 /* From names alone. `end_only`: the chain may lack all but its last piece, which is quick. */
 enum error_code repository_read_line(struct repository *repository, struct line_name name, bool end_only,
                                      struct line *out, struct error *err);
 void line_free(struct line *line);
+/* Checks the owner, and names a new line. It exists once it has a piece. */
+enum error_code repository_next_line(struct repository *repository, uint64_t epoch, struct line_name *out,
+                                     struct error *err);
+/* Whether the owner that was last read or checked began it. No other line may be continued. */
+bool repository_owns_line(const struct repository *repository, struct line_name line);
 
 /* ---- pieces ---- */
 
@@ -114,5 +122,13 @@ enum error_code repository_remove_copy(struct repository *repository, struct lin
                                        struct error *err);
 /* Sets manifest->name from its began_us and node. */
 void manifest_set_name(struct manifest *manifest);
+
+/* `cause` is "" for VERDICT_VERIFIED. */
+enum error_code repository_put_verdict(struct repository *repository, struct line_name line, const char *copy,
+                                       enum verdict verdict, const char *cause, struct error *err);
+/* Why the verification at copy->failed_us failed. */
+enum error_code repository_read_failure(struct repository *repository, struct line_name line,
+                                        const struct copy_entry *copy, char cause[ERROR_TEXT_BYTES],
+                                        struct error *err);
 
 #endif

@@ -1,0 +1,9 @@
+/* verify.h - mhactl backup verify: reads or restores the newest copy and its log, and records the result. */
+#ifndef MHA_BACKUP_VERIFY_H
+#define MHA_BACKUP_VERIFY_H
+
+#include "backup/base/command.h"
+
+command_run backup_verify;
+
+#endif
