@@ -17,6 +17,7 @@
 
 #include "agent/cluster/failing.h"
 #include "agent/cluster/former.h"
+#include "agent/cluster/settled.h"
 #include "agent/cluster/step.h"
 #include "agent/cluster/verdict.h"
 #include "agent/command.h"
@@ -88,6 +89,11 @@ struct agent {
     struct failing failing_ops[DB_OPS], failing_start;
     uint64_t checks_made;             /* of the own server (api/server_check.h) */
     struct verdict_findings findings; /* of all members (api/regular.h) */
+    struct settled settled;
+    struct backups *backups; /* api/backups.h; the api owns it */
+    bool makes_backups;
+    const char *archived,
+        *archive_error; /* this host's BackupState.position and its error; NULL: no backups */
 
     /* called after each step: requests of operators wait for what it changed */
     void (*stepped)(void *context);

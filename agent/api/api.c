@@ -1,5 +1,6 @@
 #include "agent/api/api.h"
 #include "agent/api/accept.h"
+#include "agent/api/backups.h"
 #include "agent/api/check.h"
 #include "agent/api/deferred.h"
 #include "agent/api/donor.h"
@@ -218,6 +219,7 @@ static void on_step(void *context)
     forward_step(&api->forwards);
     checks_step(api->checks);
     vip_set_step(&api->vip_set);
+    backups_step(api->agent->backups);
     watch_step(api->watch);
 }
 
@@ -428,6 +430,8 @@ static void on_agent_message(void *context, uint64_t from, const Mha__AgentMessa
         on_forwarded(api, from, message->request);
     else if (message->body_case == MHA__AGENT_MESSAGE__BODY_REPLY)
         forward_take(&api->forwards, from, message->reply);
+    else if (message->body_case == MHA__AGENT_MESSAGE__BODY_BACKUP)
+        backups_take_member(api->agent->backups, from, message->backup);
 }
 
 /* ---- the control socket ---- */
@@ -558,6 +562,10 @@ static void on_request(void *context, struct control_request *request, enum role
     case MHA__CONTROL_REQUEST__BODY_KEY:
         answer_keys(api, request, asked->key);
         break;
+    case MHA__CONTROL_REQUEST__BODY_BACKUP:
+        backups_take_own(api->agent->backups, asked->backup);
+        answer_text(api, request, "", "");
+        break;
     case MHA__CONTROL_REQUEST__BODY_INVITE:
         join_invite(api->join, &requester, asked->invite);
         break;
@@ -583,7 +591,8 @@ enum error_code api_start(struct agent *agent, struct api **out, struct error *e
     api->donor = donor_new(agent, &api->forwards);
     api->join = join_new(agent, &api->forwards, api->checks);
     api->watch = watch_new(agent);
-    if (api->checks && api->switchover_hooks && api->donor && api->join && api->watch)
+    agent->backups = backups_new(agent);
+    if (api->checks && api->switchover_hooks && api->donor && api->join && api->watch && agent->backups)
         code = listeners_new(agent, on_request, api, &api->listeners, err);
     else
         code = error_set(err, ERR_NO_MEMORY, "no memory for the control socket");
@@ -615,5 +624,7 @@ void api_free(struct api *api)
     join_free(api->join);
     watch_free(api->watch);
     listeners_free(api->listeners);
+    backups_free(api->agent->backups);
+    api->agent->backups = NULL;
     free(api);
 }

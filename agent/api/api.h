@@ -11,6 +11,7 @@
  *   outcome.c           what became of a command
  *   donor.c             two agents about one rebuild
  *   forward.c           requests to other members, with deadlines
+ *   backups.c           what mha4rdb-backup reports on each host
  *   status.c            the current status
  *   watch.c             changes to it
  *   listeners.c         the sockets, and who may ask what on them; role.c is the table, audit.c the log

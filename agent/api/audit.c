@@ -129,6 +129,9 @@ void audit_describe(const Mha__ControlRequest *asked, char *text, size_t size)
     case MHA__CONTROL_REQUEST__BODY_CONFIG:
         describe_config(asked->config, text, size);
         break;
+    case MHA__CONTROL_REQUEST__BODY_BACKUP:
+        snprintf(text, size, "an update of the backup status");
+        break;
     case MHA__CONTROL_REQUEST__BODY_KEY:
         snprintf(text, size, "a change of the cluster's keys");
         break;

@@ -81,7 +81,9 @@ static void explain(const struct listener *listener, const Mha__ControlRequest *
 {
     enum role own;
 
-    if (listener->remote && role_parse(asked->visitor->role, &own) && own >= role_needed(asked))
+    if (asked->body_case == MHA__CONTROL_REQUEST__BODY_BACKUP)
+        snprintf(why, WHY_BYTES, "backups are reported only on the agent's control_socket");
+    else if (listener->remote && role_parse(asked->visitor->role, &own) && own >= role_needed(asked))
         snprintf(why, WHY_BYTES,
                  "remote admin access is disabled here; run the command as root on a database host, or set "
                  "remote_admin = true in agent.conf");
@@ -107,7 +109,7 @@ static void on_request(void *context, struct control_request *request, const uin
     Mha__ControlRequest *asked = mha__control_request__unpack(NULL, size, data);
     enum role role;
     char why[WHY_BYTES];
-    bool met, allowed;
+    bool met, allowed, is_report;
 
     if (!asked) {
         requester_reply_text(listeners->agent, &requester,
@@ -115,10 +117,11 @@ static void on_request(void *context, struct control_request *request, const uin
         return;
     }
     met = meet(listener, asked, &role, why);
-    allowed = met && role >= role_needed(asked);
+    is_report = asked->body_case == MHA__CONTROL_REQUEST__BODY_BACKUP;
+    allowed = met && role >= role_needed(asked) && !(is_report && listener->remote);
     if (met && !allowed)
         explain(listener, asked, role, why);
-    if (role_needed(asked) > ROLE_OBSERVER &&
+    if (role_needed(asked) > ROLE_OBSERVER && !(allowed && is_report) &&
         !audit_sign(listeners->agent, request, role, !allowed && !note_refusal(listener), asked))
         requester_reply_text(listeners->agent, &requester, "the agent is out of memory", "");
     else if (allowed)

@@ -32,6 +32,7 @@ enum role role_needed(const Mha__ControlRequest *asked)
     case MHA__CONTROL_REQUEST__BODY_DONATE:
     case MHA__CONTROL_REQUEST__BODY_INVITE:
     case MHA__CONTROL_REQUEST__BODY_RELOAD:
+    case MHA__CONTROL_REQUEST__BODY_BACKUP:
     case MHA__CONTROL_REQUEST__BODY__NOT_SET:
     case _MHA__CONTROL_REQUEST__BODY__CASE_IS_INT_SIZE:
         return ROLE_ADMIN;

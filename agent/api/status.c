@@ -1,6 +1,7 @@
 #include <stdlib.h>
 
 #include "agent/api/api.h"
+#include "agent/api/backups.h"
 #include "agent/api/config.h"
 #include "agent/api/lasting.h"
 #include "agent/cluster/vip.h"
@@ -21,6 +22,8 @@ struct status_storage {
     struct verdict verdict;
     Mha__Verdict verdict_message;
     Mha__Finding *findings[LASTING_MAX]; /* those of one node stand together */
+    Mha__BackupState backups[POLICY_NODES_MAX];
+    char settled[VERIFY_POSITION_BYTES];
 };
 
 /* Everything but `state` points into the agent, which lives longer than the packing of the reply. */
@@ -86,6 +89,18 @@ static void fill_members(struct agent *agent, struct status_storage *storage)
     storage->reply.removed = (char *)group_removed(agent->group);
 }
 
+static void fill_backups(struct agent *agent, struct status_storage *storage)
+{
+    const struct policy_input *input = &agent->step.input;
+
+    settled_update(&agent->settled, &agent->step.tracker, input);
+    if (position_format(&agent->settled.position, storage->settled, sizeof storage->settled))
+        storage->reply.settled = storage->settled;
+    for (unsigned i = 0; i < input->node_count; i++)
+        if (backups_state(agent->backups, &input->nodes[i], &storage->backups[i]))
+            storage->nodes[i].backup = &storage->backups[i];
+}
+
 static void fill_host(struct agent *agent, Mha__StatusReply *out)
 {
     struct group_stalls stalls = group_stalls(agent->group);
@@ -147,6 +162,7 @@ Mha__StatusReply *api_status_make(struct agent *agent)
     storage->reply.has_quorum = reachable > voters / 2;
     fill_verdict(agent, storage);
     fill_members(agent, storage);
+    fill_backups(agent, storage);
     fill_host(agent, &storage->reply);
     policy_summary(input, storage->summary, sizeof storage->summary);
     if (group_is_unreachable(agent->group, storage->summary, sizeof storage->summary) ||

@@ -205,6 +205,18 @@ bool policy_end_of_log(struct policy_tracker *tracker, const struct policy_input
     return tracker->end_us != 0;
 }
 
+const char *policy_member_holds(const struct policy_input *input, const struct sync_member *member)
+{
+    const struct policy_node *node = policy_find_node(input, member->node);
+    const Mha__DbObservation *db = node && !node->self ? policy_fresh_db(input, node) : NULL;
+
+    if (db && db->state == MHA__DB_STATE__DB_UP && db->incarnation == member->incarnation &&
+        db->source_epoch == input->state->primary.epoch && policy_holds_durably(input, db) &&
+        !policy_gtid_resets_differ(input, db))
+        return db->received;
+    return NULL;
+}
+
 unsigned policy_holders(const struct policy_tracker *tracker, const struct policy_input *input,
                         uint64_t without)
 {
@@ -212,14 +224,10 @@ unsigned policy_holders(const struct policy_tracker *tracker, const struct polic
     unsigned holders = 0;
 
     for (unsigned i = 0; i < sync->count; i++) {
-        const struct sync_member *member = &sync->members[i];
-        const struct policy_node *node = policy_find_node(input, member->node);
-        const Mha__DbObservation *db = node && !node->self ? policy_fresh_db(input, node) : NULL;
+        const char *held = policy_member_holds(input, &sync->members[i]);
         struct position received;
-        if (db && node->id != without && db->state == MHA__DB_STATE__DB_UP &&
-            db->incarnation == member->incarnation && db->source_epoch == input->state->primary.epoch &&
-            policy_holds_durably(input, db) && !policy_gtid_resets_differ(input, db) &&
-            position_parse(db->received, &received) && position_contains(&received, &tracker->end))
+        if (held && sync->members[i].node != without && position_parse(held, &received) &&
+            position_contains(&received, &tracker->end))
             holders++;
     }
     return holders;

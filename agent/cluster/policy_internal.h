@@ -232,6 +232,8 @@ bool policy_end_of_log(struct policy_tracker *tracker, const struct policy_input
 /* Members other than this node and `without` (0: nobody) that hold it. */
 unsigned policy_holders(const struct policy_tracker *tracker, const struct policy_input *input,
                         uint64_t without);
+/* What another member has received in this epoch, if a promotion can count on that; else NULL. */
+const char *policy_member_holds(const struct policy_input *input, const struct sync_member *member);
 
 /* ---- sync_change.c ---- */
 

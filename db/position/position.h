@@ -73,6 +73,9 @@ enum position_order position_compare(const struct position *a, const struct posi
 bool position_contains(const struct position *a, const struct position *b);
 /* The union of both. false: too many items, different kinds, or histories that diverge. */
 bool position_merge(struct position *into, const struct position *from);
+/* Keeps only what `with` holds too: nothing of different kinds or of timelines that diverge, and of a set as
+ * many intervals as fit. */
+void position_intersect(struct position *into, const struct position *with);
 /* Canonical text; false when it does not fit. */
 bool position_format(const struct position *position, char *text, size_t size);
 /* What `part` has and `whole` lacks, for people. */
