@@ -1,76 +1,14 @@
 /* Where this node's binary log has the transactions that are to be saved. */
 #include <inttypes.h>
-#include <mysqld_error.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "db/mysql/log_files.h"
 #include "rebuild/mysql/rebuild.h"
 
-#define FILES_MAX 100000u
 #define ROWS_PER_CHECK 1024u
 #define PARTS_MAX 4096
-
-/* The names of the log's files, the oldest first; each 128 bytes, freed by the caller. */
-static enum error_code list_files(struct query *own, char (**out)[128], unsigned *count, struct error *err)
-{
-    MYSQL_RES *result;
-    MYSQL_ROW row;
-    enum error_code code = query_ask(own, false, &result, err, "SHOW BINARY LOGS");
-    unsigned total;
-
-    if (code != ERR_OK)
-        return code;
-    total = (unsigned)mysql_num_rows(result);
-    *out = total && total <= FILES_MAX ? calloc(total, sizeof **out) : NULL;
-    *count = 0;
-    while (*out && (row = mysql_fetch_row(result)))
-        if (row[0])
-            snprintf((*out)[(*count)++], sizeof **out, "%s", row[0]);
-    mysql_free_result(result);
-    return *out ? ERR_OK : error_set(err, ERR_REFUSED, "this server has no binary log to save from");
-}
-
-/* A server that was killed while it wrote leaves a part of an event, or of a transaction, at the file's end;
- * MariaDB lets that stand. SHOW BINLOG EVENTS gives all that is whole and then this error. */
-static enum error_code end_of_events(struct query *own, struct error *err)
-{
-    unsigned number = mysql_errno(own->mysql);
-
-    if (number == 0 || number == ER_ERROR_WHEN_EXECUTING_COMMAND)
-        return ERR_OK;
-    return error_set(err, ERR_IO, "%s: %s", own->who, mysql_error(own->mysql));
-}
-
-/* What had been logged before this file, as its second or third event says. `told`: it says so. */
-static enum error_code read_history(struct query *own, const char *file, char *out, size_t size, bool *told,
-                                    struct error *err)
-{
-    MYSQL_RES *result;
-    MYSQL_ROW row;
-    enum error_code code = query_ask(own, true, &result, err, "SHOW BINLOG EVENTS IN '%s' LIMIT 4",
-                                     file); /* names are harmless */
-
-    out[0] = '\0';
-    *told = false;
-    if (code != ERR_OK)
-        return code;
-    while ((row = mysql_fetch_row(result)))
-        if (row[2] && row[5] && (strcmp(row[2], "Gtid_list") == 0 || strcmp(row[2], "Previous_gtids") == 0))
-            *told = (size_t)snprintf(out, size, "%s", row[5]) < size; /* a part of it would tell too little */
-    code = end_of_events(own, err);
-    mysql_free_result(result);
-    return code;
-}
-
-/* "[0-1-5,0-2-7]" */
-static bool parse_history(char *history, struct position *out)
-{
-    if (*history == '[')
-        history++;
-    history[strcspn(history, "]")] = '\0';
-    return position_parse(history, out);
-}
 
 /* Nothing of what is wanted lies before that. */
 static bool begins_before(const struct errant *errant, const struct position *before)
@@ -95,7 +33,7 @@ static enum error_code purged(struct error *err)
 
 /* `log`: a session of the replication account, for SHOW BINLOG EVENTS wants REPLICATION SLAVE here. */
 static enum error_code find_mysql(struct query *own, struct query *log, const struct errant *errant,
-                                  char (*files)[128], unsigned count, struct save_parts *out,
+                                  char (*files)[LOG_FILE_BYTES], unsigned count, struct save_parts *out,
                                   struct error *err)
 {
     char wanted[ERRANT_TEXT_BYTES], history[QUERY_TEXT_BYTES / 2], answer[64];
@@ -113,7 +51,7 @@ static enum error_code find_mysql(struct query *own, struct query *log, const st
         out->transactions += errant->ranges[i].last - errant->ranges[i].first + 1;
     /* from the newest file that begins before all of it */
     for (unsigned i = count; code == ERR_OK && i-- > 0;) {
-        code = read_history(log, files[i], history, sizeof history, &told, err);
+        code = log_files_read_history(log, files[i], history, sizeof history, &told, err);
         if (code == ERR_OK && !told)
             continue;
         if (code == ERR_OK)
@@ -250,7 +188,7 @@ static enum error_code scan_file(struct rebuild_run *run, struct query *own, str
             code = scan_event(scan, row, err);
     }
     if (code == ERR_OK)
-        code = end_of_events(own, err);
+        code = log_files_end_of_events(own, err);
     if (code == ERR_OK && scan->transaction.count && scan->whole)
         code = end_transaction(scan, err);
     if (scan->part)
@@ -279,9 +217,9 @@ static enum error_code check_next(struct query *own, const struct scan *scan, co
     char history[QUERY_TEXT_BYTES / 2];
     struct position logged;
     bool told;
-    enum error_code code = read_history(own, next, history, sizeof history, &told, err);
+    enum error_code code = log_files_read_history(own, next, history, sizeof history, &told, err);
 
-    if (code != ERR_OK || !told || !parse_history(history, &logged))
+    if (code != ERR_OK || !told || !log_files_parse_history(history, &logged))
         return code;
     for (unsigned i = 0; code == ERR_OK && i < logged.count; i++)
         code = check_seen(scan, &logged.items[i], err);
@@ -289,7 +227,7 @@ static enum error_code check_next(struct query *own, const struct scan *scan, co
 }
 
 static enum error_code find_mariadb(struct rebuild_run *run, struct query *own, const struct errant *errant,
-                                    char (*files)[128], unsigned count, struct save_parts *out,
+                                    char (*files)[LOG_FILE_BYTES], unsigned count, struct save_parts *out,
                                     struct error *err)
 {
     char history[QUERY_TEXT_BYTES / 2];
@@ -305,10 +243,10 @@ static enum error_code find_mariadb(struct rebuild_run *run, struct query *own, 
     do {
         if (from-- == 0)
             return purged(err);
-        code = read_history(own, files[from], history, sizeof history, &told, err);
+        code = log_files_read_history(own, files[from], history, sizeof history, &told, err);
         if (code != ERR_OK)
             return code;
-    } while (!told || !parse_history(history, &logged) || !begins_before(errant, &logged));
+    } while (!told || !log_files_parse_history(history, &logged) || !begins_before(errant, &logged));
     for (unsigned i = from; code == ERR_OK && i < count; i++) {
         scan.file = files[i];
         code = scan_file(run, own, &scan, err);
@@ -327,12 +265,12 @@ enum error_code save_log_find(struct rebuild_run *run, struct query *own, const 
 {
     const struct db_settings *settings = &run->settings->database;
     struct query log = {0};
-    char(*files)[128] = NULL;
+    char(*files)[LOG_FILE_BYTES] = NULL;
     unsigned count = 0;
     enum error_code code;
 
     memset(out, 0, sizeof *out);
-    code = list_files(own, &files, &count, err);
+    code = log_files_list(own, &files, &count, err);
     if (code == ERR_OK && own->mariadb) {
         code = find_mariadb(run, own, errant, files, count, out, err);
     } else if (code == ERR_OK) {
