@@ -13,9 +13,10 @@ struct log_entry {
     uint64_t time_us;
     uint64_t bytes;
     /* Only from a scan that describes. */
-    bool destroys;       /* a DROP, a TRUNCATE, removed files */
-    const char *summary; /* for people */
-    const char *tables;  /* "database.table\n" for each one that it is known to touch */
+    bool destroys;         /* a DROP, a TRUNCATE, removed files */
+    const char *summary;   /* for people */
+    const char *tables;    /* "database.table\n" for each one that it is known to touch */
+    const char *rewritten; /* those of them whose existing rows it changes; NULL: not known */
 };
 
 /* false ends the scan. */

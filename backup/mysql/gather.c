@@ -1,0 +1,189 @@
+#include "backup/mysql/gather.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "backup/mysql/describe.h"
+#include "backup/mysql/gtid.h"
+
+#define FORMAT_AT_STARTED (EVENT_HEADER_BYTES + 52)
+#define FLAG_IN_USE 0x1
+
+static void check_done(struct gather *gather)
+{
+    struct piece_head *head = gather->head;
+
+    gather->done = head->bytes >= PIECE_BYTES;
+    if (gtid_covers(&head->to, gather->settled)) {
+        position_merge(&head->to, gather->settled);
+        gather->done = true;
+    }
+}
+
+void gather_begin(struct gather *gather, const struct log_place *place, const struct position *settled,
+                  struct piece_head *head, FILE *out)
+{
+    *gather = (struct gather){
+        .place = *place, .settled = settled, .head = head, .out = out, .offset = place->offset};
+    rewind(out);
+    fputs(BINLOG_MAGIC, out);
+    head->to = head->from;
+    head->bytes = gather->written = BINLOG_MAGIC_BYTES;
+    head->transactions = head->latest_us = 0;
+    check_done(gather);
+}
+
+static enum error_code unwritten(struct error *err)
+{
+    return error_set(err, ERR_IO, "cannot write a piece of the log: %s", strerror(errno));
+}
+
+static enum error_code put(struct gather *gather, const uint8_t *event, struct error *err)
+{
+    uint32_t size = event_get(event + EVENT_AT_SIZE);
+
+    gather->written += size;
+    return fwrite(event, size, 1, gather->out) == 1 ? ERR_OK : unwritten(err);
+}
+
+static enum error_code fault(const struct gather *gather, enum error_code code, const char *what,
+                             struct error *err)
+{
+    return error_set(err, code, "the binary log %s has %s after offset %" PRIu64, gather->place.file, what,
+                     gather->place.offset);
+}
+
+static enum error_code gap(const struct gather *gather, struct error *err)
+{
+    return error_set(err, ERR_CORRUPT, "the binary log lacks the transactions that follow %s",
+                     gtid_format(&gather->head->to).text);
+}
+
+static enum error_code take_format(struct gather *gather, const struct event *event, struct error *err)
+{
+    uint32_t created = event_get(event->bytes);
+
+    if (gather->place.created && gather->place.created != created)
+        return error_set(err, ERR_REFUSED, "the binary log %s was replaced", gather->place.file);
+    gather->place.created = created;
+    gather->taking = false; /* a crash rolled it back */
+    gather->done = gather->head->transactions > 0;
+    memcpy(gather->format, event->bytes, event->size);
+    gather->format[EVENT_AT_FLAGS] &= (uint8_t)~FLAG_IN_USE;
+    event_put(gather->format + EVENT_AT_END, BINLOG_MAGIC_BYTES + event->size);
+    /* Or each piece of the file would tell an applier that the server had restarted. */
+    event_put(gather->format + FORMAT_AT_STARTED, 0);
+    event_set_checksum(gather->format);
+    return ERR_OK;
+}
+
+static enum error_code take_between(struct gather *gather, const struct event *event, struct error *err)
+{
+    struct log_place *place = &gather->place;
+    struct span name = event->body;
+
+    if (event->type == EVENT_GTID_LIST) {
+        struct position seen = place->logged;
+
+        position_merge(&seen, &gather->head->to);
+        if (!event_gtid_list(event, &place->logged))
+            return fault(gather, ERR_REFUSED, "an unreadable list of GTIDs", err);
+        if (!gtid_covers(&seen, &place->logged))
+            return gap(gather, err);
+    } else if (event->type == EVENT_ROTATE && gather->parser.has_format) { /* the first repeats the request */
+        span_take(&name, 8);
+        snprintf(place->file, sizeof place->file, "%.*s", (int)name.left, name.at);
+        gather->offset = place->offset = BINLOG_MAGIC_BYTES;
+        place->created = 0;
+    }
+    return ERR_OK;
+}
+
+static enum error_code begin_transaction(struct gather *gather, struct error *err)
+{
+    const struct position *gtid = &gather->parser.gtid;
+    const struct piece_head *head = gather->head;
+    enum gtid_place where = gtid_locate(&head->to, &gather->place.logged, gtid);
+
+    if (gather->taking)
+        return fault(gather, ERR_CORRUPT, "an incomplete transaction", err);
+    if (where == GTID_PASSED) {
+        gather->stray = false;
+        return ERR_OK;
+    }
+    gather->done = !gtid_is_within(gather->settled, gtid);
+    if (gather->done)
+        return ERR_OK;
+    if (gather->stray)
+        return fault(gather, ERR_CORRUPT, "an incident or a change without a GTID", err);
+    if (where == GTID_AFTER_GAP)
+        return gap(gather, err);
+    gather->taking = true;
+    if (gather->written != head->bytes && fseeko(gather->out, (off_t)head->bytes, SEEK_SET) != 0)
+        return unwritten(err);
+    gather->written = head->bytes;
+    return head->transactions ? ERR_OK : put(gather, gather->format, err);
+}
+
+/* Maintenance that was run on this server while it was a replica. No position names it. */
+static bool is_local(const struct gather *gather, const struct event *last)
+{
+    return gather->parser.standalone && !position_contains(gather->settled, &gather->parser.gtid) &&
+           describe_is_maintenance(last);
+}
+
+static enum error_code end_transaction(struct gather *gather, const struct event *last, struct error *err)
+{
+    const struct event_parser *parser = &gather->parser;
+    struct piece_head *head = gather->head;
+
+    if (gather->taking && !is_local(gather, last)) {
+        if (!position_merge(&head->to, &parser->gtid))
+            return fault(gather, ERR_CORRUPT, "GTIDs of too many origins", err);
+        head->bytes = gather->written;
+        head->transactions++;
+        if (head->latest_us < parser->time_us)
+            head->latest_us = parser->time_us;
+        check_done(gather);
+    }
+    gather->taking = false;
+    gather->place.offset = gather->offset;
+    if (parser->mariadb)
+        position_merge(&gather->place.logged, &parser->gtid);
+    return ERR_OK;
+}
+
+static enum error_code take_part(struct gather *gather, const struct event *event, enum event_role role,
+                                 struct error *err)
+{
+    /* The lower half of the offset; 0 within a transaction since MariaDB 11.4. */
+    uint32_t end = event_get(event->bytes + EVENT_AT_END);
+    enum error_code code = ERR_OK;
+
+    if ((gather->taking || role == ROLE_BEGINS) && gather->parser.checksums && !event_checksum_matches(event))
+        return fault(gather, ERR_REFUSED, "a wrong checksum", err);
+    gather->offset += end ? (uint32_t)(end - gather->offset) : event->size;
+    if (role == ROLE_BEGINS)
+        code = begin_transaction(gather, err);
+    if (code == ERR_OK && gather->taking)
+        code = put(gather, event->bytes, err);
+    return code == ERR_OK && role == ROLE_ENDS ? end_transaction(gather, event, err) : code;
+}
+
+enum error_code gather_event(struct gather *gather, const uint8_t *bytes, size_t size, struct error *err)
+{
+    struct event event;
+    enum event_role role = event_parse(&gather->parser, bytes, size, &event);
+
+    if (role == ROLE_DAMAGED || event.size != size)
+        return fault(gather, ERR_REFUSED, "an unreadable event", err);
+    if (role == ROLE_FORMAT)
+        return take_format(gather, &event, err);
+    if (role == ROLE_BETWEEN)
+        return take_between(gather, &event, err);
+    if (role != ROLE_STRAY)
+        return take_part(gather, &event, role, err);
+    gather->stray = true;
+    return gather->taking ? fault(gather, ERR_CORRUPT, "an incident", err) : ERR_OK;
+}

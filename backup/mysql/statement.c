@@ -1,0 +1,191 @@
+#include "backup/mysql/statement.h"
+
+#include <ctype.h>
+#include <string.h>
+
+struct reader {
+    struct span rest;
+    char token[SQL_NAME_BYTES];
+    bool quoted, ended;
+    statement_table *found;
+    void *context;
+};
+
+static bool skip(struct span *text, const char *prefix)
+{
+    size_t length = strlen(prefix);
+
+    if (text->left < length || memcmp(text->at, prefix, length) != 0)
+        return false;
+    span_take(text, length);
+    return true;
+}
+
+static void skip_past(struct span *text, const char *end)
+{
+    while (text->left && !skip(text, end))
+        span_take(text, 1);
+}
+
+/* The server runs what a comment with a version holds, as in a dump. */
+static void skip_space(struct span *text)
+{
+    while (text->left) {
+        if (skip(text, "/*!") || skip(text, "/*M!"))
+            while (text->left && isdigit(*text->at))
+                span_take(text, 1);
+        else if (skip(text, "/*"))
+            skip_past(text, "*/");
+        else if (skip(text, "#") || skip(text, "--"))
+            skip_past(text, "\n");
+        else if (isspace(*text->at))
+            span_take(text, 1);
+        else if (!skip(text, "*/"))
+            break;
+    }
+}
+
+static bool in_word(uint8_t c)
+{
+    return isalnum(c) || c == '_' || c == '$' || c >= 0x80;
+}
+
+static void advance(struct reader *reader)
+{
+    struct span *text = &reader->rest;
+    size_t length = 0;
+    char first[2] = "";
+
+    skip_space(text);
+    reader->ended = text->left == 0;
+    first[0] = (char)span_number(text, 1);
+    reader->quoted = first[0] && strchr("`\"'", first[0]);
+    if (!reader->quoted)
+        reader->token[length++] = first[0];
+    while (text->left && (reader->quoted || (in_word((uint8_t)first[0]) && in_word(*text->at)))) {
+        char c = (char)span_number(text, 1);
+
+        if (reader->quoted && c == first[0] && !skip(text, first))
+            break;
+        if (c == '\\' && first[0] == '\'')
+            c = (char)span_number(text, 1);
+        if (length < sizeof reader->token - 1)
+            reader->token[length++] = c;
+    }
+    reader->token[length] = '\0';
+}
+
+/* Passes the token if it is one of the `words`, which are separated by spaces. */
+static bool take(struct reader *reader, const char *words)
+{
+    while (*words && !reader->quoted) {
+        size_t length = strcspn(words, " ");
+
+        if (strncasecmp(reader->token, words, length) == 0 && !reader->token[length]) {
+            advance(reader);
+            return true;
+        }
+        words += length + (words[length] != '\0');
+    }
+    return false;
+}
+
+static void take_all(struct reader *reader, const char *words)
+{
+    while (take(reader, words))
+        ;
+}
+
+static bool take_later(struct reader *reader, const char *words)
+{
+    for (; !reader->ended; advance(reader))
+        if (take(reader, words))
+            return true;
+    return false;
+}
+
+static void report(const struct reader *reader, const char *database, const char *table)
+{
+    if (reader->found)
+        reader->found(reader->context, database, table);
+}
+
+static void take_tables(struct reader *reader)
+{
+    take_all(reader, "IF EXISTS");
+    do {
+        char first[SQL_NAME_BYTES];
+
+        strcpy(first, reader->token);
+        advance(reader);
+        if (take(reader, ".")) {
+            report(reader, first, reader->token);
+            advance(reader);
+        } else {
+            report(reader, "", first);
+        }
+    } while (take(reader, ", TO"));
+}
+
+/* false: it is neither a table nor a database. */
+static bool take_object(struct reader *reader)
+{
+    if (take(reader, "TABLE TABLES SEQUENCE")) {
+        take_tables(reader);
+        return true;
+    }
+    if (!take(reader, "DATABASE SCHEMA"))
+        return false;
+    take_all(reader, "IF EXISTS");
+    report(reader, reader->token, "*");
+    return true;
+}
+
+static enum statement_effect read_drop(struct reader *reader)
+{
+    if (take(reader, "TEMPORARY"))
+        return EFFECT_OTHER;
+    if (take(reader, "VIEW") || (take(reader, "INDEX") && take_later(reader, "ON")))
+        take_tables(reader);
+    else
+        take_object(reader);
+    return EFFECT_DESTROYS;
+}
+
+static enum statement_effect read_alter(struct reader *reader)
+{
+    take_all(reader, "ONLINE IGNORE");
+    if (!take(reader, "TABLE"))
+        return EFFECT_OTHER;
+    take_tables(reader);
+    return take_later(reader, "DROP TRUNCATE DISCARD") ? EFFECT_DESTROYS : EFFECT_REWRITES;
+}
+
+enum statement_effect statement_read(struct span text, statement_table *found, void *context)
+{
+    struct reader reader = {.rest = text, .found = found, .context = context};
+
+    advance(&reader);
+    if (take(&reader, "SET") && !(take(&reader, "STATEMENT") && take_later(&reader, "FOR")))
+        return EFFECT_OTHER;
+    if (take(&reader, "DROP"))
+        return read_drop(&reader);
+    if (take(&reader, "ALTER"))
+        return read_alter(&reader);
+    if (take(&reader, "CREATE"))
+        return take(&reader, "OR") && take(&reader, "REPLACE") && take_object(&reader) ? EFFECT_DESTROYS
+                                                                                       : EFFECT_OTHER;
+    if (take(&reader, "RENAME"))
+        return take_object(&reader) ? EFFECT_REWRITES : EFFECT_OTHER;
+    if (take(&reader, "TRUNCATE")) {
+        take(&reader, "TABLE");
+        take_tables(&reader);
+        return EFFECT_DESTROYS;
+    }
+    if (take(&reader, "DELETE UPDATE")) {
+        take_all(&reader, "LOW_PRIORITY QUICK IGNORE FROM");
+        take_tables(&reader);
+        return EFFECT_REWRITES;
+    }
+    return take(&reader, "FLUSH ANALYZE OPTIMIZE REPAIR") ? EFFECT_MAINTAINS : EFFECT_OTHER;
+}
