@@ -76,37 +76,10 @@ void process_stop(struct process *process)
     release(process);
 }
 
-/* How much a line says about a failure. mariadb-binlog ends with a warning that follows from its error (tried
- * on 10.11), other programs with how they clean up. */
-static int weight(const char *line)
-{
-    if (line[strspn(line, " \t\r")] == '\0')
-        return 0;
-    if (strcasestr(line, "warning") || strcasestr(line, "[note]"))
-        return 1;
-    return strcasestr(line, "error") || strcasestr(line, "fatal") ? 3 : 2;
-}
-
 void process_last_words(const char *path, char *text, size_t size)
 {
-    char bytes[4096], *rest = bytes, *line;
-    int fd = open(path, O_RDONLY | O_CLOEXEC), best = 0;
-    off_t end = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
-    ssize_t got = 0;
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
 
-    text[0] = '\0';
-    if (end > 0)
-        got = pread(fd, bytes, sizeof bytes - 1,
-                    end > (off_t)sizeof bytes - 1 ? end - (off_t)sizeof bytes + 1 : 0);
+    child_last_words(fd, text, size);
     io_close(&fd);
-    bytes[got > 0 ? got : 0] = '\0';
-    while ((line = strsep(&rest, "\n"))) {
-        int says = weight(line);
-        if (says == 0 || says < best)
-            continue;
-        best = says;
-        snprintf(text, size, "%s", line);
-    }
-    while (text[0] && strchr(" \r", text[strlen(text) - 1]))
-        text[strlen(text) - 1] = '\0';
 }

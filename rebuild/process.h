@@ -32,8 +32,7 @@ enum error_code process_wait(struct rebuild_run *run, struct process *process, u
 /* Kills it with all that it has started if it still runs, reaps it, and closes. Nothing without a process. */
 void process_stop(struct process *process);
 
-/* What a program said of its failure, for an error's text: the last line of its log with an error in it, else
- * the last one that is no warning, else the last; "" when there is none. */
+/* child_last_words of the file at `path`. */
 void process_last_words(const char *path, char *text, size_t size);
 
 #endif

@@ -3,8 +3,8 @@
 #ifndef MHA_CLIENT_SETUP_ARBITER_H
 #define MHA_CLIENT_SETUP_ARBITER_H
 
-#include "client/setup/edit.h"
 #include "client/setup/setup.h"
+#include "common/base/edit.h"
 
 /* For an arbiter on a database host, where 7420 to 7422 are taken. */
 #define SETUP_ARBITER_SECOND_PORT 7423

@@ -9,10 +9,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "client/setup/edit.h"
 #include "client/setup/notice.h"
 #include "client/setup/postgresql.h"
 #include "client/setup/run.h"
+#include "common/base/edit.h"
 #include "common/base/io.h"
 #include "db/access_rules.h"
 

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "client/setup/carry.h"
-#include "client/setup/edit.h"
 #include "client/setup/postgresql.h"
+#include "common/base/edit.h"
 
 #define VALUE_BYTES 4096
 #define SHOWN_MAX 60

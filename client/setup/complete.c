@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "client/ctl/ctl.h"
-#include "client/setup/edit.h"
 #include "client/setup/files.h"
 #include "client/setup/postgresql.h"
+#include "common/base/edit.h"
 #include "common/base/secret.h"
 
 #define PASSWORD_CHARACTERS 32 /* the most that a replica of MySQL takes */

@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "client/setup/certificate.h"
-#include "client/setup/edit.h"
 #include "client/setup/find.h"
 #include "client/setup/notice.h"
+#include "common/base/edit.h"
 #include "common/base/text.h"
 
 #define SETTING "database.replication_tls"

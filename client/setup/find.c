@@ -9,12 +9,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/setup/edit.h"
 #include "client/setup/encryption.h"
 #include "client/setup/files.h"
 #include "client/setup/postgresql.h"
 #include "client/setup/run.h"
 #include "client/setup/units.h"
+#include "common/base/edit.h"
 #include "common/base/io.h"
 
 /* ---- the network ---- */

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/setup/edit.h"
 #include "client/setup/files.h"
 #include "client/setup/render.h"
+#include "common/base/edit.h"
 #include "common/base/io.h"
 
 static int by_place(const void *a, const void *b)

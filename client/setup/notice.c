@@ -3,7 +3,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "client/setup/edit.h"
+#include "common/base/edit.h"
 
 #define COLUMNS 100
 

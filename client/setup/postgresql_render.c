@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/setup/edit.h"
 #include "client/setup/encryption.h"
 #include "client/setup/postgresql.h"
+#include "common/base/edit.h"
 #include "common/base/secret.h"
 
 #define VALUE_BYTES 4096

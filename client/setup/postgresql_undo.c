@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "client/setup/certificate.h"
-#include "client/setup/edit.h"
 #include "client/setup/postgresql.h"
+#include "common/base/edit.h"
 #include "common/base/secret.h"
 
 #define IN_AUTO_CONF "sourcefile LIKE '%/postgresql.auto.conf'"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "client/setup/carry.h"
-#include "client/setup/edit.h"
+#include "common/base/edit.h"
 
 #define SERVER_ID_MAX 131071u /* MariaDB's limit for a node that may stand by */
 

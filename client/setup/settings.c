@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/setup/edit.h"
+#include "common/base/edit.h"
 
 static const struct known {
     const char *name;

@@ -7,11 +7,11 @@
 #include "client/setup/arbiter.h"
 #include "client/setup/carry.h"
 #include "client/setup/certificate.h"
-#include "client/setup/edit.h"
 #include "client/setup/plan.h"
 #include "client/setup/postgresql.h"
 #include "client/setup/server.h"
 #include "client/setup/units.h"
+#include "common/base/edit.h"
 #include "common/base/text.h"
 #include "common/net/keyring.h"
 

@@ -9,12 +9,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/setup/edit.h"
 #include "client/setup/files.h"
 #include "client/setup/run.h"
 #include "client/setup/taken.h"
 #include "client/setup/vip_rule.h"
 #include "common/base/config.h"
+#include "common/base/edit.h"
 #include "common/base/io.h"
 
 #define VALUE_BYTES 300

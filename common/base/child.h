@@ -54,4 +54,8 @@ void child_discard(struct child *child);
  * Afterwards it is CHILD_NONE. */
 void child_leave(struct child *child);
 
+/* What a program said of its failure, for an error's text: the last line of its log with an error in it, else
+ * the last one that is no warning, else the last; "" when there is none. */
+void child_last_words(int fd, char *text, size_t size);
+
 #endif

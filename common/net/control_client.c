@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -240,4 +241,25 @@ enum error_code control_client_ask(struct control_client *connection, const Mha_
 void control_client_reply_free(Mha__ControlReply *reply)
 {
     mha__control_reply__free_unpacked(reply, NULL);
+}
+
+enum error_code control_client_ask_once(const char *socket_path, const Mha__ControlRequest *request,
+                                        uint32_t timeout_ms, Mha__ControlReply **reply, struct error *err)
+{
+    struct control_client *connection = NULL;
+    enum error_code code = control_client_connect(socket_path, timeout_ms, &connection, err);
+
+    if (code != ERR_OK)
+        return code;
+    code = control_client_ask(connection, request, timeout_ms, reply, err);
+    control_client_close(connection);
+    return code;
+}
+
+const char *control_client_user(void)
+{
+    const char *person = getuid() == 0 ? getenv("SUDO_USER") : NULL;
+    const struct passwd *user = person && person[0] ? NULL : getpwuid(getuid());
+
+    return person && person[0] ? person : user ? user->pw_name : "";
 }

@@ -47,4 +47,10 @@ enum error_code control_client_ask(struct control_client *connection, const Mha_
                                    uint32_t timeout_ms, Mha__ControlReply **reply, struct error *err);
 void control_client_reply_free(Mha__ControlReply *reply); /* NULL is allowed */
 
+/* Connects, asks and closes. */
+enum error_code control_client_ask_once(const char *socket_path, const Mha__ControlRequest *request,
+                                        uint32_t timeout_ms, Mha__ControlReply **reply, struct error *err);
+/* For ControlRequest.by. Behind sudo it is the person who typed the command. */
+const char *control_client_user(void);
+
 #endif

@@ -8,12 +8,12 @@
 #include <unistd.h>
 
 #include "client/setup/arbiter.h"
-#include "client/setup/edit.h"
 #include "client/setup/files.h"
 #include "client/setup/find.h"
 #include "client/setup/plan.h"
 #include "client/setup/render.h"
 #include "client/setup/settings.h"
+#include "common/base/edit.h"
 
 static struct text text_of(const char *content)
 {

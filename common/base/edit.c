@@ -1,4 +1,4 @@
-#include "client/setup/edit.h"
+#include "common/base/edit.h"
 
 #include <ctype.h>
 #include <stdio.h>

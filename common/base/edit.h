@@ -1,7 +1,7 @@
 /* edit.h - values in configuration files replaced, and all else left as it stands: comments, order, what an
  * operator has added. Pure: texts in, texts out. */
-#ifndef MHA_CLIENT_SETUP_EDIT_H
-#define MHA_CLIENT_SETUP_EDIT_H
+#ifndef MHA_BASE_EDIT_H
+#define MHA_BASE_EDIT_H
 
 #include <stdbool.h>
 #include <stddef.h>
