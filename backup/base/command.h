@@ -2,6 +2,8 @@
 #ifndef MHA_BACKUP_BASE_COMMAND_H
 #define MHA_BACKUP_BASE_COMMAND_H
 
+#include <sys/types.h>
+
 #include "backup/base/settings.h"
 #include "control.pb-c.h"
 
@@ -32,5 +34,29 @@ enum error_code command_ask_agent(const struct command *command, const ProtobufC
 /* Root becomes the owner of the agent's data_dir for good, so that the service can use what it writes.
  * Nothing happens to other users, or on a host without an agent. */
 enum error_code command_become_service(const struct command *command, struct error *err);
+
+struct command_user {
+    uid_t uid;
+    gid_t gid;
+};
+
+/* Who command_become_service would become. */
+struct command_user command_service_user(const struct command *command);
+
+typedef enum error_code command_work(void *context, struct error *err);
+
+struct command_child {
+    pid_t pid;
+    int result;
+};
+
+/* Starts `work` in a child process as `user`. The child dies with this process. */
+enum error_code command_fork(struct command_child *child, struct command_user user, command_work *work,
+                             void *context, struct error *err);
+/* Waits for its result, and passes a cancellation on. */
+enum error_code command_join(const struct command_child *child, struct error *err);
+/* Both. */
+enum error_code command_work_as(struct command_user user, command_work *work, void *context,
+                                struct error *err);
 
 #endif

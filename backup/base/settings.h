@@ -6,13 +6,14 @@
 #include "db/rebuild_settings.h"
 
 #define BACKUP_FILE "/etc/mha4rdb/backup.conf"
+#define BACKUP_RCLONE "rclone:"
 #define BACKUP_PATH_BYTES 512
 #define BACKUP_IDENTITY_BYTES 33
 
 struct backup_settings {
     char path[BACKUP_PATH_BYTES];       /* of backup.conf */
     char agent_path[BACKUP_PATH_BYTES]; /* of agent.conf, which lies beside it */
-    bool configured;                    /* backup.conf exists; otherwise its keys have their defaults */
+    bool configured;                    /* backup.conf names a repository */
     bool member;                        /* agent.conf exists */
 
     /* backup.conf */
@@ -27,7 +28,7 @@ struct backup_settings {
     unsigned timeout_s;   /* without any progress */
     char state_dir[BACKUP_PATH_BYTES];
     char verify_dir[BACKUP_PATH_BYTES]; /* "": a verification only reads */
-    char clone_dir[BACKUP_PATH_BYTES];  /* MySQL */
+    char clone_dir[BACKUP_PATH_BYTES];  /* MySQL; "": the default */
     char donate[DB_COMMAND_BYTES];      /* reads the server's files as their owner; "": the kind's default */
     char
         server_programs[BACKUP_PATH_BYTES]; /* the folder with the server and its tools; "": the usual ones */
@@ -44,5 +45,14 @@ struct backup_settings {
 
 /* Either file may be missing. ERR_INVALID or ERR_IO with "file:line: problem; remedy". */
 enum error_code backup_settings_read(const char *path, struct backup_settings *out, struct error *err);
+
+/* The path of a file in backup.conf's folder. */
+void backup_settings_beside(const struct backup_settings *settings, const char *name,
+                            char out[BACKUP_PATH_BYTES]);
+/* From the command line. ERR_INVALID. */
+enum error_code backup_settings_set_repository(struct backup_settings *settings, const char *typed,
+                                               struct error *err);
+/* Without slashes at the end. ERR_INVALID: too long. */
+enum error_code backup_absolute_path(const char *typed, char out[BACKUP_PATH_BYTES], struct error *err);
 
 #endif

@@ -6,6 +6,7 @@
 
 #include <poll.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "common/base/error.h"
@@ -41,5 +42,8 @@ void task_print_progress(const struct progress *progress);
 void task_phase(const char *phase, uint64_t total_bytes);
 /* So many more bytes of the phase are done; 0 only shows that it goes on. */
 void task_advance(uint64_t bytes);
+
+/* Hands task_advance to `divert`, for a phase that another process shows; NULL ends that. */
+void task_divert_progress(void (*divert)(uint64_t bytes));
 
 #endif

@@ -1,0 +1,121 @@
+#include "backup/base/command.h"
+
+#include <errno.h>
+#include <grp.h>
+#include <pwd.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "backup/base/task.h"
+#include "common/base/message.h"
+#include "common/net/control_client.h"
+
+enum error_code command_ask_agent(const struct command *command, const ProtobufCMessage *body,
+                                  uint32_t timeout_ms, Mha__ControlReply **reply, struct error *err)
+{
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+    enum error_code code;
+
+    message_set_body(&request.base, body);
+    request.by = (char *)control_client_user();
+    if (command->options.reason)
+        request.reason = (char *)command->options.reason;
+    *reply = NULL;
+    code = control_client_ask_once(command->settings.control_socket, &request, timeout_ms, reply, err);
+    if (code != ERR_OK || !(*reply)->error[0])
+        return code;
+    error_set(err, ERR_REFUSED, "%s", (*reply)->error);
+    control_client_reply_free(*reply);
+    *reply = NULL;
+    return ERR_REFUSED;
+}
+
+static enum error_code become(struct command_user user, struct error *err)
+{
+    const struct passwd *entry;
+
+    if (user.uid == geteuid())
+        return ERR_OK;
+    entry = getpwuid(user.uid);
+    if ((entry ? initgroups(entry->pw_name, user.gid) : setgroups(0, NULL)) != 0 || setgid(user.gid) != 0 ||
+        setuid(user.uid) != 0 || chdir("/") != 0)
+        return error_set(err, ERR_IO, "cannot switch to user %u: %s", user.uid, strerror(errno));
+    setenv("HOME", entry ? entry->pw_dir : "/", 1); /* libpq fails where it may not look for certificates */
+    return ERR_OK;
+}
+
+struct command_user command_service_user(const struct command *command)
+{
+    struct stat folder;
+
+    if (geteuid() == 0 && command->settings.member && stat(command->settings.data_dir, &folder) == 0)
+        return (struct command_user){folder.st_uid, folder.st_gid};
+    return (struct command_user){geteuid(), getegid()};
+}
+
+enum error_code command_become_service(const struct command *command, struct error *err)
+{
+    return become(command_service_user(command), err);
+}
+
+enum error_code command_fork(struct command_child *child, struct command_user user, command_work *work,
+                             void *context, struct error *err)
+{
+    pid_t parent = getpid();
+    int ends[2];
+
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
+        return error_set(err, ERR_IO, "socketpair: %s", strerror(errno));
+    fflush(NULL);
+    *child = (struct command_child){.pid = fork(), .result = ends[0]};
+    if (child->pid == 0) {
+        struct error result = {0};
+
+        result.code = become(user, &result);
+        if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent) /* a change of user clears it */
+            _exit(1);
+        if (result.code == ERR_OK)
+            result.code = work(context, &result);
+        fflush(NULL);
+        _exit(send(ends[1], &result, sizeof result, MSG_NOSIGNAL) < 0);
+    }
+    close(ends[1]);
+    if (child->pid > 0)
+        return ERR_OK;
+    close(ends[0]);
+    return error_set(err, ERR_IO, "fork: %s", strerror(errno));
+}
+
+enum error_code command_join(const struct command_child *child, struct error *err)
+{
+    struct error result;
+    int status = 0;
+    ssize_t got;
+
+    if (task_wait(child->result, POLLIN, TASK_FOR_EVER, NULL) != ERR_OK)
+        kill(child->pid, SIGTERM);
+    while (waitpid(child->pid, &status, 0) < 0 && errno == EINTR)
+        kill(child->pid, SIGKILL); /* the second Ctrl-C */
+    got = recv(child->result, &result, sizeof result, MSG_DONTWAIT);
+    close(child->result);
+    if (got != sizeof result)
+        return error_set(err, ERR_IO, "process %d ended unexpectedly: %s", child->pid,
+                         WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "it gave no result");
+    return result.code == ERR_OK ? ERR_OK
+                                 : error_set(err, result.code, "%.*s", ERROR_TEXT_BYTES - 1, result.text);
+}
+
+enum error_code command_work_as(struct command_user user, command_work *work, void *context,
+                                struct error *err)
+{
+    struct command_child child = {0};
+    enum error_code code = command_fork(&child, user, work, context, err);
+
+    return code == ERR_OK ? command_join(&child, err) : code;
+}
