@@ -22,6 +22,7 @@ enum error_code restore_make_plan(struct repository *repository, const struct lo
                                   const char *target, const char *line, struct restore_plan *out,
                                   struct error *err);
 void restore_free_plan(struct restore_plan *plan);
+uint64_t restore_copy_bytes(const struct restore_plan *plan);
 /* The copy, the log and the position, for people. */
 void restore_print_plan(const struct restore_plan *plan);
 
@@ -29,6 +30,7 @@ void restore_print_plan(const struct restore_plan *plan);
 struct restore_place {
     const char *directory; /* missing or empty; an earlier attempt in place is removed */
     bool in_place, as_replica;
+    bool this_copy_only;            /* otherwise a damaged copy gives way to an earlier one */
     const struct position *running; /* the running cluster's position; may be NULL */
 };
 

@@ -1,0 +1,254 @@
+/* Carries out a plan: the directory, the room, and the process in which the kind of server builds. */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <limits.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "backup/base/moment.h"
+#include "backup/base/task.h"
+#include "backup/restore/feed.h"
+#include "backup/restore/target.h"
+#include "common/base/io.h"
+
+#define MOUNT_LEFTOVER "lost+found"
+
+struct build {
+    const struct backup_kind *kind;
+    struct command_user user;
+    struct restore_plan plan; /* borrows from the caller's */
+    struct restore_order order;
+    char directory[BACKUP_PATH_BYTES];
+    int sockets[2]; /* the feed's: the reader's end, and the builder's */
+    int advice;     /* a file in memory */
+};
+
+static enum error_code find_server_user(const struct command *command, struct command_user *out,
+                                        struct error *err)
+{
+    const char *name =
+        command->settings.server_user[0] ? command->settings.server_user : command->kind->server_user;
+    const struct passwd *entry = getpwnam(name);
+    char *rest;
+    unsigned number = (unsigned)strtoul(name, &rest, 10);
+
+    if (geteuid() != 0)
+        *out = (struct command_user){geteuid(), getegid()};
+    else if (entry)
+        *out = (struct command_user){entry->pw_uid, entry->pw_gid};
+    else if (!rest[0])
+        *out = (struct command_user){number, number};
+    else
+        return error_set(err, ERR_REFUSED,
+                         "this host has no user %s; install the database server, or set server_user in %s",
+                         name, command->settings.path);
+    return ERR_OK;
+}
+
+enum error_code restore_as_server(const struct command *command, command_work *work, void *context,
+                                  struct error *err)
+{
+    struct command_user user = {0};
+    enum error_code code = find_server_user(command, &user, err);
+
+    return code == ERR_OK ? command_work_as(user, work, context, err) : code;
+}
+
+static int remove_entry(const char *path, const struct stat *facts, int type, struct FTW *place)
+{
+    (void)facts;
+    (void)type;
+    return place->level == 0 || strcmp(path + place->base, MOUNT_LEFTOVER) == 0 ? 0 : remove(path);
+}
+
+static enum error_code empty_directory(void *directory, struct error *err)
+{
+    if (nftw(directory, remove_entry, 16, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) != 0 && errno != ENOENT)
+        return error_set(err, ERR_IO, "cannot empty %s: %s", (const char *)directory, strerror(errno));
+    return ERR_OK;
+}
+
+enum error_code restore_remove(const struct command *command, const char *directory, struct error *err)
+{
+    enum error_code code = restore_as_server(command, empty_directory, (void *)directory, err);
+
+    rmdir(directory); /* a mount point stays */
+    return code;
+}
+
+static bool is_empty(int fd)
+{
+    DIR *folder = fdopendir(dup(fd));
+    const struct dirent *entry;
+
+    if (!folder)
+        return false;
+    do
+        entry = readdir(folder);
+    while (entry && (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+                     strcmp(entry->d_name, MOUNT_LEFTOVER) == 0));
+    closedir(folder);
+    return !entry;
+}
+
+/* *fd holds the lock on it. */
+static enum error_code take_directory(struct build *build, int *fd, struct error *err)
+{
+    char real[PATH_MAX], *directory = build->directory;
+
+    if (mkdir(directory, 0700) != 0 && errno != EEXIST)
+        return error_set(err, ERR_IO, "cannot create %s: %s", directory, strerror(errno));
+    if (!build->order.in_place && realpath(directory, real) &&
+        backup_absolute_path(real, directory, err) != ERR_OK)
+        return err->code;
+    if ((*fd = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)) < 0)
+        return error_set(err, ERR_IO, "cannot open %s: %s", directory, strerror(errno));
+    if (flock(*fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        return error_set(err, ERR_BUSY, "another restore is writing to %s; wait for it to end", directory);
+    if (build->order.in_place && command_work_as(build->user, empty_directory, directory, err) != ERR_OK)
+        return err->code;
+    if (!is_empty(*fd))
+        return error_set(err, ERR_REFUSED, "%s is not empty; name a new or empty directory", directory);
+    if (fchown(*fd, build->user.uid, build->user.gid) != 0 || fchmod(*fd, 0700) != 0)
+        return error_set(err, ERR_IO, "cannot give %s to the server's user: %s", directory, strerror(errno));
+    return ERR_OK;
+}
+
+/* The log counts twice: as it is, and as the rows that it may add. */
+static enum error_code check_room(const struct build *build, struct error *err)
+{
+    uint64_t needed = restore_copy_bytes(&build->plan) + 2 * build->plan.log_bytes;
+    struct statvfs disk;
+
+    if (statvfs(build->directory, &disk) != 0)
+        return error_set(
+            err, ERR_IO,
+            "the server's user cannot reach %s: %s; choose a directory that it can, such as /srv/restore",
+            build->directory, strerror(errno));
+    if ((uint64_t)disk.f_bavail * disk.f_frsize < needed)
+        return error_set(err, ERR_REFUSED,
+                         "the restore needs about %.0f MB in %s, but only %.0f MB are free; make room first",
+                         needed / 1e6, build->directory, (double)disk.f_bavail * disk.f_frsize / 1e6);
+    return ERR_OK;
+}
+
+static enum error_code build_as_server(void *context, struct error *err)
+{
+    struct build *build = context;
+    struct text advice = {0};
+    enum error_code code = check_room(build, err);
+
+    io_close(&build->sockets[0]);
+    umask(077);
+    if (code == ERR_OK)
+        code = build->kind->restore(&build->order, &(struct feed){build->sockets[1]}, &advice, err);
+    if (code == ERR_OK)
+        code = task_write(build->advice, advice.data, advice.size, err);
+    text_free(&advice);
+    return code;
+}
+
+static enum error_code attempt(struct build *build, struct repository *repository, struct feed_damage *damage,
+                               struct error *err)
+{
+    struct command_child child;
+    enum error_code code;
+
+    *damage = (struct feed_damage){0};
+    build->order.log_bytes = build->plan.log_bytes;
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, build->sockets) != 0)
+        return error_set(err, ERR_IO, "socketpair: %s", strerror(errno));
+    code = command_fork(&child, build->user, build_as_server, build, err);
+    io_close(&build->sockets[1]);
+    if (code == ERR_OK)
+        feed_serve(build->sockets[0], repository, &build->plan, damage);
+    io_close(&build->sockets[0]);
+    if (code == ERR_OK)
+        code = command_join(&child, err);
+    if (code != ERR_OK)
+        command_work_as(build->user, empty_directory, build->directory, NULL);
+    return code;
+}
+
+static enum error_code try_copies(struct build *build, struct repository *repository, bool this_copy_only,
+                                  struct error *err)
+{
+    struct feed_damage damage;
+    struct error ignored;
+    enum error_code code;
+
+    while ((code = attempt(build, repository, &damage, err)) != ERR_OK && damage.in_copy && !this_copy_only &&
+           target_use_earlier_copy(repository, &build->plan, &ignored) == ERR_OK)
+        fprintf(stderr, "%s\nStarting again from the earlier copy %s.\n", err->text,
+                build->plan.manifest.name);
+    if (code != ERR_OK && damage.in_log && damage.whole_until_us)
+        text_append(err->text, sizeof err->text, "; the nearest target is --to %s --line %u",
+                    moment_format(damage.whole_until_us).text, build->plan.line.name.number);
+    return code;
+}
+
+enum error_code restore_build(const struct command *command, struct repository *repository,
+                              const struct restore_plan *plan, const struct restore_place *place,
+                              struct text *advice, struct error *err)
+{
+    struct position *ends = calloc(plan->end_count + 1, sizeof *ends);
+    struct build build = {.kind = command->kind, .plan = *plan, .advice = io_memory_file("advice", "")};
+    enum error_code code = ends && build.advice >= 0 ? find_server_user(command, &build.user, err)
+                                                     : error_set(err, ERR_NO_MEMORY, "out of memory");
+    char bytes[4096];
+    int lock = -1;
+
+    build.order = (struct restore_order){.settings = &command->settings,
+                                         .manifest = &build.plan.manifest,
+                                         .until = plan->until,
+                                         .directory = build.directory,
+                                         .in_place = place->in_place,
+                                         .as_replica = place->as_replica,
+                                         .ends = ends,
+                                         .end_count = plan->end_count + (place->running != NULL)};
+    for (size_t i = 0; ends && i < build.order.end_count; i++)
+        ends[i] = i < plan->end_count ? plan->ends[i] : *place->running;
+    if (code == ERR_OK)
+        code = backup_absolute_path(place->directory, build.directory, err);
+    if (code == ERR_OK)
+        code = take_directory(&build, &lock, err);
+    if (code == ERR_OK)
+        code = try_copies(&build, repository, place->this_copy_only, err);
+    for (ssize_t at = 0, got; code == ERR_OK && (got = pread(build.advice, bytes, sizeof bytes, at)) > 0;
+         at += got)
+        text_add_bytes(advice, bytes, (size_t)got);
+    io_close(&lock);
+    io_close(&build.advice);
+    free(ends);
+    return code;
+}
+
+enum error_code restore_into(struct command *command, struct error *err)
+{
+    const struct command_options *options = &command->options;
+    struct repository *repository = NULL;
+    struct restore_plan plan = {0};
+    struct text advice = {0};
+    enum error_code code = repository_open(&command->settings, &repository, err);
+
+    if (code == ERR_OK)
+        code = restore_make_plan(repository, command->kind->log, options->to, options->line, &plan, err);
+    if (code == ERR_OK) {
+        restore_print_plan(&plan);
+        code = restore_build(command, repository, &plan, &(struct restore_place){.directory = options->into},
+                             &advice, err);
+    }
+    if (code == ERR_OK)
+        printf("Restored into %s.\n%s", options->into, advice.data ? advice.data : "");
+    text_free(&advice);
+    restore_free_plan(&plan);
+    repository_close(repository);
+    return code;
+}

@@ -1,0 +1,128 @@
+#include "backup/restore/feed.h"
+
+#include <string.h>
+
+#include "backup/base/task.h"
+#include "common/base/io.h"
+
+#define NEXT_PIECE (-1) /* a request is this, or the number of a stream */
+
+struct answer {
+    bool final;        /* otherwise only `advanced` is sent */
+    uint64_t advanced; /* bytes of progress */
+    struct error result;
+    struct piece_head head;
+};
+
+union descriptor_room {
+    struct cmsghdr header;
+    char bytes[CMSG_SPACE(sizeof(int))];
+};
+
+static int progress_socket = -1;
+
+/* A failure shows at the next receive. */
+static void transmit(int socket, void *data, size_t size, int fd)
+{
+    union descriptor_room room = {
+        .header = {.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
+    struct msghdr message = {.msg_iov = &(struct iovec){data, size},
+                             .msg_iovlen = 1,
+                             .msg_control = &room,
+                             .msg_controllen = fd < 0 ? 0 : sizeof room};
+
+    memcpy(CMSG_DATA(&room.header), &fd, sizeof fd);
+    if (sendmsg(socket, &message, MSG_NOSIGNAL) < 0)
+        shutdown(socket, SHUT_RDWR);
+}
+
+static enum error_code receive(int socket, void *data, size_t size, int *fd, struct error *err)
+{
+    union descriptor_room room;
+    struct msghdr message = {.msg_iov = &(struct iovec){data, size},
+                             .msg_iovlen = 1,
+                             .msg_control = &room,
+                             .msg_controllen = sizeof room};
+    enum error_code code = task_wait(socket, POLLIN, TASK_FOR_EVER, err);
+
+    *fd = -1;
+    if (code != ERR_OK)
+        return code;
+    if (recvmsg(socket, &message, MSG_CMSG_CLOEXEC) <= 0 || (message.msg_flags & MSG_CTRUNC))
+        return error_set(err, ERR_IO, "reading from the repository was interrupted");
+    if (CMSG_FIRSTHDR(&message))
+        memcpy(fd, CMSG_DATA(&room.header), sizeof *fd);
+    return ERR_OK;
+}
+
+static enum error_code ask(const struct feed *feed, int request, int *fd, struct answer *answer,
+                           struct error *err)
+{
+    enum error_code code;
+
+    transmit(feed->socket, &request, sizeof request, *fd);
+    while ((code = receive(feed->socket, answer, sizeof *answer, fd, err)) == ERR_OK && !answer->final)
+        task_advance(request == NEXT_PIECE ? 0 : answer->advanced);
+    if (code != ERR_OK || answer->result.code == ERR_OK)
+        return code;
+    return error_set(err, answer->result.code, "%s", answer->result.text);
+}
+
+enum error_code feed_stream(struct feed *feed, unsigned stream, int out, struct error *err)
+{
+    struct answer answer;
+
+    return ask(feed, (int)stream, &out, &answer, err);
+}
+
+enum error_code feed_piece(struct feed *feed, struct piece_head *head, int *plain, struct error *err)
+{
+    struct answer answer;
+    enum error_code code;
+
+    *plain = -1;
+    code = ask(feed, NEXT_PIECE, plain, &answer, err);
+    if (*plain >= 0)
+        *head = answer.head;
+    return code;
+}
+
+static void pass_progress(uint64_t bytes)
+{
+    static struct answer answer;
+
+    answer.advanced = bytes;
+    transmit(progress_socket, &answer, offsetof(struct answer, result), -1);
+}
+
+void feed_serve(int socket, struct repository *repository, const struct restore_plan *plan,
+                struct feed_damage *damage)
+{
+    struct piece_reader *reader =
+        piece_reader_new(repository, &plan->line, plan->first_piece, plan->piece_count);
+    struct answer answer = {.final = true};
+    struct error *result = &answer.result;
+    int request, out;
+
+    progress_socket = socket;
+    task_divert_progress(pass_progress);
+    while (reader && receive(socket, &request, sizeof request, &out, NULL) == ERR_OK) {
+        int plain = -1;
+
+        if ((unsigned)request < plan->manifest.stream_count) {
+            result->code = repository_get_stream(repository, plan->line.name, &plan->manifest,
+                                                 (unsigned)request, out, result);
+            damage->in_copy |= result->code == ERR_CORRUPT;
+        } else {
+            result->code = piece_reader_next(reader, &answer.head, &plain, result);
+            damage->in_log |= result->code == ERR_CORRUPT;
+            if (plain >= 0 && position_contains(&answer.head.to, &plan->manifest.to))
+                damage->whole_until_us = answer.head.time_us;
+        }
+        io_close(&out);
+        transmit(socket, &answer, sizeof answer, plain);
+        io_close(&plain);
+    }
+    task_divert_progress(NULL);
+    piece_reader_free(reader);
+}

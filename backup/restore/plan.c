@@ -1,0 +1,178 @@
+/* Chooses the line, and finds the nearest target where the one that was asked for cannot be reached. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/base/moment.h"
+#include "backup/restore/target.h"
+
+#define SECOND_US 1000000u
+
+/* Every suggestion is planned first, so it is known to be within reach. */
+struct nearest {
+    struct repository *repository;
+    const struct log_kind *log;
+    uint64_t wanted_us, distance_us;
+    struct restore_plan trial;
+    bool names_line;
+    char options[256]; /* "": none so far */
+};
+
+static bool suggest(struct nearest *nearest, const char *text, uint64_t time_us)
+{
+    uint64_t distance_us =
+        time_us > nearest->wanted_us ? time_us - nearest->wanted_us : nearest->wanted_us - time_us;
+    struct target target;
+    struct error ignored;
+
+    if (nearest->options[0] && distance_us >= nearest->distance_us)
+        return true;
+    if (target_parse(nearest->log, text, &target, &ignored) != ERR_OK ||
+        target_reach(nearest->repository, nearest->log, &target, &nearest->trial, &ignored) != ERR_OK)
+        return false;
+    nearest->distance_us = distance_us;
+    snprintf(nearest->options, sizeof nearest->options, strchr(text, ' ') ? "--to '%s'" : "--to %s", text);
+    if (nearest->names_line)
+        text_append(nearest->options, sizeof nearest->options, " --line %u", nearest->trial.line.name.number);
+    return true;
+}
+
+static bool suggest_time(struct nearest *nearest, uint64_t time_us)
+{
+    return suggest(nearest, moment_format(time_us).text, time_us);
+}
+
+/* What can be restored begins where a copy ends, and ends where the log does. */
+static void suggest_edges(struct nearest *nearest)
+{
+    const struct line *line = &nearest->trial.line;
+    struct piece_head head;
+    struct error ignored;
+
+    for (size_t i = line->piece_count; i-- > 0;)
+        if (i + 1 == line->piece_count)
+            suggest(nearest, "latest", line->pieces[i].time_us);
+        else if (line->pieces[i].number + 1 != line->pieces[i + 1].number &&
+                 repository_read_head(nearest->repository, line->name, &line->pieces[i], &head, &ignored) ==
+                     ERR_OK)
+            suggest_time(nearest, head.time_us);
+    for (size_t i = 0; i < line->copy_count; i++)
+        if (line->copies[i].whole && !line->copies[i].damaged &&
+            repository_read_manifest(nearest->repository, line->name, line->copies[i].name,
+                                     &nearest->trial.manifest, &ignored) == ERR_OK)
+            suggest_time(nearest, (nearest->trial.manifest.ended_us / SECOND_US + 1) * SECOND_US);
+}
+
+/* `err` has the reason so far. */
+static enum error_code name_nearest(struct nearest *nearest, const struct line_name *names, size_t count,
+                                    const char *text, struct error *err)
+{
+    struct error reason = *err;
+
+    for (size_t i = count; i-- > 0;) {
+        nearest->names_line = i + 1 < count;
+        if (repository_read_line(nearest->repository, names[i], false, &nearest->trial.line, err) != ERR_OK)
+            return err->code;
+        if (strcasecmp(text, "latest") == 0 || !suggest(nearest, text, nearest->wanted_us))
+            suggest_edges(nearest);
+        line_free(&nearest->trial.line);
+    }
+    return error_set(err, ERR_REFUSED, "%s cannot be reached: %.300s; %s%s", text, reason.text,
+                     nearest->options[0] ? "the nearest target is "
+                                         : "`mhactl backup list` shows what there is",
+                     nearest->options);
+}
+
+/* The end of a line's last readable piece. */
+static enum error_code read_end(struct repository *repository, struct line_name name,
+                                struct restore_plan *plan, struct error *err)
+{
+    struct line line = {0};
+    struct piece_head head;
+    enum error_code code = repository_read_line(repository, name, true, &line, err);
+
+    for (size_t i = line.piece_count; i-- > 0;) {
+        code = repository_read_head(repository, name, &line.pieces[i], &head, err);
+        if (code == ERR_OK)
+            plan->ends[plan->end_count++] = head.to;
+        if (code != ERR_CORRUPT)
+            break;
+    }
+    line_free(&line);
+    return code == ERR_CORRUPT ? ERR_OK : code;
+}
+
+static enum error_code choose_line(const struct line_name *names, size_t count, const char *typed,
+                                   size_t *chosen, struct error *err)
+{
+    char *rest = NULL;
+    unsigned long number = typed ? strtoul(typed, &rest, 10) : 0;
+
+    for (*chosen = count; (*chosen)-- > 0;)
+        if (!typed || (!rest[0] && names[*chosen].number == number))
+            return ERR_OK;
+    if (count == 0)
+        return error_set(err, ERR_REFUSED,
+                         "the repository has no backups; `mhactl status` shows whether any are being made");
+    return error_set(err, ERR_REFUSED, "there is no line %s; `mhactl backup list` shows the numbers", typed);
+}
+
+enum error_code restore_make_plan(struct repository *repository, const struct log_kind *log, const char *text,
+                                  const char *line, struct restore_plan *out, struct error *err)
+{
+    struct line_name *names = NULL;
+    struct repository_owner owner;
+    size_t count = 0, chosen = 0;
+    struct target target;
+    enum error_code code;
+
+    memset(out, 0, sizeof *out);
+    if (target_parse(log, text, &target, err) != ERR_OK ||
+        repository_read_owner(repository, &owner, err) != ERR_OK ||
+        repository_list_lines(repository, &names, &count, err) != ERR_OK)
+        return err->code;
+    code = choose_line(names, count, line, &chosen, err);
+    if (code == ERR_OK)
+        code = repository_read_line(repository, names[chosen], false, &out->line, err);
+    if (code == ERR_OK) {
+        code = target_reach(repository, log, &target, out, err);
+        if (code == ERR_REFUSED || code == ERR_CORRUPT)
+            code = name_nearest(
+                &(struct nearest){.repository = repository, .log = log, .wanted_us = out->until_us}, names,
+                count, text, err);
+    }
+    if (code == ERR_OK && !(out->ends = calloc(count, sizeof *out->ends)))
+        code = error_set(err, ERR_NO_MEMORY, "out of memory");
+    for (size_t i = 0; code == ERR_OK && i < count; i++)
+        code = read_end(repository, names[i], out, err);
+    free(names);
+    return code;
+}
+
+void restore_free_plan(struct restore_plan *plan)
+{
+    line_free(&plan->line);
+    free(plan->ends);
+    plan->ends = NULL;
+}
+
+uint64_t restore_copy_bytes(const struct restore_plan *plan)
+{
+    uint64_t bytes = 0;
+
+    for (unsigned i = 0; i < plan->manifest.stream_count; i++)
+        bytes += plan->manifest.streams[i].bytes;
+    return bytes;
+}
+
+void restore_print_plan(const struct restore_plan *plan)
+{
+    char position[RECORD_DETAIL_BYTES] = "";
+
+    position_format(&plan->until, position, sizeof position);
+    printf("copy      %s of line %u, %.0f MB\n", plan->manifest.name, plan->line.name.number,
+           restore_copy_bytes(plan) / 1e6);
+    printf("log       %zu piece%s, about %.1f MB\n", plan->piece_count, plan->piece_count == 1 ? "" : "s",
+           plan->log_bytes / 1e6);
+    printf("position  %s (%s)\n", position, moment_format(plan->until_us).text);
+}

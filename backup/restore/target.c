@@ -1,0 +1,300 @@
+#include "backup/restore/target.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "backup/base/moment.h"
+#include "common/base/io.h"
+
+/* A transaction is settled within this time of its stamp, if it was acknowledged promptly. */
+#define SETTLES_WITHIN_US 5000000u
+#define SIZE_SAMPLES 8
+
+struct search {
+    struct repository *repository;
+    const struct log_kind *log;
+    const struct target *target;
+    struct restore_plan *plan;
+    struct piece_head head; /* the one read last */
+    bool passed_any, found, exact;
+};
+
+enum error_code target_parse(const struct log_kind *log, const char *text, struct target *out,
+                             struct error *err)
+{
+    static const struct position nothing;
+    bool before = strncasecmp(text, "before:", 7) == 0, held;
+
+    *out = (struct target){.kind = TARGET_LATEST};
+    if (strcasecmp(text, "latest") == 0)
+        return ERR_OK;
+    if (before || strncasecmp(text, "after:", 6) == 0) {
+        out->kind = before ? TARGET_BEFORE : TARGET_AFTER;
+        out->id = strchr(text, ':') + 1;
+        out->id += strspn(out->id, " ");
+        return log->holds(&nothing, out->id, &held, err);
+    }
+    out->kind = TARGET_TIME;
+    if (moment_parse(text, &out->time_us, err) == ERR_OK)
+        return ERR_OK;
+    return error_prefix(err, "a target is latest, before:TRANSACTION, after:TRANSACTION or a time");
+}
+
+static enum error_code read_head(struct search *search, size_t index, struct error *err)
+{
+    const struct line *line = &search->plan->line;
+
+    return repository_read_head(search->repository, line->name, &line->pieces[index], &search->head, err);
+}
+
+static bool follows_gap(const struct line *line, size_t index)
+{
+    return index == 0 || line->pieces[index - 1].number + 1 != line->pieces[index].number;
+}
+
+/* The first piece before `end` whose head passes `test`, with that head read; or `end`. Damaged pieces are
+ * passed over, so that they spoil only the targets that need them. */
+static enum error_code bisect(struct search *search, size_t end, bool (*test)(const struct search *),
+                              size_t *found, struct error *err)
+{
+    size_t low = 0;
+
+    for (*found = end; low < *found;) {
+        size_t middle = low + (*found - low) / 2, at = middle;
+        enum error_code code;
+
+        while ((code = read_head(search, at, err)) == ERR_CORRUPT && at > low)
+            at--;
+        if (code != ERR_OK && code != ERR_CORRUPT)
+            return code;
+        if (code == ERR_OK && test(search))
+            *found = at;
+        else
+            low = middle + 1;
+    }
+    return *found < end ? read_head(search, *found, err) : ERR_OK;
+}
+
+static bool holds_target(const struct search *search, const struct position *position)
+{
+    struct error ignored; /* the id was checked when it was parsed */
+    bool held = false;
+
+    return search->log->holds(position, search->target->id, &held, &ignored) == ERR_OK && held;
+}
+
+static bool visit(void *context, const struct log_entry *entry)
+{
+    struct search *search = context;
+    const struct target *target = search->target;
+
+    search->found = target->id ? holds_target(search, entry->after) : entry->time_us > target->time_us;
+    if (!search->found) {
+        search->passed_any = true;
+        return true;
+    }
+    if (target->id) {
+        search->exact = entry->after->kind == POSITION_TIMELINE ? !holds_target(search, entry->before)
+                                                                : strcasecmp(entry->id, target->id) == 0;
+        search->plan->until_us = entry->time_us;
+    }
+    search->plan->until = target->kind == TARGET_AFTER && search->exact ? *entry->after : *entry->before;
+    return false;
+}
+
+static enum error_code scan(struct search *search, size_t index, struct error *err)
+{
+    struct piece_reader *reader = piece_reader_new(search->repository, &search->plan->line, index, 1);
+    int plain = -1;
+    enum error_code code = reader ? piece_reader_next(reader, &search->head, &plain, err)
+                                  : error_set(err, ERR_NO_MEMORY, "out of memory");
+
+    search->plan->until = search->head.to;
+    if (code == ERR_OK)
+        code = search->log->scan(&search->head, plain, false, visit, search, err);
+    io_close(&plain);
+    piece_reader_free(reader);
+    return code;
+}
+
+static enum error_code refuse_gap(const struct line *line, size_t next, struct error *err)
+{
+    if (next == 0)
+        return error_set(err, ERR_REFUSED, "the log of line %u begins later, at %s", line->name.number,
+                         moment_format(line->pieces[0].time_us).text);
+    return error_set(err, ERR_REFUSED, "piece %" PRIu64 " of line %u is %s", line->pieces[next].number - 1,
+                     line->name.number, follows_gap(line, next) ? "missing" : "damaged");
+}
+
+static bool ends_after_target(const struct search *search)
+{
+    return holds_target(search, &search->head.to);
+}
+
+static enum error_code find_transaction(struct search *search, size_t *last, struct error *err)
+{
+    const struct line *line = &search->plan->line;
+    enum error_code code = bisect(search, line->piece_count, ends_after_target, last, err);
+
+    if (code == ERR_OK && *last < line->piece_count) {
+        search->plan->until_us = search->head.time_us;
+        if (holds_target(search, &search->head.from))
+            return refuse_gap(line, *last, err);
+        code = scan(search, *last, err);
+        if (search->exact || search->head.to.kind == POSITION_TIMELINE) /* any LSN is a place in the log */
+            return code;
+    }
+    return code != ERR_OK ? code
+                          : error_set(err, ERR_REFUSED, "line %u does not have %s", line->name.number,
+                                      search->target->id);
+}
+
+/* Names give the time of archiving; stamps can be later than that after a backlog, or by another host's clock. */
+static enum error_code first_candidate(struct search *search, size_t *at, struct error *err)
+{
+    const struct line *line = &search->plan->line;
+    uint64_t time_us = search->target->time_us;
+
+    for (*at = 0; *at + 1 < line->piece_count && line->pieces[*at].time_us < time_us;)
+        ++*at;
+    for (; *at > 0; --*at) {
+        enum error_code code = read_head(search, *at - 1, err);
+
+        if (code != ERR_OK || (search->head.latest_us <= time_us && search->head.time_us < time_us))
+            return code == ERR_CORRUPT ? ERR_OK : code;
+    }
+    return ERR_OK;
+}
+
+static enum error_code find_time(struct search *search, size_t *last, struct error *err)
+{
+    const struct line *line = &search->plan->line;
+    const struct piece_head *head = &search->head;
+    uint64_t time_us = search->target->time_us;
+    bool covered = false; /* the pieces so far have all that was settled by then */
+    size_t at;
+    enum error_code code = first_candidate(search, &at, err);
+
+    for (; code == ERR_OK && at < line->piece_count; at++) {
+        code = read_head(search, at, err);
+        if (covered && (code == ERR_CORRUPT || follows_gap(line, at)))
+            return ERR_OK;
+        *last = at;
+        search->plan->until = head->to;
+        search->passed_any = head->latest_us && head->latest_us <= time_us;
+        if (code == ERR_OK && head->latest_us > time_us)
+            code = scan(search, at, err);
+        if (code == ERR_OK && follows_gap(line, at) && head->time_us > time_us && !search->passed_any)
+            return refuse_gap(line, at, err);
+        covered = search->found || head->time_us >= time_us;
+        if (search->found || head->time_us >= time_us + SETTLES_WITHIN_US)
+            break;
+    }
+    if (code != ERR_OK || covered)
+        return code;
+    return error_set(err, ERR_REFUSED, "the log of line %u ends earlier, at %s", line->name.number,
+                     moment_format(line->pieces[*last].time_us).text);
+}
+
+static bool adds_to_copy(const struct search *search)
+{
+    return !position_contains(&search->plan->manifest.from, &search->head.to);
+}
+
+/* Reading every head would take as long as the replay, so the largest piece of each stretch stands for it. */
+static enum error_code estimate_log(struct search *search, struct error *err)
+{
+    struct restore_plan *plan = search->plan;
+    const struct piece_name *pieces = plan->line.pieces;
+    size_t end = plan->first_piece + plan->piece_count, step = plan->piece_count / SIZE_SAMPLES + 1;
+
+    plan->log_bytes = 0;
+    for (size_t first = plan->first_piece; first < end; first += step) {
+        size_t largest = first;
+        uint64_t stored = 0;
+
+        for (size_t i = first; i < first + step && i < end; i++) {
+            stored += pieces[i].stored_bytes;
+            largest = pieces[i].stored_bytes > pieces[largest].stored_bytes ? i : largest;
+        }
+        if (read_head(search, largest, err) != ERR_OK)
+            return err->code;
+        if (stored)
+            plan->log_bytes += (uint64_t)((double)stored / pieces[largest].stored_bytes * search->head.bytes);
+    }
+    return ERR_OK;
+}
+
+static enum error_code choose_pieces(struct search *search, size_t last, struct error *err)
+{
+    struct restore_plan *plan = search->plan;
+    enum error_code code = bisect(search, last, adds_to_copy, &plan->first_piece, err);
+
+    if (code == ERR_OK && plan->first_piece == last)
+        code = read_head(search, last, err);
+    if (code != ERR_OK)
+        return code;
+    if (!position_contains(&plan->manifest.from, &search->head.from))
+        return refuse_gap(&plan->line, plan->first_piece, err);
+    for (size_t i = plan->first_piece + 1; i <= last; i++)
+        if (follows_gap(&plan->line, i))
+            return refuse_gap(&plan->line, i, err);
+    plan->piece_count = last + 1 - plan->first_piece;
+    return estimate_log(search, err);
+}
+
+/* The newest of the line's first `count` copies that ends by the target. */
+static enum error_code choose_copy(struct search *search, size_t count, size_t last, struct error *err)
+{
+    struct restore_plan *plan = search->plan;
+    struct error none;
+
+    error_set(&none, ERR_REFUSED, "line %u has no full copy that ends by then", plan->line.name.number);
+    while (count-- > 0) {
+        enum error_code code;
+
+        if (!plan->line.copies[count].whole)
+            continue;
+        code = repository_read_manifest(search->repository, plan->line.name, plan->line.copies[count].name,
+                                        &plan->manifest, err);
+        if (code == ERR_CORRUPT)
+            none = *err;
+        else if (code != ERR_OK)
+            return code;
+        else if (position_contains(&plan->until, &plan->manifest.to))
+            return choose_pieces(search, last, err);
+    }
+    *err = none;
+    return none.code;
+}
+
+enum error_code target_reach(struct repository *repository, const struct log_kind *log,
+                             const struct target *target, struct restore_plan *plan, struct error *err)
+{
+    struct search search = {.repository = repository, .log = log, .target = target, .plan = plan};
+    size_t last = plan->line.piece_count - 1;
+    enum error_code code;
+
+    plan->until_us = target->kind == TARGET_TIME ? target->time_us : UINT64_MAX;
+    if (plan->line.piece_count == 0)
+        return error_set(err, ERR_REFUSED, "line %u has no log", plan->line.name.number);
+    if (target->kind == TARGET_LATEST) {
+        code = read_head(&search, last, err);
+        plan->until = search.head.to;
+        plan->until_us = plan->line.pieces[last].time_us;
+    } else {
+        code = (target->id ? find_transaction : find_time)(&search, &last, err);
+    }
+    return code == ERR_OK ? choose_copy(&search, plan->line.copy_count, last, err) : code;
+}
+
+enum error_code target_use_earlier_copy(struct repository *repository, struct restore_plan *plan,
+                                        struct error *err)
+{
+    struct search search = {.repository = repository, .plan = plan};
+    size_t count = 0;
+
+    while (count < plan->line.copy_count && strcmp(plan->line.copies[count].name, plan->manifest.name) != 0)
+        count++;
+    return choose_copy(&search, count, plan->first_piece + plan->piece_count - 1, err);
+}
