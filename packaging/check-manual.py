@@ -52,6 +52,8 @@ def check_mhactl():
     compare("mhactl's verb", set(verbs), "mhactl(1)", set(re.findall(r"^\.It Cm (\w+)", page, re.M)))
     for verb, usage in verbs.items():
         options = set(re.findall(r'\.name = "([\w-]+)"', "".join(map(read, glob.glob(f"client/ctl/ctl_{verb}*.c")))))
+        if verb in ("backup", "restore"):  # mha4rdb-backup reads theirs
+            options = options_of(usage, r"--([\w-]+)") & set(re.findall(r'\.name = "([\w-]+)"', read("backup/program.c")))
         tags = " ".join(re.findall(rf"^\.It Cm {verb}\b(.*)$", page, re.M))
         compare(f"{verb}'s option", options, "its usage text", options_of(usage, r"--?([\w-]+)"))
         compare(f"{verb}'s option", options, "mhactl(1)", options_of(tags, r"Fl -?([\w-]+)", r", -([\w-]+)"))

@@ -1,7 +1,6 @@
 #include "client/ctl/ctl.h"
 
 #include <errno.h>
-#include <pwd.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,6 +35,14 @@ const struct ctl_verb ctl_verbs[] = {
     {"rebuild", "--node NODE [--donor NODE] [--rate MB] [--watch] [--cancel] [--force]",
      "rebuild NODE's database", ctl_rebuild},
     {"reinit", "NODE", "the same as rebuild --node NODE", ctl_reinit},
+    {"backup",
+     "init REPOSITORY [--key FILE] [--rclone-config FILE] [--take-over] [--yes] | now | list | "
+     "find [--since SPAN] [--table NAME] [--line NUMBER] | verify [--into DIR] | prune [--check] | off",
+     "set up, make, list and search backups", ctl_backup},
+    {"restore",
+     "--to TARGET [--line NUMBER] [--into DIR] [--over] [--yes] [--from REPOSITORY] [--key FILE] "
+     "[--cluster NAME] [--rclone-config FILE]",
+     "restore a backup into a directory, or over the cluster", ctl_restore},
     {"history", "", "list the changes of primary and how long they took", ctl_history},
     {"member", "list [--cluster NAME] | add NODE | remove NODE [--drain] | replace NODE [--drain] | save",
      "list or change the members", ctl_member},
@@ -198,15 +205,6 @@ void ctl_make_printable(ProtobufCMessage *message)
     }
 }
 
-/* For the cluster's history. Behind sudo it is the person who typed it. */
-static const char *user_name(void)
-{
-    const char *person = getuid() == 0 ? getenv("SUDO_USER") : NULL;
-    const struct passwd *user = person && person[0] ? NULL : getpwuid(getuid());
-
-    return person && person[0] ? person : user ? user->pw_name : "";
-}
-
 /* The agent has a socket for each role; the widest that this user may open. On an arbiter's host the arbiter
  * is asked, without being named. */
 static const char *choose_socket(const struct ctl *ctl)
@@ -234,19 +232,6 @@ static Mha__ControlRequest request_with(const ProtobufCMessage *body)
     return request;
 }
 
-static enum error_code ask_here(const char *socket, const Mha__ControlRequest *request, uint32_t timeout_ms,
-                                Mha__ControlReply **reply, struct error *err)
-{
-    struct control_client *connection;
-    enum error_code code = control_client_connect(socket, timeout_ms, &connection, err);
-
-    if (code != ERR_OK)
-        return code;
-    code = control_client_ask(connection, request, timeout_ms, reply, err);
-    control_client_close(connection);
-    return code;
-}
-
 /* -s is for this host, whatever the environment says. */
 static bool asks_others(const struct ctl *ctl)
 {
@@ -262,7 +247,7 @@ enum ctl_exit ctl_ask_whole(struct ctl *ctl, const ProtobufCMessage *body, uint3
     enum error_code code;
 
     *reply = NULL;
-    request.by = (char *)user_name();
+    request.by = (char *)control_client_user();
     if (ctl->reason)
         request.reason = (char *)ctl->reason;
     if (asks_others(ctl) && !ctl->key)
@@ -270,7 +255,7 @@ enum ctl_exit ctl_ask_whole(struct ctl *ctl, const ProtobufCMessage *body, uint3
                         "mhactl: remote access needs a key: --key FILE, or MHACTL_KEY; to create one, run "
                         "`mhactl key derive` on a database host\n");
     code = asks_others(ctl) ? endpoints_ask(ctl->endpoints, ctl->key, &request, timeout_ms, reply, &err)
-                            : ask_here(choose_socket(ctl), &request, timeout_ms, reply, &err);
+                            : control_client_ask_once(choose_socket(ctl), &request, timeout_ms, reply, &err);
     if (code != ERR_OK)
         return ctl_fail(ctl, CTL_UNREACHABLE, "mhactl: %s\n", err.text);
     if (!ctl->json)
@@ -299,7 +284,7 @@ Mha__ControlReply *ctl_try_status(const struct ctl *ctl, const char *cluster)
     Mha__ControlReply *reply = NULL;
 
     status.cluster = (char *)cluster;
-    ask_here(ctl->socket, &request, timeout_ms, &reply, NULL);
+    control_client_ask_once(ctl->socket, &request, timeout_ms, &reply, NULL);
     if (reply && !reply->status) {
         control_client_reply_free(reply);
         return NULL;

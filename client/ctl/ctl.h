@@ -71,6 +71,8 @@ enum ctl_exit ctl_init(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_rebuild(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_invite(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_backup(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_restore(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_history(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_priority(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_maintenance(struct ctl *ctl, int argc, char **argv);

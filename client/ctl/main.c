@@ -124,8 +124,8 @@ int main(int argc, char **argv)
         printf("usage: mhactl %s %s\n  %s\n", verb->name, verb->arguments, verb->purpose);
         return CTL_OK;
     }
-    ctl.local =
-        verb->run == ctl_setup || verb->run == ctl_join || verb->run == ctl_leave || verb->run == ctl_key;
+    ctl.local = verb->run == ctl_setup || verb->run == ctl_join || verb->run == ctl_leave ||
+                verb->run == ctl_key || verb->run == ctl_backup || verb->run == ctl_restore;
     if (!ctl.endpoints && !ctl.local)
         ctl.endpoints = from_environment("MHACTL_ENDPOINTS");
     if (!ctl.key)

@@ -1,0 +1,382 @@
+#include "backup/init.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "backup/base/moment.h"
+#include "backup/base/task.h"
+#include "backup/base/tool.h"
+#include "backup/kind.h"
+#include "common/base/clock.h"
+#include "common/base/edit.h"
+#include "common/base/io.h"
+#include "common/base/note.h"
+#include "common/base/program_path.h"
+#include "common/net/control_client.h"
+
+#define FILE_BYTES_MAX 65536
+#define WAIT_MS 30000
+
+/* A key or rclone's configuration. A new one is tried beside its place before it replaces the old one. */
+struct secret {
+    char place[BACKUP_PATH_BYTES];
+    char *in_use; /* in the settings: `place`, or the new one */
+};
+
+struct init {
+    struct command *command;
+    struct backup_settings *settings;
+    struct command_user service;
+    struct secret key, remotes;
+    bool made_key;
+    Mha__ControlReply *reply;       /* the status */
+    struct repository_owner *owner; /* shared with the child that asks the repository */
+};
+
+static enum error_code read_file(const char *path, struct text *out, struct error *err)
+{
+    char bytes[FILE_BYTES_MAX];
+    size_t got = 0;
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    enum error_code code = fd < 0 ? error_set(err, ERR_IO, "%s", strerror(errno))
+                                  : task_read(fd, bytes, sizeof bytes, &got, err);
+
+    io_close(&fd);
+    if (code == ERR_OK && got == sizeof bytes)
+        code = error_set(err, ERR_INVALID, "it is larger than %d kB", FILE_BYTES_MAX / 1024);
+    text_add_bytes(out, bytes, got);
+    return code == ERR_OK ? ERR_OK : error_prefix(err, "cannot read %s", path);
+}
+
+/* `source` NULL: a new key. */
+static enum error_code stage(const struct init *init, struct secret *secret, const char *source,
+                             struct error *err)
+{
+    struct text content = {0};
+    enum error_code code = source ? read_file(source, &content, err) : ERR_OK;
+    int fd;
+
+    snprintf(secret->in_use, BACKUP_PATH_BYTES, "%s.staged", secret->place);
+    unlink(secret->in_use);
+    fd = open(secret->in_use, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (code == ERR_OK && fd >= 0)
+        code = source
+                   ? task_write(fd, content.data, content.size, err)
+                   : tool_run(&(struct tool_order){.argv = (const char *[]){"age-keygen", NULL}, .out = fd},
+                              clock_now_us() + MS_TO_US(WAIT_MS), err);
+    if (code == ERR_OK && (fd < 0 || fchown(fd, init->service.uid, init->service.gid) != 0 || fsync(fd) != 0))
+        code = error_set(err, ERR_IO, "cannot write %s: %s", secret->in_use, strerror(errno));
+    io_close(&fd);
+    text_free(&content);
+    return code;
+}
+
+static bool is_staged(const struct secret *secret)
+{
+    return strcmp(secret->in_use, secret->place) != 0;
+}
+
+/* A different old one is kept: earlier backups may need it. */
+static enum error_code install(struct secret *secret, struct error *err)
+{
+    struct text old = {0}, new = {0};
+    char kept[BACKUP_PATH_BYTES + 48];
+    bool differs;
+
+    if (!is_staged(secret))
+        return ERR_OK;
+    differs =
+        access(secret->place, F_OK) == 0 &&
+        (read_file(secret->place, &old, err) != ERR_OK || read_file(secret->in_use, &new, err) != ERR_OK ||
+         old.size != new.size || (old.size && memcmp(old.data, new.data, old.size) != 0));
+    text_free(&old);
+    text_free(&new);
+    snprintf(kept, sizeof kept, "%s.%s", secret->place, moment_format(clock_wall_us()).text);
+    if ((differs && link(secret->place, kept) != 0) || rename(secret->in_use, secret->place) != 0 ||
+        !io_sync_folder_of(secret->place))
+        return error_set(err, ERR_IO, "cannot write %s: %s", secret->place, strerror(errno));
+    if (differs)
+        printf("The previous %s is now %s.\n", basename(secret->place), kept);
+    strcpy(secret->in_use, secret->place);
+    return ERR_OK;
+}
+
+static bool is_remote(const struct init *init)
+{
+    return init->settings->repository[0] != '/';
+}
+
+static enum error_code check_host(const struct init *init, struct error *err)
+{
+    const char *const tools[] = {"zstd", "age", is_remote(init) ? "rclone" : NULL, NULL};
+    char missing[64] = "";
+
+    for (unsigned i = 0; tools[i]; i++)
+        if (!program_path_find(PROGRAM_PATH_SERVICES, tools[i], NULL))
+            text_append(missing, sizeof missing, " %s", tools[i]);
+    if (missing[0])
+        return error_set(err, ERR_REFUSED, "backups need programs that this host lacks; run `%s install%s`",
+                         program_path_find(NULL, "dnf", NULL) ? "dnf" : "apt", missing);
+    if (!is_remote(init) && access(init->settings->repository, F_OK) != 0 && errno == ENOENT)
+        return error_set(err, ERR_REFUSED, "%s does not exist; mount or create it first",
+                         init->settings->repository);
+    if (is_remote(init) && !init->command->options.rclone_config && access(init->remotes.place, F_OK) != 0)
+        return error_set(err, ERR_INVALID,
+                         "the remote's configuration is needed; add --rclone-config FILE (`rclone config "
+                         "file` shows where yours is)");
+    return ERR_OK;
+}
+
+static enum error_code stage_secrets(struct init *init, struct error *err)
+{
+    const struct command_options *options = &init->command->options;
+    const char *key = options->key                         ? options->key
+                      : access(init->key.place, F_OK) == 0 ? init->key.place
+                                                           : NULL;
+    enum error_code code = stage(init, &init->key, key, err);
+
+    init->made_key = !key;
+    if (code == ERR_OK && is_remote(init))
+        code = stage(init, &init->remotes,
+                     options->rclone_config ? options->rclone_config : init->remotes.place, err);
+    return code;
+}
+
+static enum error_code read_owner(void *context, struct error *err)
+{
+    struct init *init = context;
+    struct repository *repository = NULL;
+    enum error_code code = repository_open(init->settings, &repository, err);
+
+    if (code == ERR_OK)
+        code = repository_read_owner(repository, init->owner, err);
+    repository_close(repository);
+    if (code == ERR_REFUSED && init->made_key)
+        return error_set(err, code,
+                         "%s already has backups of %s; add --key FILE with their key, which is %s on the "
+                         "hosts that make them",
+                         init->settings->repository, init->settings->cluster, init->key.place);
+    return code;
+}
+
+static enum error_code claim(void *context, struct error *err)
+{
+    const struct init *init = context;
+    struct repository *repository = NULL;
+    struct repository_owner owner;
+    enum error_code code = repository_open(init->settings, &repository, err);
+
+    snprintf(owner.identity, sizeof owner.identity, "%s", init->settings->identity);
+    snprintf(owner.kind, sizeof owner.kind, "%s", init->command->kind->name);
+    if (code == ERR_OK && strcmp(owner.identity, init->owner->identity) != 0)
+        code = repository_claim(repository, &owner, err);
+    if (code == ERR_OK)
+        code = repository_check_owner(repository, err);
+    repository_close(repository);
+    return code;
+}
+
+/* Keeps a rehearsal out of the real repository, and a host whose share is not mounted from starting its own. */
+static enum error_code choose_identity(struct init *init, struct error *err)
+{
+    struct backup_settings *settings = init->settings;
+    const Mha__StatusReply *status = init->reply->status;
+    const char *owner = init->owner->identity, *user = NULL;
+    bool take_over = init->command->options.take_over, shared = false;
+    uint64_t random[2];
+
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        const Mha__BackupState *state = status->nodes[i]->backup;
+
+        if (state && strcmp(state->repository, settings->repository) == 0)
+            user = status->nodes[i]->name;
+        shared |= state && strcmp(state->identity, owner) == 0;
+    }
+    if (owner[0] && strcmp(init->owner->kind, init->command->kind->name) != 0)
+        return error_set(err, ERR_REFUSED,
+                         "%s has backups of a %s cluster with the same name; use another repository",
+                         settings->repository, init->owner->kind);
+    if (owner[0] && (strcmp(owner, settings->identity) == 0 ? !take_over : shared)) {
+        snprintf(settings->identity, sizeof settings->identity, "%s", owner);
+        return ERR_OK;
+    }
+    if (owner[0] && !take_over)
+        return error_set(err, ERR_REFUSED,
+                         "%s has backups of a cluster named %s, but no running host of this cluster makes "
+                         "them; to continue them here, and lock that cluster out, add --take-over",
+                         settings->repository, settings->cluster);
+    if (user && !take_over)
+        return error_set(err, ERR_REFUSED,
+                         "%s backs up to %s, but this host sees no backups there; all hosts need the same "
+                         "storage, so mount it here. If the backups are really gone, add --take-over",
+                         user, settings->repository);
+    if (getrandom(random, sizeof random, 0) != sizeof random)
+        return error_set(err, ERR_IO, "getrandom: %s", strerror(errno));
+    snprintf(settings->identity, sizeof settings->identity, "%016" PRIx64 "%016" PRIx64, random[0],
+             random[1]);
+    return ERR_OK;
+}
+
+/* A share's top is usually root's. Where root has no rights, as on NFS, the service's own attempt decides. */
+static void make_folder(const struct init *init)
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/%s", init->settings->repository, init->settings->cluster);
+    if (!is_remote(init) && mkdir(path, 0755) == 0 && lchown(path, init->service.uid, init->service.gid) != 0)
+        rmdir(path);
+}
+
+static enum error_code insist_on_copy(const struct init *init, struct error *err)
+{
+    char answer[64] = "";
+
+    printf("The backups are encrypted with %s. Nobody can read them without it,\nso save a copy away from "
+           "the database hosts.\n",
+           init->key.place);
+    if (init->command->options.yes || !isatty(STDIN_FILENO))
+        return ERR_OK;
+    printf("Type \"saved\" once you have: ");
+    fflush(stdout);
+    if (fgets(answer, sizeof answer, stdin) && strncasecmp(answer + strspn(answer, " \""), "saved", 5) == 0)
+        return ERR_OK;
+    return error_set(err, ERR_REFUSED,
+                     "backups were not switched on; save the key, then run this command again");
+}
+
+static enum error_code write_settings(const struct backup_settings *settings, struct error *err)
+{
+    struct text text = {0};
+    enum error_code code = ERR_OK;
+
+    if (access(settings->path, F_OK) == 0)
+        code = read_file(settings->path, &text, err);
+    else
+        text_add(&text,
+                 "# See mha4rdb.conf(5). Keep this file the same on all database hosts.\n"
+                 "# After a change: systemctl restart mha4rdb-backup\n"
+                 "copy_at = \"02:00\";\nkeep_days = %u;\n",
+                 settings->keep_days);
+    conf_set_string(&text, "repository", settings->repository);
+    conf_set_string(&text, "identity", settings->identity);
+    if (code == ERR_OK && (text.failed || !note_write_public(settings->path, text.data)))
+        code = error_set(err, ERR_IO, "cannot write %s: %s", settings->path, strerror(errno));
+    text_free(&text);
+    return code;
+}
+
+static enum error_code ask_status(struct init *init, struct error *err)
+{
+    Mha__StatusRequest request = MHA__STATUS_REQUEST__INIT;
+
+    control_client_reply_free(init->reply);
+    return command_ask_agent(init->command, &request.base, WAIT_MS, &init->reply, err);
+}
+
+static bool backs_up(const struct init *init, const Mha__NodeStatus *node)
+{
+    return node->backup && strcmp(node->backup->identity, init->settings->identity) == 0;
+}
+
+static enum error_code start_service(struct init *init, struct error *err)
+{
+    uint64_t until_us = clock_now_us() + MS_TO_US(WAIT_MS);
+    const char *argv[] = {"systemctl", "enable", "mha4rdb-backup.service", NULL};
+    enum error_code code;
+
+    if (strcmp(init->settings->path, BACKUP_FILE) != 0 || access("/run/systemd/system", F_OK) != 0) {
+        printf("Now start the service, as the agent's user: mha4rdb-backup -c %s\n", init->settings->path);
+        return ERR_OK;
+    }
+    code = tool_run(&(struct tool_order){.argv = argv}, until_us, err);
+    argv[1] = "restart";
+    if (code == ERR_OK)
+        code = tool_run(&(struct tool_order){.argv = argv}, until_us, err);
+    while (code == ERR_OK && (code = ask_status(init, err)) == ERR_OK) {
+        for (size_t i = 0; i < init->reply->status->n_nodes; i++)
+            if (init->reply->status->nodes[i]->self && backs_up(init, init->reply->status->nodes[i])) {
+                printf("Backups are on for this host; `mhactl status` shows how they are doing.\n");
+                return ERR_OK;
+            }
+        code =
+            clock_now_us() < until_us
+                ? task_pause(MS_TO_US(100), err)
+                : error_set(err, ERR_TIMEOUT,
+                            "the agent has not heard from the service; see `journalctl -u mha4rdb-backup`");
+    }
+    return code;
+}
+
+static void tell_other_hosts(const struct init *init)
+{
+    struct text names = {0}, repository = {0};
+
+    for (size_t i = 0; i < init->reply->status->n_nodes; i++) {
+        const Mha__NodeStatus *node = init->reply->status->nodes[i];
+
+        if (!node->self && node->kind != MHA__MEMBER_KIND__MEMBER_ARBITER && !backs_up(init, node))
+            text_add(&names, "%s%s", names.size ? ", " : "", node->name);
+    }
+    text_add_value(&repository, init->settings->repository);
+    if (names.size)
+        printf("Copy %s%s%s to %s, and run there:\n  mhactl backup init %s --key %s%s%s\n", init->key.place,
+               is_remote(init) ? " and " : "", is_remote(init) ? init->remotes.place : "", names.data,
+               repository.data, basename(init->key.place), is_remote(init) ? " --rclone-config " : "",
+               is_remote(init) ? basename(init->remotes.place) : "");
+    text_free(&names);
+    text_free(&repository);
+}
+
+static enum error_code run_steps(struct init *init, struct error *err)
+{
+    if (backup_settings_set_repository(init->settings, init->command->options.argument, err) != ERR_OK ||
+        check_host(init, err) != ERR_OK || ask_status(init, err) != ERR_OK ||
+        stage_secrets(init, err) != ERR_OK ||
+        command_work_as(init->service, read_owner, init, err) != ERR_OK ||
+        choose_identity(init, err) != ERR_OK)
+        return err->code;
+    if (!init->owner->identity[0] && !init->command->options.key &&
+        (install(&init->key, err) != ERR_OK || insist_on_copy(init, err) != ERR_OK))
+        return err->code;
+    make_folder(init);
+    if (command_work_as(init->service, claim, init, err) != ERR_OK || install(&init->key, err) != ERR_OK ||
+        install(&init->remotes, err) != ERR_OK || write_settings(init->settings, err) != ERR_OK ||
+        start_service(init, err) != ERR_OK)
+        return err->code;
+    tell_other_hosts(init);
+    return ERR_OK;
+}
+
+enum error_code backup_init(struct command *command, struct error *err)
+{
+    struct backup_settings *settings = &command->settings;
+    struct init init = {.command = command,
+                        .settings = settings,
+                        .service = command_service_user(command),
+                        .key.in_use = settings->key_file,
+                        .remotes.in_use = settings->rclone_config};
+    enum error_code code;
+
+    if (!command->options.argument)
+        return error_set(err, ERR_INVALID,
+                         "a repository is needed: mhactl backup init /mnt/backups, or rclone:REMOTE:BUCKET");
+    init.owner = mmap(NULL, sizeof *init.owner, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (init.owner == MAP_FAILED)
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    strcpy(init.key.place, settings->key_file);
+    strcpy(init.remotes.place, settings->rclone_config);
+    code = run_steps(&init, err);
+    if (is_staged(&init.key))
+        unlink(init.key.in_use);
+    if (is_staged(&init.remotes))
+        unlink(init.remotes.in_use);
+    control_client_reply_free(init.reply);
+    munmap(init.owner, sizeof *init.owner);
+    return code;
+}

@@ -1,0 +1,166 @@
+"""Backups of a cluster on the bed, and servers on what was restored.
+
+    backups = Backups(cluster)          # before cluster.begin()
+    cluster.begin()
+    backups.begin()                     # init and the service on each data host; waits for the first copy
+    ...
+    backups.wait_archived()
+    with backups.restored("latest") as server:
+        assert rows.written(server) == ...
+"""
+
+import contextlib
+import copy
+import glob
+import itertools
+import json
+import os
+import shutil
+import signal
+import subprocess
+import time
+
+from . import mysql, postgresql, settings
+from .host import BedError, wait_for
+from .server import as_user
+
+SERVICE = "backup"
+
+
+class Backups:
+    """`keys` go into backup.conf; None leaves one at its default."""
+
+    def __init__(self, cluster, repository=None, **keys):
+        self.cluster, self.run = cluster, cluster.run
+        self.repository = repository or os.path.join(self.run.dir, "backups")
+        if not repository:
+            os.mkdir(self.repository)
+        self.folder = os.path.join(self.repository, "shop")
+        self.key = os.path.join(cluster.data[0].host.dir, "etc/backup.key")
+        self.numbers = itertools.count(1)
+        for node in cluster.data:
+            self.configure(node, **keys)
+
+    def configure(self, node, **keys):
+        host, users = node.host, self.run.users
+        with open(os.path.join(host.dir, "etc/agent.conf"), "r+") as f:
+            if "observe_socket" not in f.read():
+                f.write('observe_socket = "%s/agent-run/observe.sock";\n' % host.dir)
+        keys = {"interval_s": 1, "state_dir": host.directory("backup", users.agent, 0o700), "server_user": str(users.database),
+                **self.keys_of_kind(node), **keys}
+        host.file("etc/backup.conf", "".join("%s = %s;\n" % (key, json.dumps(value)) for key, value in keys.items() if value is not None))
+        host.service(SERVICE, [host.program("mha4rdb-backup"), "-c", self.conf(node)], users.agent,
+                     env=settings.environments(self.cluster, node, users.agent)[0])
+
+    def keys_of_kind(self, node):
+        if self.cluster.kind == "postgresql":
+            return {"server_programs": os.path.join(postgresql.prefix(), "bin")}
+        if self.cluster.kind == "mysql":
+            return {"server_programs": os.path.join(mysql.prefix(), "bin")}
+        return {}
+
+    @staticmethod
+    def conf(node):
+        return os.path.join(node.host.dir, "etc/backup.conf")
+
+    # -- commands --
+
+    def command(self, node, *arguments):
+        """The command line of mhactl, as root in that host's network."""
+        env = {**settings.environments(self.cluster, node, self.run.users.agent)[0], "MHACTL_BACKUP_CONF": self.conf(node)}
+        return node.host.enter("env", *("%s=%s" % item for item in env.items()), node.host.program("mhactl"), "-s", node.control, *arguments)
+
+    def mhactl(self, *arguments, node=None, check=True, answer="", timeout_s=240):
+        node = node or next(n for n in self.cluster.data if n.host.pid)
+        result = subprocess.run(self.command(node, *arguments), input=answer, text=True, capture_output=True, timeout=timeout_s)
+        if check and result.returncode != 0:
+            raise BedError("mhactl %s: exit status %d\n%s%s" % (" ".join(arguments), result.returncode, result.stdout, result.stderr))
+        return result
+
+    def start(self, node):
+        """Now, and whenever its host is switched on."""
+        if SERVICE not in node.helpers:
+            node.helpers.append(SERVICE)
+        node.host.start(SERVICE)
+
+    def begin(self, *options, wait=True):
+        """`options` are for `backup init`."""
+        first, *others = self.cluster.data
+        self.mhactl("backup", "init", self.repository, *options, node=first)
+        self.start(first)
+        for node in others:
+            self.wait("%s may use the repository" % node.name, lambda: self.mhactl(
+                "backup", "init", self.repository, "--key", self.key, *options, node=node, check=False).returncode == 0, 20)
+            self.start(node)
+        if wait:
+            self.wait_copied()
+
+    # -- what is seen --
+
+    def files(self, pattern):
+        """In a repository that is a directory."""
+        return sorted(glob.glob(os.path.join(glob.escape(self.folder), pattern)))
+
+    def pieces(self):
+        return self.files("line-*/log/*/*.age")
+
+    def copies(self):
+        return [os.path.dirname(path) for path in self.files("line-*/copy/*/manifest.json")]
+
+    def state(self):
+        """The product's own word, for waiting."""
+        return (self.cluster.data_status() or {}).get("backup") or {}
+
+    def wait(self, what, condition, timeout_s=60):
+        try:
+            return wait_for(what, condition, timeout_s, 0.2)
+        except BedError as e:
+            logs = "".join("\n-- %s\n%s" % (n.name, n.host.log(SERVICE)[-3000:]) for n in self.cluster.data)
+            raise BedError("%s\n%s%s" % (e, self.state(), logs)) from None
+
+    def wait_copied(self, timeout_s=120):
+        """The current line has a full copy."""
+        self.wait("a copy is made", lambda: self.state().get("copied_us"), timeout_s)
+
+    def wait_archived(self, timeout_s=60):
+        """All that is acknowledged by now. The agents take up to a second to learn that it is settled."""
+        then_us = (time.time() + 1.5) * 1e6
+        self.wait("the archive catches up", lambda: (self.state().get("archived_us") or 0) > then_us, timeout_s)
+
+    # -- restoring --
+
+    def new_directory(self):
+        return os.path.join(self.run.dir, "r%d" % next(self.numbers))
+
+    @contextlib.contextmanager
+    def restored(self, target="latest", *options, node=None):
+        directory = self.new_directory()
+        self.mhactl("restore", "--to", target, "--into", directory, *options, node=node)
+        with self.serving(directory) as server:
+            yield server
+        shutil.rmtree(directory)
+
+    @contextlib.contextmanager
+    def serving(self, directory, *options):
+        """A server on that data directory, without a network. It answers query() as the cluster's do."""
+        host, server = self.cluster.client, copy.copy(self.cluster.data[0].server)
+        side = host.directory("s%d" % next(self.numbers), self.run.users.database)
+        server.datadir, server.sockets, server.socket = directory, side, os.path.join(side, os.path.basename(server.socket))
+        if self.cluster.kind == "postgresql":
+            command = ["-D", directory, "-k", side, "--config-file=" + host.file("side.conf", ""), "--listen-addresses=", "--fsync=off",
+                       "--hba-file=" + host.file("side.hba", "local all all trust\n"), "--ident-file=/dev/null", "--max-prepared-transactions=10"]
+        else:
+            own = mysql.own_files() + "gtid_mode=ON\nenforce_gtid_consistency=ON\n" if self.cluster.kind == "mysql" else ""
+            command = ["--defaults-file=" + host.file("side.cnf", own), "--datadir=" + directory, "--socket=" + server.socket,
+                       "--skip-networking", "--tmpdir=" + side, "--performance-schema=0"]
+        with open(side + "/log", "w+") as log:
+            process = self.run.spawn(["unshare", "--net", *as_user(self.run), *server.program(), *command, *options], stderr=log, cwd="/")
+            try:
+                wait_for("the restored server answers", lambda: process.poll() is not None or server.answers(), 120, 0.1)
+                if process.poll() is not None:
+                    log.seek(0)
+                    raise BedError("the restored server does not start:\n" + log.read()[-3000:])
+                yield server
+            finally:
+                process.send_signal(signal.SIGINT if self.cluster.kind == "postgresql" else signal.SIGKILL)
+                process.wait()
