@@ -123,6 +123,8 @@ static void run_step(evutil_socket_t fd, short what, void *context)
     (void)fd;
     (void)what;
     agent_gather(agent);
+    if (agent->worker && agent->step.facts.rebuild_unfinished) /* a restore wants the database */
+        dbworker_stop(agent->worker);
     agent_pass_timeouts(agent);
     agent_pass_members(agent);
     step_decide(&agent->step, &agent->tracer);

@@ -8,8 +8,9 @@
 #include "common/base/loop.h"
 #include "common/base/note.h"
 
-/* While a rebuild has the database, until an operator has restored it by hand say; and after a failure. */
+/* After a failure. */
 #define RECHECK_US 1000000u
+#define RESTORED_US 50000u /* writes may be waiting for a restore to hand the database back */
 
 static void track_received(struct agent *agent, Mha__DbObservation *observation)
 {
@@ -72,7 +73,7 @@ void agent_spawn_worker(struct agent *agent)
     if (agent->worker || agent->step.stopping)
         return;
     if (!wants_worker(agent)) {
-        loop_add_after(agent->worker_timer, RECHECK_US);
+        loop_add_after(agent->worker_timer, RESTORED_US);
         return;
     }
     if (dbworker_spawn(agent->base, &config, &callbacks, agent, &agent->worker, &err) != ERR_OK) {

@@ -77,6 +77,7 @@ struct backup_kind {
     const char *name;        /* database.kind */
     const char *server_user; /* the default */
     const struct log_kind *log;
+    const struct local_kind *local; /* restore/local.h */
 
     /* Stores the local server's streams, and fills the manifest's server_version, from, to, mark and detail. */
     enum error_code (*copy)(const struct backup_settings *settings, struct repository *repository,

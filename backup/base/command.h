@@ -11,7 +11,7 @@ struct backup_kind;
 
 /* The command line; program.c says which command takes which option. NULL: not given. */
 struct command_options {
-    const char *argument;
+    const char *argument, *datadir;
     const char *to, *into, *line, *from, *key, *cluster, *rclone_config;
     const char *since, *table, *reason;
     bool over, yes, check, take_over, json;

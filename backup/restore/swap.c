@@ -1,0 +1,340 @@
+/* The receive scripts take the locked data directory as their standard input, and one of these as --restored:
+ *
+ *   clear         removes what is staged, and checks the server's layout
+ *   check         whether what is staged fits; the server may be running
+ *   replica, new  replaces the stopped server's files; `new` also gives up the server's identity */
+#include "backup/restore/swap.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "backup/base/task.h"
+#include "backup/base/tool.h"
+#include "backup/restore/restore.h"
+#include "common/base/clock.h"
+#include "common/base/io.h"
+#include "common/base/note.h"
+#include "db/rebuild_lines.h"
+#include "db/server_process.h"
+
+#define PLACES_NOTE "restore.places" /* below data_dir: a server with half of its files cannot be asked */
+#define POLL_US 20000u
+#define LOCK_US 20000000u
+#define STOP_US 5000000u
+
+struct path {
+    char text[PATH_MAX];
+};
+
+static const struct field place_fields[] = {FIELD_OF_CHARS(struct local_places, datadir),
+                                            FIELD_OF_CHARS(struct local_places, binlog_index),
+                                            FIELD_OF_CHARS(struct local_places, relay_index), FIELD_END};
+
+static struct path agent_file(const struct swap *swap, const char *name)
+{
+    struct path path;
+
+    snprintf(path.text, sizeof path.text, "%s/%s", swap->command->settings.data_dir, name);
+    return path;
+}
+
+/* The folder is the agent's, so root follows no link there, and writes to no file that exists. */
+static enum error_code write_agent_file(const struct swap *swap, const char *name, const char *text,
+                                        struct error *err)
+{
+    struct path path = agent_file(swap, name), temporary = agent_file(swap, "restore.XXXXXX");
+    int fd = mkostemp(temporary.text, O_CLOEXEC);
+    enum error_code code = ERR_OK;
+    struct stat folder;
+
+    if (fd < 0 || stat(swap->command->settings.data_dir, &folder) != 0 ||
+        fchown(fd, folder.st_uid, folder.st_gid) != 0 || dprintf(fd, "%s", text) < 0 || fsync(fd) != 0 ||
+        rename(temporary.text, path.text) != 0 || !io_sync_folder_of(path.text)) {
+        code = error_set(err, ERR_IO, "%s cannot be written: %s", path.text, strerror(errno));
+        unlink(temporary.text);
+    }
+    io_close(&fd);
+    return code;
+}
+
+/* flock(2) has no descriptor to wait on. */
+static enum error_code lock(const char *path, const char *holder, int *fd, struct error *err)
+{
+    uint64_t until_us = clock_now_us() + LOCK_US;
+    enum error_code code = ERR_OK;
+
+    *fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (*fd < 0)
+        return error_set(err, ERR_IO, "%s cannot be opened: %s", path, strerror(errno));
+    while (code == ERR_OK && flock(*fd, LOCK_EX | LOCK_NB) != 0) {
+        if (errno != EWOULDBLOCK)
+            code = error_set(err, ERR_IO, "%s cannot be locked: %s", path, strerror(errno));
+        else if (clock_now_us() >= until_us)
+            code = error_set(err, ERR_BUSY, "%s is locked by %s; see mhactl status", path, holder);
+        else
+            code = task_pause(POLL_US, err);
+    }
+    if (code != ERR_OK)
+        io_close(fd);
+    return code;
+}
+
+/* ---- the script ---- */
+
+/* Beside this program, or where the packages put it. */
+static struct path find_script(const char *name)
+{
+    static const char *const folders[] = {"", "/../libexec/mha4rdb"};
+    struct path path;
+
+    for (unsigned i = 0; i < 2 && realpath("/proc/self/exe", path.text); i++) {
+        *strrchr(path.text, '/') = '\0';
+        text_append(path.text, sizeof path.text, "%s/%s", folders[i], name);
+        if (access(path.text, X_OK) == 0)
+            return path;
+    }
+    snprintf(path.text, sizeof path.text, "/usr/libexec/mha4rdb/%s", name);
+    return path;
+}
+
+static enum error_code run_order(void *order, struct error *err)
+{
+    if (chdir("/") != 0) /* this user may be unable to read root's directory */
+        return error_set(err, ERR_IO, "cannot change to /: %s", strerror(errno));
+    return tool_run(order, TASK_FOR_EVER, err);
+}
+
+static enum error_code run_script(const struct swap *swap, const char *step, struct error *err)
+{
+    const struct local_kind *kind = swap->command->kind->local;
+    const char *const options[][2] = {{"restored", step},
+                                      {"datadir", swap->places.datadir},
+                                      {"log-index", swap->places.binlog_index},
+                                      {"log-index", swap->places.relay_index}};
+    struct path script = find_script(kind->script);
+    char words[4][BACKUP_PATH_BYTES + 16];
+    const char *argv[7] = {script.text};
+    struct tool_order order = {
+        .argv = argv, .in = swap->lock, .out = open("/dev/null", O_WRONLY | O_CLOEXEC)};
+    unsigned count = 1;
+    enum error_code code;
+
+    for (unsigned i = 0; i < 4; i++) {
+        snprintf(words[i], sizeof words[i], "--%s=%s", options[i][0], options[i][1]);
+        if (options[i][1][0])
+            argv[count++] = words[i];
+    }
+    argv[count] = kind->option;
+    code = restore_as_server(swap->command, run_order, &order, err);
+    io_close(&order.out);
+    return code;
+}
+
+/* ---- where the files are ---- */
+
+static void recall_places(struct swap *swap)
+{
+    char text[4 * sizeof swap->places];
+    struct words words;
+
+    note_read(agent_file(swap, PLACES_NOTE).text, text, sizeof text);
+    if (words_read(&words, text))
+        fields_read(&words, "", place_fields, &swap->places);
+    words_free(&words);
+}
+
+static enum error_code note_places(const struct swap *swap, struct error *err)
+{
+    struct text text = {0};
+    enum error_code code;
+
+    fields_write(&text, "", place_fields, &swap->places);
+    code = text.failed ? error_set(err, ERR_NO_MEMORY, "no memory")
+                       : write_agent_file(swap, PLACES_NOTE, text.data, err);
+    text_free(&text);
+    return code;
+}
+
+static enum error_code resolve(const char *path, char out[BACKUP_PATH_BYTES], struct error *err)
+{
+    char real[PATH_MAX];
+
+    if (!realpath(path, real))
+        return error_set(err, ERR_REFUSED, "the data directory %s: %s", path, strerror(errno));
+    if (strlen(real) >= BACKUP_PATH_BYTES)
+        return error_set(err, ERR_REFUSED, "the path of the data directory is too long: %s", real);
+    strcpy(out, real);
+    return ERR_OK;
+}
+
+static enum error_code find_places(struct swap *swap, struct error *err)
+{
+    const struct command *command = swap->command;
+    char named[BACKUP_PATH_BYTES] = "", *datadir = swap->places.datadir;
+
+    if (command->options.datadir && resolve(command->options.datadir, named, err) != ERR_OK)
+        return err->code;
+    if (!command->settings.member) {
+        error_set(err, ERR_REFUSED, "this host is not a member of a cluster");
+    } else if (command->kind->local->ask(&command->settings.database, &swap->places, err) == ERR_OK) {
+        if (resolve(datadir, datadir, err) != ERR_OK)
+            return err->code;
+        if (named[0] && strcmp(named, datadir) != 0)
+            return error_set(err, ERR_REFUSED, "the server runs in %s, not in %s; leave out --datadir",
+                             datadir, named);
+        return note_places(swap, err);
+    } else if (swap->was_unfinished) {
+        recall_places(swap);
+    }
+    if (named[0] && strcmp(named, datadir) != 0) {
+        swap->places = (struct local_places){0};
+        strcpy(datadir, named);
+    }
+    if (datadir[0])
+        return ERR_OK;
+    return error_prefix(
+        err, "the server cannot be asked for its data directory, so name that with --datadir DIRECTORY");
+}
+
+enum error_code swap_open(const struct command *command, struct swap *swap, struct error *err)
+{
+    *swap = (struct swap){.command = command, .lock = -1};
+    if (geteuid() != 0)
+        return error_set(err, ERR_REFUSED, "this replaces the server's files: run it as root");
+    swap->was_unfinished =
+        command->settings.member && access(agent_file(swap, REBUILD_CHILD_MARKER).text, F_OK) == 0;
+    if (find_places(swap, err) != ERR_OK ||
+        lock(swap->places.datadir, "another restore or a rebuild", &swap->lock, err) != ERR_OK)
+        return err->code;
+    snprintf(swap->staged, sizeof swap->staged, "%s/.mha4rdb-new", swap->places.datadir);
+    return run_script(swap, "clear", err);
+}
+
+enum error_code swap_check(const struct swap *swap, struct error *err)
+{
+    return run_script(swap, "check", err);
+}
+
+enum error_code swap_files(struct swap *swap, bool as_replica, struct error *err)
+{
+    task_phase("replacing the server's files", 0);
+    swap->touched = true;
+    if (run_script(swap, as_replica ? "replica" : "new", err) != ERR_OK)
+        return err->code;
+    if (swap->command->settings.member) /* the worker's note of the old data's epoch record */
+        unlink(agent_file(swap, "dbworker.lock.epoch").text);
+    return ERR_OK;
+}
+
+void swap_close(struct swap *swap)
+{
+    struct error ignored;
+
+    if (swap->lock < 0)
+        return;
+    task_clean_up();
+    run_script(swap, "clear", &ignored);
+    io_close(&swap->lock);
+}
+
+/* ---- a member's server ---- */
+
+/* A command of agent.conf. It is no tool: what it starts must outlive this process. */
+static enum error_code run_line(const struct db_settings *settings, const char *line, struct error *err)
+{
+    const char *const argv[] = {"/bin/sh", "-c", line, NULL};
+    struct child child = CHILD_NONE;
+    char how[80];
+    bool well;
+    enum error_code code = child_start(
+        &child, &(struct child_order){.argv = argv, .in = -1, .out = STDERR_FILENO, .err = -1, .third = -1},
+        err);
+
+    if (code == ERR_OK)
+        code = task_wait(child.pidfd, POLLIN, clock_now_us() + MS_TO_US(settings->command_timeout_ms), err);
+    if (code == ERR_OK && child_reap(&child, how, sizeof how, &well) && !well)
+        code = error_set(err, ERR_IO, "`%s` %s", line, how);
+    child_leave(&child);
+    return code;
+}
+
+static enum error_code stop_server(const struct db_settings *settings, struct error *err)
+{
+    const char *const lines[] = {settings->stop, settings->kill};
+    struct server_process process;
+    enum error_code code = ERR_TIMEOUT;
+    pid_t pid = 0;
+
+    server_process_init(&process);
+    server_process_locate(settings->socket, &pid);
+    if (!server_process_attach(&process, pid)) /* it may be starting; the script checks that it is down */
+        return run_line(settings, settings->stop, err) == ERR_BUSY ? ERR_BUSY : ERR_OK;
+    for (unsigned i = 0; i < 2 && code == ERR_TIMEOUT; i++)
+        if ((code = run_line(settings, lines[i], err)) != ERR_BUSY)
+            code = task_wait(process.pidfd, POLLIN, clock_now_us() + STOP_US, err);
+    server_process_detach(&process);
+    if (code == ERR_TIMEOUT)
+        return error_set(err, ERR_IO, "the server cannot be stopped; check database.stop and database.kill");
+    return code;
+}
+
+enum error_code swap_stop(struct swap *swap, struct error *err)
+{
+    int worker;
+
+    task_phase("stopping the server", 0);
+    if (swap_check(swap, err) != ERR_OK ||
+        write_agent_file(swap, REBUILD_CHILD_MARKER,
+                         "A restore began to replace this node's database and did not finish.\n"
+                         "The agent does not use the data. Run the restore again, or rebuild this node.\n",
+                         err) != ERR_OK ||
+        lock(agent_file(swap, "dbworker.lock").text, "the agent's worker or a rebuild", &worker, err) !=
+            ERR_OK)
+        return err->code;
+    io_close(&worker);
+    return stop_server(&swap->command->settings.database, err);
+}
+
+enum error_code swap_start(struct swap *swap, struct error *err)
+{
+    const struct backup_settings *settings = &swap->command->settings;
+    const struct local_kind *kind = swap->command->kind->local;
+    uint64_t until_us = clock_now_us() + (uint64_t)settings->rebuild.timeout_s * 1000000u;
+    struct local_places now;
+    enum error_code code;
+
+    task_phase("starting the server", 0);
+    code = run_line(&settings->database, settings->database.start, err);
+    if (code == ERR_TIMEOUT)
+        code = ERR_OK;
+    while (code == ERR_OK && (code = kind->ask(&settings->database, &now, err)) == ERR_IO &&
+           clock_now_us() < until_us)
+        code = task_pause(POLL_US, err);
+    if (code == ERR_REFUSED)
+        return error_prefix(err,
+                            "the server has the accounts and passwords of the backup, and refuses the agent");
+    if (code == ERR_OK)
+        code = resolve(now.datadir, now.datadir, err);
+    if (code != ERR_OK)
+        return error_prefix(err, "the server does not come up");
+    if (strcmp(now.datadir, swap->places.datadir) != 0)
+        return error_set(err, ERR_REFUSED, "the server runs in %s, not in %s", now.datadir,
+                         swap->places.datadir);
+    return swap->touched && kind->settle ? kind->settle(&settings->database, err) : ERR_OK;
+}
+
+enum error_code swap_release(const struct swap *swap, struct error *err)
+{
+    struct path marker = agent_file(swap, REBUILD_CHILD_MARKER);
+
+    if ((unlink(marker.text) != 0 && errno != ENOENT) || !io_sync_folder_of(marker.text))
+        return error_set(err, ERR_IO, "%s cannot be removed: %s", marker.text, strerror(errno));
+    return ERR_OK;
+}
