@@ -121,6 +121,14 @@ $(BUILD)/gate/page_text.h: $(addprefix gate/page/page.,html css js)
 	$(Q)sed -e '/<style>/r gate/page/page.css' -e '/<script>/r gate/page/page.js' $< | \
 		sed -e 's/[\\"]/\\&/g' -e 's/.*/"&\\n"/' -e '1s/^/static const char page_text[] = /' -e '$$s/$$/;/' >$@
 
+# Each backup repository gets a README, and a script that ends with its server's part.
+c_string = echo 'static const char $(1)[] ='; sed -e 's/[\\"?]/\\&/g' -e 's/.*/"&\\n"/' $(2); echo ';'
+$(BUILD)/backup/repository/repository.o: $(BUILD)/backup/repository/texts.h
+$(BUILD)/backup/repository/texts.h: backup/repository/README.in $(wildcard backup/*/by-hand.sh)
+	@mkdir -p $(@D)
+	$(Q){ $(call c_string,readme_text,$<); $(foreach server,mysql postgres, \
+		$(call c_string,$(server)_text,backup/repository/by-hand.sh $(wildcard backup/$(server)/by-hand.sh));) } >$@
+
 $(COMMON_LIB): $(call objects,common/*) $(PROTO_O)
 $(DB_LIB): $(call objects,db db/position db/mysql)
 $(POSTGRES_LIB): $(call library_of,db/postgres db/opengauss rebuild/postgres backup/postgres)

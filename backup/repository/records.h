@@ -52,8 +52,9 @@ struct manifest {
 
 enum verdict {
     VERDICT_VERIFIED,
-    VERDICT_FAILED,  /* the copy itself may be sound */
-    VERDICT_DAMAGED, /* it is not */
+    VERDICT_FAILED, /* without a sign of damage */
+    VERDICT_LOG_DAMAGED,
+    VERDICT_DAMAGED,
 };
 
 #endif

@@ -26,6 +26,10 @@ struct repository_owner {
 /* Also checks that the key is the repository's. */
 enum error_code repository_read_owner(struct repository *repository, struct repository_owner *out,
                                       struct error *err);
+/* Reads the owner. ERR_REFUSED: there is none. */
+enum error_code repository_check_present(struct repository *repository, struct error *err);
+/* Whether the owner that was last read is settings->identity. */
+bool repository_is_ours(const struct repository *repository);
 /* Creates the repository, with its README and script, or takes it over. */
 enum error_code repository_claim(struct repository *repository, const struct repository_owner *owner,
                                  struct error *err);
@@ -48,6 +52,7 @@ struct copy_entry {
     uint64_t verified_us; /* 0: never */
     uint64_t failed_us;   /* its last verification failed then, perhaps because of the log; 0: it did not */
     bool damaged;         /* a verification found the copy itself unusable, and none has passed since */
+    bool log_damaged;     /* likewise the log after it */
 };
 
 struct line {
@@ -114,6 +119,10 @@ void stream_writer_free(struct stream_writer *writer); /* NULL is allowed */
 enum error_code repository_get_stream(struct repository *repository, struct line_name line,
                                       const struct manifest *manifest, unsigned stream, int out,
                                       struct error *err);
+/* From a listing. ERR_CORRUPT: the sizes of the parts do not add up. */
+enum error_code repository_check_parts(struct repository *repository, struct line_name line,
+                                       const struct manifest *manifest, struct error *err);
+/* Checks the parts first. */
 enum error_code repository_put_manifest(struct repository *repository, struct line_name line,
                                         const struct manifest *manifest, struct error *err);
 enum error_code repository_read_manifest(struct repository *repository, struct line_name line,

@@ -1,0 +1,61 @@
+#include "backup/repository/chain.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/repository/names.h"
+
+static int by_epoch(const void *left, const void *right)
+{
+    const struct piece_name *a = left, *b = right;
+
+    return COMPARE(a->epoch, b->epoch) ?: COMPARE(a->number, b->number) ?: COMPARE(a->time_us, b->time_us) ?: COMPARE(a->previous_epoch, b->previous_epoch);
+}
+
+static bool may_precede(const struct piece_name *piece, const struct piece_name *next)
+{
+    if (piece->number + 1 == next->number)
+        return piece->epoch == next->previous_epoch;
+    return piece->number < next->number && piece->epoch <= next->previous_epoch;
+}
+
+size_t chain_select(struct piece_name *pieces, size_t count)
+{
+    size_t first = count - 1;
+
+    if (count == 0)
+        return 0;
+    qsort(pieces, count, sizeof *pieces, by_epoch);
+    for (size_t i = first; i-- > 0;)
+        if (may_precede(&pieces[i], &pieces[first]))
+            pieces[--first] = pieces[i];
+    memmove(pieces, pieces + first, (count - first) * sizeof *pieces);
+    return count - first;
+}
+
+struct span chain_run(const struct piece_name *chain, size_t count, size_t index)
+{
+    struct span run = {index, index};
+
+    while (run.first > 0 && chain[run.first - 1].number + 1 == chain[run.first].number)
+        run.first--;
+    while (run.last + 1 < count && chain[run.last].number + 1 == chain[run.last + 1].number)
+        run.last++;
+    return run;
+}
+
+size_t chain_at_time(const struct piece_name *chain, size_t count, uint64_t time_us)
+{
+    size_t index = 0;
+
+    while (index + 1 < count && chain[index].time_us + SECOND_US <= time_us)
+        index++;
+    return index;
+}
+
+size_t chain_find(const struct piece_name *chain, size_t count, const struct piece_name *piece)
+{
+    const struct piece_name *found = count ? bsearch(piece, chain, count, sizeof *chain, by_epoch) : NULL;
+
+    return found ? (size_t)(found - chain) : count;
+}

@@ -1,0 +1,23 @@
+/* chain.h - which of a line's pieces follow each other, from their names alone. Pure. */
+#ifndef MHA_BACKUP_REPOSITORY_CHAIN_H
+#define MHA_BACKUP_REPOSITORY_CHAIN_H
+
+#include "backup/repository/records.h"
+
+/* Reduces `pieces` to the chain, ascending, and returns its length. The chain runs backwards from the last piece of
+ * the highest epoch. Two neighbours have consecutive numbers only if the second follows the first. */
+size_t chain_select(struct piece_name *pieces, size_t count);
+
+/* Indices, both included. */
+struct span {
+    size_t first, last;
+};
+
+/* The part without a gap that has the piece `index`. */
+struct span chain_run(const struct piece_name *chain, size_t count, size_t index);
+/* The first piece that is not older than the second of `time_us`, or else the last. `count` is not 0. */
+size_t chain_at_time(const struct piece_name *chain, size_t count, uint64_t time_us);
+/* Its index; `count` if it is not on the chain. */
+size_t chain_find(const struct piece_name *chain, size_t count, const struct piece_name *piece);
+
+#endif

@@ -1,0 +1,238 @@
+#include "backup/repository/codec.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/repository/names.h"
+
+#define POSITION_BYTES (POSITION_ITEMS_MAX * 128)
+#define KEY_PREFIX "AGE-SECRET-KEY-1"
+#define KEY_LENGTH 74
+
+static bool take(char *to, size_t size, const char *text)
+{
+    return text && (size_t)snprintf(to, size, "%s", text) < size;
+}
+
+static bool parse_number(const char *text, uint64_t *out)
+{
+    if (!text || !*text || text[strspn(text, "0123456789")])
+        return false;
+    errno = 0;
+    *out = strtoull(text, NULL, 10);
+    return errno == 0;
+}
+
+static enum error_code damaged(struct error *err)
+{
+    return error_set(err, ERR_CORRUPT, "damaged: a field is missing or invalid");
+}
+
+static enum error_code check_format(uint64_t format, struct error *err)
+{
+    if (format > REPOSITORY_FORMAT)
+        return error_set(err, ERR_NEWER,
+                         "it has format %" PRIu64 ", but this release reads only format %d; upgrade mha4rdb",
+                         format, REPOSITORY_FORMAT);
+    return format ? ERR_OK : damaged(err);
+}
+
+char *codec_format_head(const struct piece_head *head)
+{
+    char from[POSITION_BYTES], to[POSITION_BYTES], *text;
+
+    if (!position_format(&head->from, from, sizeof from) || !position_format(&head->to, to, sizeof to) ||
+        strchr(head->detail, '\n') ||
+        asprintf(&text,
+                 "format %d\nfrom %s\nto %s\ntime_us %" PRIu64 "\nlatest_us %" PRIu64 "\nmark %" PRIu64
+                 "\nbytes %" PRIu64 "\ntransactions %" PRIu64 "\ndetail %s\n",
+                 REPOSITORY_FORMAT, from, to, head->time_us, head->latest_us, head->mark, head->bytes,
+                 head->transactions, head->detail) < 0)
+        return NULL;
+    return text;
+}
+
+/* Each line up to `end` is a string. */
+static const char *value_of(const char *line, const char *end, const char *key)
+{
+    size_t length = strlen(key);
+
+    for (; line < end; line += strlen(line) + 1)
+        if (strncmp(line, key, length) == 0 && line[length] == ' ')
+            return line + length + 1;
+    return NULL;
+}
+
+enum error_code codec_parse_head(char *text, struct piece_head *out, struct error *err)
+{
+    const char *end = text + strlen(text), *from, *to;
+    uint64_t format = 0;
+    bool sound;
+
+    for (char *rest = text; rest;)
+        strsep(&rest, "\n");
+    parse_number(value_of(text, end, "format"), &format);
+    from = value_of(text, end, "from");
+    to = value_of(text, end, "to");
+    sound = from && to && position_parse(from, &out->from) && position_parse(to, &out->to) &&
+            parse_number(value_of(text, end, "time_us"), &out->time_us) &&
+            parse_number(value_of(text, end, "latest_us"), &out->latest_us) &&
+            parse_number(value_of(text, end, "mark"), &out->mark) &&
+            parse_number(value_of(text, end, "bytes"), &out->bytes) &&
+            parse_number(value_of(text, end, "transactions"), &out->transactions) &&
+            take(out->detail, sizeof out->detail, value_of(text, end, "detail"));
+    return check_format(format, err) ?: sound ? ERR_OK : damaged(err);
+}
+
+static char *dump(json_t *object)
+{
+    char *bare = json_dumps(object, JSON_INDENT(2)), *text = NULL;
+
+    if (bare && asprintf(&text, "%s\n", bare) < 0)
+        text = NULL;
+    free(bare);
+    json_decref(object);
+    return text;
+}
+
+static enum error_code load(const char *text, json_t **object, struct error *err)
+{
+    json_error_t problem;
+
+    *object = json_loads(text, JSON_REJECT_DUPLICATES, &problem);
+    if (!*object)
+        return error_set(err, ERR_CORRUPT, "damaged: line %d is not valid JSON", problem.line);
+    return check_format((uint64_t)json_integer_value(json_object_get(*object, "format")), err);
+}
+
+static bool get_text(const json_t *object, const char *key, char *to, size_t size)
+{
+    return take(to, size, json_string_value(json_object_get(object, key)));
+}
+
+static bool get_number(const json_t *object, const char *key, uint64_t *out)
+{
+    const json_t *value = json_object_get(object, key);
+
+    *out = (uint64_t)json_integer_value(value);
+    return json_is_integer(value) && *out <= INT64_MAX;
+}
+
+static bool get_position(const json_t *object, const char *key, struct position *out)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+
+    return text && position_parse(text, out);
+}
+
+char *codec_format_manifest(const struct manifest *manifest)
+{
+    char from[POSITION_BYTES], to[POSITION_BYTES];
+    json_t *streams;
+
+    if (!position_format(&manifest->from, from, sizeof from) ||
+        !position_format(&manifest->to, to, sizeof to))
+        return NULL;
+    streams = json_array();
+    for (unsigned i = 0; i < manifest->stream_count; i++) {
+        const struct copy_stream *stream = &manifest->streams[i];
+
+        if (json_array_append_new(streams,
+                                  json_pack("{ss sI sI sI}", "name", stream->name, "parts",
+                                            (json_int_t)stream->parts, "bytes", (json_int_t)stream->bytes,
+                                            "stored_bytes", (json_int_t)stream->stored_bytes)) != 0) {
+            json_decref(streams);
+            return NULL;
+        }
+    }
+    /* The mark may need all 64 bits, which JSON's numbers lack. */
+    return dump(json_pack("{si ss ss sI sI ss ss ss ss so}", "format", REPOSITORY_FORMAT, "node",
+                          manifest->node, "server_version", manifest->server_version, "began_us",
+                          (json_int_t)manifest->began_us, "ended_us", (json_int_t)manifest->ended_us, "from",
+                          from, "to", to, "mark", path_format("%" PRIu64, manifest->mark).text, "detail",
+                          manifest->detail, "streams", streams));
+}
+
+static bool get_streams(const json_t *streams, struct manifest *out)
+{
+    if (!json_is_array(streams) || json_array_size(streams) > COPY_STREAMS_MAX)
+        return false;
+    for (; out->stream_count < json_array_size(streams); out->stream_count++) {
+        const json_t *object = json_array_get(streams, out->stream_count);
+        struct copy_stream *stream = &out->streams[out->stream_count];
+        uint64_t parts;
+
+        if (!get_text(object, "name", stream->name, sizeof stream->name) || !name_is_stream(stream->name) ||
+            !get_number(object, "parts", &parts) || parts == 0 || parts > INT32_MAX ||
+            !get_number(object, "bytes", &stream->bytes) ||
+            !get_number(object, "stored_bytes", &stream->stored_bytes))
+            return false;
+        stream->parts = (unsigned)parts;
+    }
+    return true;
+}
+
+enum error_code codec_parse_manifest(const char *text, struct manifest *out, struct error *err)
+{
+    json_t *object;
+    enum error_code code = load(text, &object, err);
+
+    memset(out, 0, sizeof *out);
+    if (!code &&
+        !(get_text(object, "node", out->node, sizeof out->node) &&
+          get_text(object, "server_version", out->server_version, sizeof out->server_version) &&
+          get_number(object, "began_us", &out->began_us) && get_number(object, "ended_us", &out->ended_us) &&
+          get_position(object, "from", &out->from) && get_position(object, "to", &out->to) &&
+          parse_number(json_string_value(json_object_get(object, "mark")), &out->mark) &&
+          get_text(object, "detail", out->detail, sizeof out->detail) &&
+          get_streams(json_object_get(object, "streams"), out)))
+        code = damaged(err);
+    json_decref(object);
+    return code;
+}
+
+char *codec_format_owner(const struct repository_owner *owner, const char *public_key)
+{
+    return dump(json_pack("{si ss ss ss}", "format", REPOSITORY_FORMAT, "identity", owner->identity, "kind",
+                          owner->kind, "public_key", public_key));
+}
+
+enum error_code codec_parse_owner(const char *text, struct repository_owner *out, char public_key[KEY_BYTES],
+                                  struct error *err)
+{
+    json_t *object;
+    enum error_code code = load(text, &object, err);
+
+    if (!code && !(get_text(object, "identity", out->identity, sizeof out->identity) && out->identity[0] &&
+                   get_text(object, "kind", out->kind, sizeof out->kind) &&
+                   get_text(object, "public_key", public_key, KEY_BYTES)))
+        code = damaged(err);
+    json_decref(object);
+    return code;
+}
+
+enum error_code codec_parse_key(char *file, size_t size, char key[KEY_BYTES], struct error *err)
+{
+    size_t kept = 0;
+    const char *line;
+
+    /* This drops byte-order marks, blanks, and the zeros of UTF-16. */
+    for (size_t i = 0; i < size; i++)
+        if (file[i] == '\n' || file[i] == '\r' || (file[i] > ' ' && file[i] <= '~'))
+            file[kept++] = file[i];
+    file[kept] = key[0] = '\0';
+    while ((line = strsep(&file, "\r\n"))) {
+        if (strncmp(line, KEY_PREFIX, strlen(KEY_PREFIX)) != 0)
+            continue;
+        if (strlen(line) != KEY_LENGTH)
+            return error_set(err, ERR_INVALID, "the key has %zu characters instead of %d", strlen(line),
+                             KEY_LENGTH);
+        if (key[0] && strcmp(key, line) != 0)
+            return error_set(err, ERR_INVALID, "it holds several keys; keep only that of the backups");
+        take(key, KEY_BYTES, line);
+    }
+    return key[0] ? ERR_OK : error_set(err, ERR_INVALID, "it is not a key: no line begins with " KEY_PREFIX);
+}

@@ -1,0 +1,49 @@
+/* job.h - a function that runs in a child process.
+ *
+ * Only jobs touch the storage: a system call on a hung share cannot be interrupted, but its process can be left
+ * behind. A job may block as it likes, and reports progress so that its parent can tell slow from hung. */
+#ifndef MHA_BACKUP_REPOSITORY_JOB_H
+#define MHA_BACKUP_REPOSITORY_JOB_H
+
+#include <stdint.h>
+
+#include "common/base/child.h"
+
+#define JOB_ALL UINT64_MAX
+
+/* Sees a copy of its parent's memory, and no descriptor but `file`. */
+typedef enum error_code job_work(const void *context, int file, struct error *err);
+
+struct job_order {
+    job_work *work;
+    const void *context;
+    int file; /* or a pipe; stays the caller's; 0: none */
+    unsigned timeout_s;
+    const char *subject; /* the file that its errors begin with */
+};
+
+/* Zeroed: none. */
+struct job {
+    struct child child;
+    struct job_shared *shared;
+    unsigned timeout_s;
+};
+
+enum error_code job_start(struct job *job, const struct job_order *order, struct error *err);
+/* Waits for a descriptor that depends on the job. ERR_TIMEOUT: it made no progress meanwhile. */
+enum error_code job_wait(struct job *job, int fd, short events, struct error *err);
+/* Returns its result; it is gone afterwards in every case. `bytes` (may be NULL) is the sum of its progress. */
+enum error_code job_finish(struct job *job, uint64_t *bytes, struct error *err);
+/* Allowed for one that is gone. */
+void job_stop(struct job *job);
+
+/* ---- inside a job ---- */
+
+void job_advance(uint64_t bytes);
+/* The sum so far. */
+uint64_t job_bytes(void);
+void job_set_subject(const char *subject);
+/* Copies up to `limit` bytes, as progress. */
+enum error_code job_copy(int in, int out, uint64_t limit, struct error *err);
+
+#endif

@@ -1,0 +1,27 @@
+/* pack.h - zstd and age, and the room that they work in. Descriptors stay the caller's. */
+#ifndef MHA_BACKUP_REPOSITORY_PACK_H
+#define MHA_BACKUP_REPOSITORY_PACK_H
+
+#include "backup/base/tool.h"
+#include "backup/repository/codec.h"
+
+struct pack_key {
+    char secret[KEY_BYTES], public[KEY_BYTES];
+    bool proven; /* it is the repository's, so a file that it does not open is damaged */
+};
+
+enum error_code pack_read_key(const char *path, struct pack_key *out, struct error *err);
+
+enum pack_step { PACK_COMPRESS, PACK_COMPRESS_IN_PARALLEL, PACK_ENCRYPT, PACK_DECRYPT, PACK_EXPAND };
+
+enum error_code pack_start(struct tool *tool, enum pack_step step, const struct pack_key *key, int in,
+                           int out, struct error *err);
+/* As tool_finish, but ERR_CORRUPT or ERR_REFUSED if age has rejected its input. */
+enum error_code pack_finish(struct tool *tool, const struct pack_key *key, struct error *err);
+
+/* The state directory if this user can write there, else $TMPDIR or /var/tmp. */
+const char *pack_scratch_folder(const struct backup_settings *settings);
+/* A file there without a name. */
+enum error_code pack_scratch_file(const struct backup_settings *settings, int *file, struct error *err);
+
+#endif

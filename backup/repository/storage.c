@@ -1,0 +1,207 @@
+#include "backup/repository/storage.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/io.h"
+
+#define TEXT_BYTES_MAX (1 << 20)
+#define DEPTH_ALL 3
+#define REMOVAL_BATCH_BYTES 16384 /* of names: rclone shows no progress within a batch */
+
+struct request {
+    const struct storage *storage;
+    const char *path;
+    unsigned depth;
+    bool create;
+};
+
+struct storage storage_of(const struct backup_settings *settings, const char *cluster)
+{
+    bool remote = strncmp(settings->repository, STORAGE_RCLONE, strlen(STORAGE_RCLONE)) == 0;
+
+    return (struct storage){remote ? &storage_rclone : &storage_directory, settings,
+                            path_join(settings->repository, cluster)};
+}
+
+enum error_code storage_start(const struct storage *storage, const char *path, struct job_order order,
+                              struct job *job, struct error *err)
+{
+    struct path subject = path_join(storage->root.text, path);
+
+    order.subject = subject.text;
+    order.timeout_s = storage->settings->timeout_s;
+    return job_start(job, &order, err);
+}
+
+enum error_code storage_run(const struct storage *storage, const char *path, struct job_order order,
+                            struct error *err)
+{
+    struct job job;
+
+    return storage_start(storage, path, order, &job, err) ?: job_finish(&job, NULL, err);
+}
+
+static enum error_code run(job_work *work, struct request request, int file, struct error *err)
+{
+    if (file < 0)
+        return error_set(err, ERR_IO, "cannot create a file in memory: %s", strerror(errno));
+    return storage_run(request.storage, request.path,
+                       (struct job_order){.work = work, .context = &request, .file = file}, err);
+}
+
+static enum error_code prepare(const void *context, int file, struct error *err)
+{
+    const struct request *request = context;
+
+    (void)file;
+    return request->storage->kind->prepare(request->storage, request->create, err);
+}
+
+enum error_code storage_prepare(const struct storage *storage, bool create, struct error *err)
+{
+    return storage->kind->prepare ? run(prepare, (struct request){storage, "", .create = create}, 0, err)
+                                  : ERR_OK;
+}
+
+static enum error_code list(const void *context, int file, struct error *err)
+{
+    const struct request *request = context;
+
+    return request->storage->kind->list(request->storage, request->path, request->depth, file, err);
+}
+
+enum error_code storage_list(const struct storage *storage, const char *folder, unsigned depth,
+                             storage_visit *visit, void *context, struct error *err)
+{
+    int file = io_memory_file("listing", "");
+    enum error_code code = run(list, (struct request){storage, folder, .depth = depth}, file, err);
+    FILE *listing = code ? NULL : fdopen(file, "r");
+    char row[sizeof(struct path)];
+
+    if (!listing) {
+        io_close(&file);
+        return code ?: error_set(err, ERR_NO_MEMORY, "out of memory");
+    }
+    for (rewind(listing); fgets(row, sizeof row, listing);) {
+        char *end;
+        long long bytes = strtoll(row, &end, 10);
+
+        end[strcspn(end, "\n")] = '\0';
+        if (end[0] == ';' && end[1] && !strstr(end, "../"))
+            visit(context, end + 1, bytes < 0 ? 0 : (uint64_t)bytes);
+    }
+    fclose(listing);
+    return ERR_OK;
+}
+
+static enum error_code put(const void *context, int file, struct error *err)
+{
+    const struct request *request = context;
+
+    lseek(file, 0, SEEK_SET);
+    return request->storage->kind->put(request->storage, request->path, file, JOB_ALL, err);
+}
+
+enum error_code storage_put_file(const struct storage *storage, const char *path, int file, struct error *err)
+{
+    return run(put, (struct request){storage, .path = path}, file, err);
+}
+
+enum error_code storage_put_text(const struct storage *storage, const char *path, const char *text,
+                                 struct error *err)
+{
+    int file = io_memory_file("text", text);
+    enum error_code code = storage_put_file(storage, path, file, err);
+
+    io_close(&file);
+    return code;
+}
+
+enum error_code storage_get(const struct storage *storage, const char *path, int out, struct error *err)
+{
+    uint64_t before = job_bytes();
+
+    if (storage->kind->get(storage, path, out, err))
+        return err->code;
+    return job_bytes() > before ? ERR_OK : error_set(err, ERR_CORRUPT, "the file is missing or empty");
+}
+
+static enum error_code get_text(const void *context, int file, struct error *err)
+{
+    const struct request *request = context;
+
+    if (storage_get(request->storage, request->path, file, err))
+        return err->code;
+    return job_bytes() > TEXT_BYTES_MAX ? error_set(err, ERR_CORRUPT, "damaged: it is too large") : ERR_OK;
+}
+
+enum error_code storage_get_text(const struct storage *storage, const char *path, char **text,
+                                 struct error *err)
+{
+    int file = io_memory_file("text", "");
+    enum error_code code = run(get_text, (struct request){storage, .path = path}, file, err);
+
+    *text = NULL;
+    if (!code) {
+        off_t size = lseek(file, 0, SEEK_END);
+
+        *text = calloc(1, (size_t)size + 1);
+        if (!*text || pread(file, *text, (size_t)size, 0) != size)
+            code = error_set(err, ERR_NO_MEMORY, "out of memory");
+    }
+    io_close(&file);
+    return code;
+}
+
+struct removal {
+    struct request request;
+    storage_pick *picks;
+    void *context;
+    struct text names;
+    struct error error;
+};
+
+static enum error_code remove_named(const void *context, int file, struct error *err)
+{
+    const struct request *request = context;
+
+    return request->storage->kind->remove(request->storage, request->path, file, err);
+}
+
+static void remove_batch(struct removal *removal)
+{
+    if (removal->names.failed)
+        error_set(&removal->error, ERR_NO_MEMORY, "out of memory");
+    if (!removal->error.code && removal->names.size > 0) {
+        int names = io_memory_file("names", removal->names.data);
+
+        removal->error.code = run(remove_named, removal->request, names, &removal->error);
+        io_close(&names);
+    }
+    text_clear(&removal->names);
+}
+
+static void consider(void *context, const char *name, uint64_t bytes)
+{
+    struct removal *removal = context;
+
+    if (!path_is_folder(name) && (!removal->picks || removal->picks(removal->context, name, bytes)))
+        text_add(&removal->names, "%s\n", name);
+    if (removal->names.size >= REMOVAL_BATCH_BYTES)
+        remove_batch(removal);
+}
+
+enum error_code storage_remove(const struct storage *storage, const char *folder, storage_pick *picks,
+                               void *context, struct error *err)
+{
+    struct removal removal = {.request = {storage, .path = folder}, .picks = picks, .context = context};
+    enum error_code code = storage_list(storage, folder, DEPTH_ALL, consider, &removal, err);
+
+    remove_batch(&removal);
+    text_free(&removal.names);
+    return removal.error.code ? error_set(err, removal.error.code, "%s", removal.error.text) : code;
+}

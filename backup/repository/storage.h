@@ -1,0 +1,71 @@
+/* storage.h - files in a directory or behind rclone. Paths are relative to the cluster's folder. */
+#ifndef MHA_BACKUP_REPOSITORY_STORAGE_H
+#define MHA_BACKUP_REPOSITORY_STORAGE_H
+
+#include "backup/base/settings.h"
+#include "backup/repository/job.h"
+#include "backup/repository/names.h"
+#include "common/base/text.h"
+
+struct storage;
+
+/* These run inside a job, and their errors do not name the file. `names` is a file with one path on each line. */
+struct storage_kind {
+    /* Optional. Makes sure that this user can write in the cluster's folder. */
+    enum error_code (*prepare)(const struct storage *storage, bool create, struct error *err);
+    /* Writes "SIZE;PATH\n" for each entry. A missing folder is empty. */
+    enum error_code (*list)(const struct storage *storage, const char *folder, unsigned depth, int out,
+                            struct error *err);
+    /* Stores the next `limit` bytes of a pipe, or JOB_ALL of a file. */
+    enum error_code (*put)(const struct storage *storage, const char *path, int in, uint64_t limit,
+                           struct error *err);
+    /* A missing file is empty. */
+    enum error_code (*get)(const struct storage *storage, const char *path, int out, struct error *err);
+    /* Optional. Copies those that exist to the same paths under the local `directory`. */
+    enum error_code (*get_many)(const struct storage *storage, int names, const char *directory,
+                                struct error *err);
+    /* Also removes the folders that become empty. */
+    enum error_code (*remove)(const struct storage *storage, const char *folder, int names,
+                              struct error *err);
+};
+
+extern const struct storage_kind storage_directory, storage_rclone;
+
+#define STORAGE_RCLONE "rclone:"
+
+struct storage {
+    const struct storage_kind *kind;
+    const struct backup_settings *settings;
+    struct path root; /* as people name it */
+};
+
+/* With an empty `cluster` its root is the folder of all clusters. */
+struct storage storage_of(const struct backup_settings *settings, const char *cluster);
+/* Starts a job whose subject is `path`. */
+enum error_code storage_start(const struct storage *storage, const char *path, struct job_order order,
+                              struct job *job, struct error *err);
+enum error_code storage_run(const struct storage *storage, const char *path, struct job_order order,
+                            struct error *err);
+enum error_code storage_prepare(const struct storage *storage, bool create, struct error *err);
+
+/* `name` is relative to the listed folder; that of a folder ends with a slash. */
+typedef void storage_visit(void *context, const char *name, uint64_t bytes);
+/* In any order. A `depth` of 1 leaves out what is in its folders. */
+enum error_code storage_list(const struct storage *storage, const char *folder, unsigned depth,
+                             storage_visit *visit, void *context, struct error *err);
+enum error_code storage_put_file(const struct storage *storage, const char *path, int file,
+                                 struct error *err);
+enum error_code storage_put_text(const struct storage *storage, const char *path, const char *text,
+                                 struct error *err);
+/* The caller frees *text. ERR_CORRUPT: it is missing, or far too large. */
+enum error_code storage_get_text(const struct storage *storage, const char *path, char **text,
+                                 struct error *err);
+/* Inside a job. ERR_CORRUPT: it is missing. */
+enum error_code storage_get(const struct storage *storage, const char *path, int out, struct error *err);
+
+/* Removes the files under `folder` for which `picks` is true; NULL picks all. */
+typedef bool storage_pick(void *context, const char *name, uint64_t bytes);
+enum error_code storage_remove(const struct storage *storage, const char *folder, storage_pick *picks,
+                               void *context, struct error *err);
+
+#endif

@@ -1,0 +1,258 @@
+/* A copy's streams: this process | zstd | age | a job that stores the parts, and the same way back. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "backup/base/task.h"
+#include "backup/repository/internal.h"
+#include "common/base/io.h"
+
+#define BUFFER_BYTES (256 << 10)
+
+struct pipeline {
+    struct repository *repository;
+    struct path folder;
+    struct copy_stream stream;
+    int plain; /* our end, which does not block */
+    struct tool zstd, age;
+    struct job job;
+};
+
+struct stream_writer {
+    struct pipeline pipeline;
+    struct manifest *manifest;
+    size_t buffered; /* so that small additions do not each wake zstd */
+    char buffer[BUFFER_BYTES];
+};
+
+static struct path begin_part(const struct pipeline *pipeline, unsigned part)
+{
+    struct path path = path_join(pipeline->folder.text, name_of_part(pipeline->stream.name, part).text);
+
+    job_set_subject(path_join(pipeline->repository->storage.root.text, path.text).text);
+    return path;
+}
+
+static enum error_code put_parts(const void *context, int in, struct error *err)
+{
+    const struct pipeline *pipeline = context;
+    const struct storage *storage = &pipeline->repository->storage;
+
+    for (unsigned part = 0;; part++) {
+        struct pollfd more = {.fd = in, .events = POLLIN};
+
+        if (task_poll(&more, 1, TASK_FOR_EVER, err))
+            return err->code;
+        if (!(more.revents & POLLIN))
+            return ERR_OK;
+        if (storage->kind->put(storage, begin_part(pipeline, part).text, in, pipeline->repository->part_bytes,
+                               err))
+            return err->code;
+    }
+}
+
+static enum error_code get_parts(const void *context, int out, struct error *err)
+{
+    const struct pipeline *pipeline = context;
+    enum error_code code = ERR_OK;
+
+    for (unsigned part = 0; !code && part < pipeline->stream.parts; part++)
+        code = storage_get(&pipeline->repository->storage, begin_part(pipeline, part).text, out, err);
+    /* If age has stopped reading, it knows the cause. */
+    return poll(&(struct pollfd){.fd = out}, 1, 0) > 0 ? ERR_OK : code;
+}
+
+static enum error_code start(struct pipeline *pipeline, bool writes, struct error *err)
+{
+    const struct pack_key *key = &pipeline->repository->key;
+    int plain[2] = {-1, -1}, between[2] = {-1, -1}, packed[2] = {-1, -1};
+    enum error_code code = tool_pipe(plain, err) ?: tool_pipe(between, err) ?: tool_pipe(packed, err);
+    struct job_order order = {
+        .work = writes ? put_parts : get_parts, .context = pipeline, .file = packed[!writes]};
+
+    pipeline->zstd = pipeline->age = TOOL_NONE;
+    if (writes) {
+        code = code ?: pack_start(&pipeline->zstd, PACK_COMPRESS_IN_PARALLEL, key, plain[0], between[1], err);
+        code = code ?: pack_start(&pipeline->age, PACK_ENCRYPT, key, between[0], packed[1], err);
+    } else {
+        code = code ?: pack_start(&pipeline->age, PACK_DECRYPT, key, packed[0], between[1], err);
+        code = code ?: pack_start(&pipeline->zstd, PACK_EXPAND, key, between[0], plain[1], err);
+    }
+    code = code
+               ?: storage_start(&pipeline->repository->storage, pipeline->folder.text, order, &pipeline->job,
+                                err);
+    pipeline->plain = plain[writes];
+    fcntl(pipeline->plain, F_SETFL, O_NONBLOCK);
+    io_close(&plain[!writes]);
+    for (int i = 0; i < 2; i++) {
+        io_close(&between[i]);
+        io_close(&packed[i]);
+    }
+    return code;
+}
+
+static void stop(struct pipeline *pipeline)
+{
+    job_stop(&pipeline->job);
+    tool_stop(&pipeline->age);
+    tool_stop(&pipeline->zstd);
+    io_close(&pipeline->plain);
+}
+
+static enum error_code blame(const struct pipeline *pipeline, enum error_code code, struct error *err)
+{
+    struct path parts = path_format("%s/%s.%s", pipeline->folder.text, pipeline->stream.name,
+                                    pipeline->stream.parts == 1 ? "0000" : "*");
+
+    return repository_blame(pipeline->repository, parts.text, code, err);
+}
+
+/* One failure brings down the rest; the cause is the one nearest to the storage. */
+static enum error_code finish(struct pipeline *pipeline, struct error *err)
+{
+    const struct pack_key *key = &pipeline->repository->key;
+    enum error_code code;
+
+    io_close(&pipeline->plain);
+    code = job_finish(&pipeline->job, &pipeline->stream.stored_bytes, err);
+    code = code ?: blame(pipeline, pack_finish(&pipeline->age, key, err), err);
+    return code ?: blame(pipeline, pack_finish(&pipeline->zstd, key, err), err);
+}
+
+enum error_code stream_writer_open(struct repository *repository, struct line_name line,
+                                   struct manifest *manifest, const char *stream, struct stream_writer **out,
+                                   struct error *err)
+{
+    struct stream_writer *writer;
+
+    *out = NULL;
+    if (!name_is_stream(stream))
+        return error_set(err, ERR_INVALID, "\"%s\" is not a valid name for a stream", stream);
+    writer = calloc(1, sizeof *writer);
+    if (!writer)
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    writer->manifest = manifest;
+    writer->pipeline.repository = repository;
+    writer->pipeline.folder = path_in_copy(line, manifest->name, "");
+    strcpy(writer->pipeline.stream.name, stream);
+    if (start(&writer->pipeline, true, err)) {
+        stream_writer_free(writer);
+        return err->code;
+    }
+    *out = writer;
+    return ERR_OK;
+}
+
+static enum error_code send_all(struct pipeline *pipeline, const char *data, size_t size, struct error *err)
+{
+    enum error_code code =
+        pipeline->plain < 0 ? error_set(err, ERR_INTERNAL, "the stream has ended") : ERR_OK;
+
+    while (!code && size > 0 && !(code = job_wait(&pipeline->job, pipeline->plain, POLLOUT, err))) {
+        ssize_t sent = write(pipeline->plain, data, size);
+
+        if (sent >= 0) {
+            data += sent;
+            size -= (size_t)sent;
+        } else if (errno != EAGAIN && errno != EINTR) {
+            code = finish(pipeline, err) ?: error_set(err, ERR_IO, "zstd stopped reading");
+        }
+    }
+    if (code)
+        stop(pipeline);
+    return code;
+}
+
+static enum error_code flush(struct stream_writer *writer, struct error *err)
+{
+    size_t size = writer->buffered;
+
+    writer->buffered = 0;
+    return send_all(&writer->pipeline, writer->buffer, size, err);
+}
+
+enum error_code stream_writer_add(struct stream_writer *writer, const void *data, size_t size,
+                                  struct error *err)
+{
+    bool large = size >= BUFFER_BYTES / 4;
+
+    if ((large || writer->buffered + size > BUFFER_BYTES) && flush(writer, err))
+        return err->code;
+    writer->pipeline.stream.bytes += size;
+    task_advance(size);
+    if (large || size == 0)
+        return send_all(&writer->pipeline, data, size, err);
+    memcpy(writer->buffer + writer->buffered, data, size);
+    writer->buffered += size;
+    return ERR_OK;
+}
+
+enum error_code stream_writer_finish(struct stream_writer *writer, struct error *err)
+{
+    struct copy_stream *stream = &writer->pipeline.stream;
+    struct manifest *manifest = writer->manifest;
+
+    if (manifest->stream_count == COPY_STREAMS_MAX)
+        return error_set(err, ERR_REFUSED, "a copy can have at most %d streams", COPY_STREAMS_MAX);
+    if (flush(writer, err) || finish(&writer->pipeline, err))
+        return err->code;
+    stream->parts = (unsigned)((stream->stored_bytes - 1) / writer->pipeline.repository->part_bytes + 1);
+    manifest->streams[manifest->stream_count++] = *stream;
+    return ERR_OK;
+}
+
+void stream_writer_free(struct stream_writer *writer)
+{
+    if (writer)
+        stop(&writer->pipeline);
+    free(writer);
+}
+
+/* Moves what the readable pipe `in` has; *moved is 0 at its end. */
+static enum error_code relay(int in, int out, ssize_t *moved, struct error *err)
+{
+    char buffer[64 << 10];
+
+    while ((*moved = splice(in, NULL, out, NULL, 1 << 20, SPLICE_F_NONBLOCK)) < 0 && errno == EAGAIN)
+        if (task_wait(out, POLLOUT, TASK_FOR_EVER, err))
+            return err->code;
+    if (*moved >= 0)
+        return ERR_OK;
+    *moved = read(in, buffer, sizeof buffer);
+    return *moved < 0 ? error_set(err, ERR_IO, "%s", strerror(errno))
+                      : task_write(out, buffer, (size_t)*moved, err);
+}
+
+enum error_code repository_get_stream(struct repository *repository, struct line_name line,
+                                      const struct manifest *manifest, unsigned stream, int out,
+                                      struct error *err)
+{
+    struct pipeline pipeline = {.repository = repository,
+                                .folder = path_in_copy(line, manifest->name, ""),
+                                .stream = manifest->streams[stream]};
+    enum error_code code = start(&pipeline, false, err);
+    uint64_t bytes = 0;
+    ssize_t moved;
+
+    while (!code && !(code = job_wait(&pipeline.job, pipeline.plain, POLLIN, err))) {
+        code = relay(pipeline.plain, out, &moved, err);
+        if (code == ERR_IO)
+            error_prefix(err, "cannot write the unpacked copy");
+        if (code || moved == 0)
+            break;
+        bytes += (uint64_t)moved;
+        task_advance((uint64_t)moved);
+    }
+    code = code ?: finish(&pipeline, err);
+    if (!code && bytes != pipeline.stream.bytes)
+        code = blame(&pipeline,
+                     error_set(err, ERR_CORRUPT, "damaged: it holds %" PRIu64 " bytes instead of %" PRIu64,
+                               bytes, pipeline.stream.bytes),
+                     err);
+    stop(&pipeline);
+    return code;
+}
