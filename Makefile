@@ -66,7 +66,7 @@ LIBRARY_LIB := $(BUILD)/liblibrary.a
 SIM_LIB := $(BUILD)/libsim.a
 
 PROGRAMS := mha4rdb-agent mha4rdb-dbworker mha4rdb-rebuild mha4rdb-vipd mha4rdb-arbiter mha4rdb-gate mha4rdb-hooks mhactl mariadb-trim-binlog
-PROGRAMS += mha4rdb-dbworker-postgresql mha4rdb-rebuild-postgresql
+PROGRAMS += mha4rdb-backup mha4rdb-dbworker-postgresql mha4rdb-rebuild-postgresql mha4rdb-backup-postgresql
 BINARIES := $(PROGRAMS:%=$(BUILD)/%)
 
 UNIT_TESTS := $(patsubst tests/unit/%.c,$(BUILD)/tests/unit/%,$(wildcard tests/unit/test_*.c))
