@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "backup/archive/service.h"
 #include "backup/base/command.h"
 #include "backup/base/task.h"
 #include "backup/init.h"
@@ -37,6 +38,8 @@ static enum error_code restore(struct command *command, struct error *err)
 
 static const struct verb verbs[] = {
     {"init", "REPOSITORY [--key FILE] [--rclone-config FILE] [--take-over] [--yes]", backup_init, true},
+    {"now", "", backup_now, false},
+    {"off", "", backup_off, true},
     {"restore", "--to TARGET [--line NUMBER] --into DIRECTORY | --over [--yes] [--reason TEXT] " ELSEWHERE,
      restore, false},
     {0},
@@ -248,7 +251,7 @@ static int run_service(struct command *command, int argc, char **argv, const str
         fprintf(stderr, "mha4rdb-backup: %s\n", err.text);
         return PROGRAM_EXIT_USAGE;
     }
-    if (program.check_only)
+    if (program.check_only || backup_serve(command, &err) == ERR_OK)
         return 0;
     log_error("%s", err.text);
     return PROGRAM_EXIT_FATAL;

@@ -1,0 +1,278 @@
+#include "backup/archive/archiver.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "backup/archive/state_dir.h"
+#include "backup/archive/survey.h"
+#include "backup/base/task.h"
+#include "backup/kind.h"
+#include "common/base/clock.h"
+#include "common/base/io.h"
+#include "common/base/repeat.h"
+
+struct archiver {
+    const struct command *command;
+    uint64_t epoch;
+    struct repository *repository;
+    struct log_source *source;
+    struct repeat complaint;
+
+    Mha__ControlReply *reply;
+    struct status_view view;
+    uint64_t incarnation; /* of the server that `goal` is of */
+    struct position goal; /* settled at goal_us, wall clock */
+    uint64_t goal_us;
+    bool behind; /* the goal stands until it is reached */
+
+    /* The end of the newest line. */
+    uint64_t loaded_us; /* 0: it must be read again */
+    struct line_name line;
+    struct piece_name last;
+    struct piece_head end;
+    char why_new[ERROR_TEXT_BYTES]; /* "": it goes on */
+    uint64_t stored_us;
+};
+
+static enum error_code ask_agent(struct archiver *archiver, struct error *err)
+{
+    if (survey_agent(archiver->command, &archiver->reply, &archiver->view, err) != ERR_OK)
+        return err->code;
+    if (next_own_epoch(&archiver->view) != archiver->epoch)
+        return error_set(err, ERR_NOT_LEADER, "this node is no longer the primary");
+    return ERR_OK;
+}
+
+static const Mha__DbObservation *database(const struct archiver *archiver)
+{
+    return status_view_self(&archiver->view)->database;
+}
+
+static void end_line(struct archiver *archiver, const char *why)
+{
+    snprintf(archiver->why_new, sizeof archiver->why_new, "%s", why ? why : "");
+}
+
+static enum error_code read_end(struct archiver *archiver, const struct line *line, struct error *err)
+{
+    enum error_code code;
+
+    archiver->line = line->name;
+    if (!line->piece_count) {
+        end_line(archiver, line->name.number ? "the last line has no log" : "the repository has none yet");
+        return ERR_OK;
+    }
+    if (!repository_owns_line(archiver->repository, line->name)) {
+        end_line(archiver, "this cluster has taken over the repository");
+        return ERR_OK;
+    }
+    archiver->last = line->pieces[line->piece_count - 1];
+    if (archiver->last.epoch > archiver->epoch)
+        return error_set(err, ERR_REFUSED,
+                         "the repository has log of epoch %llu, but this is epoch %llu; if the cluster was "
+                         "set up again, run mhactl backup init %s --take-over",
+                         (unsigned long long)archiver->last.epoch, (unsigned long long)archiver->epoch,
+                         archiver->command->settings.repository);
+    code = repository_read_head(archiver->repository, line->name, &archiver->last, &archiver->end, err);
+    if (code == ERR_CORRUPT)
+        end_line(archiver, err->text);
+    else if (code != ERR_OK)
+        return code;
+    else
+        end_line(archiver, next_why_new_line(archiver->view.status, archiver->last.epoch));
+    return ERR_OK;
+}
+
+/* After every error, and now and then: files may have been removed. */
+static enum error_code load(struct archiver *archiver, struct error *err)
+{
+    const struct backup_settings *settings = &archiver->command->settings;
+    struct line line = {0};
+    enum error_code code;
+
+    if (archiver->loaded_us && clock_now_us() < archiver->loaded_us + next_survey_period_us(settings))
+        return ERR_OK;
+    repository_close(archiver->repository);
+    archiver->repository = NULL;
+    if (repository_open(settings, &archiver->repository, err) != ERR_OK ||
+        ask_agent(archiver, err) != ERR_OK ||
+        spool_send(settings, archiver->repository, archiver->epoch, err) != ERR_OK)
+        return err->code;
+    task_phase("reading the repository", 0);
+    code = survey_newest_line(archiver->repository, &line, err);
+    if (code == ERR_OK)
+        code = read_end(archiver, &line, err);
+    line_free(&line);
+    archiver->loaded_us = clock_now_us();
+    return code;
+}
+
+static enum error_code set_goal(struct archiver *archiver, struct error *err)
+{
+    struct position executed;
+
+    if (ask_agent(archiver, err) != ERR_OK)
+        return err->code;
+    if (!archiver->view.status->settled[0] ||
+        !position_parse(archiver->view.status->settled, &archiver->goal))
+        return error_set(
+            err, ERR_BUSY,
+            "the agent does not know yet which transactions the replicas hold; see mhactl status");
+    archiver->goal_us = archiver->view.wall_us;
+    archiver->incarnation = database(archiver)->incarnation;
+    /* In a new epoch the members that count may still be behind what an earlier one settled. */
+    if (!archiver->why_new[0] && position_contains(&archiver->end.to, &archiver->goal) &&
+        position_parse(database(archiver)->executed, &executed) &&
+        position_contains(&executed, &archiver->end.to))
+        archiver->goal = archiver->end.to;
+    return ERR_OK;
+}
+
+/* The next piece, or the first of a new line. *plain is replaced. */
+static enum error_code fetch(struct archiver *archiver, struct piece_head *head, int *plain,
+                             struct error *err)
+{
+    const struct backup_settings *settings = &archiver->command->settings;
+    const struct log_kind *log = archiver->command->kind->log;
+
+    task_phase("reading the server's log", 0);
+    io_close(plain);
+    *head = (struct piece_head){.from = archiver->end.to, .mark = archiver->end.mark};
+    if (state_dir_scratch(settings, plain, err) != ERR_OK ||
+        (archiver->why_new[0] &&
+         log->begin(archiver->source, &archiver->goal, &head->from, &head->mark, err) != ERR_OK))
+        return err->code;
+    return log->fetch(archiver->source, &archiver->goal, head, *plain, err);
+}
+
+static void release_log(struct archiver *archiver)
+{
+    const struct log_kind *log = archiver->command->kind->log;
+    struct error err;
+
+    if (!log->release)
+        return;
+    task_phase("releasing the server's log", 0);
+    if (log->release(archiver->source, &archiver->end.to, &err) != ERR_OK &&
+        repeat_is_due(&archiver->complaint, clock_now_us(), err.text))
+        log_warning("cannot tell the server how much log to keep: %s", err.text);
+}
+
+static enum error_code store(struct archiver *archiver, struct piece_head *head, int plain, struct error *err)
+{
+    const struct backup_settings *settings = &archiver->command->settings;
+    struct piece_name name = {.number = 1, .epoch = archiver->epoch};
+    struct line_name line = archiver->line;
+    bool begins = archiver->why_new[0];
+
+    /* What was read is this epoch's log only if the epoch and the server have lasted. */
+    if (ask_agent(archiver, err) != ERR_OK)
+        return err->code;
+    if (database(archiver)->incarnation != archiver->incarnation)
+        return error_set(err, ERR_BUSY, "the server restarted while its log was being read");
+    if (!begins) {
+        name.number = archiver->last.number + 1;
+        name.previous_epoch = archiver->last.epoch;
+    } else if (repository_next_line(archiver->repository, archiver->epoch, &line, err) != ERR_OK) {
+        return err->code;
+    }
+    head->time_us = next_piece_time(begins ? 0 : archiver->end.time_us, head->latest_us, archiver->goal_us,
+                                    !archiver->behind);
+    name.time_us = head->time_us - head->time_us % SECONDS(1);
+    if (spool_fill(settings, archiver->repository, line, &name, head, plain, err) != ERR_OK)
+        return err->code;
+    if (begins)
+        log_notice("beginning line %u: %s", line.number, archiver->why_new);
+    if (spool_send(settings, archiver->repository, archiver->epoch, err) != ERR_OK)
+        return err->code;
+    archiver->line = line;
+    archiver->last = name;
+    archiver->end = *head;
+    archiver->why_new[0] = '\0';
+    archiver->stored_us = clock_now_us();
+    release_log(archiver);
+    return ERR_OK;
+}
+
+/* Even an empty one: an epoch's first piece keeps an old primary's late upload off the chain. */
+static bool needs_piece(const struct archiver *archiver)
+{
+    return archiver->why_new[0] || archiver->last.epoch != archiver->epoch || !archiver->stored_us ||
+           clock_now_us() >= archiver->stored_us + next_idle_period_us(&archiver->command->settings);
+}
+
+static enum error_code extend(struct archiver *archiver, struct error *err)
+{
+    struct piece_head head;
+    enum error_code code;
+    int plain = -1;
+
+    if (!needs_piece(archiver) && position_compare(&archiver->end.to, &archiver->goal) == POSITION_EQUAL) {
+        archiver->behind = false;
+        return ERR_OK;
+    }
+    code = fetch(archiver, &head, &plain, err);
+    if (code == ERR_CORRUPT && !archiver->why_new[0]) {
+        end_line(archiver, err->text);
+        code = set_goal(archiver, err);
+        if (code == ERR_OK)
+            code = fetch(archiver, &head, &plain, err);
+    }
+    if (code == ERR_OK) {
+        bool moved = !position_contains(&head.from, &head.to);
+        /* A position in WAL can lie inside a record. */
+        bool reached = position_contains(&head.to, &archiver->goal) ||
+                       (archiver->goal.kind == POSITION_TIMELINE && head.bytes < PIECE_BYTES);
+
+        archiver->behind = !reached;
+        if (!moved && !reached)
+            code = error_set(err, ERR_IO, "the server's log ends before the position that the agent reports");
+        else if (moved || needs_piece(archiver))
+            code = store(archiver, &head, plain, err);
+    }
+    io_close(&plain);
+    return code;
+}
+
+static void describe(const struct archiver *archiver, struct archived *out)
+{
+    if (archiver->why_new[0])
+        return;
+    out->line = archiver->line.number;
+    out->archived_us = MAX(out->archived_us, archiver->end.time_us);
+    if (!position_format(&archiver->end.to, out->position, sizeof out->position))
+        out->position[0] = '\0';
+}
+
+enum error_code archiver_round(const struct command *command, uint64_t epoch, struct archived *out,
+                               struct error *err)
+{
+    static struct archiver archiver;
+    enum error_code code;
+
+    if (!archiver.source) {
+        archiver.command = command;
+        archiver.epoch = epoch;
+        if (!(archiver.source = command->kind->log->open(&command->settings)))
+            return error_set(err, ERR_NO_MEMORY, "out of memory");
+        release_log(&archiver); /* up to nothing: it keeps its log even if the repository is away */
+    }
+    code = load(&archiver, err);
+    if (code == ERR_OK) {
+        if (!archiver.behind)
+            code = set_goal(&archiver, err);
+        if (code == ERR_OK)
+            code = extend(&archiver, err);
+        describe(&archiver, out);
+    }
+    if (code != ERR_OK) {
+        archiver.loaded_us = 0;
+        archiver.behind = false;
+    } else if (!archiver.behind) {
+        out->archived_us = archiver.goal_us;
+    }
+    out->behind = archiver.behind;
+    return code;
+}

@@ -1,0 +1,21 @@
+/* archiver.h - extends the chain with the primary's settled log, one piece a round. Runs in a worker, which serves
+ * one epoch. */
+#ifndef MHA_BACKUP_ARCHIVE_ARCHIVER_H
+#define MHA_BACKUP_ARCHIVE_ARCHIVER_H
+
+#include "backup/base/command.h"
+#include "db/adapter.h"
+
+/* As in BackupState. */
+struct archived {
+    unsigned line;
+    uint64_t archived_us;
+    char position[PROBE_POSITION_BYTES];
+    bool behind; /* the next round should follow at once */
+};
+
+/* Fills `out` with what it knows even after an error. What it keeps between rounds lasts as long as the process. */
+enum error_code archiver_round(const struct command *command, uint64_t epoch, struct archived *out,
+                               struct error *err);
+
+#endif

@@ -1,0 +1,214 @@
+#include "backup/archive/copier.h"
+
+#include <stdio.h>
+#include <sys/param.h>
+
+#include "backup/archive/state_dir.h"
+#include "backup/archive/survey.h"
+#include "backup/kind.h"
+#include "common/base/clock.h"
+#include "common/net/control_client.h"
+
+#define PAUSE_US 250000u
+
+static const char awaiting_log[] = "waiting for the log to be archived";
+
+struct copier {
+    const struct command *command;
+    struct repository *repository;
+    struct line_name line;
+    struct manifest manifest;
+    struct piece_head head;
+};
+
+static enum error_code take_lock(const struct backup_settings *settings, struct error *err)
+{
+    enum error_code code = state_dir_lock(settings, LOCK_OF_COPY, err);
+
+    if (code == ERR_BUSY)
+        task_phase("waiting for another copy on this host", 0);
+    while (code == ERR_BUSY && task_pause(PAUSE_US, err) == ERR_OK) {
+        task_advance(0);
+        code = state_dir_lock(settings, LOCK_OF_COPY, err);
+    }
+    return code;
+}
+
+/* Reads the head of the first piece after the chain's last gap. */
+static enum error_code read_beginning(struct copier *copier, struct error *err)
+{
+    struct line line = {0};
+    enum error_code code = repository_read_line(copier->repository, copier->line, false, &line, err);
+
+    if (code == ERR_OK && !line.piece_count) {
+        code = error_set(err, ERR_REFUSED, "line %u has no log; see mhactl status", copier->line.number);
+    } else if (code == ERR_OK) {
+        size_t first = line.piece_count - 1;
+
+        while (first > 0 && line.pieces[first - 1].number + 1 == line.pieces[first].number)
+            first--;
+        code = repository_read_head(copier->repository, line.name, &line.pieces[first], &copier->head, err);
+    }
+    line_free(&line);
+    return code;
+}
+
+/* A copy of a replica that has not reached the beginning of the line would be made in vain. */
+static enum error_code await_replica(struct copier *copier, struct error *err)
+{
+    uint64_t until_us = clock_now_us() + SECONDS(copier->command->settings.timeout_s);
+    enum error_code code = read_beginning(copier, err);
+    Mha__ControlReply *reply = NULL;
+    struct status_view view;
+    struct position executed;
+
+    while (code == ERR_OK && (code = survey_agent(copier->command, &reply, &view, err)) == ERR_OK &&
+           !(position_parse(status_view_self(&view)->database->executed, &executed) &&
+             position_contains(&executed, &copier->head.from)))
+        code = view.now_us < until_us
+                   ? task_pause(PAUSE_US, err)
+                   : error_set(err, ERR_BUSY,
+                               "this server has not reached the beginning of line %u; see mhactl status",
+                               copier->line.number);
+    control_client_reply_free(reply);
+    return code;
+}
+
+/* Names have whole seconds, and a small copy can take less. */
+static enum error_code choose_name(struct copier *copier, const struct line *line, struct error *err)
+{
+    struct manifest *manifest = &copier->manifest;
+    uint64_t wall_us = clock_wall_us();
+
+    for (size_t i = 0; i < line->copy_count; i++)
+        if (line->copies[i].began_us / SECONDS(1) == wall_us / SECONDS(1) &&
+            task_pause(SECONDS(1), err) != ERR_OK)
+            return err->code;
+    snprintf(manifest->node, sizeof manifest->node, "%s", copier->command->settings.database.node);
+    manifest->began_us = clock_wall_us();
+    manifest_set_name(manifest);
+    return ERR_OK;
+}
+
+static enum error_code choose_line(struct copier *copier, struct error *err)
+{
+    struct line line;
+    enum error_code code = survey_newest_line(copier->repository, &line, err);
+
+    copier->line = line.name;
+    if (code == ERR_OK && !line.piece_count)
+        code = error_set(err, ERR_BUSY, "%s has no log from the primary; all hosts must use the same storage",
+                         copier->command->settings.repository);
+    else if (code == ERR_OK && !line.copy_count)
+        code = await_replica(copier, err);
+    if (code == ERR_OK)
+        code = choose_name(copier, &line, err);
+    line_free(&line);
+    return code;
+}
+
+/* ERR_REFUSED: the chain will never cover the copy. */
+static enum error_code check_covered(struct copier *copier, struct error *err)
+{
+    const struct manifest *manifest = &copier->manifest;
+    struct line line;
+    enum error_code code = survey_newest_line(copier->repository, &line, err);
+
+    if (code == ERR_OK && (line.name.number != copier->line.number || line.name.epoch != copier->line.epoch ||
+                           !line.piece_count))
+        code = error_set(err, ERR_REFUSED, "line %u ended during the copy", copier->line.number);
+    else if (code == ERR_OK)
+        code = repository_read_head(copier->repository, line.name, &line.pieces[line.piece_count - 1],
+                                    &copier->head, err);
+    line_free(&line);
+    if (code != ERR_OK)
+        return code;
+    if (copier->head.mark != manifest->mark ||
+        position_compare(&copier->head.to, &manifest->to) == POSITION_DIVERGED)
+        return error_set(err, ERR_REFUSED,
+                         "this server's history differs from that of line %u; see mhactl status",
+                         copier->line.number);
+    if (!position_contains(&copier->head.to, &manifest->to))
+        return error_set(err, ERR_TIMEOUT,
+                         "the archived log has not reached the end of the copy; see mhactl status");
+    if (read_beginning(copier, err) != ERR_OK)
+        return err->code;
+    if (!position_contains(&manifest->from, &copier->head.from))
+        return error_set(err, ERR_REFUSED, "the copy needs older log than line %u has", copier->line.number);
+    return ERR_OK;
+}
+
+/* Hours of copying are not thrown away for a short outage of the primary or the repository. */
+static enum error_code complete(struct copier *copier, struct error *err)
+{
+    const struct backup_settings *settings = &copier->command->settings;
+    uint64_t since_us = clock_now_us();
+
+    task_phase(awaiting_log, 0);
+    for (;;) {
+        enum error_code code = check_covered(copier, err);
+        uint64_t waited_us = clock_now_us() - since_us;
+
+        if (code == ERR_OK)
+            code = repository_put_manifest(copier->repository, copier->line, &copier->manifest, err);
+        if (code == ERR_OK || code == ERR_REFUSED ||
+            waited_us > SECONDS(settings->interval_s) + COPIER_PATIENCE * SECONDS(settings->timeout_s))
+            return code;
+        if (task_pause(MIN(PAUSE_US + waited_us / 8, SECONDS(5)), err) != ERR_OK)
+            return err->code;
+        task_advance(0);
+    }
+}
+
+static enum error_code make(struct copier *copier, struct error *err)
+{
+    const struct command *command = copier->command;
+    struct manifest *manifest = &copier->manifest;
+    uint64_t bytes = 0, stored_bytes = 0;
+    enum error_code code =
+        command->kind->copy(&command->settings, copier->repository, copier->line, manifest, err);
+
+    manifest->ended_us = clock_wall_us();
+    if (code == ERR_OK)
+        code = complete(copier, err);
+    if (code != ERR_OK) {
+        struct error ignored;
+
+        task_clean_up();
+        if (repository_check_owner(copier->repository, &ignored) == ERR_OK)
+            repository_remove_copy(copier->repository, copier->line, manifest->name, &ignored);
+        return code;
+    }
+    for (unsigned i = 0; i < manifest->stream_count; i++) {
+        bytes += manifest->streams[i].bytes;
+        stored_bytes += manifest->streams[i].stored_bytes;
+    }
+    printf("copy %s is complete in line %u: %.1f MB, stored as %.1f MB\n", manifest->name,
+           copier->line.number, (double)bytes / 1e6, (double)stored_bytes / 1e6);
+    return ERR_OK;
+}
+
+enum error_code copier_run(struct command *command, struct error *err)
+{
+    struct copier copier = {.command = command};
+    enum error_code code = take_lock(&command->settings, err);
+
+    if (code != ERR_OK)
+        return code;
+    task_phase("starting the copy", 0);
+    code = repository_open(&command->settings, &copier.repository, err);
+    if (code == ERR_OK)
+        code = choose_line(&copier, err);
+    if (code == ERR_OK)
+        code = make(&copier, err);
+    repository_close(copier.repository);
+    return code;
+}
+
+void copier_supervise(struct worker *worker, const struct status_view *view, uint64_t epoch)
+{
+    const char *why = next_why_give_way(view, epoch);
+
+    if (why && worker->running && worker->progress.phase != awaiting_log)
+        worker_cancel(worker, why);
+}

@@ -1,0 +1,434 @@
+#include "backup/archive/next.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+#include <time.h>
+
+#include "common/base/digest.h"
+#include "common/status/status.h"
+
+#define CLOSING_PERIOD_US 200000u
+#define SILENT_S 15
+#define REATTACH_US SECONDS(3)
+#define STAND_IN_US SECONDS(600) /* the host whose turn it is has not begun */
+#define LAG_MAX_MS 60000u
+#define CLOCK_SKEW_US SECONDS(60)
+
+/* ---- the cluster ---- */
+
+uint64_t next_own_epoch(const struct status_view *view)
+{
+    const Mha__StatusReply *status = view->status;
+    const Mha__NodeStatus *self = status_view_self(view);
+
+    if (!self || !status_view_is_fresh(view) || status_primary(status) != self ||
+        !status_primary_open(status))
+        return 0;
+    return view->now_us < status->primary_until_us || (self->leader && status->has_quorum)
+               ? status_epoch(status)
+               : 0;
+}
+
+/* A restore waits for the last piece. A switchover does not, and its fence should not meet our sessions. */
+static bool is_closing(const struct status_view *view)
+{
+    return !status_view_not_up(view) && !status_view_self(view)->database->open &&
+           !status_switchover(view->status);
+}
+
+static bool follows(const Mha__NodeStatus *node)
+{
+    const Mha__DbObservation *database = node->database;
+
+    return (node->self || node->reachable) && strcmp(node->role, "replica") == 0 && database &&
+           database->state == MHA__DB_STATE__DB_UP && database->receiving && database->applying &&
+           !database->filtered;
+}
+
+static bool any_follows(const Mha__StatusReply *status)
+{
+    for (size_t i = 0; i < status->n_nodes; i++)
+        if (follows(status->nodes[i]))
+            return true;
+    return false;
+}
+
+static bool holds_only_copy(const Mha__StatusReply *status)
+{
+    return !any_follows(status) && (!status->state->sync || status->state->sync->acks == 0);
+}
+
+static bool has_service(const Mha__NodeStatus *node)
+{
+    return (node->self || node->reachable) && node->backup && node->backup->repository[0] &&
+           node->backup->silent_s < SILENT_S && !node->backup->archive_error[0];
+}
+
+/* MySQL allows one clone at a time, and MariaDB one backup lock. Redundancy comes first. */
+static bool is_donor(const Mha__StatusReply *status, const Mha__NodeStatus *self)
+{
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        const Mha__NodeStatus *node = status->nodes[i];
+
+        if (node->reachable && node->rebuild && node->rebuild->phase[0] &&
+            strcmp(node->rebuild->donor, self->name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool is_aside(const Mha__StatusReply *status, const Mha__NodeStatus *node, Mha__AsideKind kind)
+{
+    for (size_t i = 0; status->state && i < status->state->n_asides; i++)
+        if (status->state->asides[i]->node == node->id && status->state->asides[i]->kind == kind)
+            return true;
+    return false;
+}
+
+const char *next_why_new_line(const Mha__StatusReply *status, uint64_t epoch)
+{
+    if (epoch == status_epoch(status))
+        return NULL;
+    for (size_t i = status->state->n_history; i-- > 0;) {
+        const Mha__Change *change = status->state->history[i];
+
+        if (change->epoch == epoch)
+            return NULL;
+        if (change->epoch < epoch)
+            break;
+        switch (change->kind) {
+        case MHA__CHANGE_KIND__CHANGE_FAILOVER:
+        case MHA__CHANGE_KIND__CHANGE_SWITCHOVER:
+        case MHA__CHANGE_KIND__CHANGE_RESTART:
+            break;
+        case MHA__CHANGE_KIND__CHANGE_FORCED:
+        case MHA__CHANGE_KIND__CHANGE_LOSSY_FAILOVER:
+            return "a failover may have lost transactions";
+        default:
+            return "the cluster was restored or set up again";
+        }
+    }
+    return "the cluster's history does not reach back to the last piece";
+}
+
+const char *next_why_give_way(const struct status_view *view, uint64_t epoch)
+{
+    const Mha__NodeStatus *self = status_view_self(view);
+    const Mha__Switchover *switchover;
+
+    if (!self)
+        return NULL;
+    switchover = status_switchover(view->status);
+    if (is_aside(view->status, self, MHA__ASIDE_KIND__ASIDE_REBUILD) ||
+        (self->rebuild && self->rebuild->phase[0]))
+        return "this node is being rebuilt";
+    if (is_donor(view->status, self))
+        return "another node is being rebuilt from this one";
+    if (switchover && (switchover->to == self->id || switchover->from == self->id))
+        return "this node is taking part in a switchover";
+    if (epoch)
+        return next_own_epoch(view) == epoch ? NULL : "this node is no longer the primary";
+    return self->leader || status_primary(view->status) == self ? "this node is being promoted" : NULL;
+}
+
+const char *next_why_no_copy(const struct status_view *view)
+{
+    const Mha__NodeStatus *self = status_view_self(view), *primary;
+    const char *why;
+
+    if (!self || !status_view_is_fresh(view))
+        return "the agent is not responding";
+    if ((why = next_why_give_way(view, next_own_epoch(view))))
+        return why;
+    if (status_view_not_primary(view) && !follows(self))
+        return "this node is neither the open primary nor a working replica";
+    primary = status_primary(view->status);
+    if (!primary || !has_service(primary) || !primary->backup->archived_us)
+        return "the primary is not archiving its log, which a copy needs";
+    return NULL;
+}
+
+/* ---- what the repository needs ---- */
+
+const struct copy_entry *next_summarise(const struct line *line, uint64_t wall_us, struct survey *out)
+{
+    const struct copy_entry *failed = NULL;
+
+    *out = (struct survey){.line = line->name.number};
+    for (size_t i = 0; i < line->copy_count; i++) {
+        const struct copy_entry *copy = &line->copies[i];
+
+        /* A date from a wrong clock must not suspend the schedule until then. */
+        if (!copy->whole || copy->began_us > wall_us + HOURS(24))
+            continue;
+        if (!copy->damaged)
+            out->copied_us = copy->began_us;
+        if (copy->damaged || copy->failed_us) {
+            out->failed++;
+            failed = copy;
+        } else if (copy->verified_us && copy->verified_us <= wall_us + HOURS(24)) {
+            out->verified_us = MAX(out->verified_us, copy->verified_us);
+            out->failed = 0;
+            failed = NULL;
+        }
+    }
+    out->failed_us = failed ? failed->began_us : 0;
+    return failed;
+}
+
+static bool lacks_copy(const struct survey *survey)
+{
+    return survey->copied_us <= survey->failed_us;
+}
+
+static bool wants_copy(const struct next *next, uint64_t wall_us)
+{
+    const struct survey *survey = &next->survey;
+
+    if (!survey->line)
+        return false;
+    if (MAX(survey->copied_us, survey->failed_us) < next->copy_at_us)
+        return true;
+    /* If every copy fails, replacing each at once would fill the repository. */
+    return lacks_copy(survey) &&
+           (survey->failed < 2 || wall_us >= survey->failed_us + HOURS(6) * (survey->failed - 1));
+}
+
+static bool wants_verification(const struct next *next, uint64_t wall_us)
+{
+    const struct survey *survey = &next->survey;
+
+    return next->settings->verify_days && !lacks_copy(survey) &&
+           (survey->failed || !survey->verified_us ||
+            wall_us >= survey->verified_us + HOURS(24) * next->settings->verify_days);
+}
+
+/* ---- whose turn it is ---- */
+
+static bool can_work(const struct next *next, const Mha__StatusReply *status, const Mha__NodeStatus *node)
+{
+    return follows(node) && !node->database->applier_delay_s && node->database->lag_ms <= LAG_MAX_MS &&
+           !is_aside(status, node, MHA__ASIDE_KIND__ASIDE_REBUILD) &&
+           !is_aside(status, node, MHA__ASIDE_KIND__ASIDE_DRAIN) && has_service(node) &&
+           strcmp(node->backup->identity, next->settings->identity) == 0;
+}
+
+static bool has_failed(const struct next *next, const Mha__BackupState *backup, enum job job)
+{
+    if (job == JOB_COPY)
+        return backup->copy_error[0];
+    /* Every host repeats the repository's verdict. */
+    return backup->verify_error[0] && strcmp(backup->verify_error, next->survey.failure) != 0;
+}
+
+/* The first replica by name that has not failed at it; without one, those that have, and the primary. */
+static bool has_turn(const struct next *next, const struct status_view *view, enum job job)
+{
+    const Mha__NodeStatus *self = status_view_self(view);
+    const struct job_state *state = &next->jobs[job];
+    uint64_t waited_us = view->now_us - state->wanted_us;
+
+    for (size_t i = 0; i < view->status->n_nodes; i++) {
+        const Mha__NodeStatus *node = view->status->nodes[i];
+
+        if (node->self || !has_service(node))
+            continue;
+        if (node->backup->phase[0])
+            return false;
+        if (waited_us < STAND_IN_US && can_work(next, view->status, node) &&
+            !has_failed(next, node->backup, job) &&
+            (next->epoch || state->failures || strcmp(node->name, self->name) < 0))
+            return false;
+    }
+    if (!next->epoch)
+        return can_work(next, view->status, self);
+    /* A copy can hold up commits, so replicas get time to return after a failover, or to be set up. */
+    return waited_us >= (any_follows(view->status) ? SECONDS(MIN(60, 10 * next->settings->interval_s))
+                                                   : REATTACH_US) &&
+           (job != JOB_COPY || lacks_copy(&next->survey) ||
+            view->wall_us >= next->survey.copied_us + HOURS(48));
+}
+
+/* ---- the jobs ---- */
+
+static void forget_failures(struct job_state *state)
+{
+    state->failures = 0;
+    state->error[0] = '\0';
+}
+
+static void want(struct job_state *state, bool wanted, uint64_t now_us)
+{
+    if (!wanted)
+        state->wanted_us = 0;
+    else if (!state->wanted_us)
+        state->wanted_us = now_us;
+}
+
+static uint64_t digest_reports(const Mha__StatusReply *status)
+{
+    uint64_t digest = DIGEST_BEGIN;
+
+    for (size_t i = 0; status && i < status->n_nodes; i++) {
+        const Mha__BackupState *backup = status->nodes[i]->backup;
+
+        if (backup && !status->nodes[i]->self) {
+            const uint64_t facts[] = {backup->line,      backup->copied_us,         backup->verified_us,
+                                      !backup->phase[0], !backup->archive_error[0], !backup->verify_error[0]};
+
+            digest = digest_bytes(digest, facts, sizeof facts);
+        }
+    }
+    return digest;
+}
+
+void next_observe(struct next *next, const struct status_view *view)
+{
+    struct job_state *jobs = next->jobs;
+    uint64_t epoch = next_own_epoch(view), reports = digest_reports(view->status);
+
+    if (epoch != next->epoch) {
+        next->epoch = epoch;
+        forget_failures(&jobs[JOB_ARCHIVE]);
+        forget_failures(&jobs[JOB_PRUNE]);
+        jobs[JOB_ARCHIVE].prompted = jobs[JOB_PRUNE].prompted = true;
+        jobs[JOB_COPY].wanted_us = jobs[JOB_VERIFY].wanted_us = 0;
+    }
+    if (reports != next->reports) {
+        next->reports = reports;
+        jobs[JOB_SURVEY].prompted = true;
+        jobs[JOB_COPY].wanted_us = jobs[JOB_VERIFY].wanted_us = 0;
+    }
+    want(&jobs[JOB_COPY], wants_copy(next, view->wall_us), view->now_us);
+    want(&jobs[JOB_VERIFY], wants_verification(next, view->wall_us), view->now_us);
+}
+
+void next_surveyed(struct next *next, const struct survey *survey)
+{
+    bool new_line = survey->line != next->survey.line;
+
+    /* Another host's success ends our failure too, and a recorded verdict replaces it. */
+    if (new_line || survey->copied_us > next->survey.copied_us) {
+        forget_failures(&next->jobs[JOB_COPY]);
+        next->jobs[JOB_COPY].wanted_us = 0;
+        next->jobs[JOB_PRUNE].prompted = true;
+    }
+    if (new_line || survey->verified_us > next->survey.verified_us ||
+        survey->failed_us > next->survey.failed_us)
+        forget_failures(&next->jobs[JOB_VERIFY]);
+    next->survey = *survey;
+}
+
+static bool may_retry(const struct job_state *state, uint64_t now_us, uint64_t first_us, uint64_t most_us)
+{
+    return !state->failures ||
+           now_us >= state->ended_us + MIN(first_us << MIN(state->failures - 1, 16), most_us);
+}
+
+static bool is_time(const struct job_state *state, uint64_t now_us, uint64_t period_us)
+{
+    return state->prompted || state->failures || now_us >= state->began_us + period_us;
+}
+
+bool next_is_due(const struct next *next, const struct status_view *view, enum job job)
+{
+    const struct job_state *state = &next->jobs[job], *survey = &next->jobs[JOB_SURVEY];
+    uint64_t now_us = view->now_us, interval_us = SECONDS(next->settings->interval_s);
+
+    if (state->running)
+        return false;
+    if (job == JOB_SURVEY)
+        return state->prompted || (is_time(state, now_us, next_survey_period_us(next->settings)) &&
+                                   may_retry(state, now_us, SECONDS(1), MIN(3 * interval_us, SECONDS(30))));
+    if (job == JOB_ARCHIVE && next->epoch && is_closing(view))
+        return state->prompted || now_us >= state->began_us + CLOSING_PERIOD_US;
+    if (job == JOB_ARCHIVE)
+        return next->epoch && may_retry(state, now_us, SECONDS(1) / 2, MIN(interval_us, SECONDS(10))) &&
+               is_time(state, now_us, holds_only_copy(view->status) ? SECONDS(1) : interval_us);
+
+    if (survey->running || survey->prompted || survey->failures || !status_view_is_fresh(view) ||
+        !status_view_self(view) || !may_retry(state, now_us, MIN(2 * interval_us, SECONDS(20)), HOURS(1)))
+        return false;
+    if (job == JOB_PRUNE)
+        return next->epoch && next->survey.line && is_time(state, now_us, HOURS(24));
+    if (!state->wanted_us || next->jobs[JOB_COPY].running || next->jobs[JOB_VERIFY].running ||
+        next->copying_by_hand)
+        return false;
+    if (job == JOB_COPY &&
+        (next_why_no_copy(view) || status_primary(view->status)->backup->line != next->survey.line))
+        return false;
+    return has_turn(next, view, job);
+}
+
+void next_began(struct next *next, enum job job, uint64_t now_us)
+{
+    next->jobs[job].running = true;
+    next->jobs[job].prompted = false;
+    next->jobs[job].began_us = now_us;
+}
+
+void next_ended(struct next *next, enum job job, const char *error, uint64_t now_us)
+{
+    struct job_state *state = &next->jobs[job];
+
+    state->running = false;
+    state->ended_us = now_us;
+    if (job == JOB_COPY || job == JOB_VERIFY)
+        next->jobs[JOB_SURVEY].prompted = true;
+    if (!error)
+        return;
+    state->failures = error[0] ? state->failures + 1 : 0;
+    snprintf(state->error, sizeof state->error, "%s", error);
+}
+
+const char *next_archive_error(const struct next *next)
+{
+    const struct job_state *state = &next->jobs[JOB_ARCHIVE];
+
+    return state->failures ? state->error : next->jobs[JOB_SURVEY].error;
+}
+
+/* ---- times ---- */
+
+uint64_t next_piece_time(uint64_t previous_us, uint64_t latest_us, uint64_t settled_us, bool complete)
+{
+    /* Whatever follows in the log was settled after this piece's latest stamp. */
+    uint64_t time_us = complete ? settled_us : MIN(latest_us, settled_us);
+
+    /* Times ascend across hosts whose clocks differ a little, but a wrong date is not carried forward. */
+    if (previous_us <= settled_us + CLOCK_SKEW_US)
+        time_us = MAX(time_us, previous_us);
+    return time_us ? time_us : settled_us;
+}
+
+uint64_t next_idle_period_us(const struct backup_settings *settings)
+{
+    return SECONDS(MIN(300, 30 * settings->interval_s));
+}
+
+uint64_t next_survey_period_us(const struct backup_settings *settings)
+{
+    /* Requests to a bucket cost money. */
+    return next_idle_period_us(settings) / (settings->repository[0] == '/' ? 6 : 1);
+}
+
+uint64_t next_last_scheduled_us(unsigned minute, uint64_t wall_us)
+{
+    time_t now = (time_t)(wall_us / SECONDS(1));
+
+    for (int days = 0;; days++) {
+        struct tm local;
+        time_t at;
+
+        localtime_r(&now, &local);
+        /* From noon, since an hour of the night may be skipped or repeated. */
+        local.tm_mday -= days;
+        local.tm_hour = 12;
+        local.tm_min = local.tm_sec = 0;
+        local.tm_isdst = -1;
+        at = mktime(&local) + ((time_t)minute - 12 * 60) * 60;
+        if (at <= now)
+            return SECONDS(MAX(at, 0));
+    }
+}

@@ -1,0 +1,74 @@
+/* next.h - what the service on this host should do now. Pure.
+ *
+ * The hosts agree without a lease. An epoch has one primary, which archives and prunes. Copies and
+ * verifications are due by what the repository holds, and two at once do no harm. */
+#ifndef MHA_BACKUP_ARCHIVE_NEXT_H
+#define MHA_BACKUP_ARCHIVE_NEXT_H
+
+#include "backup/repository/repository.h"
+#include "common/status/view.h"
+
+#define SECONDS(count) ((uint64_t)(count)*1000000u)
+#define HOURS(count) (SECONDS(count) * 3600)
+
+enum job { JOB_ARCHIVE, JOB_SURVEY, JOB_COPY, JOB_VERIFY, JOB_PRUNE, JOB_COUNT };
+
+/* The whole copies of the newest line. Times are wall clock; 0: never. */
+struct survey {
+    unsigned line;                  /* 0: there is none */
+    uint64_t copied_us;             /* the newest that is not damaged */
+    uint64_t verified_us;           /* the last success */
+    unsigned failed;                /* so many have failed verification since the last that passed */
+    uint64_t failed_us;             /* when the newest of those began */
+    char failure[ERROR_TEXT_BYTES]; /* why it failed */
+};
+
+struct job_state {
+    bool running;
+    bool prompted; /* something has changed since it last began */
+    uint64_t began_us, ended_us;
+    uint64_t wanted_us; /* since when; 0: it is not */
+    unsigned failures;  /* in a row */
+    char error[ERROR_TEXT_BYTES];
+};
+
+/* Zeroed at first, except for the settings. */
+struct next {
+    const struct backup_settings *settings;
+    struct job_state jobs[JOB_COUNT];
+    struct survey survey;
+    uint64_t epoch;       /* in which this host archives; 0: it does not */
+    uint64_t reports;     /* a digest of what the hosts say about the repository */
+    uint64_t copy_at_us;  /* the caller's: the last scheduled time, wall clock */
+    bool copying_by_hand; /* the caller's: on this host */
+};
+
+/* Call before next_is_due. */
+void next_observe(struct next *next, const struct status_view *view);
+bool next_is_due(const struct next *next, const struct status_view *view, enum job job);
+void next_began(struct next *next, enum job job, uint64_t now_us);
+/* `error` is "" after success, and NULL if the job was cancelled. */
+void next_ended(struct next *next, enum job job, const char *error, uint64_t now_us);
+void next_surveyed(struct next *next, const struct survey *survey);
+/* For BackupState; "": none. */
+const char *next_archive_error(const struct next *next);
+
+/* Returns the copy whose `failure` is still to be read, or NULL. */
+const struct copy_entry *next_summarise(const struct line *line, uint64_t wall_us, struct survey *out);
+/* The epoch in which this node is the primary, even if it is closed for the moment; 0: it is not. */
+uint64_t next_own_epoch(const struct status_view *view);
+/* Why a line whose last piece is of `epoch` must end there; NULL: it may go on. */
+const char *next_why_new_line(const Mha__StatusReply *status, uint64_t epoch);
+/* Why no copy can be made here; NULL: one can. */
+const char *next_why_no_copy(const struct status_view *view);
+/* Why a copy must stop reading the server; NULL: it need not. `epoch`: next_own_epoch when it began. */
+const char *next_why_give_way(const struct status_view *view, uint64_t epoch);
+/* The time_us of a piece, whose goal was settled at `settled_us`. `complete`: it reaches that goal. */
+uint64_t next_piece_time(uint64_t previous_us, uint64_t latest_us, uint64_t settled_us, bool complete);
+/* How often the repository is read, and how often an idle archive stores an empty piece. */
+uint64_t next_survey_period_us(const struct backup_settings *settings);
+uint64_t next_idle_period_us(const struct backup_settings *settings);
+/* The last time that the local clock reached `minute` of the day. Reads the time zone. */
+uint64_t next_last_scheduled_us(unsigned minute, uint64_t wall_us);
+
+#endif

@@ -1,0 +1,102 @@
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "backup/archive/next.h"
+#include "backup/archive/service.h"
+#include "backup/archive/state_dir.h"
+#include "backup/base/task.h"
+#include "backup/base/tool.h"
+#include "backup/kind.h"
+#include "common/base/clock.h"
+#include "common/base/io.h"
+#include "common/net/control_client.h"
+
+#define STOP_US SECONDS(120)
+#define PAUSE_US 50000u
+#define AGENT_MS 5000
+
+static enum error_code disable_unit(const struct backup_settings *settings, struct error *err)
+{
+    static const char *const argv[] = {"systemctl", "disable", "--now", "mha4rdb-backup.service", NULL};
+
+    if (strcmp(settings->path, BACKUP_FILE) != 0 || access("/run/systemd/system", F_OK) != 0)
+        return ERR_OK;
+    if (geteuid() != 0)
+        return error_set(err, ERR_REFUSED, "only root can switch backups off; run: sudo mhactl backup off");
+    return tool_run(&(struct tool_order){.argv = argv}, clock_now_us() + STOP_US, err);
+}
+
+static enum error_code set_aside(const struct backup_settings *settings, struct error *err)
+{
+    char aside[BACKUP_PATH_BYTES + 8];
+
+    if (!settings->configured)
+        return ERR_OK;
+    snprintf(aside, sizeof aside, "%s.off", settings->path);
+    if (rename(settings->path, aside) != 0 || !io_sync_folder_of(aside))
+        return error_set(err, ERR_IO, "cannot rename %s: %s", settings->path, strerror(errno));
+    printf("The settings are now in %s. The repository and its key, %s, are kept.\n", aside,
+           settings->key_file);
+    return ERR_OK;
+}
+
+/* One that systemd did not start. */
+static enum error_code stop_service(const struct backup_settings *settings, struct error *err)
+{
+    uint64_t until_us = clock_now_us() + STOP_US;
+    pid_t service = state_dir_holder(settings, LOCK_OF_SERVICE);
+
+    if (service && kill(service, SIGTERM) != 0 && errno != ESRCH)
+        return error_set(err, ERR_IO, "cannot stop the service, process %d: %s", (int)service,
+                         strerror(errno));
+    while (state_dir_holder(settings, LOCK_OF_SERVICE)) {
+        if (clock_now_us() > until_us)
+            return error_set(err, ERR_TIMEOUT, "the service, process %d, has not stopped", (int)service);
+        if (task_pause(PAUSE_US, err) != ERR_OK)
+            return err->code;
+    }
+    return ERR_OK;
+}
+
+static enum error_code release_log(const struct command *command, struct error *err)
+{
+    const struct log_kind *log = command->kind->log;
+    struct log_source *source;
+    enum error_code code;
+
+    if (!log->release)
+        return ERR_OK;
+    if (!(source = log->open(&command->settings)))
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    code = log->release(source, NULL, err);
+    log->close(source);
+    return code;
+}
+
+enum error_code backup_off(struct command *command, struct error *err)
+{
+    const struct backup_settings *settings = &command->settings;
+    Mha__BackupState off = MHA__BACKUP_STATE__INIT;
+    Mha__ControlReply *reply = NULL;
+    enum error_code told;
+    struct error cause;
+
+    if (disable_unit(settings, err) != ERR_OK || set_aside(settings, err) != ERR_OK ||
+        command_become_service(command, err) != ERR_OK || stop_service(settings, err) != ERR_OK)
+        return err->code;
+    told = command_ask_agent(command, &off.base, AGENT_MS, &reply, err);
+    control_client_reply_free(reply);
+    if (release_log(command, &cause) != ERR_OK)
+        return error_set(
+            err, ERR_IO,
+            "backups are off, but the server may still keep log for them: %s; run mhactl backup off again",
+            cause.text);
+    if (told != ERR_OK)
+        return error_prefix(err, "backups are off, but the agent has not been told");
+    printf("Backups are off on %s. Run mhactl backup off on the other database hosts too.\n",
+           settings->database.node);
+    return ERR_OK;
+}

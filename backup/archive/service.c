@@ -1,0 +1,298 @@
+#include "backup/archive/service.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <sys/param.h>
+
+#include "backup/archive/archiver.h"
+#include "backup/archive/copier.h"
+#include "backup/archive/report.h"
+#include "backup/archive/state_dir.h"
+#include "backup/archive/survey.h"
+#include "backup/prune.h"
+#include "backup/verify.h"
+#include "common/base/clock.h"
+#include "common/base/loop.h"
+#include "common/base/notify.h"
+#include "common/base/program.h"
+#include "common/status/watch.h"
+
+#define TICK_US 200000u
+#define MARGIN_US SECONDS(5) /* a worker's own timeout names the cause better than ours */
+
+struct service {
+    struct command *command;
+    struct event_base *base;
+    struct event *tick;
+    struct status_watch *watch;
+    struct report report;
+    struct next next;
+    struct worker workers[JOB_COUNT];
+    struct repeat complaints[JOB_COUNT];
+    unsigned timeouts[JOB_COUNT];
+    uint64_t epochs[JOB_COUNT]; /* next.epoch when each began */
+    struct archived archived;
+    struct survey surveyed;
+    uint64_t looked_us;
+    bool stopping;
+};
+
+/* ---- in the workers ---- */
+
+static enum error_code archive(void *context, struct error *err)
+{
+    struct service *service = context;
+
+    return archiver_round(service->command, service->next.epoch, &service->archived, err);
+}
+
+static enum error_code survey(void *context, struct error *err)
+{
+    struct service *service = context;
+
+    return survey_repository(&service->command->settings, &service->surveyed, err);
+}
+
+static enum error_code copy(void *context, struct error *err)
+{
+    log_info("making a copy");
+    return copier_run(((struct service *)context)->command, err);
+}
+
+static enum error_code verify(void *context, struct error *err)
+{
+    task_phase("verifying", 0);
+    return backup_verify(((struct service *)context)->command, err);
+}
+
+static enum error_code prune(void *context, struct error *err)
+{
+    task_phase("pruning", 0);
+    return backup_prune(((struct service *)context)->command, err);
+}
+
+static const struct {
+    const char *name;
+    enum error_code (*work)(void *context, struct error *err);
+    unsigned patience; /* times timeout_s */
+} jobs[JOB_COUNT] = {
+    [JOB_ARCHIVE] = {"archiving", archive, 1},         [JOB_SURVEY] = {"checking the repository", survey, 1},
+    [JOB_COPY] = {"copying", copy, COPIER_PATIENCE},   [JOB_VERIFY] = {"verifying", verify, COPIER_PATIENCE},
+    [JOB_PRUNE] = {"pruning", prune, COPIER_PATIENCE},
+};
+
+/* ---- the loop ---- */
+
+static void wake(void *context)
+{
+    event_active(((struct service *)context)->tick, EV_TIMEOUT, 0);
+}
+
+static void on_done(struct worker *worker, const struct error *err)
+{
+    struct service *service = worker->context;
+    enum job job = (enum job)(worker - service->workers);
+    struct next *next = &service->next;
+    uint64_t now_us = clock_now_us();
+
+    if (worker->cancelled) {
+        if (err->code != ERR_OK)
+            log_info("stopped %s: %s", jobs[job].name, worker->cancelled);
+    } else if (err->code != ERR_OK) {
+        service->timeouts[job] += err->code == ERR_TIMEOUT;
+        if (repeat_is_due(&service->complaints[job], now_us, err->text))
+            log_warning("%s failed: %s", jobs[job].name, err->text);
+    } else {
+        if (next->jobs[job].failures)
+            log_notice("%s works again", jobs[job].name);
+        repeat_forget(&service->complaints[job]);
+        service->timeouts[job] = 0;
+        if (job == JOB_SURVEY)
+            next_surveyed(next, &service->surveyed);
+        if (job == JOB_ARCHIVE) {
+            next->jobs[JOB_ARCHIVE].prompted |= service->archived.behind;
+            next->jobs[JOB_SURVEY].prompted |= service->archived.line != next->survey.line;
+        }
+    }
+    next_ended(next, job, worker->cancelled ? NULL : err->text, now_us);
+    wake(service);
+}
+
+static void start(struct service *service, enum job job, uint64_t now_us)
+{
+    struct worker *worker = &service->workers[job];
+
+    if (job == JOB_ARCHIVE && service->epochs[job] != service->next.epoch) {
+        log_notice("archiving as the primary of epoch %llu", (unsigned long long)service->next.epoch);
+        service->archived = (struct archived){0};
+    }
+    service->epochs[job] = service->next.epoch;
+    /* Work that is slow, and not hung, gets through in the end. */
+    worker->patience_us = MARGIN_US + (SECONDS(service->command->settings.timeout_s) * jobs[job].patience
+                                       << MIN(service->timeouts[job], 3));
+    next_began(&service->next, job, now_us);
+    worker_run(worker);
+}
+
+static void describe_progress(const struct service *service, Mha__BackupState *state)
+{
+    if (service->next.copying_by_hand)
+        state->phase = (char *)jobs[JOB_COPY].name;
+    for (enum job job = JOB_COPY; job <= JOB_VERIFY; job++) {
+        const struct progress *progress = &service->workers[job].progress;
+
+        if (!service->workers[job].running)
+            continue;
+        state->phase = (char *)(progress->phase ? progress->phase : jobs[job].name);
+        state->done_bytes = progress->done_bytes;
+        state->total_bytes = progress->total_bytes;
+        state->left_s = progress->left_s;
+    }
+}
+
+static void tell_agent(struct service *service, uint64_t now_us)
+{
+    struct backup_settings *settings = &service->command->settings;
+    Mha__BackupState state = MHA__BACKUP_STATE__INIT;
+    struct next *next = &service->next;
+
+    state.repository = settings->repository;
+    state.identity = settings->identity;
+    state.interval_s = settings->interval_s;
+    state.verify_days = settings->verify_days;
+    state.archiving = next->epoch != 0;
+    state.line = next->survey.line;
+    if (next->epoch && next->epoch == service->epochs[JOB_ARCHIVE] && service->archived.line &&
+        next->jobs[JOB_SURVEY].ended_us) {
+        state.line = service->archived.line;
+        state.archived_us = service->archived.archived_us;
+        state.position = service->archived.position;
+    }
+    if (state.line == next->survey.line) {
+        state.copied_us = next->survey.copied_us;
+        state.verified_us = next->survey.verified_us;
+    }
+    state.archive_error = (char *)next_archive_error(next);
+    state.copy_error = next->jobs[JOB_COPY].error;
+    state.verify_error = next->jobs[JOB_VERIFY].error;
+    state.prune_error = next->jobs[JOB_PRUNE].error;
+    if (!state.verify_error[0])
+        state.verify_error = next->survey.failure;
+    describe_progress(service, &state);
+    report_offer(&service->report, &state, now_us);
+}
+
+static void look_at_host(struct service *service, const struct status_view *view)
+{
+    const struct backup_settings *settings = &service->command->settings;
+    pid_t holder = state_dir_holder(settings, LOCK_OF_COPY);
+
+    service->looked_us = view->now_us;
+    service->next.copying_by_hand = holder && holder != service->workers[JOB_COPY].child.pid;
+    service->next.copy_at_us = next_last_scheduled_us(settings->copy_at_minute, view->wall_us);
+}
+
+static void wind_up(struct service *service)
+{
+    bool running = false;
+
+    for (enum job job = 0; job < JOB_COUNT; job++) {
+        worker_cancel(&service->workers[job], "the service is stopping");
+        running |= service->workers[job].running;
+    }
+    if (!running)
+        event_base_loopbreak(service->base);
+}
+
+static void on_tick(evutil_socket_t fd, short what, void *context)
+{
+    struct service *service = context;
+    struct status_view view;
+
+    (void)fd;
+    (void)what;
+    loop_add_after(service->tick, TICK_US);
+    if (service->stopping) {
+        wind_up(service);
+        return;
+    }
+    status_watch_view(service->watch, &view);
+    if (view.now_us >= service->looked_us + SECONDS(1))
+        look_at_host(service, &view);
+    next_observe(&service->next, &view);
+    copier_supervise(&service->workers[JOB_COPY], &view, service->epochs[JOB_COPY]);
+    for (enum job job = 0; job < JOB_COUNT; job++) {
+        if ((job == JOB_ARCHIVE || job == JOB_PRUNE) && service->epochs[job] != service->next.epoch)
+            worker_cancel(&service->workers[job], "this node is no longer the primary");
+        if (worker_is_ready(&service->workers[job]) && next_is_due(&service->next, &view, job))
+            start(service, job, view.now_us);
+    }
+    tell_agent(service, view.now_us);
+}
+
+static void on_signal(evutil_socket_t number, short what, void *context)
+{
+    struct service *service = context;
+
+    (void)what;
+    if (number == SIGHUP) {
+        service->next.jobs[JOB_SURVEY].prompted = true;
+    } else {
+        notify_manager("STOPPING=1");
+        service->stopping = true;
+    }
+    wake(service);
+}
+
+static void run(struct service *service)
+{
+    const struct backup_settings *settings = &service->command->settings;
+    struct worker *workers = service->workers;
+
+    for (enum job job = 0; job < JOB_COUNT; job++)
+        workers[job] = (struct worker){
+            .base = service->base, .context = service, .work = jobs[job].work, .done = on_done};
+    workers[JOB_ARCHIVE].stays = true;
+    workers[JOB_ARCHIVE].result = &service->archived;
+    workers[JOB_ARCHIVE].result_size = sizeof service->archived;
+    workers[JOB_SURVEY].result = &service->surveyed;
+    workers[JOB_SURVEY].result_size = sizeof service->surveyed;
+    service->report = (struct report){.base = service->base, .socket_path = settings->control_socket};
+    status_watch_on_news(service->watch, wake, service);
+    log_notice("version %s, repository %s", MHA_VERSION, settings->repository);
+    notify_manager("READY=1");
+    wake(service);
+    event_base_dispatch(service->base);
+    for (enum job job = 0; job < JOB_COUNT; job++)
+        worker_close(&workers[job]);
+    report_close(&service->report);
+}
+
+enum error_code backup_serve(struct command *command, struct error *err)
+{
+    struct service service = {.command = command, .next.settings = &command->settings};
+    struct program_signals signals = {0};
+    struct event *hangup = NULL;
+    enum error_code code;
+
+    if (command_become_service(command, err) != ERR_OK)
+        return err->code;
+    log_never_wait();
+    if (!(service.base = event_base_new()))
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    if (!(service.tick = evtimer_new(service.base, on_tick, &service)) ||
+        !(service.watch = status_watch_new(service.base, command->settings.observe_socket)) ||
+        !(hangup = evsignal_new(service.base, SIGHUP, on_signal, &service)) || event_add(hangup, NULL) != 0 ||
+        !program_watch_signals(&signals, service.base, on_signal, &service))
+        code = error_set(err, ERR_NO_MEMORY, "out of memory");
+    else
+        code = state_dir_lock(&command->settings, LOCK_OF_SERVICE, err);
+    if (code == ERR_OK)
+        run(&service);
+    program_forget_signals(&signals);
+    loop_free_event(&hangup);
+    loop_free_event(&service.tick);
+    status_watch_free(service.watch);
+    event_base_free(service.base);
+    return code;
+}

@@ -1,0 +1,86 @@
+#include "backup/archive/survey.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "backup/archive/state_dir.h"
+#include "backup/base/task.h"
+#include "common/base/clock.h"
+#include "common/base/io.h"
+#include "common/net/control_client.h"
+
+#define AGENT_MS 3000
+
+enum error_code survey_newest_line(struct repository *repository, struct line *out, struct error *err)
+{
+    struct line_name *names = NULL;
+    size_t count = 0;
+    enum error_code code = repository_check_owner(repository, err);
+
+    *out = (struct line){0};
+    if (code == ERR_OK)
+        code = repository_list_lines(repository, &names, &count, err);
+    if (code == ERR_OK && count)
+        code = repository_read_line(repository, names[count - 1], true, out, err);
+    free(names);
+    return code;
+}
+
+static enum error_code check_packing(const struct backup_settings *settings, struct repository *repository,
+                                     struct error *err)
+{
+    struct piece_head head = {0};
+    int plain = -1, packed = -1;
+    enum error_code code;
+
+    code = state_dir_scratch(settings, &plain, err);
+    if (code == ERR_OK)
+        code = state_dir_scratch(settings, &packed, err);
+    if (code == ERR_OK)
+        code = repository_pack_piece(repository, &head, plain, packed, err);
+    io_close(&plain);
+    io_close(&packed);
+    return code;
+}
+
+enum error_code survey_repository(const struct backup_settings *settings, struct survey *out,
+                                  struct error *err)
+{
+    struct repository *repository = NULL;
+    struct line line = {0};
+    enum error_code code;
+
+    task_phase("reading the repository", 0);
+    code = repository_open(settings, &repository, err);
+    if (code == ERR_OK)
+        code = survey_newest_line(repository, &line, err);
+    if (code == ERR_OK) {
+        const struct copy_entry *failed = next_summarise(&line, clock_wall_us(), out);
+
+        if (failed && repository_read_failure(repository, line.name, failed, out->failure, err) != ERR_OK)
+            snprintf(out->failure, sizeof out->failure, "copy %s failed verification", failed->name);
+        code = check_packing(settings, repository, err);
+    }
+    line_free(&line);
+    repository_close(repository);
+    return code;
+}
+
+enum error_code survey_agent(const struct command *command, Mha__ControlReply **reply,
+                             struct status_view *view, struct error *err)
+{
+    Mha__StatusRequest request = MHA__STATUS_REQUEST__INIT;
+    const Mha__NodeStatus *self;
+
+    control_client_reply_free(*reply);
+    *reply = NULL;
+    *view = (struct status_view){.heard_us = clock_now_us(), .wall_us = clock_wall_us()};
+    if (command_ask_agent(command, &request.base, AGENT_MS, reply, err) != ERR_OK)
+        return err->code;
+    view->status = (*reply)->status;
+    view->now_us = clock_now_us();
+    self = status_view_self(view);
+    return self && self->database
+               ? ERR_OK
+               : error_set(err, ERR_BUSY, "the agent has not seen its database yet; see mhactl status");
+}
