@@ -35,6 +35,7 @@
 #include "common/base/clock.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
+#include "db/mysql/clone.h"
 #include "rebuild/mysql/rebuild.h"
 #include "rebuild/relay.h"
 #include "rebuild/server.h"
@@ -43,9 +44,6 @@
 #define ER_RESTART_SERVER_FAILED 3707
 #endif
 
-/* On a server that may be closed, and without a transaction that only it has. */
-#define UNLOGGED "SET GLOBAL super_read_only = 0; SET sql_log_bin = 0; "
-#define LOGGED_AGAIN "; SET sql_log_bin = 1"
 #define POLL_US 500000u
 #define PROGRESS_READ_S 30u
 #define DONOR_GONE_US 10000000u
@@ -63,111 +61,20 @@ struct clone {
     struct error err;
 };
 
-static bool has_grant(struct query *sql, const char *grant)
-{
-    MYSQL_RES *result;
-    MYSQL_ROW row;
-    struct error ignored;
-    bool found = false;
-
-    if (query_ask(sql, false, &result, &ignored, "SHOW GRANTS") != ERR_OK || !result)
-        return false;
-    while ((row = mysql_fetch_row(result)))
-        found = found || (row[0] && strstr(row[0], " ON *.* ") &&
-                          (strstr(row[0], grant) || strstr(row[0], "ALL PRIVILEGES")));
-    mysql_free_result(result);
-    return found;
-}
-
-static enum error_code check_plugin(struct query *sql, struct error *err)
-{
-    char count[16];
-    enum error_code code =
-        query_text(sql, count, sizeof count, err,
-                   "SELECT COUNT(*) FROM information_schema.PLUGINS WHERE PLUGIN_NAME = 'clone' "
-                   "AND PLUGIN_STATUS = 'ACTIVE'");
-
-    if (code == ERR_OK && strcmp(count, "0") == 0)
-        code = error_set(
-            err, ERR_REFUSED,
-            "%s has no clone plugin; add plugin_load_add = mysql_clone.so to its option file and restart it",
-            sql->who);
-    return code;
-}
-
-/* An account without SHOW VIEW sees no table, and accounts made by earlier samples have not got it. Where
- * such servers rebuild as they did, most have nothing but InnoDB; writes to the key cache, which is MyISAM's
- * alone, say that this one has more. */
-static enum error_code check_unseen_tables(struct query *donor, const char *user, struct error *err)
-{
-    char writes[32];
-    enum error_code code;
-
-    if (has_grant(donor, "SHOW VIEW"))
-        return ERR_OK;
-    code = query_text(donor, writes, sizeof writes, err,
-                      "SELECT VARIABLE_VALUE FROM performance_schema.global_status WHERE VARIABLE_NAME = "
-                      "'Key_write_requests'");
-    if (code != ERR_OK)
-        return code;
-    if (strcmp(writes, "0") != 0)
-        return error_set(err, ERR_REFUSED,
-                         "the donor writes to MyISAM tables, whose rows CLONE does not copy, and %s cannot "
-                         "see which; run there: " UNLOGGED
-                         "GRANT SHOW VIEW ON *.* TO '%s'@'...'" LOGGED_AGAIN,
-                         user, user);
-    log_warning("%s cannot see whether the donor has tables that are not InnoDB, whose rows CLONE does not "
-                "copy; run there: " UNLOGGED "GRANT SHOW VIEW ON *.* TO '%s'@'...'" LOGGED_AGAIN,
-                user, user);
-    return ERR_OK;
-}
-
-/* Rows that a restart loses anyway (MEMORY) are no reason to leave this node without a copy. The statistics
- * that the server keeps of its tables may be a day old; of CSV it always says that there are rows. */
-static enum error_code check_tables(struct query *donor, const char *user, struct error *err)
-{
-    char table[2 * 4 * 64 + 8];
-    enum error_code code = query_run(donor, err, "SET SESSION information_schema_stats_expiry = 0");
-
-    if (code == ERR_OK)
-        code = query_text(
-            donor, table, sizeof table, err,
-            "SELECT CONCAT('`', TABLE_SCHEMA, '`.`', TABLE_NAME, '`') FROM "
-            "information_schema.TABLES WHERE ENGINE NOT IN ('InnoDB', 'MEMORY', 'BLACKHOLE', "
-            "'FEDERATED', 'MRG_MYISAM', 'PERFORMANCE_SCHEMA') AND TABLE_SCHEMA NOT IN ('mysql', "
-            "'sys', 'information_schema', 'performance_schema') AND COALESCE(TABLE_ROWS, 1) > 0 LIMIT 1");
-    if (code != ERR_OK)
-        return code;
-    if (table[0])
-        return error_set(err, ERR_REFUSED,
-                         "the donor has tables that are not InnoDB, whose rows CLONE does not copy; on the "
-                         "primary, for each of them: ALTER TABLE %s ENGINE = InnoDB",
-                         table);
-    return check_unseen_tables(donor, user, err);
-}
-
 /* All that would make CLONE fail, or lose rows, is asked before anything is given up. */
 static enum error_code check(struct receive *receive, struct error *err)
 {
     const struct db_settings *settings = &receive->run->settings->database;
     char user[DB_TEXT_BYTES];
-    enum error_code code = check_plugin(receive->own, err);
+    enum error_code code = clone_check_plugin(receive->own, err);
 
     query_other_user(settings, user, sizeof user);
     if (code == ERR_OK)
-        code = check_plugin(receive->donor, err);
-    if (code == ERR_OK && !has_grant(receive->donor, "BACKUP_ADMIN"))
-        code = error_set(err, ERR_REFUSED,
-                         "on the donor, %s lacks the privilege to clone; run there: " UNLOGGED
-                         "GRANT BACKUP_ADMIN ON *.* TO '%s'@'...'" LOGGED_AGAIN,
-                         user, user);
+        code = clone_check_donor(receive->donor, user, err);
     if (code == ERR_OK)
-        code = check_tables(receive->donor, user, err);
-    if (code == ERR_OK && !has_grant(receive->own, "CLONE_ADMIN"))
-        code = error_set(err, ERR_REFUSED,
-                         "this server's account %s lacks the privilege to clone; run here: " UNLOGGED
-                         "GRANT CLONE_ADMIN ON *.* TO '%s'@'localhost'" LOGGED_AGAIN,
-                         settings->user, settings->user);
+        code = clone_check_recipient(receive->own, settings->user, err);
+    if (code == ERR_OK)
+        code = clone_end_local(receive->donor, err);
     return code;
 }
 

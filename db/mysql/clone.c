@@ -1,0 +1,135 @@
+#include "db/mysql/clone.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/log.h"
+
+/* On a server that may be closed, and without a transaction that only it has. */
+#define UNLOGGED "SET GLOBAL super_read_only = 0; SET sql_log_bin = 0; "
+#define LOGGED_AGAIN "; SET sql_log_bin = 1"
+#define KILL_TRIES 200
+
+static bool has_grant(struct query *sql, const char *grant)
+{
+    MYSQL_RES *result;
+    MYSQL_ROW row;
+    struct error ignored;
+    bool found = false;
+
+    if (query_ask(sql, false, &result, &ignored, "SHOW GRANTS") != ERR_OK || !result)
+        return false;
+    while ((row = mysql_fetch_row(result)))
+        found = found || (row[0] && strstr(row[0], " ON *.* ") &&
+                          (strstr(row[0], grant) || strstr(row[0], "ALL PRIVILEGES")));
+    mysql_free_result(result);
+    return found;
+}
+
+enum error_code clone_check_plugin(struct query *sql, struct error *err)
+{
+    char count[16];
+    enum error_code code =
+        query_text(sql, count, sizeof count, err,
+                   "SELECT COUNT(*) FROM information_schema.PLUGINS WHERE PLUGIN_NAME = 'clone' "
+                   "AND PLUGIN_STATUS = 'ACTIVE'");
+
+    if (code == ERR_OK && strcmp(count, "0") == 0)
+        code = error_set(
+            err, ERR_REFUSED,
+            "%s has no clone plugin; add plugin_load_add = mysql_clone.so to its option file and restart it",
+            sql->who);
+    return code;
+}
+
+/* An account without SHOW VIEW sees no table, and accounts made by earlier samples have not got it. Where
+ * such servers rebuild as they did, most have nothing but InnoDB; writes to the key cache, which is MyISAM's
+ * alone, say that this one has more. */
+static enum error_code check_unseen_tables(struct query *donor, const char *user, struct error *err)
+{
+    char writes[32];
+    enum error_code code;
+
+    if (has_grant(donor, "SHOW VIEW"))
+        return ERR_OK;
+    code = query_text(donor, writes, sizeof writes, err,
+                      "SELECT VARIABLE_VALUE FROM performance_schema.global_status WHERE VARIABLE_NAME = "
+                      "'Key_write_requests'");
+    if (code != ERR_OK)
+        return code;
+    if (strcmp(writes, "0") != 0)
+        return error_set(err, ERR_REFUSED,
+                         "%s writes to MyISAM tables, whose rows CLONE does not copy, and %s cannot "
+                         "see which; run there: " UNLOGGED
+                         "GRANT SHOW VIEW ON *.* TO '%s'@'...'" LOGGED_AGAIN,
+                         donor->who, user, user);
+    log_warning("%s cannot see whether %s has tables that are not InnoDB, whose rows CLONE does not "
+                "copy; run there: " UNLOGGED "GRANT SHOW VIEW ON *.* TO '%s'@'...'" LOGGED_AGAIN,
+                user, donor->who, user);
+    return ERR_OK;
+}
+
+/* Rows that a restart loses anyway (MEMORY) are no reason to leave this node without a copy. The statistics
+ * that the server keeps of its tables may be a day old; of CSV it always says that there are rows. */
+static enum error_code check_tables(struct query *donor, const char *user, struct error *err)
+{
+    char table[2 * 4 * 64 + 8];
+    enum error_code code = query_run(donor, err, "SET SESSION information_schema_stats_expiry = 0");
+
+    if (code == ERR_OK)
+        code = query_text(
+            donor, table, sizeof table, err,
+            "SELECT CONCAT('`', TABLE_SCHEMA, '`.`', TABLE_NAME, '`') FROM "
+            "information_schema.TABLES WHERE ENGINE NOT IN ('InnoDB', 'MEMORY', 'BLACKHOLE', "
+            "'FEDERATED', 'MRG_MYISAM', 'PERFORMANCE_SCHEMA') AND TABLE_SCHEMA NOT IN ('mysql', "
+            "'sys', 'information_schema', 'performance_schema') AND COALESCE(TABLE_ROWS, 1) > 0 LIMIT 1");
+    if (code != ERR_OK)
+        return code;
+    if (table[0])
+        return error_set(err, ERR_REFUSED,
+                         "%s has tables that are not InnoDB, whose rows CLONE does not copy; on the "
+                         "primary, for each of them: ALTER TABLE %s ENGINE = InnoDB",
+                         donor->who, table);
+    return check_unseen_tables(donor, user, err);
+}
+
+enum error_code clone_check_donor(struct query *donor, const char *user, struct error *err)
+{
+    enum error_code code = clone_check_plugin(donor, err);
+
+    if (code == ERR_OK && !has_grant(donor, "BACKUP_ADMIN"))
+        code = error_set(err, ERR_REFUSED,
+                         "on %s, %s lacks the privilege to clone; run there: " UNLOGGED
+                         "GRANT BACKUP_ADMIN ON *.* TO '%s'@'...'" LOGGED_AGAIN,
+                         donor->who, user, user);
+    return code == ERR_OK ? check_tables(donor, user, err) : code;
+}
+
+enum error_code clone_check_recipient(struct query *own, const char *user, struct error *err)
+{
+    if (has_grant(own, "CLONE_ADMIN"))
+        return ERR_OK;
+    return error_set(err, ERR_REFUSED,
+                     "this server's account %s lacks the privilege to clone; run here: " UNLOGGED
+                     "GRANT CLONE_ADMIN ON *.* TO '%s'@'localhost'" LOGGED_AGAIN,
+                     user, user);
+}
+
+enum error_code clone_end_local(struct query *donor, struct error *err)
+{
+    for (int i = 0; i < KILL_TRIES; i++) {
+        char id[32];
+        enum error_code code = query_text(
+            donor, id, sizeof id, err,
+            "SELECT ID FROM information_schema.PROCESSLIST WHERE INFO LIKE 'CLONE LOCAL %%/" CLONE_LOCAL_NAME
+            "_'");
+
+        if (code != ERR_OK || !id[0])
+            return code;
+        /* KILL is refused if the session has just ended. */
+        if (query_run(donor, err, "KILL QUERY %llu", strtoull(id, NULL, 10)) == ERR_IO ||
+            query_run(donor, err, "DO SLEEP(0.1)") == ERR_IO)
+            return ERR_IO;
+    }
+    return error_set(err, ERR_BUSY, "%s is still cloning itself for a backup", donor->who);
+}
