@@ -2,6 +2,8 @@
 #ifndef MHA_DB_SPACE_H
 #define MHA_DB_SPACE_H
 
+#include <stdint.h>
+
 enum space {
     SPACE_UNKNOWN, /* no folder is named, or it cannot be examined */
     SPACE_FULL,    /* less than 1 MB is left for an ordinary user */
@@ -11,5 +13,7 @@ enum space {
 /* Does not check for a read-only file system: the agent's unit may see all but its own folders as
  * read-only. */
 enum space space_in(const char *folder);
+/* For an ordinary user; 0 if the folder cannot be examined. */
+uint64_t space_free_bytes(const char *folder);
 
 #endif

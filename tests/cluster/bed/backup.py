@@ -55,9 +55,13 @@ class Backups:
     def keys_of_kind(self, node):
         if self.cluster.kind == "postgresql":
             return {"server_programs": os.path.join(postgresql.prefix(), "bin")}
+        host = node.host
+        if "copy" not in node.helpers:
+            settings.socket_unit(node, "copy", ["/bin/sh", host.program("mysql-donate"), "--user=root", "--socket=" + node.server.socket])
+        keys = {"donate": "%s connect %s/rebuild/copy.sock" % (host.program("mha4rdb-rebuild"), host.dir)}
         if self.cluster.kind == "mysql":
-            return {"server_programs": os.path.join(mysql.prefix(), "bin")}
-        return {}
+            keys.update(server_programs=os.path.join(mysql.prefix(), "bin"), clone_dir=host.directory("clone", self.run.users.database))
+        return keys
 
     @staticmethod
     def conf(node):

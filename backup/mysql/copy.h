@@ -1,0 +1,31 @@
+/* copy.h - `copy` and `restore` of kind.h for MariaDB and MySQL. A copy is one stream: an xbstream, or a tar
+ * archive of a clone. */
+#ifndef MHA_BACKUP_MYSQL_COPY_H
+#define MHA_BACKUP_MYSQL_COPY_H
+
+#include "backup/kind.h"
+
+#define COPY_STREAM "base"
+#define COPY_READ_S 120u
+
+struct query;
+
+enum error_code copy_by_mariadb_backup(const struct backup_settings *settings, struct repository *repository,
+                                       struct line_name line, struct manifest *manifest, struct error *err);
+enum error_code copy_by_clone(const struct backup_settings *settings, struct repository *repository,
+                              struct line_name line, struct manifest *manifest, struct error *err);
+enum error_code copy_restore_mariadb(const struct restore_order *order, struct feed *feed,
+                                     struct text *advice, struct error *err);
+enum error_code copy_restore_mysql(const struct restore_order *order, struct feed *feed, struct text *advice,
+                                   struct error *err);
+
+/* Connects `own`, refuses encrypted data, and fills server_version, mark, detail, and `from` with the server's
+ * position. *bytes: the size of InnoDB's files. The caller closes `own`. */
+enum error_code copy_begin(const struct backup_settings *settings, struct query *own,
+                           struct manifest *manifest, uint64_t *bytes, struct error *err);
+/* Connects again, since a change of role ends sessions, and fills `to` with the server's position. ERR_REFUSED:
+ * the server no longer has the history that was copied. */
+enum error_code copy_end(const struct backup_settings *settings, struct query *own, struct manifest *manifest,
+                         struct error *err);
+
+#endif

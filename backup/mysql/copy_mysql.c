@@ -1,0 +1,196 @@
+/* MySQL's copy: CLONE LOCAL into clone_dir, then tar. The repository is not involved while the server clones.
+ *
+ * Only a server that is started on the clone knows its position, so the manifest has those before and after. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "backup/base/task.h"
+#include "backup/mysql/copy.h"
+#include "backup/mysql/donor.h"
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "db/mysql/clone.h"
+#include "db/space.h"
+
+#define CLONE_DIR "/var/lib/mha4rdb-clone"
+#define POLL_US 200000u
+/* The disk may be the server's own, so a tenth of the data's size is left free, within these bounds. */
+#define RESERVE_MIN_BYTES (UINT64_C(64) << 20)
+#define RESERVE_MAX_BYTES (UINT64_C(4) << 30)
+
+struct cloning {
+    const struct backup_settings *settings;
+    const char *folder;
+    uint64_t bytes, reserve;
+    struct query guard; /* holds the lock that keeps two copies out of the folder */
+};
+
+/* As the standby account, so that a rebuild can end the clone. */
+static enum error_code connect_standby(const struct cloning *cloning, struct query *sql, struct error *err)
+{
+    const struct db_settings *database = &cloning->settings->database;
+
+    return query_connect_other(sql, database, database->host, database->port, "this server", err);
+}
+
+static enum error_code check_donor(const struct cloning *cloning, struct query *sql, struct error *err)
+{
+    char user[DB_TEXT_BYTES];
+
+    query_other_user(&cloning->settings->database, user, sizeof user);
+    return clone_check_donor(sql, user, err);
+}
+
+/* CLONE LOCAL would try to create such a file again, in the same place. */
+static enum error_code refuse_outside(struct query *own, struct error *err)
+{
+    char path[4096];
+    enum error_code code = query_text(
+        own, path, sizeof path, err,
+        "SELECT FILE_NAME FROM information_schema.FILES WHERE FILE_TYPE = 'TABLESPACE' AND FILE_NAME LIKE "
+        "'/%%' "
+        "AND TABLESPACE_NAME <> 'innodb_system' AND LOCATE(BINARY @@datadir, FILE_NAME) <> 1 LIMIT 1");
+
+    if (code == ERR_OK && path[0])
+        return error_set(err, ERR_REFUSED,
+                         "%.250s is outside the data directory, so MySQL cannot clone it locally; "
+                         "move its tables into the data directory",
+                         path);
+    return code;
+}
+
+static enum error_code take_turn(struct cloning *cloning, struct error *err)
+{
+    char got[8] = "";
+    enum error_code code = connect_standby(cloning, &cloning->guard, err);
+
+    if (code == ERR_OK)
+        code = query_text(&cloning->guard, got, sizeof got, err, "SELECT GET_LOCK('mha4rdb copy', 2)");
+    if (code == ERR_OK && strcmp(got, "1") != 0)
+        return error_set(err, ERR_REFUSED, "another copy of this server is under way");
+    return code;
+}
+
+/* The server goes on cloning after its client has gone. */
+static enum error_code clear(const struct cloning *cloning, struct error *err)
+{
+    struct donor_request request = {.verb = "clear", .folder = cloning->folder};
+    struct query sql;
+    enum error_code code = connect_standby(cloning, &sql, err);
+
+    if (code == ERR_OK)
+        code = clone_end_local(&sql, err);
+    query_close(&sql);
+    return donor_ask(cloning->settings, &request, err) == ERR_OK ? code : err->code;
+}
+
+static enum error_code no_room(const struct cloning *cloning, uint64_t left, struct error *err)
+{
+    return error_set(err, ERR_REFUSED,
+                     "a clone needs about %" PRIu64 " MB, but %s has only %" PRIu64 " MB free; make room, "
+                     "or change clone_dir in backup.conf",
+                     (cloning->bytes + cloning->reserve) >> 20, cloning->folder, left >> 20);
+}
+
+/* Progress is judged by the disk: the server reports it only with the performance schema. */
+static enum error_code watch(const struct cloning *cloning, const struct query *sql, uint64_t before,
+                             struct error *err)
+{
+    uint64_t last = before, done = 0, moved_us = clock_now_us();
+    enum error_code code;
+
+    while ((code = task_wait(query_socket(sql), POLLIN, clock_now_us() + POLL_US, err)) == ERR_TIMEOUT) {
+        uint64_t left = space_free_bytes(cloning->folder);
+        uint64_t used = MAX(done, MIN(before - MIN(left, before), cloning->bytes));
+
+        if (left < cloning->reserve / 2)
+            return no_room(cloning, left, err);
+        if (left != last)
+            moved_us = clock_now_us();
+        if (clock_now_us() > moved_us + (uint64_t)cloning->settings->timeout_s * 1000000u)
+            return error_set(err, ERR_TIMEOUT, "CLONE wrote nothing to %s for %u s", cloning->folder,
+                             cloning->settings->timeout_s);
+        task_advance(used - done);
+        done = used;
+        last = left;
+    }
+    return code;
+}
+
+static enum error_code make_clone(const struct cloning *cloning, struct error *err)
+{
+    char path[BACKUP_PATH_BYTES + 32], statement[2 * sizeof path + 64] = "CLONE LOCAL DATA DIRECTORY = ";
+    uint64_t left = space_free_bytes(cloning->folder);
+    struct query sql;
+    enum error_code code;
+
+    if (left < cloning->bytes + cloning->reserve)
+        return no_room(cloning, left, err);
+    code = connect_standby(cloning, &sql, err);
+    if (code != ERR_OK)
+        return code;
+    snprintf(path, sizeof path, "%s/" CLONE_LOCAL_NAME, cloning->folder);
+    query_quote(&sql, path, statement + strlen(statement), sizeof statement - strlen(statement));
+    task_phase("cloning", cloning->bytes);
+    if (mysql_send_query(sql.mysql, statement, strlen(statement)) != 0 ||
+        ((code = watch(cloning, &sql, left, err)) == ERR_OK && mysql_read_query_result(sql.mysql)))
+        code = error_set(err, ERR_IO, "cloning into %s failed: %s", cloning->folder, mysql_error(sql.mysql));
+    if (code == ERR_OK) /* a table outside InnoDB may have got rows meanwhile */
+        code = check_donor(cloning, &sql, err);
+    query_close(&sql);
+    return code;
+}
+
+static enum error_code store(const struct cloning *cloning, struct repository *repository,
+                             struct line_name line, struct manifest *manifest, struct error *err)
+{
+    struct donor_request request = {.verb = "send", .folder = cloning->folder};
+    enum error_code code = stream_writer_open(repository, line, manifest, COPY_STREAM, &request.writer, err);
+
+    task_phase("copying", cloning->bytes);
+    if (code == ERR_OK)
+        code = donor_ask(cloning->settings, &request, err);
+    stream_writer_free(request.writer);
+    return code;
+}
+
+enum error_code copy_by_clone(const struct backup_settings *settings, struct repository *repository,
+                              struct line_name line, struct manifest *manifest, struct error *err)
+{
+    struct cloning cloning = {.settings = settings,
+                              .folder = settings->clone_dir[0] ? settings->clone_dir : CLONE_DIR};
+    struct query own;
+    enum error_code code = copy_begin(settings, &own, manifest, &cloning.bytes, err);
+
+    cloning.reserve = MAX(RESERVE_MIN_BYTES, MIN(cloning.bytes / 10, RESERVE_MAX_BYTES));
+    if (code == ERR_OK)
+        code = take_turn(&cloning, err);
+    if (code == ERR_OK)
+        code = clear(&cloning, err);
+    if (code == ERR_OK)
+        code = refuse_outside(&own, err);
+    if (code == ERR_OK)
+        code = check_donor(&cloning, &cloning.guard, err);
+    if (code == ERR_OK) {
+        struct error later;
+
+        code = make_clone(&cloning, err);
+        if (code == ERR_OK)
+            code = copy_end(settings, &own, manifest, err);
+        if (code == ERR_OK)
+            code = store(&cloning, repository, line, manifest, err);
+        if (task_check(&later) != ERR_OK) {
+            *err = later;
+            code = later.code;
+            task_clean_up();
+        }
+        if (clear(&cloning, &later) != ERR_OK)
+            log_warning("a clone may be left in %s until the next copy: %s", cloning.folder, later.text);
+    }
+    query_close(&own);
+    query_close(&cloning.guard);
+    return code;
+}

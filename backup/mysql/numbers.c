@@ -1,0 +1,99 @@
+#include "backup/mysql/numbers.h"
+
+#include <inttypes.h>
+#include <sys/param.h>
+
+static const struct position_item *last_of(const struct position *state, uint32_t domain)
+{
+    static const struct position_item none;
+    const struct position_item *last = &none;
+
+    for (unsigned i = 0; i < state->count; i++)
+        if (state->items[i].domain == domain && state->items[i].sequence > last->sequence)
+            last = &state->items[i];
+    return last;
+}
+
+static bool is_last(const struct position *state, unsigned i)
+{
+    return last_of(state, state->items[i].domain) == &state->items[i];
+}
+
+void numbers_newest(const struct position *state, struct position *out)
+{
+    *out = (struct position){0};
+    for (unsigned i = 0; i < state->count; i++)
+        if (is_last(state, i))
+            out->items[out->count++] = state->items[i];
+}
+
+static bool reaches(const struct position *a, const struct position *b)
+{
+    for (unsigned i = 0; i < b->count; i++)
+        if (last_of(a, b->items[i].domain)->sequence < b->items[i].sequence)
+            return false;
+    return true;
+}
+
+bool numbers_level(const struct position *a, const struct position *b)
+{
+    return reaches(a, b) && reaches(b, a);
+}
+
+void numbers_held(const struct position *copied, const struct position *until, struct position *out)
+{
+    *out = (struct position){0};
+    for (unsigned i = 0; i < until->count; i++) {
+        struct position_item item = until->items[i];
+
+        item.sequence = MIN(item.sequence, last_of(copied, item.domain)->sequence);
+        if (item.sequence)
+            out->items[out->count++] = item;
+    }
+}
+
+static bool jump_over(struct position *state, const struct position *end)
+{
+    struct position beyond;
+
+    if (end->kind != POSITION_GTID_LIST)
+        return true;
+    numbers_newest(end, &beyond);
+    for (unsigned i = 0; i < beyond.count; i++) {
+        if (beyond.items[i].sequence > UINT64_MAX - 2 * NUMBERS_JUMP)
+            return false;
+        beyond.items[i].server = NUMBERS_JUMP_SERVER;
+        beyond.items[i].sequence += NUMBERS_JUMP;
+    }
+    return position_merge(state, &beyond);
+}
+
+bool numbers_jump(struct position *state, const struct position *ends, size_t end_count)
+{
+    bool fits = jump_over(state, state);
+
+    for (size_t i = 0; fits && i < end_count; i++)
+        fits = jump_over(state, &ends[i]);
+    return fits;
+}
+
+void numbers_write_state(const struct position *state, struct text *out)
+{
+    for (int pass = 0; pass < 2; pass++)
+        for (unsigned i = 0; i < state->count; i++)
+            if (is_last(state, i) == (pass == 1))
+                text_add(out, "%" PRIu32 "-%" PRIu32 "-%" PRIu64 "\n", state->items[i].domain,
+                         state->items[i].server, state->items[i].sequence);
+}
+
+uint32_t numbers_unused_server(const struct position *state)
+{
+    for (uint32_t server = 4000000000u;; server++) {
+        bool used = false;
+
+        for (unsigned i = 0; state->kind == POSITION_GTID_LIST && i < state->count; i++)
+            used |= state->items[i].server == server;
+        if (!used)
+            return server;
+    }
+}

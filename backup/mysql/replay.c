@@ -1,0 +1,304 @@
+/* The relay log belongs to a channel of its own, whose index the server reads only when the channel is created. So
+ * it can be written while the server starts, and one start is enough. */
+#include "backup/mysql/replay.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "backup/base/task.h"
+#include "backup/mysql/cut.h"
+#include "backup/mysql/numbers.h"
+#include "common/base/clock.h"
+#include "common/base/io.h"
+
+#define CHANNEL "mha4rdb_restore"
+#define RELAY "./" SCRATCH_RELAY "-" CHANNEL
+#define POSITION_TEXT_BYTES (QUERY_TEXT_BYTES / 2)
+#define POLL_US 100000u
+#define IDLE_US 30000000u
+#define CRASH_US 5000000u
+
+struct dialect_words {
+    const char *attach, *start, *status, *stop, *forget, *exec_mode;
+};
+
+/* The receiver is never started, so the host is never dialled. Without MASTER_LOG_FILE, MariaDB's parallel applier
+ * crashes. */
+static const struct dialect_words mariadb_words = {
+    .attach = "CHANGE MASTER '" CHANNEL
+              "' TO MASTER_HOST = 'localhost', MASTER_USE_GTID = no, MASTER_LOG_FILE = 'archive.000001', "
+              "MASTER_LOG_POS = 4, RELAY_LOG_FILE = '" RELAY ".000001', RELAY_LOG_POS = 4",
+    .start = "START SLAVE '" CHANNEL "' SQL_THREAD",
+    .status = "SHOW SLAVE '" CHANNEL "' STATUS",
+    .stop = "STOP SLAVE '" CHANNEL "'",
+    .forget = "RESET SLAVE '" CHANNEL "' ALL",
+    .exec_mode = "slave_exec_mode",
+};
+
+static const struct dialect_words mysql_words = {
+    .attach = "CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'localhost', RELAY_LOG_FILE = '" RELAY
+              ".000001', RELAY_LOG_POS = 4 "
+              "FOR CHANNEL '" CHANNEL "'",
+    .start = "START REPLICA SQL_THREAD FOR CHANNEL '" CHANNEL "'",
+    .status = "SHOW REPLICA STATUS FOR CHANNEL '" CHANNEL "'",
+    .stop = "STOP REPLICA",
+    .forget = "RESET REPLICA ALL",
+    .exec_mode = "replica_exec_mode",
+};
+
+struct replay {
+    struct scratch *scratch;
+    const struct dialect_words *words;
+    struct position from;
+    char until[POSITION_TEXT_BYTES];
+    int relay;        /* the file that is being written */
+    uint64_t *starts; /* for each file, the bytes of those before it */
+    unsigned files;
+    struct text index;
+    uint64_t transactions, bytes, done_bytes;
+};
+
+/* ---- writing the relay log ---- */
+
+static enum error_code next_file(struct replay *replay, struct error *err)
+{
+    char name[sizeof RELAY + 16];
+    uint64_t *starts = reallocarray(replay->starts, replay->files + 1, sizeof *starts);
+
+    if (!starts)
+        return error_set(err, ERR_NO_MEMORY, "no memory for the relay log");
+    replay->starts = starts;
+    starts[replay->files++] = replay->bytes;
+    snprintf(name, sizeof name, RELAY ".%06u", replay->files);
+    io_close(&replay->relay);
+    replay->relay = openat(replay->scratch->directory, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (replay->relay < 0)
+        return error_set(err, ERR_IO, "cannot write to %s: %s", replay->scratch->order->directory,
+                         strerror(errno));
+    return ERR_OK;
+}
+
+/* Pieces share files, for the server rewrites its index after each file. */
+static enum error_code add_piece(struct replay *replay, const struct piece_head *head, int plain,
+                                 struct error *err)
+{
+    enum error_code code = ERR_OK;
+    uint64_t start, size;
+
+    if (!replay->files || replay->bytes - replay->starts[replay->files - 1] >= PIECE_BYTES)
+        code = next_file(replay, err);
+    if (code == ERR_OK)
+        code = cut_piece(head, plain, &replay->from, &replay->scratch->order->until, replay->relay,
+                         &replay->transactions, err);
+    if (code != ERR_OK)
+        return code;
+    start = replay->starts[replay->files - 1];
+    size = (uint64_t)lseek(replay->relay, 0, SEEK_END);
+    if (size && replay->bytes == start)
+        text_add(&replay->index, RELAY ".%06u\n", replay->files);
+    task_advance(start + size - replay->bytes);
+    replay->bytes = start + size;
+    return scratch_pause(replay->scratch, 0, err);
+}
+
+static enum error_code write_relay_log(struct replay *replay, struct feed *feed, struct error *err)
+{
+    struct piece_head head;
+    enum error_code code;
+    int plain;
+
+    task_phase("fetching the log", replay->scratch->order->log_bytes);
+    while ((code = feed_piece(feed, &head, &plain, err)) == ERR_OK && plain >= 0) {
+        code = add_piece(replay, &head, plain, err);
+        io_close(&plain);
+        if (code != ERR_OK)
+            break;
+    }
+    io_close(&replay->relay);
+    return code == ERR_OK ? scratch_write(replay->scratch, RELAY ".index", &replay->index, err) : code;
+}
+
+/* ---- applying it ---- */
+
+enum error_code replay_set_applied(struct scratch *scratch, const struct position *state, struct error *err)
+{
+    char text[POSITION_TEXT_BYTES];
+    struct position newest;
+
+    numbers_newest(state, &newest);
+    position_format(&newest, text, sizeof text);
+    return query_run(&scratch->sql, err, "SET GLOBAL gtid_slave_pos = '%s'", text);
+}
+
+/* ERR_CORRUPT: the server holds more or less than the target. */
+static enum error_code check_position(const struct replay *replay, struct error *err)
+{
+    struct scratch *scratch = replay->scratch;
+    char text[POSITION_TEXT_BYTES];
+    struct position now;
+    enum error_code code =
+        query_text(&scratch->sql, text, sizeof text, err, "SELECT LEFT(REPLACE(@@global.%s, '\\n', ''), %zu)",
+                   scratch->mariadb ? "gtid_slave_pos" : "gtid_executed", sizeof text - 1);
+
+    if (code != ERR_OK)
+        return code;
+    if (position_parse(text, &now) &&
+        (scratch->mariadb ? numbers_level(&now, &scratch->order->until)
+                          : position_compare(&now, &scratch->order->until) == POSITION_EQUAL))
+        return ERR_OK;
+    return error_set(err, ERR_CORRUPT, "the replay ended at %.200s instead of %.200s", text, replay->until);
+}
+
+static const char *column(MYSQL_RES *result, MYSQL_ROW row, const char *name)
+{
+    for (unsigned i = 0; row && i < mysql_num_fields(result); i++)
+        if (row[i] && strcmp(mysql_fetch_field_direct(result, i)->name, name) == 0)
+            return row[i];
+    return "";
+}
+
+static void show_progress(struct replay *replay, const char *file, const char *offset)
+{
+    const char *dot = strrchr(file, '.');
+    unsigned long number = dot ? strtoul(dot + 1, NULL, 10) : 0;
+    uint64_t done =
+        number >= 1 && number <= replay->files ? replay->starts[number - 1] + strtoull(offset, NULL, 10) : 0;
+
+    if (done > replay->done_bytes) {
+        task_advance(done - replay->done_bytes);
+        replay->done_bytes = done;
+    }
+}
+
+static enum error_code check_applier(struct replay *replay, struct error *err)
+{
+    MYSQL_RES *result;
+    MYSQL_ROW row;
+    enum error_code code = query_ask(&replay->scratch->sql, false, &result, err, "%s", replay->words->status);
+
+    if (code != ERR_OK)
+        return code;
+    row = mysql_fetch_row(result);
+    if (strcmp(column(result, row, replay->scratch->mariadb ? "Slave_SQL_Running" : "Replica_SQL_Running"),
+               "Yes") != 0) {
+        /* The log names the transaction and the cause; MySQL's status only refers to it. */
+        char logged[ERROR_TEXT_BYTES] = "";
+
+        scratch_find_messages(&replay->scratch->server,
+                              replay->scratch->mariadb ? "Slave SQL: " : "failed executing", logged,
+                              sizeof logged);
+        code = error_set(err, ERR_IO, "the replay stopped: %s",
+                         logged[0] ? logged + 1 : column(result, row, "Last_SQL_Error"));
+    }
+    show_progress(replay, column(result, row, "Relay_Log_File"), column(result, row, "Relay_Log_Pos"));
+    mysql_free_result(result);
+    return code;
+}
+
+/* One statement can take hours, so there is no timeout while any thread works. */
+static enum error_code note_work(const struct replay *replay, uint64_t *busy_us, struct error *err)
+{
+    MYSQL_RES *result;
+    MYSQL_ROW row;
+    enum error_code code = query_ask(&replay->scratch->sql, false, &result, err, "SHOW PROCESSLIST");
+
+    while (code == ERR_OK && (row = mysql_fetch_row(result))) {
+        const char *state = column(result, row, "State");
+
+        if (strcmp(column(result, row, "User"), "system user") == 0 &&
+            !strstr(state, "has read all relay log") && !strstr(state, "Waiting for work from") &&
+            !strstr(state, "Waiting for an event from"))
+            *busy_us = clock_now_us();
+    }
+    mysql_free_result(result);
+    return code;
+}
+
+static enum error_code wait_for_target(struct replay *replay, struct error *err)
+{
+    uint64_t busy_us = clock_now_us();
+    enum error_code code;
+
+    while ((code = check_position(replay, err)) == ERR_CORRUPT && clock_now_us() < busy_us + IDLE_US) {
+        code = scratch_pause(replay->scratch, POLL_US, err);
+        if (code == ERR_OK)
+            code = check_applier(replay, err);
+        if (code == ERR_OK)
+            code = note_work(replay, &busy_us, err);
+        if (code != ERR_OK)
+            break;
+    }
+    return code;
+}
+
+/* No copy has the rows of MEMORY tables, and the log may change them. */
+static enum error_code allow_for_memory_tables(const struct replay *replay, struct error *err)
+{
+    struct query *sql = &replay->scratch->sql;
+    char found[8];
+    enum error_code code =
+        query_text(sql, found, sizeof found, err,
+                   "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA NOT IN ('information_schema', "
+                   "'performance_schema', 'sys') AND ENGINE = 'MEMORY' LIMIT 1");
+
+    return code == ERR_OK && found[0]
+               ? query_run(sql, err, "SET GLOBAL %s = IDEMPOTENT", replay->words->exec_mode)
+               : code;
+}
+
+static enum error_code apply(struct replay *replay, struct error *err)
+{
+    struct query *sql = &replay->scratch->sql;
+    enum error_code code = allow_for_memory_tables(replay, err);
+
+    task_phase("replaying the log", replay->bytes);
+    if (code == ERR_OK)
+        code = query_run(sql, err, "%s", replay->words->attach);
+    if (code == ERR_OK)
+        code = query_run(sql, err, "%s", replay->words->start);
+    if (code == ERR_OK)
+        code = wait_for_target(replay, err);
+    if (code == ERR_OK)
+        code = query_run(sql, err, "%s", replay->words->stop);
+    return code == ERR_OK ? query_run(sql, err, "%s", replay->words->forget) : code;
+}
+
+enum error_code replay_log(struct scratch *scratch, struct feed *feed, struct error *err)
+{
+    const struct restore_order *order = scratch->order;
+    struct replay replay = {.scratch = scratch,
+                            .words = scratch->mariadb ? &mariadb_words : &mysql_words,
+                            .from = order->manifest->from,
+                            .relay = -1};
+    enum error_code code;
+
+    position_format(&order->until, replay.until, sizeof replay.until);
+    if (scratch->mariadb) /* MySQL itself skips what it has */
+        numbers_held(&order->manifest->from, &order->until, &replay.from);
+    code = write_relay_log(&replay, feed, err);
+    if (code == ERR_OK) {
+        task_phase("starting the server", 0);
+        code = scratch_connect(scratch, err);
+    }
+    if (code == ERR_OK) /* a clone remembers its donor's source */
+        code = scratch->mariadb ? replay_set_applied(scratch, &order->manifest->from, err)
+                                : query_run(&scratch->sql, err, "%s", mysql_words.forget);
+    if (code == ERR_OK && replay.transactions)
+        code = apply(&replay, err);
+    if (code == ERR_OK)
+        code = check_position(&replay, err);
+    if (code == ERR_IO && scratch->sql.last_errno) { /* if the server has died, it knows why */
+        struct error why;
+
+        if (scratch_pause(scratch, CRASH_US, &why) == ERR_IO)
+            *err = why;
+    }
+    free(replay.starts);
+    text_free(&replay.index);
+    return code;
+}

@@ -1,0 +1,287 @@
+/* From a copy and the log to a data directory.
+ *
+ * The result has no binary log, so it suits a server with any log_bin. MySQL keeps its position in a table. MariaDB
+ * reads its own from BINLOG.state when it finds no log. */
+#include <errno.h>
+#include <fnmatch.h>
+#include <fts.h>
+#include <inttypes.h>
+#include <mysqld_error.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "backup/base/task.h"
+#include "backup/mysql/copy.h"
+#include "backup/mysql/numbers.h"
+#include "backup/mysql/replay.h"
+#include "common/base/clock.h"
+#include "common/base/io.h"
+#include "db/mysql/connection.h"
+
+#define STATE_FILE "mysql-bin.state" /* for the sample's log_bin */
+#define OPTION_FILE "restored.cnf"
+#define SOCKET_FILE "restored.sock"
+
+/* Patterns for paths in the directory. One that ends with a slash is a folder with all that is in it; the others
+ * match only files, so that they cannot hit a database. */
+static const char *const links[] = {"*/*.isl", NULL};
+static const char *const leftovers[] = {SCRATCH_FOLDER "/", "#clone/",  "xtrabackup_*", "mariadb_backup_*",
+                                        "backup-my.cnf",    "auto.cnf", "*.info",       NULL};
+
+static bool matches(const char *const *patterns, const char *path, bool folder)
+{
+    for (; *patterns; patterns++) {
+        size_t stem = strlen(*patterns) - 1;
+
+        if ((*patterns)[stem] == '/' ? strcspn(path, "/") == stem && strncmp(path, *patterns, stem) == 0
+                                     : !folder && fnmatch(*patterns, path, FNM_PATHNAME) == 0)
+            return true;
+    }
+    return false;
+}
+
+static enum error_code remove_all(const struct scratch *scratch, const char *const *patterns, unsigned *count,
+                                  struct error *err)
+{
+    char root[PATH_MAX];
+    int length = snprintf(root, sizeof root, "%s/.", scratch->order->directory);
+    FTS *walk = fts_open((char *[]){root, NULL}, FTS_PHYSICAL | FTS_NOCHDIR | FTS_NOSTAT, NULL);
+    const FTSENT *entry;
+    enum error_code code = ERR_OK;
+
+    *count = 0;
+    if (!walk)
+        return error_set(err, ERR_IO, "%s: %s", root, strerror(errno));
+    while (code == ERR_OK && (entry = fts_read(walk))) {
+        if (entry->fts_level == 0 || entry->fts_info == FTS_D ||
+            !matches(patterns, entry->fts_path + length + 1, entry->fts_info == FTS_DP))
+            continue;
+        if (remove(entry->fts_path) != 0)
+            code = error_set(err, ERR_IO, "cannot remove %s: %s", entry->fts_path, strerror(errno));
+        ++*count;
+    }
+    fts_close(walk);
+    return code;
+}
+
+static enum error_code unpack(const struct scratch *scratch, struct feed *feed, struct error *err)
+{
+    const char *directory = scratch->order->directory;
+    char program[PATH_MAX];
+    const char *mbstream[] = {program, "-x", "-C", directory, NULL};
+    /* -i: it reads to the very end, so that the feed can tell whether the stream was whole. */
+    const char *tar[] = {
+        "tar",          "-xiBf", "-",       "-b", "256", "--no-same-owner", "--no-overwrite-dir",
+        "--no-unquote", "-C",    directory, NULL};
+    struct tool tool = TOOL_NONE;
+    struct error why;
+    int ends[2] = {-1, -1};
+    enum error_code code = scratch->mariadb ? scratch_find(scratch, "mbstream", program, err) : ERR_OK;
+
+    task_phase("unpacking the copy", scratch->order->manifest->streams[0].bytes);
+    if (code == ERR_OK)
+        code = tool_pipe(ends, err);
+    if (code == ERR_OK)
+        code = tool_start(
+            &tool, &(struct tool_order){.argv = scratch->mariadb ? mbstream : tar, .in = ends[0]}, err);
+    io_close(&ends[0]);
+    if (code == ERR_OK) {
+        bool tool_matters;
+
+        code = feed_stream(feed, 0, ends[1], err);
+        /* A tool that has stopped reading is the cause of the feed's error. */
+        tool_matters = code == ERR_OK || poll(&(struct pollfd){.fd = ends[1]}, 1, 0) > 0;
+        io_close(&ends[1]);
+        if (tool_matters && scratch_finish_tool(scratch, &tool, &why) != ERR_OK) {
+            *err = why;
+            code = why.code;
+        }
+    }
+    io_close(&ends[1]);
+    tool_stop(&tool);
+    return code;
+}
+
+/* NAME.isl leads to the live server's file of a table with DATA DIRECTORY. Without it, InnoDB uses the copied file
+ * beside it. mariadb-backup reads only the copy's backup-my.cnf, whose paths are overridden. */
+static enum error_code prepare(const struct scratch *scratch, struct text *advice, struct error *err)
+{
+    char program[PATH_MAX], target[PATH_MAX + 16], memory[48], files[PATH_MAX];
+    const char *argv[] = {program, "--prepare", target, memory, files, "--innodb-undo-directory=.", NULL};
+    struct words detail = {0};
+    const char *system = words_read(&detail, scratch->order->manifest->detail)
+                             ? words_find(&detail, "innodb_data_file_path")
+                             : NULL;
+    struct tool tool;
+    unsigned outside;
+    enum error_code code = remove_all(scratch, links, &outside, err);
+
+    task_phase("preparing the copy", 0);
+    if (outside)
+        text_add(advice, "Tables that had a DATA DIRECTORY are now inside the data directory.\n");
+    snprintf(target, sizeof target, "--target-dir=%s", scratch->order->directory);
+    snprintf(memory, sizeof memory, "--use-memory=%" PRIu64 "M", scratch->memory_mb);
+    snprintf(files, sizeof files, "--innodb-data-file-path=%s", system ? system : "ibdata1:12M:autoextend");
+    words_free(&detail);
+    if (code == ERR_OK)
+        code = scratch_find(scratch, "mariadb-backup", program, err);
+    if (code == ERR_OK)
+        code = tool_start(&tool, &(struct tool_order){.argv = argv}, err);
+    return code == ERR_OK ? scratch_finish_tool(scratch, &tool, err) : code;
+}
+
+static enum error_code delete_rows(struct query *sql, const char *rows, struct error *err)
+{
+    enum error_code code = query_run(sql, err, "DELETE FROM mha4rdb.%s", rows);
+
+    return sql->last_errno == ER_NO_SUCH_TABLE || sql->last_errno == ER_BAD_DB_ERROR ? ERR_OK : code;
+}
+
+/* The target may lie after somebody dropped the table. */
+static enum error_code set_new_mark(struct query *sql, struct error *err)
+{
+    enum error_code code = query_run(sql, err, "CREATE DATABASE IF NOT EXISTS mha4rdb");
+
+    if (code == ERR_OK)
+        code = query_run(sql, err, "%s", dialect_text(STATEMENT_CREATE_PROBE, connection_server(sql->mysql)));
+    if (code == ERR_OK)
+        code = query_run(sql, err, "REPLACE INTO mha4rdb.probe (id, written_us) VALUES (2, %" PRIu64 ")",
+                         clock_wall_us());
+    return code;
+}
+
+/* Row 3 of `probe`, and `unchanged`, describe the donor's own binary log. */
+static enum error_code reset_records(struct scratch *scratch, struct error *err)
+{
+    enum error_code code = delete_rows(&scratch->sql, "probe WHERE id = 3", err);
+
+    if (code == ERR_OK)
+        code = delete_rows(&scratch->sql, "unchanged", err);
+    if (code != ERR_OK || scratch->order->as_replica)
+        return code;
+    code = delete_rows(&scratch->sql, "epoch", err);
+    return code == ERR_OK ? set_new_mark(&scratch->sql, err) : code;
+}
+
+static enum error_code set_numbers(struct scratch *scratch, struct error *err)
+{
+    const struct restore_order *order = scratch->order;
+    struct position state = order->until;
+    struct text text = {0};
+    enum error_code code;
+
+    if (!order->as_replica && !numbers_jump(&state, order->ends, order->end_count))
+        return error_set(err, ERR_REFUSED,
+                         "the GTIDs cannot be moved on: there are too many domains and servers, or the "
+                         "numbers are too high");
+    numbers_write_state(&state, &text);
+    code = scratch_write(scratch, STATE_FILE, &text, err);
+    text_free(&text);
+    return code == ERR_OK ? replay_set_applied(scratch, &state, err) : code;
+}
+
+static enum error_code advise_on_xa(struct scratch *scratch, struct text *advice, struct error *err)
+{
+    MYSQL_RES *result;
+    enum error_code code = query_ask(&scratch->sql, false, &result, err, "XA RECOVER");
+
+    if (code == ERR_OK && mysql_num_rows(result))
+        text_add(advice,
+                 "XA transactions still prepared at the target: %llu. They hold their locks until XA COMMIT "
+                 "or XA ROLLBACK; XA RECOVER lists them.\n",
+                 (unsigned long long)mysql_num_rows(result));
+    mysql_free_result(result);
+    return code;
+}
+
+/* `word` is quoted for a shell. */
+static void add_word(struct text *text, const char *before, const char *word, const char *after)
+{
+    const char *quote =
+        word[strspn(word, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:")] ? "'" : "";
+
+    text_add(text, "%s%s", before, quote);
+    for (; *word; word++)
+        text_add(text, "%c%s", *word, *word == '\'' ? "\\''" : "");
+    text_add(text, "%s%s", quote, after);
+}
+
+static enum error_code advise_on_start(struct scratch *scratch, struct text *advice, struct error *err)
+{
+    const char *directory = scratch->order->directory, *client = scratch->mariadb ? "mariadb" : "mysql";
+    const struct passwd *user = getpwuid(geteuid());
+
+    text_add(&scratch->options,
+             "socket=" SOCKET_FILE "\npid_file=restored.pid\nlog_error=./restored.err\ntmpdir=.\n");
+    add_word(advice, "Start a server on it, without a network:\n  ", scratch->program, "");
+    add_word(advice, " --defaults-file=", directory, "/" OPTION_FILE);
+    add_word(advice, " --datadir=", directory, "");
+    if (user)
+        add_word(advice, " --user=", user->pw_name, "");
+    text_add(advice, " &\nConnect with an account of the original server, and stop it with SHUTDOWN:\n  ");
+    if (strlen(directory) + sizeof "/" SOCKET_FILE <= sizeof(struct sockaddr_un){0}.sun_path) {
+        text_add(advice, "%s --protocol=socket", client);
+        add_word(advice, " --socket=", directory, "/" SOCKET_FILE "\n");
+    } else {
+        add_word(advice, "cd ", directory, " && ");
+        text_add(advice, "%s --protocol=socket --socket=" SOCKET_FILE "\n", client);
+    }
+    return scratch_write(scratch, OPTION_FILE, &scratch->options, err);
+}
+
+static enum error_code finish(struct scratch *scratch, struct text *advice, struct error *err)
+{
+    unsigned removed;
+    enum error_code code = reset_records(scratch, err);
+
+    task_phase("writing the data to disk", 0);
+    if (code == ERR_OK && scratch->mariadb)
+        code = set_numbers(scratch, err);
+    if (code == ERR_OK)
+        code = advise_on_xa(scratch, advice, err);
+    if (code == ERR_OK)
+        code = scratch_stop(scratch, err);
+    if (code == ERR_OK)
+        code = remove_all(scratch, leftovers, &removed, err);
+    if (code == ERR_OK && !scratch->order->in_place)
+        code = advise_on_start(scratch, advice, err);
+    if (code == ERR_OK && syncfs(scratch->directory) != 0)
+        code = error_set(err, ERR_IO, "cannot sync %s: %s", scratch->order->directory, strerror(errno));
+    return code;
+}
+
+static enum error_code restore(const struct restore_order *order, bool mariadb, struct feed *feed,
+                               struct text *advice, struct error *err)
+{
+    struct scratch scratch;
+    enum error_code code = scratch_open(&scratch, order, mariadb, err);
+
+    if (code == ERR_OK)
+        code = unpack(&scratch, feed, err);
+    if (code == ERR_OK && mariadb)
+        code = prepare(&scratch, advice, err);
+    if (code == ERR_OK)
+        code = scratch_start(&scratch, err);
+    if (code == ERR_OK)
+        code = replay_log(&scratch, feed, err);
+    if (code == ERR_OK)
+        code = finish(&scratch, advice, err);
+    scratch_close(&scratch);
+    return code;
+}
+
+enum error_code copy_restore_mariadb(const struct restore_order *order, struct feed *feed,
+                                     struct text *advice, struct error *err)
+{
+    return restore(order, true, feed, advice, err);
+}
+
+enum error_code copy_restore_mysql(const struct restore_order *order, struct feed *feed, struct text *advice,
+                                   struct error *err)
+{
+    return restore(order, false, feed, advice, err);
+}

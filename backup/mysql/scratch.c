@@ -1,0 +1,314 @@
+#include "backup/mysql/scratch.h"
+
+#include <errmsg.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "backup/base/task.h"
+#include "backup/mysql/needs.h"
+#include "backup/mysql/numbers.h"
+#include "common/base/clock.h"
+#include "common/base/io.h"
+#include "common/base/program_path.h"
+#include "db/mysql/connection.h"
+#include "db/space.h"
+
+#define OPTIONS SCRATCH_FOLDER "/my.cnf"
+#define SOCKET SCRATCH_FOLDER "/socket"
+#define CONNECT_US 20000u
+#define ALIVE_US 500000u
+
+static const char safe_both[] =
+    "[mysqld]\nskip_networking\nskip_log_bin\nevent_scheduler=OFF\nmax_allowed_packet=1G\n";
+static const char safe_mariadb[] = "skip_slave_start\n";
+static const char safe_mysql[] =
+    "skip_replica_start\nloose_mysqlx=OFF\ngtid_mode=ON\nenforce_gtid_consistency=ON\n"
+    "persisted_globals_load=OFF\nsecure_file_priv=NULL\n";
+
+/* A failed restore starts again, so nothing has to survive a crash. Paths are relative because a socket's must be
+ * short, and tmpdir is split at colons. NO_DIR_IN_CREATE also binds the applier: a DATA DIRECTORY in the log names the live server's files. */
+static const char replay_both[] =
+    "skip_grant_tables\nsocket=" SOCKET "\npid_file=" SCRATCH_FOLDER "/pid\n"
+    "relay_log=" SCRATCH_RELAY "\ntmpdir=./" SCRATCH_FOLDER "\n"
+    "sql_mode=NO_DIR_IN_CREATE\nperformance_schema=OFF\nwait_timeout=31536000\nmax_heap_table_size=1024G\n"
+    "innodb_flush_log_at_trx_commit=0\ninnodb_doublewrite=0\ninnodb_io_capacity=10000\ninnodb_io_capacity_"
+    "max=20000\n"
+    "innodb_buffer_pool_load_at_startup=OFF\ninnodb_buffer_pool_dump_at_shutdown=OFF\n";
+static const char replay_mariadb[] =
+    "slave_parallel_mode=optimistic\nslave_parallel_max_queued=4M\nlog_warnings=1\n"
+    "master_info_file=" SCRATCH_FOLDER "/master.info\nrelay_log_info_file=" SCRATCH_FOLDER "/relay.info\n";
+static const char replay_mysql[] =
+    "replica_preserve_commit_order=OFF\nreplica_checkpoint_group=8192\n"
+    "replica_transaction_retries=100\ninnodb_log_writer_threads=OFF\nlog_error_verbosity=1\n"
+    "auto_generate_certs=OFF\ntls_version=\nloose_sha256_password_auto_generate_rsa_keys=OFF\n"
+    "caching_sha2_password_auto_generate_rsa_keys=OFF\n";
+
+enum error_code scratch_find(const struct scratch *scratch, const char *name, char path[PATH_MAX],
+                             struct error *err)
+{
+    const char *folder = scratch->order->settings->server_programs;
+
+    if ((folder[0] && program_path_find(folder, name, path)) || program_path_find(NULL, name, path) ||
+        program_path_find(PROGRAM_PATH_SERVICES ":/usr/libexec", name, path))
+        return ERR_OK;
+    return error_set(
+        err, ERR_IO,
+        "%s is not installed; install %s, or name its folder with server_programs in backup.conf", name,
+        scratch->mariadb ? "mariadb-server and mariadb-backup" : "MySQL's server");
+}
+
+static enum error_code check_version(const struct scratch *scratch, struct error *err)
+{
+    const char *argv[] = {scratch->program, "--no-defaults", "--version", NULL};
+    char printed[PATH_MAX + 256] = "";
+    int out = io_memory_file("version", "");
+    enum error_code code = tool_run(&(struct tool_order){.argv = argv, .out = out}, TASK_FOR_EVER, err);
+
+    if (code == ERR_OK && pread(out, printed, sizeof printed - 1, 0) < 0)
+        code = error_set(err, ERR_IO, "cannot read the version of %s: %s", scratch->program, strerror(errno));
+    io_close(&out);
+    return code == ERR_OK ? needs_check_version(scratch->order->manifest->server_version, scratch->mariadb,
+                                                scratch->program, printed, err)
+                          : code;
+}
+
+/* A third of what is available, since the host's own server may be running. */
+static uint64_t spare_memory_mb(void)
+{
+    static const char key[] = "MemAvailable:";
+    FILE *file = fopen("/proc/meminfo", "re");
+    char line[128];
+    uint64_t kb = 0;
+
+    if (!file)
+        return 0;
+    while (fgets(line, sizeof line, file))
+        if (strncmp(line, key, strlen(key)) == 0)
+            kb = strtoull(line + strlen(key), NULL, 10);
+    fclose(file);
+    return kb / 1024 / 3;
+}
+
+/* If memory runs out, the kernel should kill our children and not the live server. */
+static void yield_memory(void)
+{
+    int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
+
+    if (fd >= 0)
+        dprintf(fd, "1000");
+    io_close(&fd);
+}
+
+enum error_code scratch_open(struct scratch *scratch, const struct restore_order *order, bool mariadb,
+                             struct error *err)
+{
+    uint64_t wanted_mb = (order->manifest->streams[0].bytes + 2 * order->log_bytes) >> 20,
+             spare_mb = spare_memory_mb();
+    enum error_code code;
+
+    *scratch = (struct scratch){.order = order,
+                                .mariadb = mariadb,
+                                .server = TOOL_NONE,
+                                .memory_mb = MAX(128, MIN(wanted_mb, spare_mb)),
+                                .directory = open(order->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC),
+                                .sql = {.mariadb = mariadb, .who = "the restoring server"}};
+    if (scratch->directory < 0 || mkdirat(scratch->directory, SCRATCH_FOLDER, 0700) != 0)
+        return error_set(err, ERR_IO, "%s: %s", order->directory, strerror(errno));
+    yield_memory();
+    text_add(&scratch->options, "%s%s", safe_both, mariadb ? safe_mariadb : safe_mysql);
+    code = needs_write_options(order->manifest->detail, &scratch->options, err);
+    if (code == ERR_OK && scratch->options.failed)
+        code = error_set(err, ERR_NO_MEMORY, "no memory for the server's options");
+    if (code == ERR_OK)
+        code = scratch_find(scratch, mariadb ? "mariadbd" : "mysqld", scratch->program, err);
+    return code == ERR_OK ? check_version(scratch, err) : code;
+}
+
+void scratch_close(struct scratch *scratch)
+{
+    tool_stop(&scratch->server);
+    query_close(&scratch->sql);
+    text_free(&scratch->options);
+    io_close(&scratch->directory);
+}
+
+enum error_code scratch_write(const struct scratch *scratch, const char *name, const struct text *text,
+                              struct error *err)
+{
+    int fd = openat(scratch->directory, name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0640);
+    enum error_code code = fd < 0 || text->failed
+                               ? error_set(err, ERR_IO, "%s", strerror(fd < 0 ? errno : ENOMEM))
+                               : task_write(fd, text->data, text->size, err);
+
+    io_close(&fd);
+    return code == ERR_OK ? code : error_prefix(err, "%s/%s", scratch->order->directory, name);
+}
+
+/* A server waits for room for ever. */
+static enum error_code check_room(const struct scratch *scratch, struct error *err)
+{
+    if (space_in(scratch->order->directory) != SPACE_FULL)
+        return ERR_OK;
+    return error_set(err, ERR_IO, "no space is left in %s; make room, or restore elsewhere",
+                     scratch->order->directory);
+}
+
+void scratch_find_messages(const struct tool *tool, const char *mark, char *out, size_t size)
+{
+    char line[1024];
+    ssize_t got;
+
+    for (off_t at = 0; (got = pread(tool->messages, line, sizeof line - 1, at)) > 0;
+         at += (off_t)strlen(line) + 1) {
+        const char *found;
+
+        line[got] = '\0';
+        line[strcspn(line, "\n")] = '\0';
+        if ((found = strstr(line, mark)))
+            text_append(out, size, " %s", found);
+    }
+}
+
+static enum error_code wait_for_end(const struct scratch *scratch, const struct tool *tool, struct error *err)
+{
+    enum error_code code;
+
+    while ((code = task_wait(tool->child.pidfd, POLLIN, clock_now_us() + ALIVE_US, err)) == ERR_TIMEOUT &&
+           (code = check_room(scratch, err)) == ERR_OK)
+        task_advance(0);
+    return code;
+}
+
+enum error_code scratch_finish_tool(const struct scratch *scratch, struct tool *tool, struct error *err)
+{
+    char errors[ERROR_TEXT_BYTES] = "";
+    enum error_code code = wait_for_end(scratch, tool, err);
+
+    if (code != ERR_OK) {
+        tool_stop(tool);
+        return code;
+    }
+    scratch_find_messages(tool, "[ERROR]", errors, sizeof errors);
+    code = tool_finish(tool, TASK_FOR_EVER, err);
+    if (code == ERR_IO && check_room(scratch, err) == ERR_OK && errors[0])
+        error_set(err, code, "%s failed:%s", tool->name, errors);
+    return code;
+}
+
+static enum error_code write_options(const struct scratch *scratch, struct error *err)
+{
+    long processors = sysconf(_SC_NPROCESSORS_ONLN);
+    struct text text = {0};
+    enum error_code code;
+
+    text_add(&text, "%s%s%s", scratch->options.data, replay_both,
+             scratch->mariadb ? replay_mariadb : replay_mysql);
+    text_add(&text, "server_id=%" PRIu32 "\ninnodb_buffer_pool_size=%" PRIu64 "M\n",
+             numbers_unused_server(&scratch->order->until), scratch->memory_mb);
+    text_add(&text, "%s=%ld\n", scratch->mariadb ? "slave_parallel_threads" : "replica_parallel_workers",
+             MAX(4, MIN(processors, 16)));
+    /* At least the default, which the next server then need not change. */
+    text_add(&text, "%s=%" PRIu64 "M\n",
+             scratch->mariadb ? "innodb_log_file_size" : "loose_innodb_redo_log_capacity",
+             MAX(scratch->mariadb ? 96u : 100u, MIN((scratch->order->log_bytes >> 20) / 4, 1024)));
+    code = scratch_write(scratch, OPTIONS, &text, err);
+    text_free(&text);
+    return code;
+}
+
+/* `option` and `another` may be NULL. */
+static enum error_code launch(struct scratch *scratch, const char *option, const char *another,
+                              struct error *err)
+{
+    char file[PATH_MAX + 64], data[PATH_MAX + 64];
+    const char *argv[7] = {scratch->program, file, data};
+    unsigned count = 3;
+
+    snprintf(file, sizeof file, "--defaults-file=%s/" OPTIONS, scratch->order->directory);
+    snprintf(data, sizeof data, "--datadir=%s", scratch->order->directory);
+    if (geteuid() == 0)
+        argv[count++] = "--user=root";
+    argv[count++] = option;
+    argv[count] = another;
+    return tool_start(&scratch->server, &(struct tool_order){.argv = argv}, err);
+}
+
+/* MariaDB's copy can hold transactions that were about to commit and are in no log yet (see mariadb-receive).
+ * XA transactions stay prepared. The server that does this always exits with an error. */
+static enum error_code roll_back_unlogged(struct scratch *scratch, struct error *err)
+{
+    enum error_code code =
+        launch(scratch, "--tc-heuristic-recover=ROLLBACK", "--log-bin=" SCRATCH_FOLDER "/log", err);
+
+    if (code == ERR_OK)
+        code = wait_for_end(scratch, &scratch->server, err);
+    tool_stop(&scratch->server);
+    return code;
+}
+
+enum error_code scratch_start(struct scratch *scratch, struct error *err)
+{
+    enum error_code code = write_options(scratch, err);
+
+    if (code == ERR_OK && scratch->mariadb)
+        code = roll_back_unlogged(scratch, err);
+    return code == ERR_OK ? launch(scratch, NULL, NULL, err) : code;
+}
+
+enum error_code scratch_pause(struct scratch *scratch, uint64_t us, struct error *err)
+{
+    enum error_code code = task_wait(scratch->server.child.pidfd, POLLIN, clock_now_us() + us, err);
+
+    task_advance(0);
+    if (code != ERR_OK)
+        return code == ERR_TIMEOUT ? check_room(scratch, err) : code;
+    code = scratch_finish_tool(scratch, &scratch->server, err);
+    return code == ERR_OK ? error_set(err, ERR_IO, "the restoring server was shut down") : code;
+}
+
+/* Leaves sql.mysql NULL while the server is not ready. */
+static enum error_code try_to_connect(struct scratch *scratch, struct error *err)
+{
+    MYSQL *mysql = connection_new(5, scratch->order->settings->timeout_s);
+    char socket[64];
+    enum error_code code = ERR_OK;
+
+    if (!mysql)
+        return error_set(err, ERR_NO_MEMORY, "no memory for a connection");
+    snprintf(socket, sizeof socket, "/proc/self/fd/%d/" SOCKET, scratch->directory);
+    if (mysql_real_connect(mysql, "localhost", "root", "", NULL, 0, socket, 0)) {
+        scratch->sql.mysql = mysql;
+        return ERR_OK;
+    }
+    if (mysql_errno(mysql) != CR_CONNECTION_ERROR && mysql_errno(mysql) != CR_SERVER_LOST)
+        code = error_set(err, ERR_IO, "%s: %s", scratch->sql.who, mysql_error(mysql));
+    mysql_close(mysql);
+    return code;
+}
+
+enum error_code scratch_connect(struct scratch *scratch, struct error *err)
+{
+    enum error_code code = ERR_OK;
+
+    while (code == ERR_OK && !scratch->sql.mysql) {
+        code = scratch_pause(scratch, CONNECT_US, err);
+        if (code == ERR_OK)
+            code = try_to_connect(scratch, err);
+    }
+    /* Otherwise the log's CREATE USER and GRANT would be refused. This session keeps its privileges. */
+    return code == ERR_OK ? query_run(&scratch->sql, err, "FLUSH PRIVILEGES") : code;
+}
+
+enum error_code scratch_stop(struct scratch *scratch, struct error *err)
+{
+    query_close(&scratch->sql);
+    child_terminate(&scratch->server.child);
+    return scratch_finish_tool(scratch, &scratch->server, err);
+}

@@ -1,0 +1,52 @@
+/* scratch.h - the server that a restore runs on its directory.
+ *
+ * It reads none of the host's option files, has no network, events, semi-sync or binary log, and writes only
+ * inside the directory. It asks for no password, and its socket is in a folder that only this user can enter. */
+#ifndef MHA_BACKUP_MYSQL_SCRATCH_H
+#define MHA_BACKUP_MYSQL_SCRATCH_H
+
+#include <limits.h>
+
+#include "backup/base/tool.h"
+#include "backup/kind.h"
+#include "db/mysql/query.h"
+
+#define SCRATCH_FOLDER ".mha4rdb-replay" /* in the directory: all that the result does not keep */
+#define SCRATCH_RELAY SCRATCH_FOLDER "/relay"
+
+struct scratch {
+    const struct restore_order *order;
+    bool mariadb;
+    int directory;
+    char program[PATH_MAX];
+    struct text options; /* an option file with which any server can safely run on this data */
+    uint64_t memory_mb;  /* for InnoDB's pages */
+    struct tool server;
+    struct query sql; /* has all privileges */
+};
+
+/* Finds the server's program and checks its version. Call scratch_close in every case. */
+enum error_code scratch_open(struct scratch *scratch, const struct restore_order *order, bool mariadb,
+                             struct error *err);
+/* Kills a server that still runs. */
+void scratch_close(struct scratch *scratch);
+/* One of the server's programs, in server_programs or else in the usual folders. */
+enum error_code scratch_find(const struct scratch *scratch, const char *name, char path[PATH_MAX],
+                             struct error *err);
+/* `name` is relative to the directory. */
+enum error_code scratch_write(const struct scratch *scratch, const char *name, const struct text *text,
+                              struct error *err);
+/* Appends the lines of its standard error that have `mark`, from there on and each after a space. */
+void scratch_find_messages(const struct tool *tool, const char *mark, char *out, size_t size);
+/* As tool_finish, with signs of life. The error has the tool's first errors, for its last words are routine. */
+enum error_code scratch_finish_tool(const struct scratch *scratch, struct tool *tool, struct error *err);
+
+/* Does not wait until the server is ready. */
+enum error_code scratch_start(struct scratch *scratch, struct error *err);
+enum error_code scratch_connect(struct scratch *scratch, struct error *err);
+/* Fails if the server has ended or the disk is full. */
+enum error_code scratch_pause(struct scratch *scratch, uint64_t us, struct error *err);
+/* A clean shutdown, so that the next start is quick. */
+enum error_code scratch_stop(struct scratch *scratch, struct error *err);
+
+#endif
