@@ -94,7 +94,7 @@ enum error_code copy_by_mariadb_backup(const struct backup_settings *settings, s
         code = stream_writer_open(repository, line, manifest, COPY_STREAM, &request.writer, err);
     if (code == ERR_OK) {
         task_phase("copying", bytes);
-        code = donor_ask(settings, &request, err);
+        code = donor_run(settings, &request, err);
     }
     stream_writer_free(request.writer);
     if (code == ERR_OK)

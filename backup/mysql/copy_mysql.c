@@ -84,7 +84,7 @@ static enum error_code clear(const struct cloning *cloning, struct error *err)
     if (code == ERR_OK)
         code = clone_end_local(&sql, err);
     query_close(&sql);
-    return donor_ask(cloning->settings, &request, err) == ERR_OK ? code : err->code;
+    return donor_run(cloning->settings, &request, err) == ERR_OK ? code : err->code;
 }
 
 static enum error_code no_room(const struct cloning *cloning, uint64_t left, struct error *err)
@@ -152,7 +152,7 @@ static enum error_code store(const struct cloning *cloning, struct repository *r
 
     task_phase("copying", cloning->bytes);
     if (code == ERR_OK)
-        code = donor_ask(cloning->settings, &request, err);
+        code = donor_run(cloning->settings, &request, err);
     stream_writer_free(request.writer);
     return code;
 }

@@ -79,7 +79,7 @@ static enum error_code read_report(struct donor_request *request, struct unsent 
     return pass_on(request, unsent, at, err);
 }
 
-enum error_code donor_ask(const struct backup_settings *settings, struct donor_request *request,
+enum error_code donor_run(const struct backup_settings *settings, struct donor_request *request,
                           struct error *err)
 {
     const char *argv[] = {"/bin/sh", "-c", settings->donate[0] ? settings->donate : DONATE, NULL};

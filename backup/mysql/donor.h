@@ -17,7 +17,7 @@ struct donor_request {
     char result[DONOR_REPORT_BYTES];
 };
 
-enum error_code donor_ask(const struct backup_settings *settings, struct donor_request *request,
+enum error_code donor_run(const struct backup_settings *settings, struct donor_request *request,
                           struct error *err);
 
 #endif

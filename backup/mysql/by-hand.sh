@@ -1,0 +1,88 @@
+# shellcheck shell=bash disable=SC2154
+# MariaDB and MySQL. STOP is before:GTID, or a time such as "2026-12-26 13:15:00 UTC"; without it, all the log is replayed.
+# Use the same release series of the server as made the copy.
+PATH=$PATH:/usr/sbin:/usr/libexec
+options=("--datadir=$into" --skip-networking --skip-log-bin --event-scheduler=OFF --max-allowed-packet=1G)
+if [[ $kind == mariadb ]]; then
+    server=mariadbd client=mariadb reader=mariadb-binlog
+    options+=(--skip-slave-start --skip-symbolic-links) # which also ignores DATA DIRECTORY
+else
+    server=mysqld client=mysql reader=mysqlbinlog
+    options+=(--skip-replica-start --loose-mysqlx=OFF --gtid-mode=ON --enforce-gtid-consistency=ON --secure-file-priv=NULL)
+fi
+for setting in $(manifest detail); do options+=("--loose-${setting//\"/}"); done
+series=$(manifest server_version | cut -d. -f1,2)
+[[ $($server --no-defaults --version) == *" Ver $series."* ]] || fail "the copy needs $server $series"
+
+stop_gtid='' stop_time=''
+if [[ $stop == before:* ]]; then
+    stop_gtid=${stop#before:}
+    ! holds "$(manifest to)" "$stop_gtid" || fail "$copy already has $stop_gtid; set COPY to an older one"
+elif [[ -n $stop ]]; then
+    stop_time=$(date -u -d "$stop" +%y%m%d%H%M%S) || fail "STOP must be before:GTID or a time"
+    (($(date -u -d "$stop" +%s) >= $(manifest ended_us) / 1000000)) || fail "$copy ends after $stop; set COPY to an older one"
+fi
+
+start=("$server" --no-defaults "${options[@]}" "--user=$(id -u)" "--socket=$work/socket" "--pid-file=$work/pid" "--tmpdir=$work"
+    "--relay-log=$work/relay" --skip-grant-tables --innodb-flush-log-at-trx-commit=0)
+sql() { $client --no-defaults --user=root "--socket=$work/socket" --binary-mode --max-allowed-packet=1G "$@"; }
+
+if [[ $kind == mariadb ]]; then
+    stream base | mbstream -x -C "$into"
+    rm -f "$into"/*/*.isl # they lead to the original server's files
+    mariadb-backup --prepare "--target-dir=$into" --innodb-undo-directory=. \
+        "--innodb-data-file-path=$(word innodb_data_file_path "$(manifest detail)")" 2>log || fail "$(tail log)"
+    # This rolls back what had not quite committed, and always exits with an error.
+    "${start[@]}" --tc-heuristic-recover=ROLLBACK "--log-bin=$work/unused" 2>log || :
+else
+    stream base | tar -xif - --no-same-owner --no-overwrite-dir -C "$into"
+fi
+"${start[@]}" >log 2>&1 &
+pid=$!
+clean_up() { [[ -z $pid ]] || { kill "$pid" && wait "$pid"; }; }
+until sql -e 'DO 0' 2>/dev/null; do
+    kill -0 "$pid" 2>/dev/null || fail "the server did not start: $(tail log)"
+    sleep 0.2
+done
+
+# Two offsets in the file "plain": the first transaction to apply, and the one to stop before; 0 for none.
+# MySQL itself skips the transactions that it has.
+bounds() {
+    TZ=UTC $reader --no-defaults --base64-output=decode-rows plain |
+        awk -v copied="$(manifest from)" -v gtid="$stop_gtid" -v time="$stop_time" '
+        function see(id, new) {
+            if (!end && (id == gtid || (time && stamp > time + 0))) end = at
+            if (!end && !first && new) first = at
+        }
+        BEGIN { for (i = split(copied, item, ","); i; i--) { split(item[i], n, "-"); if (n[3] + 0 > last[n[1]]) last[n[1]] = n[3] + 0 } }
+        /^# at [0-9]+$/ { at = $3 }
+        /^#[0-9]+ +[0-9:]+ server id / {
+            gsub(/:/, "", $2); stamp = substr($1, 2) * 1000000 + $2
+            for (i = 8; i <= 10; i++) if ($i == "GTID" && split($(i + 1), n, "-") == 3) see($(i + 1), n[3] + 0 > last[n[1]])
+        }
+        /^SET @@SESSION.GTID_NEXT= .*:/ { split($0, quoted, "\047"); see(quoted[2], 1) }
+        END { print first ? first : 0, end ? end : 0 }'
+}
+
+{
+    [[ $kind == mariadb ]] || echo 'RESET REPLICA ALL;'
+    echo 'FLUSH PRIVILEGES;' # lets the log change accounts; only this session keeps its privileges
+    end=0
+    for path in $(pieces); do
+        piece "$path" >plain
+        size=$(stat -c %s plain)
+        ((size > 4)) || continue
+        bounds >offsets
+        read -r first end <offsets
+        ((first == 0)) || $reader --no-defaults "--start-position=$first" "--stop-position=$((end ? end : size))" plain
+        ((end == 0)) || break
+    done
+    [[ -z $stop ]] || ((end)) || fail "the log has nothing at or after $stop; leave STOP out to replay all of it"
+} | sql >/dev/null
+clean_up
+pid=''
+rm -f "$into/auto.cnf"
+sync -f "$into"
+echo "Done. Start a server on it, without a network:"
+printf ' %q' "$(type -p $server)" --no-defaults "${options[@]}" --socket=restored.sock --tmpdir=.
+echo
