@@ -10,7 +10,10 @@
 #include "backup/base/command.h"
 #include "backup/base/task.h"
 #include "backup/init.h"
+#include "backup/list.h"
+#include "backup/prune.h"
 #include "backup/restore/restore.h"
+#include "backup/verify.h"
 #include "common/base/program.h"
 #include "common/base/program_path.h"
 
@@ -36,10 +39,21 @@ static enum error_code restore(struct command *command, struct error *err)
     return restore_into(command, err);
 }
 
+static enum error_code verify(struct command *command, struct error *err)
+{
+    enum error_code code = backup_verify(command, err);
+
+    service_notify(&command->settings);
+    return code;
+}
+
 static const struct verb verbs[] = {
     {"init", "REPOSITORY [--key FILE] [--rclone-config FILE] [--take-over] [--yes]", backup_init, true},
     {"now", "", backup_now, false},
     {"off", "", backup_off, true},
+    {"list", "[--output table|json] " ELSEWHERE, backup_list, false},
+    {"prune", "[--check]", backup_prune, false},
+    {"verify", "[--line NUMBER] [--into DIRECTORY] " ELSEWHERE, verify, false},
     {"restore", "--to TARGET [--line NUMBER] --into DIRECTORY | --over [--yes] [--reason TEXT] " ELSEWHERE,
      restore, false},
     {0},

@@ -247,3 +247,28 @@ enum error_code repository_next_line(struct repository *repository, uint64_t epo
     *out = (struct line_name){.number = 1, .epoch = epoch, .owner = repository->owner_number};
     return code ?: storage_list(&repository->storage, "", 1, see_number, out, err);
 }
+
+struct choice {
+    piece_pick *picks;
+    void *context;
+};
+
+static bool pick_piece(void *context, const char *name, uint64_t bytes)
+{
+    const struct choice *choice = context;
+    struct path final = path_format("%s", name);
+    struct piece_name piece;
+
+    *strchrnul(final.text, DRAFT_SUFFIX[0]) = '\0';
+    if (!name_parse_piece(final.text, &piece))
+        return false;
+    piece.stored_bytes = bytes;
+    return choice->picks(choice->context, &piece);
+}
+
+enum error_code repository_remove_pieces(struct repository *repository, struct line_name line,
+                                         piece_pick *picks, void *context, struct error *err)
+{
+    return storage_remove(&repository->storage, path_in_line(line, "log").text, pick_piece,
+                          &(struct choice){picks, context}, err);
+}

@@ -2,7 +2,7 @@
  *
  * Calls block, and can be cancelled (task.h). ERR_IO: the storage or a tool failed. ERR_TIMEOUT: no progress
  * for timeout_s. ERR_CORRUPT: a file is damaged or missing. ERR_REFUSED: the wrong key. ERR_NEWER: a later
- * format. Each error names the file. Descriptors stay the caller's. */
+ * format. Each error names the file. Descriptors stay the caller's, and `err` is never NULL. */
 #ifndef MHA_BACKUP_REPOSITORY_REPOSITORY_H
 #define MHA_BACKUP_REPOSITORY_REPOSITORY_H
 
@@ -87,6 +87,11 @@ enum error_code repository_put_piece(struct repository *repository, struct line_
 enum error_code repository_read_head(struct repository *repository, struct line_name line,
                                      const struct piece_name *name, struct piece_head *out,
                                      struct error *err);
+
+/* Removes those that `picks` chooses among all the line's pieces, including half-written and off-chain ones. */
+typedef bool piece_pick(void *context, const struct piece_name *piece);
+enum error_code repository_remove_pieces(struct repository *repository, struct line_name line,
+                                         piece_pick *picks, void *context, struct error *err);
 
 /* Reads consecutive pieces, ahead of its caller and in bounded room. */
 struct piece_reader;

@@ -1,0 +1,162 @@
+/* The table is printed from the JSON, so the two always agree. */
+#include "backup/list.h"
+
+#include <jansson.h>
+
+#include "backup/base/moment.h"
+#include "backup/repository/inventory.h"
+#include "backup/repository/names.h"
+
+static const char *const states[] = {[COPY_UNFINISHED] = "unfinished",
+                                     [COPY_DAMAGED] = "damaged",
+                                     [COPY_WITHOUT_LOG] = "log missing",
+                                     [COPY_USABLE] = "complete"};
+
+static json_t *moment(uint64_t time_us)
+{
+    return time_us ? json_string(moment_format(time_us - time_us % SECOND_US).text) : json_null();
+}
+
+static json_t *describe_copy(struct repository *repository, const struct listed_copy *copy)
+{
+    const struct copy_entry *entry = copy->entry;
+    const char *failure = NULL;
+    char cause[ERROR_TEXT_BYTES];
+    struct error error;
+
+    if (entry->failed_us)
+        failure =
+            repository_read_failure(repository, copy->line->name, entry, cause, &error) ? error.text : cause;
+    return json_pack("{ss ss so so sI sI so so so?}", "name", entry->name, "state", states[copy->state],
+                     "began", moment(entry->began_us), "ended", moment(entry->whole ? copy->ended_us : 0),
+                     "bytes", (json_int_t)copy->bytes, "stored_bytes", (json_int_t)copy->stored_bytes,
+                     "verified", moment(entry->verified_us), "failed", moment(entry->failed_us), "failure",
+                     json_string(failure));
+}
+
+/* From the first whole second after the earliest copy in `run`. */
+static void add_range(json_t *ranges, const struct inventory *inventory, const struct line *line,
+                      struct span run)
+{
+    uint64_t from_us = UINT64_MAX, to_us = line->pieces[run.last].time_us;
+
+    for (size_t i = 0; i < inventory->copy_count; i++) {
+        const struct listed_copy *copy = &inventory->copies[i];
+
+        if (copy->line == line && copy->state == COPY_USABLE && run.first <= copy->needs.first &&
+            copy->needs.first <= run.last && copy->ended_us + SECOND_US < from_us)
+            from_us = copy->ended_us + SECOND_US;
+    }
+    if (from_us != UINT64_MAX)
+        json_array_append_new(ranges, json_pack("{so so}", "from", moment(from_us < to_us ? from_us : to_us),
+                                                "to", moment(to_us)));
+}
+
+static json_t *describe_line(struct repository *repository, const struct inventory *inventory,
+                             const struct line *line)
+{
+    json_t *copies = json_array(), *ranges = json_array(), *gaps = json_array();
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i < inventory->copy_count; i++)
+        if (inventory->copies[i].line == line)
+            json_array_append_new(copies, describe_copy(repository, &inventory->copies[i]));
+    for (size_t i = 0; i < line->piece_count; i++) {
+        const struct piece_name *piece = &line->pieces[i];
+        uint64_t missing = i ? piece->number - piece[-1].number - 1 : 0;
+
+        bytes += piece->stored_bytes;
+        if (missing)
+            json_array_append_new(gaps, json_pack("{so so sI}", "from", moment(piece[-1].time_us), "to",
+                                                  moment(piece->time_us), "pieces", (json_int_t)missing));
+        if (missing || i == 0)
+            add_range(ranges, inventory, line, chain_run(line->pieces, line->piece_count, i));
+    }
+    return json_pack("{sI sb sI sI so so so}", "number", (json_int_t)line->name.number, "current",
+                     line == &inventory->lines[inventory->line_count - 1], "pieces",
+                     (json_int_t)line->piece_count, "stored_bytes", (json_int_t)bytes, "ranges", ranges,
+                     "gaps", gaps, "copies", copies);
+}
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    return json_string_value(json_object_get(object, key)) ?: "";
+}
+
+static long long number_of(const json_t *object, const char *key)
+{
+    return json_integer_value(json_object_get(object, key));
+}
+
+static void print_copy(const json_t *copy)
+{
+    printf("  copy        %s  %s", text_of(copy, "name"), text_of(copy, "state"));
+    if (number_of(copy, "bytes"))
+        printf(", %.0f MB (%.1f MB stored)", number_of(copy, "bytes") / 1e6,
+               number_of(copy, "stored_bytes") / 1e6);
+    if (*text_of(copy, "failed"))
+        printf("\n              verification failed %s: %s", text_of(copy, "failed"),
+               text_of(copy, "failure"));
+    else if (*text_of(copy, "verified"))
+        printf(", verified %s", text_of(copy, "verified"));
+    putchar('\n');
+}
+
+static void print_line(const json_t *line)
+{
+    const json_t *item;
+    size_t i;
+
+    printf("\nline %lld%s\n", number_of(line, "number"),
+           json_is_true(json_object_get(line, "current")) ? " (current)" : "");
+    for (i = 0; (item = json_array_get(json_object_get(line, "ranges"), i)); i++)
+        printf("  restorable  %s to %s\n", text_of(item, "from"), text_of(item, "to"));
+    if (i == 0)
+        printf("  restorable  nothing: there is no usable copy\n");
+    for (i = 0; (item = json_array_get(json_object_get(line, "gaps"), i)); i++)
+        printf("  gap         %s to %s\n", text_of(item, "from"), text_of(item, "to"));
+    for (i = 0; (item = json_array_get(json_object_get(line, "copies"), i)); i++)
+        print_copy(item);
+    printf("  log         %lld piece%s (%.1f MB stored)\n", number_of(line, "pieces"),
+           number_of(line, "pieces") == 1 ? "" : "s", number_of(line, "stored_bytes") / 1e6);
+}
+
+static enum error_code print(const struct command *command, struct repository *repository,
+                             const struct inventory *inventory, struct error *err)
+{
+    const struct backup_settings *settings = &command->settings;
+    json_t *lines = json_array();
+    json_t *all = json_pack("{so? so? so}", "cluster", json_string(settings->cluster), "repository",
+                            json_string(settings->repository), "lines", lines);
+
+    if (!all)
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    for (size_t i = 0; i < inventory->line_count; i++)
+        if (inventory->lines[i].piece_count || inventory->lines[i].copy_count)
+            json_array_append_new(lines, describe_line(repository, inventory, &inventory->lines[i]));
+    if (command->options.json) {
+        json_dumpf(all, stdout, JSON_INDENT(2));
+        putchar('\n');
+    } else {
+        printf("%s of %s in %s\n", json_array_size(lines) ? "Backups" : "No backups", settings->cluster,
+               settings->repository);
+        for (size_t i = 0; i < json_array_size(lines); i++)
+            print_line(json_array_get(lines, i));
+    }
+    json_decref(all);
+    return ERR_OK;
+}
+
+enum error_code backup_list(struct command *command, struct error *err)
+{
+    struct repository *repository = NULL;
+    struct inventory inventory = {0};
+    enum error_code code = repository_open(&command->settings, &repository, err);
+
+    code = code ?: repository_check_present(repository, err);
+    code = code ?: inventory_read(repository, &inventory, err);
+    code = code ?: print(command, repository, &inventory, err);
+    inventory_free(&inventory);
+    repository_close(repository);
+    return code;
+}

@@ -1,0 +1,86 @@
+#include "backup/prune.h"
+
+#include <stdio.h>
+
+#include "backup/repository/keep.h"
+#include "common/base/clock.h"
+
+struct pruning {
+    struct repository *repository;
+    struct retention retention;
+    bool check, found;
+    struct error refusal; /* an unfinished copy may still be locked, which must not hold up the rest */
+
+    /* of the line at hand */
+    const struct line *line;
+    size_t pieces;
+    uint64_t bytes;
+};
+
+static bool pick(void *context, const struct piece_name *piece)
+{
+    struct pruning *pruning = context;
+
+    if (keep_piece(&pruning->retention, pruning->line, piece))
+        return false;
+    pruning->pieces++;
+    pruning->bytes += piece->stored_bytes;
+    return !pruning->check;
+}
+
+/* Copies go first, so that an interruption leaves none without its log. */
+static enum error_code prune_line(struct pruning *pruning, const struct line *line, struct error *err)
+{
+    const struct inventory *inventory = pruning->retention.inventory;
+    const char *verb = pruning->check ? "Would remove" : "Removed";
+
+    for (size_t i = 0; i < inventory->copy_count; i++) {
+        const struct copy_entry *copy = inventory->copies[i].entry;
+
+        if (inventory->copies[i].line != line || pruning->retention.copies[i] != KEEP_NOT)
+            continue;
+        if (pruning->check || !repository_remove_copy(pruning->repository, line->name, copy->name, err))
+            printf("%s the %scopy %s of line %u.\n", verb, copy->whole ? "" : "unfinished ", copy->name,
+                   line->name.number);
+        else if (copy->whole || err->code != ERR_IO)
+            return err->code;
+        else if (!pruning->refusal.code)
+            pruning->refusal = *err;
+        pruning->found = true;
+    }
+    pruning->line = line;
+    pruning->pieces = pruning->bytes = 0;
+    if (repository_remove_pieces(pruning->repository, line->name, pick, pruning, err))
+        return err->code;
+    if (pruning->pieces)
+        printf("%s %zu piece%s of line %u (%.1f MB).\n", verb, pruning->pieces,
+               pruning->pieces == 1 ? "" : "s", line->name.number, pruning->bytes / 1e6);
+    pruning->found |= pruning->pieces > 0;
+    return ERR_OK;
+}
+
+enum error_code backup_prune(struct command *command, struct error *err)
+{
+    const struct backup_settings *settings = &command->settings;
+    struct pruning pruning = {.check = command->options.check};
+    struct inventory inventory = {0};
+    enum error_code code = command_become_service(command, err);
+
+    code = code ?: repository_open(settings, &pruning.repository, err);
+    code = code ?: repository_check_owner(pruning.repository, err);
+    code = code ?: inventory_read(pruning.repository, &inventory, err);
+    if (!code && !keep_decide(&inventory, clock_wall_us(), settings->keep_days, settings->keep_monthly,
+                              &pruning.retention))
+        code = error_set(err, ERR_NO_MEMORY, "out of memory");
+    for (size_t i = 0; !code && i < inventory.line_count; i++)
+        code =
+            repository_check_owner(pruning.repository, err) ?: prune_line(&pruning, &inventory.lines[i], err);
+    if (!code && pruning.refusal.code)
+        code = error_set(err, pruning.refusal.code, "%s", pruning.refusal.text);
+    if (!code && !pruning.found)
+        printf("Nothing to remove.\n");
+    keep_free(&pruning.retention);
+    inventory_free(&inventory);
+    repository_close(pruning.repository);
+    return code;
+}

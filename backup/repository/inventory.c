@@ -1,0 +1,137 @@
+#include "backup/repository/inventory.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "backup/repository/names.h"
+
+struct search {
+    struct repository *repository;
+    const struct line *line;
+    const struct manifest *manifest;
+};
+
+static enum error_code uncovered(const struct search *search, struct error *err)
+{
+    return error_set(err, ERR_CORRUPT, "the log of line %u is missing a piece that the copy %s needs",
+                     search->line->name.number, search->manifest->name);
+}
+
+/* Moves *at towards `limit`, in growing steps, until that piece reaches the copy's beginning or end. */
+static enum error_code widen(const struct search *search, bool back, size_t limit, size_t *at,
+                             struct error *err)
+{
+    const struct manifest *manifest = search->manifest;
+    struct piece_head head;
+
+    for (size_t step = 1;; step *= 2) {
+        enum error_code code = repository_read_head(search->repository, search->line->name,
+                                                    &search->line->pieces[*at], &head, err);
+
+        if (code && code != ERR_CORRUPT)
+            return code;
+        if (!code && (back ? position_contains(&manifest->from, &head.from)
+                           : position_contains(&head.to, &manifest->to)))
+            return ERR_OK;
+        if (*at == limit)
+            return code ?: uncovered(search, err);
+        *at = back ? *at - MIN(step, *at - limit) : *at + MIN(step, limit - *at);
+    }
+}
+
+static enum error_code locate_near(const struct search *search, size_t index, struct span *out,
+                                   struct error *err)
+{
+    const struct line *line = search->line;
+    struct span run = chain_run(line->pieces, line->piece_count, index);
+    const struct piece_name *pieces = line->pieces + run.first;
+    size_t count = run.last - run.first + 1;
+
+    /* The margins let the first whole second after the copy be a target. */
+    out->first = run.first + chain_at_time(pieces, count, search->manifest->began_us);
+    out->last = run.first + chain_at_time(pieces, count, search->manifest->ended_us + 2 * SECOND_US);
+    out->last = MAX(out->first, out->last);
+    if (widen(search, true, run.first, &out->first, err))
+        return err->code;
+    out->first -= out->first > run.first;
+    return widen(search, false, run.last, &out->last, err);
+}
+
+/* Times only say where to look first: the replica may have lagged, and its clock may be wrong. */
+enum error_code inventory_locate(struct repository *repository, const struct line *line,
+                                 const struct manifest *manifest, struct span *out, struct error *err)
+{
+    const struct search search = {repository, line, manifest};
+    enum error_code code;
+    struct span run;
+
+    if (line->piece_count == 0)
+        return uncovered(&search, err);
+    run = chain_run(line->pieces, line->piece_count,
+                    chain_at_time(line->pieces, line->piece_count, manifest->ended_us));
+    code = locate_near(&search, run.first, out, err);
+    if (code == ERR_CORRUPT && run.last + 1 < line->piece_count)
+        code = locate_near(&search, run.last + 1, out, err);
+    if (code == ERR_CORRUPT && run.first > 0)
+        code = locate_near(&search, run.first - 1, out, err);
+    return code;
+}
+
+static enum error_code examine(struct repository *repository, struct listed_copy *copy, struct error *err)
+{
+    struct manifest manifest;
+    enum error_code code =
+        repository_read_manifest(repository, copy->line->name, copy->entry->name, &manifest, err);
+
+    copy->state = COPY_DAMAGED;
+    if (!code) {
+        copy->ended_us = manifest.ended_us;
+        for (unsigned i = 0; i < manifest.stream_count; i++) {
+            copy->bytes += manifest.streams[i].bytes;
+            copy->stored_bytes += manifest.streams[i].stored_bytes;
+        }
+        code = repository_check_parts(repository, copy->line->name, &manifest, err);
+    }
+    if (!code && !copy->entry->damaged) {
+        code = inventory_locate(repository, copy->line, &manifest, &copy->needs, err);
+        copy->state = code ? COPY_WITHOUT_LOG : COPY_USABLE;
+    }
+    return code == ERR_CORRUPT ? ERR_OK : code;
+}
+
+enum error_code inventory_read(struct repository *repository, struct inventory *out, struct error *err)
+{
+    struct line_name *names;
+    size_t lines, copies = 0;
+    enum error_code code = repository_list_lines(repository, &names, &lines, err);
+
+    *out = (struct inventory){0};
+    if (!code && !(out->lines = calloc(lines + 1, sizeof *out->lines)))
+        code = error_set(err, ERR_NO_MEMORY, "out of memory");
+    for (size_t i = 0; !code && i < lines; i++) {
+        code = repository_read_line(repository, names[i], false, &out->lines[out->line_count++], err);
+        copies += out->lines[i].copy_count;
+    }
+    free(names);
+    if (!code && !(out->copies = calloc(copies + 1, sizeof *out->copies)))
+        code = error_set(err, ERR_NO_MEMORY, "out of memory");
+    for (size_t i = 0; !code && i < lines; i++)
+        for (size_t k = 0; !code && k < out->lines[i].copy_count; k++) {
+            const struct copy_entry *entry = &out->lines[i].copies[k];
+            struct listed_copy *copy = &out->copies[out->copy_count++];
+
+            *copy = (struct listed_copy){.line = &out->lines[i], .entry = entry, .ended_us = entry->began_us};
+            code = entry->whole ? examine(repository, copy, err) : ERR_OK;
+        }
+    /* A share that went away meanwhile would make everything look missing. */
+    return code ?: repository_check_present(repository, err);
+}
+
+void inventory_free(struct inventory *inventory)
+{
+    for (size_t i = 0; i < inventory->line_count; i++)
+        line_free(&inventory->lines[i]);
+    free(inventory->lines);
+    free(inventory->copies);
+    *inventory = (struct inventory){0};
+}

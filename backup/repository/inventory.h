@@ -1,0 +1,39 @@
+/* inventory.h - all lines and copies of a repository, and the part of the log that each copy needs. */
+#ifndef MHA_BACKUP_REPOSITORY_INVENTORY_H
+#define MHA_BACKUP_REPOSITORY_INVENTORY_H
+
+#include "backup/repository/chain.h"
+#include "backup/repository/repository.h"
+
+enum copy_state {
+    COPY_UNFINISHED,
+    COPY_DAMAGED,
+    COPY_WITHOUT_LOG, /* the chain does not cover it */
+    COPY_USABLE,
+};
+
+struct listed_copy {
+    const struct line *line;
+    const struct copy_entry *entry;
+    enum copy_state state;
+    uint64_t ended_us; /* without a manifest: when it began */
+    uint64_t bytes, stored_bytes;
+    struct span needs; /* of a usable one: the pieces without which it cannot start */
+};
+
+/* Oldest first, by line. */
+struct inventory {
+    struct line *lines;
+    size_t line_count;
+    struct listed_copy *copies;
+    size_t copy_count;
+};
+
+/* Reads each manifest and a few heads. Free it in every case. */
+enum error_code inventory_read(struct repository *repository, struct inventory *out, struct error *err);
+void inventory_free(struct inventory *inventory);
+/* Finds pieces that cover the copy, and at least the time that it took. ERR_CORRUPT: there are none. */
+enum error_code inventory_locate(struct repository *repository, const struct line *line,
+                                 const struct manifest *manifest, struct span *out, struct error *err);
+
+#endif

@@ -1,0 +1,146 @@
+#include "backup/repository/keep.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+#include <time.h>
+
+#include "backup/repository/names.h"
+
+#define LONGEST_COPY_US (7 * DAY_US)
+#define REPLICA_LAG_US (DAY_US / 4) /* how far before its beginning a copy under way may need the log */
+
+static uint64_t before(uint64_t time_us, uint64_t span_us)
+{
+    return time_us - MIN(time_us, span_us);
+}
+
+static uint64_t end_of(const struct line *line)
+{
+    return line->piece_count ? line->pieces[line->piece_count - 1].time_us : 0;
+}
+
+static int month_of(const struct listed_copy *copy)
+{
+    time_t seconds = (time_t)(copy->entry->began_us / SECOND_US);
+    struct tm parts;
+
+    gmtime_r(&seconds, &parts);
+    return parts.tm_year * 12 + parts.tm_mon;
+}
+
+static void keep_recent(struct retention *retention, uint64_t now_us)
+{
+    const struct inventory *inventory = retention->inventory;
+    const struct line *covered = NULL; /* it has a copy from before the horizon */
+    bool superseded = false, verified = false;
+
+    for (size_t i = inventory->copy_count; i-- > 0;) {
+        const struct listed_copy *copy = &inventory->copies[i];
+        bool recent = copy->ended_us > retention->horizon_us, stays = recent || !superseded;
+
+        if (copy->state == COPY_UNFINISHED) /* it may be under way */
+            stays = copy->entry->began_us > before(now_us, superseded ? DAY_US : LONGEST_COPY_US);
+        if (copy->state == COPY_USABLE) {
+            stays |= covered != copy->line && end_of(copy->line) >= retention->horizon_us;
+            covered = recent ? covered : copy->line;
+            superseded = true;
+            if (!verified && copy->entry->verified_us && !copy->entry->failed_us) {
+                verified = true;
+                retention->copies[i] = KEEP_ALONE;
+            }
+        }
+        if (stays)
+            retention->copies[i] = KEEP_WITH_LOG;
+    }
+}
+
+static bool is_first_of_month(const struct inventory *inventory, size_t index)
+{
+    for (size_t i = 0; i < index; i++)
+        if (inventory->copies[i].state == COPY_USABLE &&
+            month_of(&inventory->copies[i]) == month_of(&inventory->copies[index]))
+            return false;
+    return inventory->copies[index].state == COPY_USABLE;
+}
+
+static void keep_monthly(struct retention *retention, unsigned count)
+{
+    for (size_t i = retention->inventory->copy_count; count > 0 && i-- > 0;)
+        if (retention->copies[i] != KEEP_WITH_LOG && is_first_of_month(retention->inventory, i)) {
+            retention->copies[i] = KEEP_ALONE;
+            count--;
+        }
+}
+
+static size_t log_from(const struct retention *retention, const struct line *line)
+{
+    const struct inventory *inventory = retention->inventory;
+    size_t from = line->piece_count;
+
+    if (from == 0)
+        return 0;
+    if (end_of(line) >= retention->horizon_us || line == &inventory->lines[inventory->line_count - 1])
+        from = chain_at_time(line->pieces, line->piece_count, retention->horizon_us);
+    for (size_t i = 0; i < inventory->copy_count; i++) {
+        const struct listed_copy *copy = &inventory->copies[i];
+        size_t first = copy->needs.first;
+
+        if (copy->line != line || retention->copies[i] != KEEP_WITH_LOG)
+            continue;
+        if (copy->state != COPY_USABLE)
+            first =
+                chain_at_time(line->pieces, line->piece_count, before(copy->entry->began_us, REPLICA_LAG_US));
+        from = MIN(from, first);
+    }
+    return from;
+}
+
+bool keep_decide(const struct inventory *inventory, uint64_t now_us, unsigned days, unsigned monthly,
+                 struct retention *out)
+{
+    uint64_t end_us = 0;
+
+    *out = (struct retention){.inventory = inventory,
+                              .copies = calloc(inventory->copy_count + 1, sizeof *out->copies),
+                              .log_from = calloc(inventory->line_count + 1, sizeof *out->log_from)};
+    if (!out->copies || !out->log_from)
+        return false;
+    for (size_t i = 0; i < inventory->line_count; i++)
+        end_us = MAX(end_us, end_of(&inventory->lines[i]));
+    /* Backups do not expire while nothing replaces them. */
+    out->horizon_us = before(MIN(now_us, end_us), days * DAY_US);
+    keep_recent(out, now_us);
+    keep_monthly(out, monthly);
+    for (size_t i = 0; i < inventory->line_count; i++)
+        out->log_from[i] = log_from(out, &inventory->lines[i]);
+    return true;
+}
+
+bool keep_piece(const struct retention *retention, const struct line *line, const struct piece_name *piece)
+{
+    const struct inventory *inventory = retention->inventory;
+    size_t index = chain_find(line->pieces, line->piece_count, piece);
+
+    if (index == line->piece_count) {
+        const struct piece_name *last = index ? &line->pieces[index - 1] : piece;
+        bool goes_on = line == &inventory->lines[inventory->line_count - 1] && piece->epoch >= last->epoch &&
+                       piece->number >= last->number;
+
+        return goes_on || piece->time_us >= retention->horizon_us;
+    }
+    for (size_t i = 0; i < inventory->copy_count; i++) {
+        const struct listed_copy *copy = &inventory->copies[i];
+
+        if (retention->copies[i] == KEEP_ALONE && copy->line == line && copy->needs.first <= index &&
+            index <= copy->needs.last)
+            return true;
+    }
+    return index >= retention->log_from[line - inventory->lines];
+}
+
+void keep_free(struct retention *retention)
+{
+    free(retention->copies);
+    free(retention->log_from);
+    *retention = (struct retention){0};
+}

@@ -1,0 +1,240 @@
+#include "backup/verify.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "backup/base/moment.h"
+#include "backup/base/task.h"
+#include "backup/repository/inventory.h"
+#include "backup/repository/names.h"
+#include "backup/restore/restore.h"
+#include "common/base/io.h"
+
+#define WORK_FOLDER "mha4rdb-verify"
+
+struct verification {
+    const struct command *command;
+    struct repository *repository;
+    const char *directory; /* "": it only reads */
+    struct line line;
+    const char *copy;
+    struct manifest manifest;
+    enum verdict verdict;
+    struct error cause;
+};
+
+static enum error_code choose_copy(struct verification *work, struct error *err)
+{
+    const char *typed = work->command->options.line;
+    struct line_name *names;
+    size_t count;
+    enum error_code code = repository_list_lines(work->repository, &names, &count, err);
+
+    while (count > 0 && typed &&
+           strcmp(typed + strspn(typed, "0"), path_format("%u", names[count - 1].number).text) != 0)
+        count--;
+    if (count > 0)
+        code = repository_read_line(work->repository, names[count - 1], false, &work->line, err);
+    free(names);
+    for (size_t i = 0; i < work->line.copy_count; i++)
+        if (work->line.copies[i].whole)
+            work->copy = work->line.copies[i].name;
+    if (code || work->copy)
+        return code;
+    if (typed)
+        return error_set(err, ERR_REFUSED, "there is no line %s with a full copy; see `mhactl backup list`",
+                         typed);
+    return error_set(err, ERR_REFUSED, "the current line has no full copy yet; run `mhactl backup now`");
+}
+
+static enum error_code read_copy(struct verification *work, struct error *err)
+{
+    const struct manifest *manifest = &work->manifest;
+    enum error_code code =
+        repository_read_manifest(work->repository, work->line.name, work->copy, &work->manifest, err);
+    int nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    uint64_t bytes = 0;
+
+    for (unsigned i = 0; !code && i < manifest->stream_count; i++)
+        bytes += manifest->streams[i].bytes;
+    task_phase("verifying the copy", bytes);
+    for (unsigned i = 0; !code && i < manifest->stream_count; i++)
+        code = repository_get_stream(work->repository, work->line.name, manifest, i, nowhere, err);
+    io_close(&nowhere);
+    return code;
+}
+
+static bool pass(void *context, const struct log_entry *entry)
+{
+    (void)context;
+    (void)entry;
+    task_advance(0);
+    return true;
+}
+
+static enum error_code read_pieces(struct verification *work, size_t first, struct error *err)
+{
+    const struct line *line = &work->line;
+    struct piece_reader *reader = piece_reader_new(work->repository, line, first, line->piece_count - first);
+    enum error_code code = reader ? ERR_OK : error_set(err, ERR_NO_MEMORY, "out of memory");
+    struct piece_head head;
+    uint64_t bytes = 0;
+    int plain;
+
+    for (size_t i = first; i < line->piece_count; i++)
+        bytes += line->pieces[i].stored_bytes;
+    task_phase("verifying the log", bytes);
+    for (size_t i = first; !code && i < line->piece_count; i++) {
+        code = piece_reader_next(reader, &head, &plain, err);
+        if (!code && work->command->kind->log->scan(&head, plain, false, pass, NULL, err))
+            code = error_prefix(err, "%s", path_of_piece(line->name, &line->pieces[i]).text);
+        io_close(&plain);
+        task_advance(line->pieces[i].stored_bytes);
+    }
+    piece_reader_free(reader);
+    return code;
+}
+
+/* From the last piece that begins by the copy's beginning: a new copy must get past earlier damage. */
+static enum error_code read_log(struct verification *work, struct error *err)
+{
+    struct piece_head head;
+    struct span needs;
+    enum error_code code = inventory_locate(work->repository, &work->line, &work->manifest, &needs, err);
+
+    if (code)
+        return code;
+    for (size_t i = needs.first + 1; i <= needs.last; i++) {
+        code = repository_read_head(work->repository, work->line.name, &work->line.pieces[i], &head, err);
+        if (code == ERR_CORRUPT)
+            continue;
+        if (code)
+            return code;
+        if (!position_contains(&work->manifest.from, &head.from))
+            break;
+        needs.first = i;
+    }
+    return read_pieces(work, needs.first, err);
+}
+
+static enum error_code reach(void *directory, struct error *err)
+{
+    if (access(directory, X_OK) != 0)
+        return error_set(err, ERR_IO, "the server's user cannot reach %s: %s", (char *)directory,
+                         strerror(errno));
+    return ERR_OK;
+}
+
+static enum error_code take_directory(const struct verification *work, int *lock, struct error *err)
+{
+    if (mkdir(work->directory, 0755) == 0)
+        chmod(work->directory, 0755);
+    else if (errno != EEXIST)
+        return error_set(err, ERR_IO, "cannot create %s: %s", work->directory, strerror(errno));
+    if ((*lock = open(work->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
+        return error_set(err, ERR_IO, "cannot open %s: %s", work->directory, strerror(errno));
+    if (flock(*lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        return error_set(err, ERR_BUSY, "another verification is using %s; wait for it to end",
+                         work->directory);
+    return restore_as_server(work->command, reach, (void *)work->directory, err);
+}
+
+static enum error_code restore(const struct verification *work, struct error *err)
+{
+    const struct command *command = work->command;
+    struct path directory = path_join(work->directory, WORK_FOLDER);
+    struct restore_plan plan = {0};
+    struct text advice = {0};
+    struct error ignored;
+    enum error_code code = restore_remove(command, directory.text, err); /* left by one that was killed */
+
+    code = code
+               ?: restore_make_plan(work->repository, command->kind->log, "latest",
+                                    path_format("%u", work->line.name.number).text, &plan, err);
+    if (!code && strcmp(plan.manifest.name, work->copy) != 0)
+        code = error_set(err, ERR_BUSY, "the copy %s was made meanwhile; run `mhactl backup verify` again",
+                         plan.manifest.name);
+    code = code
+               ?: restore_build(command, work->repository, &plan,
+                                &(struct restore_place){.directory = directory.text, .this_copy_only = true},
+                                &advice, err);
+    text_free(&advice);
+    restore_free_plan(&plan);
+    if (!code)
+        return restore_remove(command, directory.text, err);
+    restore_remove(command, directory.text, &ignored);
+    return code;
+}
+
+/* Reading comes first even before a restore, because it tells damage from any other failure. */
+static enum error_code judge(struct verification *work, struct error *err)
+{
+    enum error_code code;
+
+    if ((code = read_copy(work, err)) == ERR_CORRUPT)
+        work->verdict = VERDICT_DAMAGED;
+    else if ((code = code ?: read_log(work, err)) == ERR_CORRUPT)
+        work->verdict = VERDICT_LOG_DAMAGED;
+    else if (code || (*work->directory && (code = restore(work, err))))
+        work->verdict = VERDICT_FAILED;
+    return code;
+}
+
+static enum error_code record(void *context, struct error *err)
+{
+    const struct verification *work = context;
+    enum error_code code = repository_check_owner(work->repository, err);
+
+    return code
+               ?: repository_put_verdict(work->repository, work->line.name, work->copy, work->verdict,
+                                         work->cause.code ? work->cause.text : "", err);
+}
+
+static enum error_code verify(struct verification *work, struct error *err)
+{
+    const struct command *command = work->command;
+    enum error_code code = work->cause.code = judge(work, &work->cause), recorded = ERR_OK;
+    /* An interruption, or too little room in a directory that someone typed, says nothing about the backups. */
+    bool counts = code != ERR_BUSY && !(code == ERR_REFUSED && command->options.into);
+
+    if (counts && !command->options.from && repository_is_ours(work->repository))
+        recorded = command_work_as(command_service_user(command), record, work, err);
+    if (code)
+        return error_set(err, code, "%s%s", work->cause.text,
+                         work->verdict == VERDICT_FAILED ? "" : "; make a new copy with `mhactl backup now`");
+    printf("%s the copy %s and the log of line %u up to %s without an error.\n",
+           *work->directory ? "Restored" : "Read", work->copy, work->line.name.number,
+           moment_format(work->line.pieces[work->line.piece_count - 1].time_us).text);
+    return recorded ? error_prefix(err, "cannot record the result") : ERR_OK;
+}
+
+enum error_code backup_verify(struct command *command, struct error *err)
+{
+    const struct command_options *options = &command->options;
+    char into[BACKUP_PATH_BYTES] = "";
+    struct verification work = {.command = command, .directory = into};
+    enum error_code code = ERR_OK;
+    int lock = -1;
+
+    if (options->into) {
+        code = backup_absolute_path(options->into, into, err);
+    } else if (!options->from) { /* exactly as the service does it */
+        work.directory = command->settings.verify_dir;
+        code = command_become_service(command, err);
+    }
+    code = code ?: repository_open(&command->settings, &work.repository, err);
+    code = code ?: repository_check_present(work.repository, err);
+    code = code ?: choose_copy(&work, err);
+    if (!code && *work.directory)
+        code = take_directory(&work, &lock, err);
+    code = code ?: verify(&work, err);
+    io_close(&lock);
+    line_free(&work.line);
+    repository_close(work.repository);
+    return code;
+}
