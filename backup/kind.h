@@ -13,9 +13,11 @@ struct log_entry {
     uint64_t time_us;
     uint64_t bytes;
     /* Only from a scan that describes. */
-    bool destroys;         /* a DROP, a TRUNCATE, removed files */
-    const char *summary;   /* for people */
-    const char *tables;    /* "database.table\n" for each one that it is known to touch */
+    bool destroys;       /* a DROP, a TRUNCATE, removed files */
+    const char *summary; /* for people */
+    const char *tables;  /* "database.table\n" for each one that it is known to touch */
+    /* Where the log has no names, else NULL: whether it may create, alter, truncate or drop `table`, as typed. */
+    bool (*may_redefine)(const struct log_entry *entry, const char *table);
     const char *rewritten; /* those of them whose existing rows it changes; NULL: not known */
 };
 

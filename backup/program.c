@@ -9,6 +9,7 @@
 #include "backup/archive/service.h"
 #include "backup/base/command.h"
 #include "backup/base/task.h"
+#include "backup/find.h"
 #include "backup/init.h"
 #include "backup/list.h"
 #include "backup/prune.h"
@@ -54,6 +55,8 @@ static const struct verb verbs[] = {
     {"list", "[--output table|json] " ELSEWHERE, backup_list, false},
     {"prune", "[--check]", backup_prune, false},
     {"verify", "[--line NUMBER] [--into DIRECTORY] " ELSEWHERE, verify, false},
+    {"find", "--since 2h|TIME [--table DATABASE.TABLE] [--line NUMBER] [--output json] " ELSEWHERE,
+     backup_find, false},
     {"restore", "--to TARGET [--line NUMBER] --into DIRECTORY | --over [--yes] [--reason TEXT] " ELSEWHERE,
      restore, false},
     {0},

@@ -1,0 +1,255 @@
+#include "backup/find.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "backup/base/moment.h"
+#include "backup/base/task.h"
+#include "backup/suspects.h"
+#include "common/base/clock.h"
+#include "common/base/io.h"
+
+#define SECOND_US 1000000u
+
+struct search {
+    const struct command *command;
+    struct repository *repository;
+    char table[512];
+    unsigned line, current_line;
+    uint64_t from_us, until_us; /* what the pieces that were searched span */
+    uint64_t missing;           /* pieces within that: pruned, lost or damaged */
+    struct error damage;        /* the first */
+    struct suspects suspects;
+};
+
+static enum error_code read_question(struct search *search, struct error *err)
+{
+    const struct command_options *options = &search->command->options;
+    uint64_t now_us = clock_wall_us(), span_us, since_us;
+    size_t length = 0;
+
+    if (!options->since)
+        return error_set(err, ERR_INVALID, "say how far back to search: --since 2h, or a time with its zone");
+    if (moment_parse_span(options->since, &span_us))
+        since_us = now_us - MIN(span_us, now_us);
+    else if (moment_parse(options->since, &since_us, err) != ERR_OK)
+        return error_prefix(err, "--since takes a span such as 30m, 2h or 7d, or a time");
+    if (since_us > now_us)
+        return error_set(err, ERR_INVALID, "--since %s is in the future; check its time zone",
+                         options->since);
+    search->suspects.since_us = since_us - since_us % SECOND_US; /* MariaDB's stamps are whole seconds */
+    for (const char *at = options->table; at && *at && length < sizeof search->table - 1; at++)
+        if (*at != '`' && *at != '"')
+            search->table[length++] = *at;
+    search->suspects.table = options->table ? search->table : NULL;
+    return ERR_OK;
+}
+
+static bool visit(void *context, const struct log_entry *entry)
+{
+    struct search *search = context;
+
+    suspects_consider(&search->suspects, search->line, entry);
+    return true;
+}
+
+/* Searches consecutive pieces from *next on. A damaged one must not hide those after it. */
+static enum error_code search_run(struct search *search, const struct line *line, size_t *next,
+                                  struct error *err)
+{
+    struct piece_reader *reader;
+    struct piece_head head;
+    size_t end = *next + 1;
+    enum error_code code = ERR_OK;
+
+    while (end < line->piece_count && line->pieces[end].number == line->pieces[end - 1].number + 1)
+        end++;
+    reader = piece_reader_new(search->repository, line, *next, end - *next);
+    if (!reader)
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    while (code == ERR_OK && *next < end) {
+        int plain = -1;
+
+        code = piece_reader_next(reader, &head, &plain, err);
+        if (code == ERR_OK)
+            code = search->command->kind->log->scan(&head, plain, true, visit, search, err);
+        io_close(&plain);
+        task_advance(line->pieces[(*next)++].stored_bytes);
+    }
+    piece_reader_free(reader);
+    if (code != ERR_CORRUPT)
+        return code;
+    if (!search->damage.code)
+        search->damage = *err;
+    search->missing++;
+    return ERR_OK;
+}
+
+/* A piece can hold transactions from after its own time, and the pieces of a backlog all have the same. */
+static size_t first_piece(const struct line *line, uint64_t since_us)
+{
+    size_t first = 0;
+
+    for (size_t i = 0; i < line->piece_count && line->pieces[i].time_us < since_us; i++)
+        if (line->pieces[i].time_us != line->pieces[first].time_us)
+            first = i;
+    return first;
+}
+
+static enum error_code search_line(struct search *search, const struct line *line, struct error *err)
+{
+    size_t next = first_piece(line, search->suspects.since_us);
+    const struct piece_name *first = &line->pieces[next], *last = &line->pieces[line->piece_count - 1];
+    uint64_t bytes = 0;
+    enum error_code code = ERR_OK;
+
+    search->line = line->name.number;
+    search->from_us = MIN(search->from_us, MAX(first->time_us, search->suspects.since_us));
+    search->until_us = MAX(search->until_us, last->time_us);
+    search->missing += last->number - first->number - (uint64_t)(last - first);
+    for (const struct piece_name *piece = first; piece <= last; piece++)
+        bytes += piece->stored_bytes;
+    if (last->time_us >= search->suspects.since_us)
+        task_phase("searching the log", bytes);
+    while (code == ERR_OK && next < line->piece_count)
+        code = search_run(search, line, &next, err);
+    return code;
+}
+
+static bool is_chosen(const char *typed, unsigned number)
+{
+    char *rest;
+
+    return !typed || (strtoul(typed, &rest, 10) == number && !rest[0]);
+}
+
+static enum error_code search_lines(struct search *search, struct error *err)
+{
+    const char *typed = search->command->options.line;
+    struct repository_owner owner;
+    struct line_name *names = NULL;
+    size_t count = 0;
+    enum error_code code = repository_read_owner(search->repository, &owner, err);
+
+    if (code == ERR_OK)
+        code = repository_list_lines(search->repository, &names, &count, err);
+    for (size_t i = 0; code == ERR_OK && i < count; i++) {
+        struct line line = {0};
+
+        search->current_line = names[i].number;
+        if (is_chosen(typed, names[i].number))
+            code = repository_read_line(search->repository, names[i], false, &line, err);
+        if (code == ERR_OK && line.piece_count)
+            code = search_line(search, &line, err);
+        line_free(&line);
+    }
+    free(names);
+    if (code != ERR_OK || search->line)
+        return code;
+    if (count && typed)
+        return error_set(err, ERR_REFUSED, "there is no line %s; `mhactl backup list` shows the numbers",
+                         typed);
+    return error_set(err, ERR_REFUSED,
+                     "the repository has no backups; `mhactl status` shows whether any are being made");
+}
+
+static enum error_code print_json(const struct search *search, struct error *err)
+{
+    const struct suspects *suspects = &search->suspects;
+    json_t *list = json_array(), *all;
+    int failed = 0;
+
+    for (const struct suspect *each = suspects->list; each < suspects->list + suspects->count; each++)
+        failed |= json_array_append_new(
+            list, json_pack("{s:s+, s:i, s:I, s:I, s:b, s:s}", "target", "before:", each->id, "line",
+                            (int)each->line, "time_us", (json_int_t)each->time_us, "bytes",
+                            (json_int_t)each->bytes, "destroys", each->destroys, "summary", each->summary));
+    all =
+        json_pack("{s:I, s:I, s:I, s:I, s:o}", "from_us", (json_int_t)search->from_us, "until_us",
+                  (json_int_t)search->until_us, "missing_pieces", (json_int_t)search->missing, "omitted",
+                  (json_int_t)(suspects->drops + suspects->changes - suspects->count), "transactions", list);
+    failed = failed || json_dumpf(all, stdout, JSON_INDENT(2)) != 0 || putchar('\n') == EOF;
+    json_decref(all);
+    return failed ? error_set(err, ERR_IO, "cannot write the result") : ERR_OK;
+}
+
+static int format_target(const struct search *search, const struct suspect *suspect, char *out, size_t size)
+{
+    if (suspect->line == search->current_line)
+        return snprintf(out, size, "before:%s", suspect->id);
+    return snprintf(out, size, "before:%s --line %u", suspect->id, suspect->line);
+}
+
+static void print_rows(const struct search *search)
+{
+    const struct suspect *list = search->suspects.list, *end = list + search->suspects.count;
+    char target[128];
+    int width = 0;
+
+    for (const struct suspect *each = list; each < end; each++)
+        width = MAX(width, format_target(search, each, target, sizeof target));
+    printf("%-20s  %-*s  %9s  WHAT\n", "TIME", width, "TARGET", "SIZE");
+    for (const struct suspect *each = list; each < end; each++) {
+        bool large = each->bytes >= 1000000;
+
+        format_target(search, each, target, sizeof target);
+        printf("%s  %-*s  %6.1f %s  %s\n", moment_format(each->time_us - each->time_us % SECOND_US).text,
+               width, target, (double)each->bytes / (large ? 1e6 : 1e3), large ? "MB" : "kB", each->summary);
+    }
+    printf("\nTo go back: mhactl restore --to TARGET, with --into DIRECTORY or --over\n");
+}
+
+static void print_table(const struct search *search)
+{
+    const struct suspects *suspects = &search->suspects;
+
+    if (suspects->count)
+        print_rows(search);
+    else if (suspects->table)
+        printf("Nothing was found for %s.\n", suspects->table);
+    else
+        printf("No drops, truncates or large transactions were found.\n");
+    if (suspects->unnamed)
+        printf(
+            "This log identifies a table only when it is created, altered, truncated or dropped, and not its "
+            "schema.\nTo see large deletes and updates, leave out --table.\n");
+    if (suspects->drops > SUSPECT_DROPS_MAX)
+        printf("Only the first %d of %" PRIu64 " drops are shown; use a later --since.\n", SUSPECT_DROPS_MAX,
+               suspects->drops);
+    if (suspects->changes > SUSPECT_CHANGES_MAX)
+        printf("Only the largest %d of %" PRIu64 " changes are shown; use a later --since.\n",
+               SUSPECT_CHANGES_MAX, suspects->changes);
+    if (search->missing)
+        printf("Pieces of the log that are pruned, missing or damaged, and were not searched: %" PRIu64 ".\n",
+               search->missing);
+    printf("Searched from %s to the end of the archive, at %s.\n", moment_format(search->from_us).text,
+           moment_format(search->until_us).text);
+}
+
+enum error_code backup_find(struct command *command, struct error *err)
+{
+    struct search *search = calloc(1, sizeof *search);
+    enum error_code code;
+
+    if (!search)
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    search->command = command;
+    search->from_us = UINT64_MAX;
+    code = read_question(search, err);
+    if (code == ERR_OK)
+        code = repository_open(&command->settings, &search->repository, err);
+    if (code == ERR_OK)
+        code = search_lines(search, err);
+    if (code == ERR_OK && command->options.json)
+        code = print_json(search, err);
+    else if (code == ERR_OK)
+        print_table(search);
+    if (code == ERR_OK && search->damage.code)
+        code = error_set(err, ERR_CORRUPT, "the search is incomplete: %s", search->damage.text);
+    repository_close(search->repository);
+    free(search);
+    return code;
+}
