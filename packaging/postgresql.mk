@@ -30,6 +30,7 @@ endif
 install-postgresql: programs
 	$(call put_program,mha4rdb-dbworker-postgresql,$(SBINDIR))
 	$(call put_program,mha4rdb-rebuild-postgresql,$(SBINDIR))
+	$(call put_program,mha4rdb-backup-postgresql,$(SBINDIR))
 	$(call put,755,packaging/libexec/opengauss-ctl,$(LIBEXECDIR)/opengauss-ctl)
 	$(call put,755,packaging/libexec/postgresql-before-start,$(LIBEXECDIR)/postgresql-before-start)
 	$(call put,755,packaging/libexec/postgresql-receive,$(LIBEXECDIR)/postgresql-receive)

@@ -24,6 +24,7 @@ files() {
 		/usr/libexec/mha4rdb/postgresql-before-start
 		/usr/libexec/mha4rdb/postgresql-receive
 		/usr/libexec/mha4rdb/postgresql-unit
+		/usr/sbin/mha4rdb-backup-postgresql
 		/usr/sbin/mha4rdb-dbworker-postgresql
 		/usr/sbin/mha4rdb-rebuild-postgresql
 		/usr/share/doc/mha4rdb-postgresql/LICENSE
@@ -63,7 +64,7 @@ dpkg-deb -f build/deb/mha4rdb-postgresql_*.deb Depends | grep -q libpq5 || fail 
 for package in mha4rdb mha4rdb-arbiter mha4rdb-client; do
 	! dpkg-deb -f build/deb/"$package"_*.deb Depends Recommends | grep -E 'libpq|[ ,]postgresql' || fail "$package: brings PostgreSQL along"
 done
-dpkg-deb -f build/deb/mha4rdb_*.deb Recommends | grep -q '^mariadb-server .*| mha4rdb-postgresql$' ||
+dpkg-deb -f build/deb/mha4rdb_*.deb Recommends | grep -q '^mariadb-server .*| mha4rdb-postgresql,' ||
 	fail "mha4rdb: recommends MariaDB to hosts of PostgreSQL"
 
 # ---- the sample, and the unit that it names ----

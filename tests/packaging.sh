@@ -34,6 +34,9 @@ host_files() {
 		/etc/mha4rdb
 		/usr/lib/systemd/system-generators/mha4rdb-generator
 		/usr/lib/systemd/system/mha4rdb-agent.service
+		/usr/lib/systemd/system/mha4rdb-backup.service
+		/usr/lib/systemd/system/mha4rdb-copy.socket
+		/usr/lib/systemd/system/mha4rdb-copy@.service
 		/usr/lib/systemd/system/mha4rdb-donate.socket
 		/usr/lib/systemd/system/mha4rdb-donate@.service
 		/usr/lib/systemd/system/mha4rdb-gate.service
@@ -54,9 +57,11 @@ host_files() {
 		/usr/libexec/mha4rdb/mariadb-receive
 		/usr/libexec/mha4rdb/mariadb-trim-binlog
 		/usr/libexec/mha4rdb/member
+		/usr/libexec/mha4rdb/mysql-donate
 		/usr/libexec/mha4rdb/mysqld-before-start
 		/usr/libexec/mha4rdb/mysqld-stop
 		/usr/sbin/mha4rdb-agent
+		/usr/sbin/mha4rdb-backup
 		/usr/sbin/mha4rdb-dbworker
 		/usr/sbin/mha4rdb-gate
 		/usr/sbin/mha4rdb-hooks
@@ -70,6 +75,7 @@ host_files() {
 		/usr/share/doc/mha4rdb/samples/accounts-mysql.sql
 		/usr/share/doc/mha4rdb/samples/accounts.sql
 		/usr/share/doc/mha4rdb/samples/agent.conf
+		/usr/share/doc/mha4rdb/samples/backup.conf
 		/usr/share/doc/mha4rdb/samples/gate.conf
 		/usr/share/doc/mha4rdb/samples/hooks.conf
 		/usr/share/doc/mha4rdb/samples/mariadb.cnf
@@ -77,6 +83,7 @@ host_files() {
 		/usr/share/doc/mha4rdb/samples/vipd.conf
 		/usr/share/man/man7/mha4rdb-metrics.7.gz
 		/usr/share/man/man8/mha4rdb-agent.8.gz
+		/usr/share/man/man8/mha4rdb-backup.8.gz
 		/usr/share/man/man8/mha4rdb-dbworker.8.gz
 		/usr/share/man/man8/mha4rdb-gate.8.gz
 		/usr/share/man/man8/mha4rdb-hooks.8.gz
@@ -85,6 +92,7 @@ host_files() {
 		/usr/share/mha4rdb/samples/accounts-mysql.sql
 		/usr/share/mha4rdb/samples/accounts.sql
 		/usr/share/mha4rdb/samples/agent.conf
+		/usr/share/mha4rdb/samples/backup.conf
 		/usr/share/mha4rdb/samples/gate.conf
 		/usr/share/mha4rdb/samples/hooks.conf
 		/usr/share/mha4rdb/samples/mariadb.cnf
@@ -290,12 +298,12 @@ if command -v systemd-analyze >/dev/null; then
 		install -D -m 644 "$host$dropin" "$work/all/usr/lib/systemd/system/$unit.d/50-mha4rdb.conf" || fail "mha4rdb-generator: $unit is not under the agent"
 	done
 
-	for unit in mha4rdb-donate mha4rdb-receive; do
+	for unit in mha4rdb-copy mha4rdb-donate mha4rdb-receive; do
 		# a template is verified as an instance of it
 		said=$(systemd-analyze verify --man=no --recursive-errors=no --root="$work/all" "$unit.socket" "$unit@1.service" 2>&1)
 		[ -z "$said" ] || fail "$unit.socket: $said"
 	done
-	for unit in mha4rdb-agent mha4rdb-member mha4rdb-vipd mha4rdb-gate mha4rdb-remote mha4rdb-hooks mha4rdb-arbiter mha4rdb-mariadb-follow mariadb mysql mysqld; do
+	for unit in mha4rdb-agent mha4rdb-backup mha4rdb-member mha4rdb-vipd mha4rdb-gate mha4rdb-remote mha4rdb-hooks mha4rdb-arbiter mha4rdb-mariadb-follow mariadb mysql mysqld; do
 		said=$(systemd-analyze verify --man=no --recursive-errors=no --root="$work/all" "$unit.service" 2>&1)
 		[ -z "$said" ] || fail "$unit.service: $said"
 	done
@@ -323,10 +331,14 @@ for page in "$host"/usr/share/man/man*/*.gz "$arbiter"/usr/share/man/man*/*.gz "
 	mandoc -Tlint -W warning "$work/$(basename "$page" .gz)" || fail "$page"
 done
 
+# An upgrade by dpkg -i or rpm -U cannot fetch anything, so the tools for backups are only recommended.
+! dpkg-deb -f build/deb/mha4rdb_*.deb Depends | grep -wE 'zstd|age|rclone' || fail "mha4rdb: depends on a tool that only backups need"
+dpkg-deb -f build/deb/mha4rdb_*.deb Recommends | grep -q 'zstd, age' || fail "mha4rdb: does not recommend zstd and age"
+
 # ---- the version ----
 
 version=$(dpkg-deb -f build/deb/mha4rdb_*.deb Version)
-for program in "$host"/usr/sbin/mha4rdb-agent "$host"/usr/sbin/mha4rdb-rebuild "$host"/usr/sbin/mha4rdb-vipd "$host"/usr/sbin/mha4rdb-gate "$host"/usr/sbin/mha4rdb-hooks "$arbiter"/usr/sbin/* "$client"/usr/bin/*; do
+for program in "$host"/usr/sbin/mha4rdb-agent "$host"/usr/sbin/mha4rdb-rebuild "$host"/usr/sbin/mha4rdb-vipd "$host"/usr/sbin/mha4rdb-gate "$host"/usr/sbin/mha4rdb-hooks "$host"/usr/sbin/mha4rdb-backup "$arbiter"/usr/sbin/* "$client"/usr/bin/*; do
 	[ "$("$program" -V)" = "$(basename "$program") $version" ] || fail "$program says \"$("$program" -V)\", its package is $version"
 done
 make -s VERSION=9.8.7 build/release/mhactl >/dev/null
@@ -358,6 +370,8 @@ done
 echo "password one" >"$work/db.password"
 echo "password two" >"$work/replication.password"
 chmod 640 "$work"/*.password
+# mha4rdb-backup also reads the agent.conf beside its own file.
+sed "s|/etc/mha4rdb/|$work/|" "$host/usr/share/mha4rdb/samples/agent.conf" >"$work/agent.conf"
 for sample in "$host"/usr/share/doc/mha4rdb/samples/*.conf "$arbiter"/usr/share/doc/mha4rdb-arbiter/samples/*.conf; do
 	# The samples name an administrator's files and the packages' users: those of this test stand in.
 	sed -e "s|/etc/mha4rdb/|$work/|" -e "s|peer_user = \"mha4rdb\"|peer_user = \"$(id -u)\"|" "$sample" >"$work/sample.conf"

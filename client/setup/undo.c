@@ -21,13 +21,9 @@
 
 static void stop_programs(struct setup_plan *plan)
 {
-    static const char *const units[] = {"mha4rdb-agent.service",
-                                        "mha4rdb-vipd.service",
-                                        "mha4rdb-donate.socket",
-                                        "mha4rdb-receive.socket",
-                                        POSTGRESQL_RECEIVE_SOCKET,
-                                        "mha4rdb-nodes.path",
-                                        NULL};
+    static const char *const units[] = {
+        "mha4rdb-backup.service", "mha4rdb-agent.service",   "mha4rdb-vipd.service", "mha4rdb-donate.socket",
+        "mha4rdb-receive.socket", POSTGRESQL_RECEIVE_SOCKET, "mha4rdb-nodes.path",   NULL};
     char list[512] = "";
 
     for (const char *const *unit = units; *unit; unit++)
@@ -51,6 +47,20 @@ static void forget_group(struct setup_plan *plan)
 
     if (access(SETUP_STORE "/identity", F_OK) == 0)
         plan_add_command(plan, STEP_COMMAND, why, FIND_AS_MHA4RDB SETUP_STORE " -maxdepth 1 -type f -delete");
+}
+
+/* Or this host's next cluster could write to this one's backups. The key stays: they are useless without it. */
+static void forget_repository(struct setup_plan *plan)
+{
+    static const char path[] = FILES_CONFIGURATION "/backup.conf";
+    struct text text = {0};
+
+    if (file_read(path, &text, NULL) == ERR_OK) {
+        conf_set_string(&text, "repository", "");
+        conf_set_string(&text, "identity", "");
+        plan_add(plan, STEP_FILE, "switch backups off on this host; their key stays", path, &text);
+    }
+    text_free(&text);
 }
 
 /* ---- files and units ---- */
@@ -203,6 +213,7 @@ static enum error_code plan_undo(struct setup_plan *plan, const char *conf, stru
     else if (database && !plan->host.runs) /* crash recovery needs the binary log, which our options name */
         plan_add_command(plan, STEP_COMMAND, "start the server", "systemctl start %s", plan->host.unit);
     forget_group(plan);
+    forget_repository(plan);
     if (code == ERR_OK && access(SETUP_UNDO_LOG, F_OK) == 0)
         code = undo_log_visit(&visitor, err);
     /* Also where setup came later, and kept only what it has changed then. */

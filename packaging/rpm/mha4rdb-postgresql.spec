@@ -48,6 +48,7 @@ fi
 %files
 /usr/sbin/mha4rdb-dbworker-postgresql
 /usr/sbin/mha4rdb-rebuild-postgresql
+/usr/sbin/mha4rdb-backup-postgresql
 /usr/libexec/mha4rdb/opengauss-ctl
 /usr/libexec/mha4rdb/postgresql-*
 /usr/lib/systemd/system-generators/mha4rdb-postgresql-generator

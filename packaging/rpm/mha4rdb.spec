@@ -30,6 +30,9 @@ Packager: mha4rdb developers
 Requires: systemd
 Requires: polkit
 Requires: mha4rdb-client >= %{mha_version}
+# For backups. Red Hat has age and rclone only in EPEL.
+Recommends: zstd, age, tar
+Suggests: rclone
 
 %description
 mha4rdb (Master High Availability for Relational DataBases) keeps one writable
@@ -112,10 +115,11 @@ fi
 # Units of an older package are gone only now.
 %posttrans
 [ ! -d /run/systemd/system ] || systemctl daemon-reload
+[ ! -d /run/systemd/system ] || systemctl try-restart --no-block mha4rdb-backup.service || :
 
 %preun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
-    systemctl disable --now mha4rdb-remote.service mha4rdb-hooks.service mha4rdb-gate.service mha4rdb-agent.service mha4rdb-vipd.service mha4rdb-donate.socket mha4rdb-receive.socket
+    systemctl disable --now mha4rdb-backup.service mha4rdb-remote.service mha4rdb-hooks.service mha4rdb-gate.service mha4rdb-agent.service mha4rdb-vipd.service mha4rdb-donate.socket mha4rdb-receive.socket
     systemctl disable --now mha4rdb-nodes.path 2>/dev/null || :
 fi
 [ "$1" != 0 ] || %{_libexecdir}/mha4rdb/leave-server
@@ -140,6 +144,7 @@ fi
 %{_sbindir}/mha4rdb-dbworker
 %{_sbindir}/mha4rdb-gate
 %{_sbindir}/mha4rdb-hooks
+%{_sbindir}/mha4rdb-backup
 %{_sbindir}/mha4rdb-rebuild
 %{_sbindir}/mha4rdb-vipd
 %{_libexecdir}/mha4rdb
@@ -149,9 +154,12 @@ fi
 %{_unitdir}/mha4rdb-vipd.service
 %{_unitdir}/mha4rdb-gate.service
 %{_unitdir}/mha4rdb-hooks.service
+%{_unitdir}/mha4rdb-backup.service
 %{_unitdir}/mha4rdb-remote.service
 %{_unitdir}/mha4rdb-donate.socket
+%{_unitdir}/mha4rdb-copy.socket
 %{_unitdir}/mha4rdb-donate@.service
+%{_unitdir}/mha4rdb-copy@.service
 %{_unitdir}/mha4rdb-receive.socket
 %{_unitdir}/mha4rdb-receive@.service
 %{_unitdir}/mha4rdb-mariadb-follow.service
@@ -169,6 +177,7 @@ fi
 %{_datadir}/mha4rdb/samples/agent.conf
 %{_datadir}/mha4rdb/samples/gate.conf
 %{_datadir}/mha4rdb/samples/hooks.conf
+%{_datadir}/mha4rdb/samples/backup.conf
 %{_datadir}/mha4rdb/samples/mariadb.cnf
 %{_datadir}/mha4rdb/samples/mysql.cnf
 %{_datadir}/mha4rdb/samples/vipd.conf
@@ -177,6 +186,7 @@ fi
 %{_mandir}/man8/mha4rdb-dbworker.8.gz
 %{_mandir}/man8/mha4rdb-gate.8.gz
 %{_mandir}/man8/mha4rdb-hooks.8.gz
+%{_mandir}/man8/mha4rdb-backup.8.gz
 %{_mandir}/man8/mha4rdb-rebuild.8.gz
 %{_mandir}/man8/mha4rdb-vipd.8.gz
 

@@ -41,9 +41,9 @@ def base(server):
     with open(os.path.join(systems.PLACE, "hosts.lock"), "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         path = systems.system(name, systems.BOOTABLE + packages)
-        if not os.path.exists(path + ".fetched") or os.path.getmtime(path + ".fetched") < os.path.getmtime(path + ".updated"):
-            systems.download(path, "--no-install-recommends ./*.deb")
-            open(path + ".fetched", "w").close()
+        if not os.path.exists(path + ".cached") or os.path.getmtime(path + ".cached") < os.path.getmtime(path + ".updated"):
+            systems.download(path, "--no-install-recommends ./*.deb zstd age")
+            open(path + ".cached", "w").close()
     return path
 
 

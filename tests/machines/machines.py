@@ -63,6 +63,7 @@ def cgroups(name):
 class Machine:
     """With the packages of the folders `debs`, the last of which are the newest."""
     client, unit = "mariadb", "mariadb.service"  # of its server
+    nspawn_options = ""
 
     def __init__(self, name, debs, switch=None, base=None, number=None):
         self.name = name
@@ -97,8 +98,8 @@ class Machine:
             os.makedirs(group, exist_ok=True)
         enter = "".join("echo $$ >%s/cgroup.procs; " % g for g in cgroups(self.netns))
         nspawn = ("exec systemd-nspawn --quiet --boot --directory=%s --machine=%s --register=no --keep-unit --resolv-conf=off --console=pipe "
-                  "--network-namespace-path=/run/netns/%s --capability=CAP_NET_ADMIN,CAP_IPC_LOCK,CAP_SYS_RESOURCE,CAP_SYS_NICE"
-                  % (self.root, self.netns, self.netns))
+                  "--network-namespace-path=/run/netns/%s --capability=CAP_NET_ADMIN,CAP_IPC_LOCK,CAP_SYS_RESOURCE,CAP_SYS_NICE %s"
+                  % (self.root, self.netns, self.netns, self.nspawn_options))
         with open(self.dir + "/console.log", "a") as log:
             self.process = subprocess.Popen(["sh", "-c", enter + nspawn], stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
         wait_for("%s has booted" % self.name, lambda: self.try_("systemctl", "is-system-running").stdout.strip() in ("running", "degraded"), 90)
