@@ -233,13 +233,14 @@ static enum error_code check_replay(struct pg_check *check)
 #define END_OR_WAIT "format('SELECT pg_terminate_backend(%s);   or wait for it to finish', pid)"
 
 /* The old primary is shut down; the new one ends all sessions, and a base backup does not survive a
- * promotion. */
+ * promotion. Our own copy is simply made again. */
 static const char backups[] =
     "SELECT format('%s of %s from %s has been running for %s s, and a switchover would cut it off',"
     "   CASE backend_type WHEN 'walsender' THEN 'a base backup' ELSE 'a dump' END, usename,"
     "   coalesce(host(client_addr), 'this host'), round(extract(epoch FROM now() - "
     "backend_start))), " END_OR_WAIT
     " FROM pg_stat_activity WHERE pid IN (SELECT pid FROM pg_stat_progress_basebackup)"
+    " AND application_name <> '" PG_BACKUP_NAME "'"
     " OR application_name IN ('pg_dump', 'pg_dumpall') ORDER BY backend_start";
 
 /* Without their statements: whoever may ask for a switchover need not be allowed to read those. */

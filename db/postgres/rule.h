@@ -35,4 +35,9 @@ bool pg_rule_needs_proof(const struct pg_rule *present, bool proven, const struc
 /* The physical slot of `node`, which lets its standby be connected, and counted, only once. */
 void pg_slot_name(const char *node, char name[DB_NODE_BYTES]);
 
+/* The backup's application_name and slot. No node can have either, even one called "archive": its name has no
+ * space, and its slot's name is shorter or ends in a hash. */
+#define PG_BACKUP_NAME "mha4rdb backup"
+#define PG_BACKUP_SLOT "mha4rdb_archive_keeps_the_wal_that_is_not_backed_up_yet"
+
 #endif

@@ -122,7 +122,9 @@ enum error_code pg_pause(struct pg_session *session, uint64_t us, struct error *
 
 static enum error_code wait_for_server(struct pg_session *session, short events, struct error *err)
 {
-    enum error_code code = wait_for(session, PQsocket(session->connection), events, 0, err);
+    int fd = PQsocket(session->connection);
+    enum error_code code = session->wait ? session->wait(fd, events, session->deadline_us, err)
+                                         : wait_for(session, fd, events, 0, err);
 
     if (code != ERR_OK)
         pg_session_close(session);
@@ -246,15 +248,17 @@ enum error_code pg_connect_other(struct pg_session *session, const char *host, u
         "replication", "sslmode", "gssencmode", "options",  NULL};
     const struct db_settings *settings = session->settings;
     char number[8], user[DB_TEXT_BYTES + DB_NODE_BYTES], password[DB_TEXT_BYTES];
+    char options[sizeof SESSION_OPTIONS + DB_TEXT_BYTES];
     enum error_code code;
 
+    snprintf(options, sizeof options, SESSION_OPTIONS " %s", session->other_options ?: "");
     snprintf(number, sizeof number, "%u", port);
     db_replication_user(settings, settings->node, user, sizeof user);
     password_get_replication(settings, password);
     code = open_connection(
         session, keys,
         PG_PARAMETERS(host, number, user, password, PG_DATABASE, session->name, physical ? "true" : "false",
-                      settings->replication_tls ? "require" : "prefer", "disable", SESSION_OPTIONS),
+                      settings->replication_tls ? "require" : "prefer", "disable", options),
         err);
     explicit_bzero(password, sizeof password);
     return code == ERR_OK && !physical ? lift_transaction_timeout(session, err) : code;
@@ -392,18 +396,43 @@ bool pg_session_settle(struct pg_session *session)
     return true;
 }
 
-enum error_code pg_receive_stream(struct pg_session *session, struct error *err)
+enum error_code pg_receive_next(struct pg_session *session, PGresult **result, struct error *err)
 {
-    enum error_code code = pg_receive(session, NULL, err);
-    char *data = NULL;
-    int size = 0;
+    enum error_code code;
 
-    while (code == ERR_OK && (size = PQgetCopyData(session->connection, &data, 1)) == 0) {
+    *result = NULL;
+    code = next_result(session, result, err);
+    if (*result && PQresultStatus(*result) == PGRES_FATAL_ERROR) {
+        code = explain_result(session, *result, err);
+        PQclear(*result);
+        *result = NULL;
+    }
+    return code;
+}
+
+enum error_code pg_receive_data(struct pg_session *session, char **data, size_t *size, struct error *err)
+{
+    enum error_code code = ERR_OK;
+    int got = 0;
+
+    while (code == ERR_OK && (got = PQgetCopyData(session->connection, data, 1)) == 0) {
         code = wait_for_server(session, POLLIN, err);
         if (code == ERR_OK && !PQconsumeInput(session->connection))
             code = lose(session, err);
     }
-    if (code == ERR_OK && size < 0) /* it has ended: by an error, or since that timeline has */
+    *size = got > 0 ? (size_t)got : 0;
+    return code;
+}
+
+enum error_code pg_receive_stream(struct pg_session *session, struct error *err)
+{
+    enum error_code code = pg_receive(session, NULL, err);
+    char *data = NULL;
+    size_t size = 0;
+
+    if (code == ERR_OK)
+        code = pg_receive_data(session, &data, &size, err);
+    if (code == ERR_OK && size == 0) /* it has ended: by an error, or since that timeline has */
         code = pg_receive(session, NULL, err);
     PQfreemem(data);
     pg_session_close(session);

@@ -35,6 +35,9 @@ struct pg_session {
                         */
     int wake_fd;
     atomic_bool refused, stale;
+    const char *other_options; /* added by pg_connect_other; static, or NULL */
+    /* Waits for the server, in a program with its own way to cancel; NULL: pg_session_interrupt does. */
+    enum error_code (*wait)(int fd, short events, uint64_t deadline_us, struct error *err);
 };
 
 /* false: no descriptor. `settings` must outlive it. */
@@ -86,6 +89,10 @@ char *pg_quote(struct pg_session *session, const char *text);
 enum error_code pg_send(struct pg_session *session, const char *statement, const char *const *parameters,
                         struct error *err);
 enum error_code pg_receive(struct pg_session *session, PGresult **result, struct error *err);
+/* One result of a command that has several. *result is NULL after the last, and after an error. */
+enum error_code pg_receive_next(struct pg_session *session, PGresult **result, struct error *err);
+/* One message of a COPY, for PQfreemem. *size 0: it has ended, and the next result says how. */
+enum error_code pg_receive_data(struct pg_session *session, char **data, size_t *size, struct error *err);
 /* pg_receive would not wait. */
 bool pg_has_answered(struct pg_session *session);
 /* Before a session is used after a long time: takes the answer that was left, and closes it if the server has
