@@ -3,7 +3,7 @@
 
 int main(int argc, char **argv)
 {
-    static const struct backup_kind *const kinds[] = {NULL};
+    static const struct backup_kind *const kinds[] = {&backup_postgresql, NULL};
 
     return backup_main(argc, argv, kinds);
 }

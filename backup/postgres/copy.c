@@ -1,0 +1,222 @@
+/* A full copy, by BASE_BACKUP (manual, "Streaming Replication Protocol"). */
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/base/task.h"
+#include "backup/postgres/history.h"
+#include "backup/postgres/parts.h"
+#include "backup/postgres/server.h"
+#include "db/postgres/timeline.h"
+
+/* TABLESPACE_MAP keeps links to the live tablespaces out of the archive. */
+#define COMMAND "BASE_BACKUP (LABEL 'mha4rdb', CHECKPOINT 'fast', WAIT false, PROGRESS, TABLESPACE_MAP)"
+
+struct copy {
+    struct pg_server server;
+    struct repository *repository;
+    struct line_name line;
+    struct manifest *manifest;
+    struct stream_writer *writer;
+    struct text detail;
+};
+
+static enum error_code unexpected(struct error *err)
+{
+    return error_set(err, ERR_IO, "the server's answer to BASE_BACKUP is not understood");
+}
+
+static void add_word(struct copy *copy, const char *key, const char *value)
+{
+    text_add(&copy->detail, " %s=", key);
+    text_add_value(&copy->detail, value);
+}
+
+static enum error_code add_setting(struct copy *copy, const char *name, struct error *err)
+{
+    char value[1024];
+
+    if (pg_server_value(&copy->server, "SELECT current_setting($1)", PG_PARAMETERS(name), value, sizeof value,
+                        err) != ERR_OK)
+        return err->code;
+    if (value[0])
+        add_word(copy, name, value);
+    return ERR_OK;
+}
+
+static enum error_code expect(struct copy *copy, ExecStatusType status, int columns, PGresult **result,
+                              struct error *err)
+{
+    if (pg_receive_next(pg_server_sender(&copy->server), result, err) != ERR_OK)
+        return error_prefix(err, "BASE_BACKUP");
+    if (PQresultStatus(*result) == status && PQnfields(*result) >= columns)
+        return ERR_OK;
+    PQclear(*result);
+    return unexpected(err);
+}
+
+static enum error_code receive_lsn(struct copy *copy, uint64_t *lsn, struct error *err)
+{
+    PGresult *row;
+    bool valid;
+
+    if (expect(copy, PGRES_TUPLES_OK, 1, &row, err) != ERR_OK)
+        return err->code;
+    valid = PQntuples(row) == 1 && lsn_parse(PQgetvalue(row, 0, 0), lsn);
+    PQclear(row);
+    return valid ? ERR_OK : unexpected(err);
+}
+
+static enum error_code receive_sizes(struct copy *copy, struct error *err)
+{
+    uint64_t bytes = 0;
+    PGresult *rows;
+    int count;
+
+    if (expect(copy, PGRES_TUPLES_OK, 3, &rows, err) != ERR_OK)
+        return err->code;
+    count = PQntuples(rows);
+    for (int i = 0; i < count; i++)
+        bytes += strtoull(PQgetvalue(rows, i, 2), NULL, 10) * 1024;
+    PQclear(rows);
+    if (count > COPY_STREAMS_MAX)
+        return error_set(err, ERR_REFUSED, "the server has %d tablespaces, and a copy holds at most %d",
+                         count - 1, COPY_STREAMS_MAX - 1);
+    task_phase("copying", bytes);
+    return ERR_OK;
+}
+
+static enum error_code finish_stream(struct copy *copy, struct error *err)
+{
+    enum error_code code = copy->writer ? stream_writer_finish(copy->writer, err) : ERR_OK;
+
+    stream_writer_free(copy->writer);
+    copy->writer = NULL;
+    return code;
+}
+
+/* `file` is "base.tar" or "OID.tar". */
+static enum error_code begin_stream(struct copy *copy, const char *file, const char *location,
+                                    struct error *err)
+{
+    char name[sizeof copy->manifest->streams[0].name] = PG_STREAM_BASE;
+
+    if (finish_stream(copy, err) != ERR_OK)
+        return err->code;
+    if (location[0]) {
+        snprintf(name, sizeof name, PG_STREAM_TABLESPACE "%lu", strtoul(file, NULL, 10));
+        add_word(copy, name, location);
+    }
+    return stream_writer_open(copy->repository, copy->line, copy->manifest, name, &copy->writer, err);
+}
+
+/* libpq puts a NUL after each message. */
+static enum error_code take_message(struct copy *copy, const char *data, size_t size, struct error *err)
+{
+    if (data[0] == 'd' && copy->writer)
+        return stream_writer_add(copy->writer, data + 1, size - 1, err);
+    if (data[0] == 'n' && strlen(data) < size)
+        return begin_stream(copy, data + 1, data + strlen(data) + 1, err);
+    return data[0] == 'p' ? ERR_OK : unexpected(err);
+}
+
+static enum error_code receive_streams(struct copy *copy, struct error *err)
+{
+    enum error_code code = ERR_OK;
+    PGresult *result;
+
+    if (expect(copy, PGRES_COPY_OUT, 0, &result, err) != ERR_OK)
+        return err->code;
+    PQclear(result);
+    for (size_t size = 1; code == ERR_OK && size > 0;) {
+        char *data;
+
+        if (pg_receive_data(pg_server_sender(&copy->server), &data, &size, err) != ERR_OK)
+            return error_prefix(err, "BASE_BACKUP");
+        if (size > 0)
+            code = take_message(copy, data, size, err);
+        PQfreemem(data);
+    }
+    return code;
+}
+
+/* A standby reports its minimum recovery point, which need not be the end of a record, nor lie after the
+ * checkpoint. Its replay position is both. */
+static enum error_code find_end(struct copy *copy, uint64_t *end, struct error *err)
+{
+    uint64_t replayed;
+    char text[24];
+
+    if (receive_lsn(copy, end, err) != ERR_OK)
+        return err->code;
+    if (pg_receive(&copy->server.sender, NULL, err) != ERR_OK) /* wrong page checksums are reported last */
+        return error_prefix(err, "BASE_BACKUP");
+    if (pg_server_value(&copy->server, "SELECT pg_last_wal_replay_lsn()", NULL, text, sizeof text, err) !=
+        ERR_OK)
+        return err->code;
+    if (lsn_parse(text, &replayed) && replayed > *end)
+        *end = replayed;
+    return pg_server_identify(&copy->server, err);
+}
+
+/* Version 15 would leave them out without a word. */
+static enum error_code refuse_in_place_tablespaces(struct pg_server *server, struct error *err)
+{
+    static const char question[] =
+        "SELECT spcname FROM pg_tablespace WHERE pg_tablespace_location(oid) LIKE 'pg_tblspc/%'";
+    char name[64] = "";
+
+    if (server->format.major < 16 &&
+        pg_server_value(server, question, NULL, name, sizeof name, err) != ERR_OK)
+        return err->code;
+    if (name[0])
+        return error_set(
+            err, ERR_REFUSED,
+            "the tablespace %s has no location, so it cannot be copied; move its tables and drop it", name);
+    return ERR_OK;
+}
+
+static enum error_code make_copy(struct copy *copy, struct error *err)
+{
+    struct pg_server *server = &copy->server;
+    struct manifest *manifest = copy->manifest;
+    uint64_t redo = 0, end = 0;
+    const char *version;
+
+    if (pg_server_identify(server, err) != ERR_OK || add_setting(copy, PG_COPY_PREPARED, err) != ERR_OK ||
+        add_setting(copy, PG_COPY_LIBRARIES, err) != ERR_OK ||
+        refuse_in_place_tablespaces(server, err) != ERR_OK)
+        return err->code;
+    pg_session_close(&server->sql);
+    version = PQparameterStatus(server->sender.connection, "server_version") ?: "";
+    snprintf(manifest->server_version, sizeof manifest->server_version, "%.*s", (int)strcspn(version, " "),
+             version);
+    task_phase("waiting for a checkpoint", 0);
+    if (pg_send(&server->sender, COMMAND, NULL, err) != ERR_OK || receive_lsn(copy, &redo, err) != ERR_OK ||
+        receive_sizes(copy, err) != ERR_OK || receive_streams(copy, err) != ERR_OK ||
+        find_end(copy, &end, err) != ERR_OK)
+        return err->code;
+    pg_server_disconnect(server);
+    history_cut(&server->position, redo - redo % server->format.segment_bytes, &manifest->from);
+    history_cut(&server->position, end, &manifest->to);
+    manifest->mark = server->system_identifier;
+    add_word(copy, PG_COPY_REDO, lsn_text(redo).text);
+    fields_write(&copy->detail, "", wal_format_fields, &server->format);
+    if (copy->detail.failed || copy->detail.size > sizeof manifest->detail)
+        return error_set(err, ERR_NO_MEMORY, "the tablespaces' locations do not fit into the manifest");
+    memcpy(manifest->detail, copy->detail.data + 1, copy->detail.size);
+    return finish_stream(copy, err);
+}
+
+enum error_code pg_backup_copy(const struct backup_settings *settings, struct repository *repository,
+                               struct line_name line, struct manifest *manifest, struct error *err)
+{
+    struct copy copy = {.repository = repository, .line = line, .manifest = manifest};
+    enum error_code code = pg_server_init(&copy.server, settings)
+                               ? make_copy(&copy, err)
+                               : error_set(err, ERR_IO, "no descriptor for a session with the server");
+
+    pg_server_end(&copy.server);
+    stream_writer_free(copy.writer);
+    text_free(&copy.detail);
+    return code;
+}

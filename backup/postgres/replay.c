@@ -1,0 +1,303 @@
+/* Running the server on the restored files.
+ *
+ * It is never a hot standby, which would stop at a raised limit, and might never let us in. Single-user mode
+ * needs no role and starts no worker. Only a future replica gets a postmaster, for the sake of restartpoints. */
+#include <fcntl.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "backup/base/task.h"
+#include "backup/base/tool.h"
+#include "backup/postgres/history.h"
+#include "backup/postgres/restore.h"
+#include "common/base/clock.h"
+#include "common/base/io.h"
+#include "common/base/program_path.h"
+#include "db/postgres/timeline.h"
+
+#define PROGRAM_US 60000000
+#define QUIT_US 10000000
+#define LOOK_US 500000
+#define OVERRIDES "postgresql.auto.conf"
+
+static const struct {
+    const char *name;
+    const char *in_control_file; /* NULL: the same */
+    const char *values[3];       /* NULL: a number */
+} parameters[PG_PARAMETER_COUNT] = {
+    [PG_CONNECTIONS] = {.name = "max_connections"},
+    [PG_WORKERS] = {.name = "max_worker_processes"},
+    [PG_SENDERS] = {.name = "max_wal_senders"},
+    [PG_PREPARED] = {"max_prepared_transactions", .in_control_file = "max_prepared_xacts"},
+    [PG_LOCKS] = {"max_locks_per_transaction", .in_control_file = "max_locks_per_xact"},
+    [PG_WAL_LEVEL] = {"wal_level", .values = {"minimal", "replica", "logical"}},
+    [PG_LOG_HINTS] = {"wal_log_hints", .values = {"off", "on"}},
+    [PG_COMMIT_TIMES] = {"track_commit_timestamp", .values = {"off", "on"}},
+};
+
+static const char configuration[] =
+    "# Written by mhactl restore: this server has no network, and archives and subscribes to nothing.\n"
+    "listen_addresses = ''\n"
+    "port = 5432\n"
+    "unix_socket_directories = '.'\n"
+    "unix_socket_permissions = 0700\n"
+    "max_logical_replication_workers = 0\n"
+    "allow_in_place_tablespaces = on\n"
+    "max_replication_slots = 1024  # room for the original's replication origins\n";
+
+/* Archive recovery demands a restore_command, and falls back on pg_wal. */
+static const char while_replaying[] = "restore_command = 'exit 1'\n"
+                                      "hot_standby = off\n"
+                                      "fsync = off\n"
+                                      "wal_recycle = off\n"
+                                      "dynamic_shared_memory_type = mmap\n"
+                                      "exit_on_error = on\n"
+                                      "lock_timeout = 10s\n"
+                                      "search_path = pg_catalog\n"
+                                      "log_line_prefix = ''\n"
+                                      "log_startup_progress_interval = 1s\n";
+
+static const char statements[] =
+    "DO $$ BEGIN IF to_regclass('mha4rdb.epoch') IS NOT NULL THEN DELETE FROM mha4rdb.epoch; END IF;"
+    " RAISE LOG 'mha4rdb: % %', (SELECT count(*) FROM pg_prepared_xacts),"
+    " (SELECT rolname FROM pg_roles WHERE rolsuper ORDER BY NOT rolcanlogin, oid LIMIT 1); END $$\n";
+
+/* ---- the programs ---- */
+
+static enum error_code ask_program(const char *folder, const char *name, const char *argument, char *out,
+                                   size_t size, struct error *err)
+{
+    int file = io_memory_file(name, "");
+    char path[PATH_MAX];
+    enum error_code code;
+    ssize_t got;
+
+    snprintf(path, sizeof path, "%s/%s", folder, name);
+    code = tool_run(&(struct tool_order){.argv = (const char *[]){path, argument, NULL}, .out = file},
+                    clock_now_us() + PROGRAM_US, err);
+    got = pread(file, out, size - 1, 0);
+    out[MAX(got, 0)] = '\0';
+    io_close(&file);
+    return code;
+}
+
+static bool try_folder(struct pg_restore *restore, const char *folder)
+{
+    struct error ignored;
+    char version[128];
+    unsigned major;
+
+    return realpath(folder, restore->programs) &&
+           ask_program(folder, "postgres", "--version", version, sizeof version, &ignored) == ERR_OK &&
+           sscanf(version, "%*[^)]) %u", &major) == 1 && major == restore->format.major;
+}
+
+enum error_code pg_replay_find_programs(struct pg_restore *restore, struct error *err)
+{
+    const struct backup_settings *settings = restore->order->settings;
+    const char *named = settings->server_programs;
+    unsigned major = restore->format.major;
+    char debian[64], red_hat[64], found[PATH_MAX], on_path[PATH_MAX] = "/";
+
+    snprintf(debian, sizeof debian, "/usr/lib/postgresql/%u/bin", major);
+    snprintf(red_hat, sizeof red_hat, "/usr/pgsql-%u/bin", major);
+    if (program_path_find(NULL, "postgres", found) && realpath(found, on_path))
+        *strrchr(on_path, '/') = '\0';
+    if (named[0]
+            ? try_folder(restore, named)
+            : try_folder(restore, debian) || try_folder(restore, red_hat) || try_folder(restore, on_path))
+        return ERR_OK;
+    if (task_check(err) != ERR_OK)
+        return err->code;
+    return error_set(err, ERR_REFUSED,
+                     "this backup needs the server of PostgreSQL %u, which is not in %s; install it, or set "
+                     "server_programs in %s to its bin directory",
+                     major, named[0] ? named : "the usual places", settings->path);
+}
+
+enum error_code pg_replay_read_control(struct pg_restore *restore, struct error *err)
+{
+    char control[8192], label[64], value[16];
+
+    if (ask_program(restore->programs, "pg_controldata", ".", control, sizeof control, err) != ERR_OK)
+        return err->code;
+    for (unsigned i = 0; i < PG_PARAMETER_COUNT; i++) {
+        const char *line;
+
+        snprintf(label, sizeof label, "\n%s setting:", parameters[i].in_control_file ?: parameters[i].name);
+        if (!(line = strstr(control, label)) || sscanf(line + strlen(label), "%15s", value) != 1)
+            return error_set(err, ERR_IO, "pg_controldata does not show %s", parameters[i].name);
+        restore->parameters[i] = (unsigned)strtoul(value, NULL, 10);
+        for (unsigned n = 0; n < 3 && parameters[i].values[n]; n++)
+            if (strcmp(value, parameters[i].values[n]) == 0)
+                restore->parameters[i] = n;
+    }
+    restore->parameters[PG_PREPARED] =
+        MAX(restore->parameters[PG_PREPARED], (unsigned)words_number(&restore->detail, PG_COPY_PREPARED));
+    return ERR_OK;
+}
+
+/* ---- the configuration ---- */
+
+static void add_settings(const struct pg_restore *restore, struct text *text)
+{
+    text_add(text, "%s", configuration);
+    if (restore->format.major >= 18)
+        text_add(text, "max_active_replication_origins = 1024\n");
+    for (unsigned i = 0; i < PG_PARAMETER_COUNT; i++) {
+        unsigned value = restore->parameters[i];
+
+        if (value < 3 && parameters[i].values[value])
+            text_add(text, "%s = %s\n", parameters[i].name, parameters[i].values[value]);
+        else
+            text_add(text, "%s = %u\n", parameters[i].name, value);
+    }
+}
+
+static void add_overrides(const struct pg_restore *restore, struct text *text)
+{
+    text_add(text, "%srecovery_target_timeline = %" PRIu32 "\n", while_replaying, restore->until.timeline);
+    if (restore->order->in_place) /* the other nodes are rewound to a checkpoint before the target */
+        text_add(text, "wal_keep_size = 1GB\n");
+    if (restore->order->as_replica)
+        text_add(text, "recovery_target_lsn = '%s'\nrecovery_target_action = shutdown\n",
+                 lsn_text(restore->last_record).text);
+}
+
+static enum error_code configure(const struct pg_restore *restore, struct error *err)
+{
+    struct text settings = {0}, overrides = {0}, access = {0}, empty = {0};
+    bool written;
+
+    add_settings(restore, &settings);
+    add_overrides(restore, &overrides);
+    text_add(&access, "# Only the server's user and root can reach the socket.\nlocal all all trust\n");
+    written = pg_restore_write("postgresql.conf", &settings, err) == ERR_OK &&
+              pg_restore_write(OVERRIDES, &overrides, err) == ERR_OK &&
+              pg_restore_write("pg_hba.conf", &access, err) == ERR_OK &&
+              pg_restore_write("pg_ident.conf", &empty, err) == ERR_OK &&
+              pg_restore_write("recovery.signal", &empty, err) == ERR_OK;
+    text_free(&settings);
+    text_free(&overrides);
+    text_free(&access);
+    return written ? ERR_OK : err->code;
+}
+
+/* ---- the server's log ---- */
+
+struct watch {
+    off_t read;
+    uint64_t replayed;
+    bool reached;
+    bool explaining; /* the last line was part of `cause` */
+    char cause[ERROR_TEXT_BYTES];
+};
+
+static const char *after(const char *line, const char *start)
+{
+    return strncmp(line, start, strlen(start)) == 0 ? line + strlen(start) : NULL;
+}
+
+static void take_line(struct pg_restore *restore, struct watch *watch, const char *line)
+{
+    const char *failure = after(line, "FATAL:  ") ?: after(line, "PANIC:  ");
+    const char *more = after(line, "DETAIL:  ") ?: after(line, "HINT:  ") ?: after(line, "CONTEXT:  ");
+    const char *end = after(line, "LOG:  redo done at ")
+                          ?: after(line, "LOG:  recovery stopping after WAL location (LSN) \"");
+    uint64_t lsn;
+
+    watch->explaining = failure ? !watch->cause[0] : more && watch->explaining;
+    if (watch->explaining)
+        text_append(watch->cause, sizeof watch->cause, "%s%s", failure ? "" : "; ", failure ?: more);
+    if (after(line, "LOG:  redo in progress") && lsn_parse(strrchr(line, ' '), &lsn) &&
+        lsn > watch->replayed) {
+        task_advance(lsn - watch->replayed);
+        watch->replayed = lsn;
+    }
+    if (end && lsn_parse(end, &watch->replayed))
+        watch->reached = watch->replayed == restore->last_record;
+    if (after(line, "LOG:  redo is not required")) /* the WAL ends with the copy's shutdown checkpoint */
+        watch->reached = restore->redo == restore->last_record;
+    sscanf(line, "LOG:  mha4rdb: %u %63[^\n]", &restore->prepared, restore->superuser);
+}
+
+static void read_log(struct pg_restore *restore, struct watch *watch, int log)
+{
+    char line[1024];
+
+    for (ssize_t got; (got = pread(log, line, sizeof line, watch->read)) > 0;) {
+        char *end = memchr(line, '\n', (size_t)got);
+
+        if (!end && got < (ssize_t)sizeof line)
+            break;
+        end = end ?: line + got - 1;
+        *end = '\0';
+        watch->read += end + 1 - line;
+        take_line(restore, watch, line);
+    }
+    task_advance(0);
+}
+
+/* ---- the replay ---- */
+
+static enum error_code start_server(const struct pg_restore *restore, struct tool *server, struct error *err)
+{
+    char path[PATH_MAX];
+    const char *alone[] = {path, "--single", "-D", restore->order->directory, "postgres", NULL};
+    const char *postmaster[] = {path, "-D", restore->order->directory, NULL};
+    int in = io_memory_file("statements", statements), out = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    struct tool_order order = {.argv = restore->order->as_replica ? postmaster : alone, .in = in, .out = out};
+    enum error_code code;
+
+    snprintf(path, sizeof path, "%s/postgres", restore->programs);
+    code = in < 0 || out < 0 ? pg_restore_failed("start", path, err) : tool_start(server, &order, err);
+    io_close(&in);
+    io_close(&out);
+    return code;
+}
+
+/* A postmaster's children have sessions of their own, so it must end them itself. */
+static void quit_server(const struct pg_restore *restore, struct tool *server)
+{
+    if (restore->order->as_replica && kill(server->child.pid, SIGQUIT) == 0)
+        poll(&(struct pollfd){.fd = server->child.pidfd, .events = POLLIN}, 1, QUIT_US / 1000);
+    tool_stop(server);
+}
+
+static enum error_code run_server(struct pg_restore *restore, struct error *err)
+{
+    struct watch watch = {.replayed = restore->redo};
+    struct tool server = TOOL_NONE;
+    enum error_code code;
+
+    if (start_server(restore, &server, err) != ERR_OK)
+        return err->code;
+    do {
+        code = task_wait(server.child.pidfd, POLLIN, clock_now_us() + LOOK_US, err);
+        read_log(restore, &watch, server.messages);
+    } while (code == ERR_TIMEOUT);
+    if (code != ERR_OK) {
+        quit_server(restore, &server);
+        return code;
+    }
+    if ((code = tool_finish(&server, TASK_FOR_EVER, err)) != ERR_OK)
+        return watch.cause[0] ? error_set(err, code, "the restored server failed: %s", watch.cause) : code;
+    if (!watch.reached)
+        return error_set(err, ERR_CORRUPT, "the replay ended at %s, before the target %s",
+                         lsn_text(watch.replayed).text, lsn_text(restore->until.lsn).text);
+    return ERR_OK;
+}
+
+enum error_code pg_replay(struct pg_restore *restore, struct error *err)
+{
+    task_phase("replaying the log", restore->until.lsn - restore->redo);
+    if (configure(restore, err) != ERR_OK || run_server(restore, err) != ERR_OK)
+        return err->code;
+    if (restore->order->as_replica && rename("recovery.signal", "standby.signal") != 0)
+        return pg_restore_failed("create", "standby.signal", err);
+    return pg_restore_write(OVERRIDES, &(struct text){0}, err);
+}

@@ -1,0 +1,205 @@
+#include "backup/postgres/restore.h"
+
+#include <errno.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "backup/base/task.h"
+#include "backup/base/tool.h"
+#include "backup/postgres/history.h"
+#include "backup/postgres/server.h"
+#include "backup/restore/local.h"
+#include "common/base/io.h"
+#include "db/postgres/timeline.h"
+
+#define TIMELINES_SKIPPED 100 /* the old cluster may have used some that we have not heard of */
+#define SOCKET_FOLDER_BYTES 90
+
+static enum error_code read_order(struct pg_restore *restore, struct error *err)
+{
+    const struct restore_order *order = restore->order;
+    bool readable = words_read(&restore->detail, order->manifest->detail);
+
+    if (readable)
+        fields_read(&restore->detail, "", wal_format_fields, &restore->format);
+    restore->until = history_end(&order->until);
+    if (!readable || !wal_format_is_valid(&restore->format) ||
+        !lsn_parse(words_find(&restore->detail, PG_COPY_REDO) ?: "", &restore->redo) ||
+        restore->redo >= restore->until.lsn)
+        return error_set(err, ERR_CORRUPT, "the manifest of the copy %s is invalid", order->manifest->name);
+    restore->timeline = restore->until.timeline;
+    if (!order->as_replica) {
+        for (size_t i = 0; i < order->end_count; i++)
+            restore->timeline = MAX(restore->timeline, history_end(&order->ends[i]).timeline);
+        restore->timeline += TIMELINES_SKIPPED;
+    }
+    return chdir(order->directory) == 0 ? ERR_OK : pg_restore_failed("enter", order->directory, err);
+}
+
+/* ---- the copy ---- */
+
+/* Leaves out what made it a member, and what would lead to the live tablespaces. */
+static enum error_code unpack(struct feed *feed, unsigned stream, const char *folder, struct error *err)
+{
+    const char *argv[] = {"tar",
+                          "--extract",
+                          "--file=-",
+                          "--blocking-factor=512",
+                          "--read-full-records",
+                          "--ignore-zeros",
+                          "--touch",
+                          "--no-same-owner",
+                          "--preserve-permissions",
+                          "--exclude=.mha4rdb-*",
+                          "--exclude=mha4rdb.pgpass*",
+                          "--exclude=*.signal",
+                          "--exclude=tablespace_map",
+                          "--directory",
+                          folder,
+                          NULL};
+    struct tool tar = TOOL_NONE;
+    enum error_code code;
+    struct pollfd pipe = {0};
+    int ends[2];
+
+    if (tool_pipe(ends, err) != ERR_OK)
+        return err->code;
+    code = tool_start(&tar, &(struct tool_order){.argv = argv, .in = ends[0]}, err);
+    io_close(&ends[0]);
+    pipe.fd = ends[1];
+    if (code == ERR_OK && (code = feed_stream(feed, stream, ends[1], err)) != ERR_OK)
+        poll(&pipe, 1, 0); /* if tar has gone, it knows the cause */
+    io_close(&ends[1]);
+    if (code == ERR_OK || pipe.revents)
+        code = tool_finish(&tar, TASK_FOR_EVER, err) ?: code;
+    tool_stop(&tar);
+    return code;
+}
+
+static enum error_code unpack_copy(struct pg_restore *restore, struct feed *feed, struct error *err)
+{
+    const struct manifest *manifest = restore->order->manifest;
+    uint64_t bytes = 0;
+
+    for (unsigned i = 0; i < manifest->stream_count; i++)
+        bytes += manifest->streams[i].bytes;
+    task_phase("unpacking the copy", bytes);
+    for (unsigned i = 0, oid; i < manifest->stream_count; i++) {
+        const char *name = manifest->streams[i].name;
+        char folder[32] = ".";
+
+        if (sscanf(name, PG_STREAM_TABLESPACE "%u", &oid) == 1) {
+            snprintf(folder, sizeof folder, "pg_tblspc/%u", oid);
+            if (pg_places_add_tablespace(restore, oid, words_find(&restore->detail, name) ?: "", err) !=
+                ERR_OK)
+                return err->code;
+        }
+        if (unpack(feed, i, folder, err) != ERR_OK)
+            return err->code;
+    }
+    return ERR_OK;
+}
+
+/* It may name the live data directory, a source or an archive. */
+static enum error_code set_configuration_aside(struct error *err)
+{
+    static const char *const names[] = {"postgresql.conf", "postgresql.auto.conf", "pg_hba.conf",
+                                        "pg_ident.conf"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        char aside[64];
+
+        snprintf(aside, sizeof aside, "%s.original", names[i]);
+        if (rename(names[i], aside) != 0 && errno != ENOENT)
+            return pg_restore_failed("rename", names[i], err);
+    }
+    return ERR_OK;
+}
+
+/* ---- advice ---- */
+
+static void add_word(struct text *text, const char *before, const char *word)
+{
+    const char *quote = word[strspn(word, "abcdefghijklmnopqrstuvwxyz0123456789/._-")] ? "'" : "";
+
+    text_add(text, "%s%s", before, quote);
+    for (; *word; word++)
+        text_add(text, "%s%c", *word == '\'' ? "'\\'" : "", *word);
+    text_add(text, "%s", quote);
+}
+
+static void add_commands(const struct pg_restore *restore, struct text *advice)
+{
+    const char *directory = restore->order->directory;
+    const struct passwd *entry = getpwuid(geteuid());
+    struct text start = {0};
+    char number[16];
+
+    /* From inside the directory, its length and characters do not matter to pg_ctl and libpq. */
+    snprintf(number, sizeof number, "#%u", geteuid());
+    add_word(&start, "  sudo -u ", entry ? entry->pw_name : number);
+    add_word(&start, " env -C ", directory);
+    add_word(&start, " ", restore->programs);
+    if (!start.failed) {
+        text_add(advice, "To start a server on it, without network access, connect to it and stop it:\n");
+        text_add(advice, "%s/pg_ctl -D . -l server.log start\n%s/psql", start.data, start.data);
+        add_word(advice, " -h ",
+                 strlen(directory) > SOCKET_FOLDER_BYTES || strchr(directory, ',') ? "/proc/self/cwd"
+                                                                                   : directory);
+        add_word(advice, " -U ", restore->superuser);
+        text_add(advice, " postgres\n%s/pg_ctl -D . stop\n", start.data);
+    }
+    text_free(&start);
+}
+
+static void advise(const struct pg_restore *restore, struct text *advice)
+{
+    const char *libraries = words_find(&restore->detail, PG_COPY_LIBRARIES);
+
+    if (!restore->order->in_place) {
+        add_commands(restore, advice);
+        if (libraries)
+            text_add(advice,
+                     "It does not load the original's shared_preload_libraries (%s). If your tables need "
+                     "one, add it to postgresql.conf.\n",
+                     libraries);
+    }
+    if (restore->prepared)
+        text_add(advice,
+                 "Prepared transactions that were undecided at the target: %u. They hold their locks until "
+                 "you run COMMIT PREPARED or ROLLBACK PREPARED; see pg_prepared_xacts.\n",
+                 restore->prepared);
+}
+
+static enum error_code restore_postgresql(const struct restore_order *order, struct feed *feed,
+                                          struct text *advice, struct error *err)
+{
+    struct pg_restore restore = {.order = order};
+    bool done = read_order(&restore, err) == ERR_OK && pg_replay_find_programs(&restore, err) == ERR_OK &&
+                unpack_copy(&restore, feed, err) == ERR_OK && set_configuration_aside(err) == ERR_OK &&
+                pg_replay_read_control(&restore, err) == ERR_OK &&
+                pg_places_add_wal(&restore, err) == ERR_OK &&
+                pg_segments_write(&restore, feed, err) == ERR_OK && pg_replay(&restore, err) == ERR_OK &&
+                pg_segments_unpatch(&restore, err) == ERR_OK && pg_places_sync(&restore, err) == ERR_OK;
+
+    if (done)
+        advise(&restore, advice);
+    else
+        pg_places_remove(&restore);
+    words_free(&restore.detail);
+    text_free(&restore.staged);
+    text_free(&restore.patches);
+    return done ? ERR_OK : err->code;
+}
+
+const struct backup_kind backup_postgresql = {
+    .name = "postgresql",
+    .server_user = "postgres",
+    .log = &log_postgresql,
+    .copy = pg_backup_copy,
+    .restore = restore_postgresql,
+    .local = &local_postgresql,
+};

@@ -1,0 +1,256 @@
+#include "backup/postgres/wal.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#include "common/base/crc32c.h"
+#include "db/postgres/timeline.h"
+
+enum { PAGE_CONTINUES = 1, PAGE_LONG_HEADER = 2, PAGE_OVERWRITES = 8 };
+enum { PART_TOP_XID = 252, PART_ORIGIN, PART_MAIN_LONG, PART_MAIN_SHORT };
+enum { BLOCK_HAS_IMAGE = 0x10, BLOCK_SAME_RELATION = 0x80 };
+enum { IMAGE_HAS_HOLE = 0x01, IMAGE_COMPRESSED = 0x1c };
+
+struct wal_bytes wal_take(struct wal_bytes *bytes, uint64_t size)
+{
+    struct wal_bytes front = {bytes->data, MIN(size, bytes->size), size > bytes->size};
+
+    if (front.size > 0)
+        bytes->data += front.size;
+    bytes->size -= front.size;
+    bytes->overrun |= front.overrun;
+    return front;
+}
+
+uint64_t wal_take_number(struct wal_bytes *bytes, size_t size)
+{
+    struct wal_bytes front = wal_take(bytes, size);
+    uint64_t number = 0;
+
+    if (!front.overrun)
+        memcpy((uint8_t *)&number + (BYTE_ORDER == BIG_ENDIAN ? sizeof number - size : 0), front.data, size);
+    return number;
+}
+
+uint64_t wal_number_at(struct wal_bytes bytes, size_t offset, size_t size)
+{
+    wal_take(&bytes, offset);
+    return wal_take_number(&bytes, size);
+}
+
+/* ---- the walk ---- */
+
+static enum error_code damaged(uint64_t lsn, const char *why, struct error *err)
+{
+    char place[20];
+
+    lsn_format(lsn, place, sizeof place);
+    return error_set(err, ERR_CORRUPT, "the WAL is invalid at %s: %s", place, why);
+}
+
+static size_t page_offset(const struct wal_walk *walk)
+{
+    return walk->at & (walk->format.page_bytes - 1);
+}
+
+static size_t page_header_bytes(const struct wal_walk *walk)
+{
+    return (walk->at & (walk->format.segment_bytes - 1)) < walk->format.page_bytes ? 40 : 24;
+}
+
+bool wal_format_is_valid(const struct wal_format *format)
+{
+    return powerof2(format->page_bytes) && powerof2(format->segment_bytes) && format->page_bytes >= 64 &&
+           format->segment_bytes >= format->page_bytes;
+}
+
+enum error_code wal_walk_begin(struct wal_walk *walk, const struct wal_format *format, uint64_t lsn,
+                               wal_visit *visit, void *context, struct error *err)
+{
+    memset(walk, 0, offsetof(struct wal_walk, kept));
+    walk->at = walk->whole = walk->start = lsn;
+    walk->format = *format;
+    walk->visit = visit;
+    walk->context = context;
+    if (!wal_format_is_valid(format))
+        return damaged(lsn, "impossible page or segment size", err);
+    if (lsn % 8 != 0 || lsn > INT64_MAX ||
+        (page_offset(walk) > 0 && page_offset(walk) < page_header_bytes(walk)))
+        return damaged(lsn, "no record can end there", err);
+    return ERR_OK;
+}
+
+static enum error_code enter_page(struct wal_walk *walk, struct error *err)
+{
+    struct wal_bytes header = {.data = walk->page_header, .size = page_header_bytes(walk)};
+    uint64_t page = walk->at - header.size, flags = wal_number_at(header, 2, 2);
+    uint64_t left = flags & PAGE_CONTINUES ? wal_number_at(header, 16, 4) : 0;
+    bool first = page % walk->format.segment_bytes == 0;
+
+    if (wal_number_at(header, 8, 8) != page || first != !!(flags & PAGE_LONG_HEADER))
+        return damaged(page, "the page belongs elsewhere", err);
+    if (first && (wal_number_at(header, 32, 4) != walk->format.segment_bytes ||
+                  wal_number_at(header, 36, 4) != walk->format.page_bytes))
+        return damaged(page, "the segment has another page or segment size", err);
+    if (flags & PAGE_OVERWRITES) {
+        walk->have = 0;
+        walk->headless = false;
+    } else if (first && page == walk->start && left > 0 && left <= INT32_MAX) {
+        walk->headless = true;
+        walk->have = WAL_HEADER_BYTES;
+        walk->record.length = (uint32_t)left + WAL_HEADER_BYTES;
+    }
+    if (left != (walk->have ? walk->record.length - walk->have : 0))
+        return damaged(page, "the page does not continue the previous one", err);
+    return ERR_OK;
+}
+
+/* Setting its end starts the padding. */
+static enum error_code check_record(struct wal_walk *walk, struct error *err)
+{
+    struct wal_record *record = &walk->record;
+    unsigned manager;
+
+    record->end = roundup(walk->at, 8);
+    if (walk->headless)
+        return ERR_OK;
+    record->bytes = (struct wal_bytes){.data = walk->kept, .size = MIN(record->length, WAL_KEPT_BYTES)};
+    if (crc32c(walk->crc, walk->kept, WAL_CRC_OFFSET) != wal_number_at(record->bytes, WAL_CRC_OFFSET, 4))
+        return damaged(record->begin, "wrong checksum", err);
+    if (walk->previous && wal_number_at(record->bytes, 8, 8) != walk->previous)
+        return damaged(record->begin, "the record does not follow the previous one", err);
+    walk->previous = record->begin;
+    record->xid = (uint32_t)wal_number_at(record->bytes, 4, 4);
+    record->info = walk->kept[16];
+    manager = walk->kept[17];
+    /* For transactions and the heap, the highest bit is a flag. */
+    record->type = manager << 8 |
+                   (record->info & (manager == WAL_COMMIT >> 8 || manager == WAL_DELETE >> 8 ? 0x70 : 0xf0));
+    if (record->type == WAL_SWITCH)
+        record->end = roundup(walk->at, walk->format.segment_bytes);
+    return ERR_OK;
+}
+
+/* `part` lies on one page, and either in the record's header or after it. */
+static enum error_code add_to_record(struct wal_walk *walk, struct wal_bytes part, struct error *err)
+{
+    struct wal_record *record = &walk->record;
+
+    if (walk->have == 0) {
+        *record = (struct wal_record){.before = walk->whole, .begin = walk->at};
+        walk->crc = 0;
+    }
+    if (walk->have < WAL_KEPT_BYTES)
+        memcpy(walk->kept + walk->have, part.data, MIN(part.size, WAL_KEPT_BYTES - walk->have));
+    if (walk->have >= WAL_HEADER_BYTES)
+        walk->crc = crc32c(walk->crc, part.data, part.size);
+    walk->have += (uint32_t)part.size;
+    walk->at += part.size;
+    if (record->length == 0 && walk->have >= sizeof record->length) {
+        memcpy(&record->length, walk->kept, sizeof record->length);
+        if (record->length < WAL_HEADER_BYTES)
+            return damaged(record->begin, "no record begins there", err);
+    }
+    return walk->have == record->length ? check_record(walk, err) : ERR_OK;
+}
+
+static void end_record(struct wal_walk *walk)
+{
+    walk->whole = walk->at;
+    walk->stopped = !walk->headless && !walk->visit(walk->context, &walk->record);
+    walk->record.end = 0;
+    walk->have = 0;
+    walk->headless = false;
+}
+
+enum error_code wal_walk_add(struct wal_walk *walk, const void *data, size_t size, struct error *err)
+{
+    struct wal_bytes rest = {.data = data, .size = size};
+    enum error_code code = ERR_OK;
+
+    while (code == ERR_OK && rest.size > 0 && !walk->stopped) {
+        size_t offset = page_offset(walk), header = page_header_bytes(walk);
+
+        if (walk->record.end) {
+            walk->at += wal_take(&rest, walk->record.end - walk->at).size;
+        } else if (offset < header) {
+            struct wal_bytes part = wal_take(&rest, header - offset);
+
+            memcpy(walk->page_header + offset, part.data, part.size);
+            walk->at += part.size;
+            if (!part.overrun)
+                code = enter_page(walk, err);
+        } else {
+            size_t left =
+                (walk->have < WAL_HEADER_BYTES ? WAL_HEADER_BYTES : walk->record.length) - walk->have;
+
+            code = add_to_record(walk, wal_take(&rest, MIN(left, walk->format.page_bytes - offset)), err);
+        }
+        if (code == ERR_OK && walk->at == walk->record.end)
+            end_record(walk);
+    }
+    return code;
+}
+
+/* ---- inside a record ---- */
+
+struct block {
+    uint64_t data_bytes, image_bytes, image_flags, tablespace;
+};
+
+static struct block take_block_header(struct wal_bytes *rest)
+{
+    uint64_t flags = wal_take_number(rest, 1);
+    struct block block = {.data_bytes = wal_take_number(rest, 2)};
+
+    if (flags & BLOCK_HAS_IMAGE) {
+        block.image_bytes = wal_number_at(wal_take(rest, 4), 0, 2);
+        block.image_flags = wal_take_number(rest, 1);
+        if ((block.image_flags & IMAGE_HAS_HOLE) && (block.image_flags & IMAGE_COMPRESSED))
+            wal_take(rest, 2);
+    }
+    if (!(flags & BLOCK_SAME_RELATION))
+        block.tablespace = wal_number_at(wal_take(rest, 12), 0, 4);
+    wal_take(rest, 4);
+    return block;
+}
+
+/* The headers of all parts come first, then their contents in the same order. */
+struct wal_parts wal_record_parts(const struct wal_record *record)
+{
+    struct wal_bytes rest = record->bytes, blocks;
+    uint64_t not_kept = record->length - rest.size, block_bytes = 0, main_bytes = 0;
+    struct wal_parts parts = {0};
+    struct block first = {0};
+
+    wal_take(&rest, WAL_HEADER_BYTES);
+    while (!rest.overrun && rest.size + not_kept > block_bytes + main_bytes) {
+        uint64_t id = wal_take_number(&rest, 1);
+
+        if (id >= PART_MAIN_LONG) {
+            main_bytes = wal_take_number(&rest, id == PART_MAIN_SHORT ? 1 : 4);
+        } else if (id >= PART_TOP_XID) {
+            wal_take(&rest, id == PART_ORIGIN ? 2 : 4);
+        } else {
+            struct block block = take_block_header(&rest);
+
+            block_bytes += block.image_bytes + block.data_bytes;
+            if (id == 0)
+                first = block;
+        }
+    }
+    blocks = wal_take(&rest, block_bytes);
+    parts.main = wal_take(&rest, main_bytes);
+    parts.image = wal_take(&blocks, first.image_bytes);
+    parts.block = wal_take(&blocks, first.data_bytes);
+    parts.tablespace = (uint32_t)first.tablespace;
+    parts.has_hole = first.image_flags & IMAGE_HAS_HOLE;
+    if (first.image_flags & IMAGE_COMPRESSED)
+        parts.image.size = 0;
+    return parts;
+}
+
+uint32_t wal_record_crc(const uint8_t *bytes, size_t size)
+{
+    return crc32c(crc32c(0, bytes + WAL_HEADER_BYTES, size - WAL_HEADER_BYTES), bytes, WAL_CRC_OFFSET);
+}
