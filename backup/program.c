@@ -14,6 +14,7 @@
 #include "backup/list.h"
 #include "backup/prune.h"
 #include "backup/restore/restore.h"
+#include "backup/restore/seed.h"
 #include "backup/verify.h"
 #include "common/base/program.h"
 #include "common/base/program_path.h"
@@ -59,13 +60,18 @@ static const struct verb verbs[] = {
      backup_find, false},
     {"restore", "--to TARGET [--line NUMBER] --into DIRECTORY | --over [--yes] [--reason TEXT] " ELSEWHERE,
      restore, false},
+    /* For other commands of mhactl; not listed. */
+    {"for-setup", "KIND [--check] [--datadir DIRECTORY] [--to TARGET] [--line NUMBER] " ELSEWHERE,
+     seed_for_setup, false},
+    {"for-join", "NODE [--datadir DIRECTORY] " ELSEWHERE, seed_for_join, false},
+    {"for-rebuild", "NODE [--datadir DIRECTORY] [--reason TEXT]", seed_for_rebuild, false},
     {0},
 };
 
 static void print_usage(FILE *out, const struct verb *only)
 {
     for (const struct verb *verb = verbs; verb->name; verb++)
-        if (!only || verb == only)
+        if (only ? verb == only : strncmp(verb->name, "for-", 4) != 0)
             fprintf(out, "%s mhactl %s%s %s\n", only || verb == verbs ? "usage:" : "      ",
                     verb->run == restore ? "" : "backup ", verb->name, verb->usage);
 }
@@ -91,6 +97,7 @@ static enum error_code read_options(const struct verb *verb, int argc, char **ar
         {.name = "output", .value = &output},
         {.name = "to", .value = &out->to},
         {.name = "into", .value = &out->into},
+        {.name = "datadir", .value = &out->datadir},
         {.name = "line", .value = &out->line},
         {.name = "from", .value = &out->from},
         {.name = "key", .value = &out->key},

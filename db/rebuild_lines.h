@@ -56,6 +56,7 @@ struct rebuild_line {
     bool discard; /* what stands in no log, too */
     bool unsaved; /* rebuild_order.unsaved */
     uint64_t done_bytes, total_bytes, transactions;
+    uint64_t mark; /* restore_socket.h */
 };
 
 /* Reads `text` (without its newline) into `words`, which is freed by the caller with words_free in every

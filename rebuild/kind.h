@@ -94,6 +94,14 @@ struct rebuild_kind {
     /* A donor's stream: about how many bytes will come; 0: not known. NULL: the servers copy by themselves.
      */
     uint64_t (*stream_bytes)(const struct db_settings *settings);
+
+    /* ---- from a backup (restored.h) ---- */
+
+    /* ERR_REFUSED: this server could not follow `primary`, which is at `now`, from the backup's position. */
+    enum error_code (*check_restored)(struct receive *receive, struct query *primary,
+                                      const struct position *now, struct error *err);
+    /* The restored files are in place. Ends as `copy` does. */
+    enum error_code (*start_restored)(struct receive *receive, struct error *err);
 };
 
 /* Each is linked only into the program that lists it. */

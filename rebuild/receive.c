@@ -7,6 +7,7 @@
 
 #include "common/base/log.h"
 #include "db/position/errant.h"
+#include "rebuild/restored.h"
 #include "rebuild/server.h"
 
 #define LOCK_POLL_US 20000u
@@ -39,7 +40,7 @@ static bool is_connected(const struct receive *receive)
 /* To copy by itself it must; else the copy takes the place of its files, and what is there need not start. */
 static bool must_run(const struct receive *receive)
 {
-    return receive->run->settings->database.kind->copies_itself;
+    return receive->run->settings->database.kind->copies_itself && receive->restored.fd < 0;
 }
 
 /* What was received and neither applied here nor known elsewhere cannot be saved. */
@@ -200,6 +201,8 @@ static enum error_code receive_copy(struct receive *receive, const char *lock_pa
     const struct db_settings *settings = &run->settings->database;
     enum error_code code = take_lock(run, lock_path, err);
 
+    if (code == ERR_OK)
+        code = restored_find(receive, err);
     if (code != ERR_OK)
         return code;
     run_phase(run, "saving");
@@ -212,7 +215,7 @@ static enum error_code receive_copy(struct receive *receive, const char *lock_pa
     if (code == ERR_OK && is_connected(receive))
         code = receive->kind->check_donor(receive, err);
     if (code == ERR_OK)
-        code = receive->kind->copy(receive, err);
+        code = receive->restored.fd >= 0 ? restored_copy(receive, err) : receive->kind->copy(receive, err);
     if (code == ERR_OK)
         code = receive_unmark(receive, err);
     return code;
@@ -220,8 +223,11 @@ static enum error_code receive_copy(struct receive *receive, const char *lock_pa
 
 enum error_code receive_run(struct rebuild_run *run, const char *lock_path, struct error *err)
 {
-    struct receive receive = {
-        .run = run, .kind = run->kind, .own = run->kind->open(), .donor = run->kind->open()};
+    struct receive receive = {.run = run,
+                              .kind = run->kind,
+                              .own = run->kind->open(),
+                              .donor = run->kind->open(),
+                              .restored.fd = -1};
     enum error_code code = receive.own && receive.donor ? receive_copy(&receive, lock_path, err)
                                                         : error_set(err, ERR_NO_MEMORY, "no memory");
 
@@ -232,5 +238,6 @@ enum error_code receive_run(struct rebuild_run *run, const char *lock_path, stru
         log_notice("nothing was discarded, so %s is removed again", receive.saved);
         save_remove(receive.saved);
     }
+    restored_finish(&receive, code == ERR_OK ? NULL : err->text);
     return code;
 }

@@ -7,6 +7,13 @@
 #include "rebuild/run.h"
 #include "rebuild/save.h"
 
+/* restored.h */
+struct restored {
+    int fd; /* to mha4rdb-backup; -1: the data come from the donor */
+    struct position position;
+    uint64_t mark; /* of the backup's manifest */
+};
+
 struct receive {
     struct rebuild_run *run;
     const struct rebuild_kind *kind;
@@ -16,6 +23,7 @@ struct receive {
     struct position theirs;      /* what the donor held then */
     bool unfinished;             /* an earlier one had begun to destroy, and has left what there is */
     char saved[SAVE_PATH_BYTES]; /* the folder with the errant transactions; "": there were none */
+    struct restored restored;
 };
 
 /* Takes the dbworker's lock, then all steps to the end. */

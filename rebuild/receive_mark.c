@@ -21,7 +21,7 @@ enum error_code receive_mark(const struct receive *receive, struct error *err)
              "A rebuild from %s began to replace this node's database and did not finish.\n"
              "The data may be incomplete. The agent does not use it; the next rebuild starts from the "
              "beginning.\n",
-             receive->run->order.donor);
+             receive->restored.fd >= 0 ? "a backup" : receive->run->order.donor);
     return save_file(path, text, err);
 }
 

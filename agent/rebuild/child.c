@@ -13,6 +13,7 @@
 #include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
+#include "db/restore_socket.h"
 
 #define NODE_BYTES 256
 #define RECIPIENT_GONE_US 5000000u
@@ -143,6 +144,8 @@ static void hear_receiver(struct rebuild_child *child, const struct rebuild_line
 
     switch (line->verb) {
     case REBUILD_PHASE:
+        if (strcmp(line->name, RESTORE_PHASE) == 0)
+            snprintf(child->donor, sizeof child->donor, RESTORE_DONOR);
         log_info("rebuild from %s: %s", child->donor, line->name);
         set_phase(child, line->name);
         break;

@@ -18,24 +18,12 @@ static enum error_code ask(const struct db_settings *settings, struct local_plac
     if (code == ERR_OK)
         code = query_text(&own, out->relay_index, sizeof out->relay_index, err,
                           "SELECT @@global.relay_log_index");
-    query_close(&own);
-    return code;
-}
-
-/* Otherwise its new log would claim to reach back to the very first transaction. */
-static enum error_code settle_mariadb(const struct db_settings *settings, struct error *err)
-{
-    struct query own;
-    enum error_code code = query_connect_own(&own, settings, READ_S, err);
-
-    if (code != ERR_OK)
-        return code;
-    code = query_run(&own, err, "RESET MASTER");
     if (code == ERR_OK)
-        code = query_run(&own, err, "SET GLOBAL gtid_binlog_state = @@global.gtid_slave_pos");
+        code = query_text(&own, out->binlog_base, sizeof out->binlog_base, err,
+                          "SELECT @@global.log_bin_basename");
     query_close(&own);
     return code;
 }
 
-const struct local_kind local_mariadb = {.script = "mariadb-receive", .ask = ask, .settle = settle_mariadb};
+const struct local_kind local_mariadb = {.script = "mariadb-receive", .ask = ask};
 const struct local_kind local_mysql = {.script = "mariadb-receive", .option = "--mysql", .ask = ask};

@@ -6,16 +6,15 @@
 
 struct local_places {
     char datadir[BACKUP_PATH_BYTES];
-    char binlog_index[BACKUP_PATH_BYTES], relay_index[BACKUP_PATH_BYTES]; /* "": none, or not known */
+    /* "": none, or not known */
+    char binlog_base[BACKUP_PATH_BYTES], binlog_index[BACKUP_PATH_BYTES], relay_index[BACKUP_PATH_BYTES];
 };
 
-/* Both calls log in with the agent's account. ERR_IO: the server is down, or still starting. */
 struct local_kind {
     const char *script; /* in libexec */
     const char *option; /* for the script; may be NULL */
+    /* With the agent's account. ERR_IO: the server is down, or still starting. */
     enum error_code (*ask)(const struct db_settings *settings, struct local_places *out, struct error *err);
-    /* Optional: what remains to be done after the first start on restored files. */
-    enum error_code (*settle)(const struct db_settings *settings, struct error *err);
 };
 
 extern const struct local_kind local_mariadb, local_mysql, local_postgresql;

@@ -25,6 +25,7 @@
 #include "db/server_process.h"
 
 #define PLACES_NOTE "restore.places" /* below data_dir: a server with half of its files cannot be asked */
+#define SCRIPT_OPTIONS 5
 #define POLL_US 20000u
 #define LOCK_US 20000000u
 #define STOP_US 5000000u
@@ -34,6 +35,7 @@ struct path {
 };
 
 static const struct field place_fields[] = {FIELD_OF_CHARS(struct local_places, datadir),
+                                            FIELD_OF_CHARS(struct local_places, binlog_base),
                                             FIELD_OF_CHARS(struct local_places, binlog_index),
                                             FIELD_OF_CHARS(struct local_places, relay_index), FIELD_END};
 
@@ -46,8 +48,8 @@ static struct path agent_file(const struct swap *swap, const char *name)
 }
 
 /* The folder is the agent's, so root follows no link there, and writes to no file that exists. */
-static enum error_code write_agent_file(const struct swap *swap, const char *name, const char *text,
-                                        struct error *err)
+enum error_code swap_write_note(const struct swap *swap, const char *name, const char *text,
+                                struct error *err)
 {
     struct path path = agent_file(swap, name), temporary = agent_file(swap, "restore.XXXXXX");
     int fd = mkostemp(temporary.text, O_CLOEXEC);
@@ -114,19 +116,20 @@ static enum error_code run_order(void *order, struct error *err)
 static enum error_code run_script(const struct swap *swap, const char *step, struct error *err)
 {
     const struct local_kind *kind = swap->command->kind->local;
-    const char *const options[][2] = {{"restored", step},
-                                      {"datadir", swap->places.datadir},
-                                      {"log-index", swap->places.binlog_index},
-                                      {"log-index", swap->places.relay_index}};
+    const char *const options[SCRIPT_OPTIONS][2] = {{"restored", step},
+                                                    {"datadir", swap->places.datadir},
+                                                    {"log-base", swap->places.binlog_base},
+                                                    {"log-index", swap->places.binlog_index},
+                                                    {"log-index", swap->places.relay_index}};
     struct path script = find_script(kind->script);
-    char words[4][BACKUP_PATH_BYTES + 16];
-    const char *argv[7] = {script.text};
+    char words[SCRIPT_OPTIONS][BACKUP_PATH_BYTES + 16];
+    const char *argv[SCRIPT_OPTIONS + 3] = {script.text};
     struct tool_order order = {
         .argv = argv, .in = swap->lock, .out = open("/dev/null", O_WRONLY | O_CLOEXEC)};
     unsigned count = 1;
     enum error_code code;
 
-    for (unsigned i = 0; i < 4; i++) {
+    for (unsigned i = 0; i < SCRIPT_OPTIONS; i++) {
         snprintf(words[i], sizeof words[i], "--%s=%s", options[i][0], options[i][1]);
         if (options[i][1][0])
             argv[count++] = words[i];
@@ -157,7 +160,7 @@ static enum error_code note_places(const struct swap *swap, struct error *err)
 
     fields_write(&text, "", place_fields, &swap->places);
     code = text.failed ? error_set(err, ERR_NO_MEMORY, "no memory")
-                       : write_agent_file(swap, PLACES_NOTE, text.data, err);
+                       : swap_write_note(swap, PLACES_NOTE, text.data, err);
     text_free(&text);
     return code;
 }
@@ -291,10 +294,10 @@ enum error_code swap_stop(struct swap *swap, struct error *err)
 
     task_phase("stopping the server", 0);
     if (swap_check(swap, err) != ERR_OK ||
-        write_agent_file(swap, REBUILD_CHILD_MARKER,
-                         "A restore began to replace this node's database and did not finish.\n"
-                         "The agent does not use the data. Run the restore again, or rebuild this node.\n",
-                         err) != ERR_OK ||
+        swap_write_note(swap, REBUILD_CHILD_MARKER,
+                        "A restore began to replace this node's database and did not finish.\n"
+                        "The agent does not use the data. Run the restore again, or rebuild this node.\n",
+                        err) != ERR_OK ||
         lock(agent_file(swap, "dbworker.lock").text, "the agent's worker or a rebuild", &worker, err) !=
             ERR_OK)
         return err->code;
@@ -327,7 +330,7 @@ enum error_code swap_start(struct swap *swap, struct error *err)
     if (strcmp(now.datadir, swap->places.datadir) != 0)
         return error_set(err, ERR_REFUSED, "the server runs in %s, not in %s", now.datadir,
                          swap->places.datadir);
-    return swap->touched && kind->settle ? kind->settle(&settings->database, err) : ERR_OK;
+    return ERR_OK;
 }
 
 enum error_code swap_release(const struct swap *swap, struct error *err)

@@ -38,4 +38,8 @@ enum error_code swap_release(const struct swap *swap, struct error *err);
 /* Removes whatever is still staged, and unlocks. */
 void swap_close(struct swap *swap);
 
+/* A file in the agent's data_dir: whole, synced, and the agent's own. */
+enum error_code swap_write_note(const struct swap *swap, const char *name, const char *text,
+                                struct error *err);
+
 #endif

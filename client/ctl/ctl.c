@@ -14,7 +14,7 @@
 const struct ctl_verb ctl_verbs[] = {
     {"setup",
      "--cluster NAME --vip ADDRESS [--node NAME] [--interface NAME] [--server UNIT] [--no-tls] [--yes] "
-     "[--dry-run]",
+     "[--dry-run] [--from REPOSITORY --key FILE [--to TARGET] [--line NUMBER] [--rclone-config FILE]]",
      "start a new cluster on this host", ctl_setup},
     {"leave", "[--cluster NAME] [--dry-run] [--removed]", "take this host out of its cluster", ctl_leave},
     {"status", "[--cluster NAME] [--confirmed] [--redundant] [--wait SECONDS] [--watch]",
@@ -32,7 +32,9 @@ const struct ctl_verb ctl_verbs[] = {
     {"vip", "set ADDRESS | serve [--directory DIR]", "change the virtual IP on all hosts", ctl_vip},
     {"check", "", "check all nodes for problems", ctl_check},
     {"init", "--primary NODE [--discard-others]", "choose the first primary", ctl_init},
-    {"rebuild", "--node NODE [--donor NODE] [--rate MB] [--watch] [--cancel] [--force]",
+    {"rebuild",
+     "--node NODE [--donor NODE] [--rate MB] [--watch] [--cancel] [--force] [--from-backup [--datadir "
+     "DIRECTORY]]",
      "rebuild NODE's database", ctl_rebuild},
     {"reinit", "NODE", "the same as rebuild --node NODE", ctl_reinit},
     {"backup",
@@ -50,7 +52,7 @@ const struct ctl_verb ctl_verbs[] = {
     {"invite", "[--arbiter] [--replace NODE]", "create a code that lets one new host join", ctl_invite},
     {"join",
      "HOST --code CODE [--arbiter] [--node NAME] [--address ADDRESS] [--interface NAME] [--server UNIT] "
-     "[--keep-settings] [--dry-run]",
+     "[--keep-settings] [--dry-run] [--from REPOSITORY --key FILE [--rclone-config FILE]]",
      "add this host to the cluster of HOST", ctl_join},
     {"key",
      "generate [--client] [-o FILE] | derive --role ROLE --name NAME [--cluster NAME] [--from FILE] | "

@@ -7,6 +7,8 @@
 #include "client/setup/notice.h"
 #include "client/setup/plan.h"
 
+#define REMIND_MS 300000
+
 static enum ctl_exit gather_local(struct joining *joining)
 {
     struct setup_spec *spec = &joining->spec;
@@ -37,6 +39,9 @@ static enum ctl_exit set_up(struct joining *joining)
                                   ctl->json && !joining->dry_run ? ctl->err : ctl->out, &err);
         return failed ? join_fail(joining, &err) : CTL_OK;
     }
+    if (!failed && joining->source.from)
+        failed = source_check(&joining->source, &joining->spec, &joining->here,
+                              joining->dry_run ? ctl->out : NULL, &err);
     if (!failed)
         failed = setup_plan(&joining->spec, &joining->here, &plan, &err);
     if (!failed && (plan->holds_data || joining->spec.configuration))
@@ -47,6 +52,41 @@ static enum ctl_exit set_up(struct joining *joining)
         failed = setup_do(plan, ctl->json ? ctl->err : ctl->out, &err);
     setup_plan_free(plan);
     return failed ? join_fail(joining, &err) : CTL_OK;
+}
+
+/* The same command may be run again. */
+static bool has_joined(const struct joining *joining)
+{
+    Mha__ControlReply *reply = ctl_try_status(joining->ctl, joining->spec.cluster);
+    char ignored[8];
+    bool joined = reply && join_progress(reply->status, ignored, sizeof ignored) == JOIN_DONE;
+
+    control_client_reply_free(reply);
+    return joined;
+}
+
+/* It is admitted first, because a restore may take longer than a code is valid. */
+static enum ctl_exit seed(const struct joining *joining)
+{
+    struct child restore = CHILD_NONE;
+    struct error err;
+    enum error_code code =
+        source_start_seeding(&joining->source, &joining->spec, &joining->here, &restore, &err);
+    enum ctl_exit result = code == ERR_OK ? join_enter(joining) : join_fail(joining, &err);
+
+    if (result != CTL_OK) {
+        child_leave(&restore); /* it ends with this process */
+        return result;
+    }
+    while ((code = source_wait(&restore, REMIND_MS, &err)) == ERR_TIMEOUT)
+        if (joining->replaces[0])
+            join_remind(joining);
+    if (code == ERR_OK)
+        return CTL_OK;
+    return ctl_fail(joining->ctl, CTL_REFUSED,
+                    "mhactl join: this host is a member, but the restore failed, so its agent may copy "
+                    "another node instead. "
+                    "See mhactl status, or run the same command again.\n");
 }
 
 /* Every user of this host sees the arguments of its programs, and whoever asks from here with the code gets
@@ -69,6 +109,9 @@ static bool read_arguments(struct joining *joining, int argc, char **argv)
                                          {.name = "interface", .value = &joining->interface},
                                          {.name = "server", .value = &joining->server},
                                          {.name = "keep-settings", .flag = &joining->keep_settings},
+                                         {.name = "from", .value = &joining->source.from},
+                                         {.name = "key", .value = &joining->source.key},
+                                         {.name = "rclone-config", .value = &joining->source.rclone_config},
                                          {.name = "dry-run", .flag = &joining->dry_run},
                                          {0}};
 
@@ -95,10 +138,15 @@ static bool read_arguments(struct joining *joining, int argc, char **argv)
 enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv)
 {
     struct joining joining = {.ctl = ctl, .node = "", .address = "", .interface = "", .server = ""};
+    struct error err;
     enum ctl_exit result;
 
     if (!read_arguments(&joining, argc, argv))
         return CTL_USAGE;
+    if (source_check_options(&joining.source, &err) != ERR_OK)
+        return ctl_fail(ctl, CTL_USAGE, "mhactl join: %s\n", err.text);
+    if (joining.source.from && joining.arbiter)
+        return ctl_fail(ctl, CTL_USAGE, "mhactl join: an arbiter holds no data; leave out --from\n");
     result = gather_local(&joining);
     if (result == CTL_OK)
         result = join_get_settings(&joining);
@@ -110,6 +158,8 @@ enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv)
         result = set_up(&joining);
     if (joining.arbiter && strcmp(ctl->socket, CONTROL_SOCKET) == 0)
         ctl->socket = arbiter_host_socket();
+    if (result == CTL_OK && !joining.dry_run)
+        result = joining.source.from && !has_joined(&joining) ? seed(&joining) : join_enter(&joining);
     if (result == CTL_OK && !joining.dry_run)
         result = join_become_member(&joining);
     mha__join_reply__free_unpacked(joining.configuration, NULL);

@@ -4,6 +4,7 @@
 
 #include "client/ctl/ctl.h"
 #include "client/setup/encryption.h"
+#include "client/setup/from_backup.h"
 #include "client/setup/notice.h"
 #include "client/setup/setup.h"
 #include "common/base/clock.h"
@@ -15,6 +16,7 @@ struct choices {
     bool dry_run, no_tls, yes;
     const char *server;
     const char *prefix; /* what follows the address in --vip: "/24", or "" */
+    struct backup_source source;
 };
 
 static enum ctl_exit fail(struct ctl *ctl, const struct error *err)
@@ -92,7 +94,7 @@ static enum error_code carry_out(struct ctl *ctl, const struct setup_plan *plan,
                                  const struct choices *choices, struct error *err)
 {
     /* A script that captures the output may still have a terminal as its input, and would hang unseen. */
-    bool ask = plan->holds_data && !choices->yes && ctl->terminal && ctl->screen;
+    bool ask = plan->holds_data && !choices->yes && !choices->source.from && ctl->terminal && ctl->screen;
     bool announced = notice_print(plan, ctl->out);
 
     if (choices->dry_run) {
@@ -122,6 +124,8 @@ static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, const stru
     if (code == ERR_OK)
         code = encryption_choose(spec, &host, choices->no_tls, &err);
     if (code == ERR_OK)
+        code = source_restore(&choices->source, spec, &host, choices->dry_run, ctl->out, &err);
+    if (code == ERR_OK)
         code = setup_plan(spec, &host, &plan, &err);
     if (code != ERR_OK)
         return fail(ctl, &err);
@@ -138,6 +142,17 @@ static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, const stru
     return code == ERR_OK ? CTL_OK : fail(ctl, &err);
 }
 
+static void print_after_restore(const struct backup_source *source, FILE *out)
+{
+    fprintf(out,
+            "\nThe server's configuration files are not in the backup: this host keeps its own.\n"
+            "Backups are off, and the repository was only read. If the old cluster is gone for good, and "
+            "this is no rehearsal, run:\n"
+            "    mhactl backup init %s --key %s%s%s --take-over\n",
+            source->from, source->key, source->rclone_config ? " --rclone-config " : "",
+            source->rclone_config ? source->rclone_config : "");
+}
+
 enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv)
 {
     const char *cluster = "", *vip = "", *node = "", *interface = "";
@@ -147,11 +162,17 @@ enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv)
                                          {.name = "node", .value = &node},
                                          {.name = "interface", .value = &interface},
                                          {.name = "server", .value = &choices.server},
+                                         {.name = "from", .value = &choices.source.from},
+                                         {.name = "key", .value = &choices.source.key},
+                                         {.name = "rclone-config", .value = &choices.source.rclone_config},
+                                         {.name = "to", .value = &choices.source.to},
+                                         {.name = "line", .value = &choices.source.line},
                                          {.name = "dry-run", .flag = &choices.dry_run},
                                          {.name = "no-tls", .flag = &choices.no_tls},
                                          {.name = "yes", .letter = 'y', .flag = &choices.yes},
                                          {0}};
     struct setup_spec spec = {.role = SETUP_FIRST};
+    struct error err;
     enum ctl_exit result;
 
     if (!ctl_read_options(ctl, argc, argv, options))
@@ -160,6 +181,8 @@ enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv)
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl setup: give the cluster's name and an unused address as its virtual IP: "
                         "mhactl setup --cluster shop --vip 192.0.2.10\n");
+    if (source_check_options(&choices.source, &err) != ERR_OK)
+        return fail(ctl, &err);
     snprintf(spec.cluster, sizeof spec.cluster, "%s", cluster);
     choices.prefix = strchrnul(vip, '/');
     snprintf(spec.vip, sizeof spec.vip, "%.*s", (int)(choices.prefix - vip), vip);
@@ -167,5 +190,11 @@ enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv)
     snprintf(spec.interface, sizeof spec.interface, "%s", interface);
     result = set_up(ctl, &spec, &choices);
     explicit_bzero(&spec, sizeof spec);
-    return result == CTL_OK && !choices.dry_run ? wait_until_it_serves(ctl) : result;
+    if (result != CTL_OK || choices.dry_run)
+        return result;
+    source_forget();
+    result = wait_until_it_serves(ctl);
+    if (choices.source.from)
+        print_after_restore(&choices.source, ctl->out);
+    return result;
 }

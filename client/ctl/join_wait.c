@@ -200,11 +200,8 @@ static void mention_subnet(const struct joining *joining)
 
 enum ctl_exit join_become_member(const struct joining *joining)
 {
-    enum ctl_exit result = join_enter(joining);
+    enum ctl_exit result = wait_until_ready(joining, false);
 
-    if (result != CTL_OK)
-        return result;
-    result = wait_until_ready(joining, false);
     if (result == CTL_OK && !joining->arbiter && !primary_defers_accounts(joining))
         result = wait_for_account(joining->ctl);
     if (result != CTL_OK && !joining->arbiter)

@@ -4,6 +4,7 @@
 
 #include "client/ctl/ctl.h"
 #include "client/ctl/join_exchange.h"
+#include "client/setup/from_backup.h"
 #include "client/setup/setup.h"
 
 #define JOIN_POLL_US 200000
@@ -16,6 +17,7 @@ struct joining {
     bool keep_settings, gives_configuration;
     Mha__JoinReply *configuration; /* NULL: none */
     struct join_listener listener;
+    struct backup_source source;
     struct setup_host here;
     struct setup_spec spec;
     char own_address[SETUP_ADDRESS_BYTES];
@@ -40,7 +42,7 @@ void join_remind(const struct joining *joining);
 
 /* ---- waiting (join_wait.c) ---- */
 
-/* For a host that is set up: enters, waits until it is ready, and prints the result. */
+/* After join_enter: waits until the host is ready, and prints the result. */
 enum ctl_exit join_become_member(const struct joining *joining);
 
 #endif

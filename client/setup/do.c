@@ -30,7 +30,7 @@ static enum error_code run_words(const char *command, struct error *err)
 
 /* systemctl names only the unit: the reason is what the server logged last, where that went to the journal.
  */
-static void name_reason(const char *unit, struct error *err)
+void setup_name_reason(const char *unit, struct error *err)
 {
     struct text said = {0};
     const char *reason = NULL;
@@ -115,7 +115,7 @@ static enum error_code restart(const struct setup_plan *plan, const struct step 
 
     if (run_words(step->text, err) == ERR_OK)
         return plan->host.runs ? ERR_OK : check_started(&plan->host, &visitor, err);
-    name_reason(unit, err);
+    setup_name_reason(unit, err);
     encryption_explain(&plan->host, err);
     if (access(SETUP_STORE "/identity", F_OK) == 0) /* without our options a member would start writable */
         return error_prefix(err, "the server does not start");
@@ -130,7 +130,7 @@ static enum error_code restart(const struct setup_plan *plan, const struct step 
     if (runs)
         return error_prefix(
             err, "the server does not start with the new options, and is running again with the old ones");
-    name_reason(unit, &starting);
+    setup_name_reason(unit, &starting);
     return error_prefix(
         err, "the server is down: removing the new options did not help (%.150s). The first failure",
         starting.text);

@@ -68,6 +68,9 @@ enum error_code plan_file(struct setup_plan *plan, const struct rendering *rende
 /* Enables and starts those of `units` (ends with NULL) that need it. */
 void plan_enable(struct setup_plan *plan, const char *const *units, const char *why);
 
+/* After `unit` failed to start: puts the server's own last error into `err`, if the journal has one. */
+void setup_name_reason(const char *unit, struct error *err);
+
 #define SETUP_STORE "/var/lib/mha4rdb/agent" /* the agent's data_dir in the sample */
 
 /* ---- what was there before (undo_log.c) ---- */

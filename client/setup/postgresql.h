@@ -51,6 +51,9 @@ void postgresql_add_literal(struct text *text, const char *value);
  * restart changes. */
 enum error_code postgresql_probe(const struct setup_host *host, struct server_facts *facts,
                                  struct error *err);
+/* ERR_REFUSED: the running server has a user's data. */
+enum error_code postgresql_check_empty(const struct setup_spec *spec, const struct setup_host *host,
+                                       struct error *err);
 /* The steps that prepare the server for its agent. ERR_REFUSED: it cannot become a member as it is. */
 enum error_code postgresql_plan(struct setup_plan *plan, const struct setup_spec *spec, struct error *err);
 /* A step that drops `slot` at plan->primary, if it is there, as soon as it is unused. */

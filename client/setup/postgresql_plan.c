@@ -112,8 +112,9 @@ static enum error_code check_server(const struct rendering *rendering, struct er
     return ERR_OK;
 }
 
-static enum error_code refuse_data(const struct setup_host *host, const char *what, struct error *err)
+static enum error_code refuse_data(const struct rendering *rendering, const char *what, struct error *err)
 {
+    const struct setup_host *host = rendering->host;
     const char *name = strchr(host->unit, '-');
     int major = atoi(host->version), length = name ? (int)(strrchr(name, '.') - name - 1) : 0;
 
@@ -124,11 +125,10 @@ static enum error_code refuse_data(const struct setup_host *host, const char *wh
     else
         error_set(err, ERR_REFUSED, "stop %s, move %s away, initialise a new data directory, and start it",
                   host->unit, host->postgresql.data);
-    return error_prefix(
-        err,
-        "this server %s, and joining would overwrite it. Dump what you need, and replace it with "
-        "an empty one",
-        what);
+    return error_prefix(err,
+                        "this server %s, and %s would overwrite it. Dump what you need, and replace it with "
+                        "an empty one",
+                        what, rendering->spec->role == SETUP_FIRST ? "a restore" : "joining");
 }
 
 static enum error_code check_empty(const struct rendering *rendering, struct error *err)
@@ -139,15 +139,27 @@ static enum error_code check_empty(const struct rendering *rendering, struct err
 
     if (server_variable(rendering->facts, "server data", databases, sizeof databases)) {
         snprintf(what, sizeof what, "has data of its own (in %s)", databases);
-        return refuse_data(rendering->host, what, err);
+        return refuse_data(rendering, what, err);
     }
     code =
         server_ask(rendering->host, "\\connect template1\nSELECT 1 WHERE " PG_HAS_OBJECTS ";\n", &rows, err);
     if (code != ERR_OK)
         error_prefix(err, "cannot check that this server's template1 is empty");
     else if (rows.size)
-        code = refuse_data(rendering->host, "has data of its own (in template1)", err);
+        code = refuse_data(rendering, "has data of its own (in template1)", err);
     text_free(&rows);
+    return code;
+}
+
+enum error_code postgresql_check_empty(const struct setup_spec *spec, const struct setup_host *host,
+                                       struct error *err)
+{
+    struct server_facts facts = {0};
+    enum error_code code = postgresql_probe(host, &facts, err);
+
+    if (code == ERR_OK)
+        code = check_empty(&(struct rendering){.spec = spec, .host = host, .facts = &facts}, err);
+    server_facts_free(&facts);
     return code;
 }
 
@@ -215,7 +227,7 @@ static enum error_code check_joiner(const struct rendering *rendering, const str
     server_variable(facts, "server system", own, sizeof own);
     server_variable(primary, "server system", theirs, sizeof theirs);
     if (strcmp(own, theirs) != 0)
-        return refuse_data(rendering->host, "is a standby of another primary", err);
+        return refuse_data(rendering, "is a standby of another primary", err);
     if (!has(facts, "server schema"))
         return error_set(
             err, ERR_REFUSED,

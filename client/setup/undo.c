@@ -7,6 +7,7 @@
 #include "client/setup/arbiter.h"
 #include "client/setup/carry.h"
 #include "client/setup/certificate.h"
+#include "client/setup/from_backup.h"
 #include "client/setup/plan.h"
 #include "client/setup/postgresql.h"
 #include "client/setup/server.h"
@@ -253,8 +254,10 @@ enum error_code setup_undo(bool dry_run, FILE *out, struct error *err)
         setup_print(plan, out);
     else if (code == ERR_OK && !dry_run)
         code = setup_do(plan, out, err);
-    if (code == ERR_OK && !dry_run)
+    if (code == ERR_OK && !dry_run) {
         undo_log_forget();
+        source_forget();
+    }
     text_free(&conf);
     setup_plan_free(plan);
     return code;

@@ -6,7 +6,8 @@
     .connect_other = query_connect_other, .is_connected = query_is_connected, .close = query_close, \
     .position = query_position, .received = replica_received, .own_part = compare_own_part,         \
     .quiet = replica_quiet, .check_donor = compare_donor, .check_foreign = compare_foreign,         \
-    .find_errant = save_log_find, .write_errant = binlog_write, .explain_errant = binlog_explain
+    .find_errant = save_log_find, .write_errant = binlog_write, .explain_errant = binlog_explain,   \
+    .check_restored = from_backup_check, .start_restored = from_backup_start
 
 const struct rebuild_kind rebuild_mariadb = {
     .name = "mariadb",

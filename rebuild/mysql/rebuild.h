@@ -50,4 +50,9 @@ uint64_t copy_mariadb_bytes(const struct db_settings *settings);
 /* copy_mysql.c */
 enum error_code copy_mysql(struct receive *receive, struct error *err);
 
+/* from_backup.c */
+enum error_code from_backup_check(struct receive *receive, struct query *primary, const struct position *now,
+                                  struct error *err);
+enum error_code from_backup_start(struct receive *receive, struct error *err);
+
 #endif

@@ -114,6 +114,39 @@ static enum error_code describe_donor(struct copy *copy, struct error *err)
     return code;
 }
 
+/* The WAL file that has the byte at `lsn`; *size is 0 if `server` has removed it. */
+static enum error_code find_wal(struct query *server, uint64_t lsn, char file[TIMELINE_FILE_BYTES],
+                                int64_t *size, struct error *err)
+{
+    pg_query_wal_file(server, lsn, file);
+    return pg_number(pg_query_session(server),
+                     "SELECT coalesce((pg_stat_file('pg_wal/' || $1, true)).size, 0)", PG_PARAMETERS(file),
+                     size, err);
+}
+
+enum error_code pg_check_restored(struct receive *receive, struct query *primary, const struct position *now,
+                                  struct error *err)
+{
+    const struct position *at = &receive->restored.position;
+    char file[TIMELINE_FILE_BYTES];
+    int64_t size;
+
+    if (receive->restored.mark != primary->known.system_identifier)
+        return error_set(
+            err, ERR_REFUSED,
+            "the backup has another system identifier than the primary; rebuild from a donor instead");
+    if (position_contains(at, now)) /* the next file need not exist yet */
+        return ERR_OK;
+    if (find_wal(primary, at->timelines[at->count - 1].lsn, file, &size, err) != ERR_OK)
+        return err->code;
+    if (size == 0)
+        return error_set(err, ERR_REFUSED,
+                         "the primary's WAL no longer reaches back to the end of the backup (%s); see mhactl "
+                         "status, or rebuild from a donor",
+                         file);
+    return ERR_OK;
+}
+
 /* A rewind only undoes a fork. A server that is behind, damaged or half-made gets a whole copy, and so does
  * one that would have to replay WAL which the donor has removed. */
 static enum error_code consider_rewind(struct copy *copy, struct error *err)
@@ -128,9 +161,7 @@ static enum error_code consider_rewind(struct copy *copy, struct error *err)
         !errant_find(&receive->mine, &receive->theirs, &errant) || errant.count == 0 ||
         errant_is_all(&errant, &receive->mine))
         return ERR_OK;
-    pg_query_wal_file(donor, errant.ranges[0].first, file);
-    if (pg_number(pg_query_session(donor), "SELECT coalesce((pg_stat_file('pg_wal/' || $1, true)).size, 0)",
-                  PG_PARAMETERS(file), &size, err) != ERR_OK)
+    if (find_wal(donor, errant.ranges[0].first, file, &size, err) != ERR_OK)
         return err->code;
     if (size == 0) {
         log_notice("the donor no longer has its WAL from the fork on (%s), so a full copy is made", file);
@@ -279,7 +310,7 @@ static enum error_code stream_until_ready(struct receive *receive, struct error 
     return code == ERR_OK ? pg_compare_quiet(run, receive->own, err) : code;
 }
 
-static enum error_code start(struct receive *receive, struct error *err)
+enum error_code pg_start_copy(struct receive *receive, struct error *err)
 {
     enum error_code code;
 
@@ -343,7 +374,7 @@ enum error_code copy_postgresql(struct receive *receive, struct error *err)
         if (code == ERR_OK)
             code = replace(&copy, err);
         if (code == ERR_OK)
-            code = start(receive, err);
+            code = pg_start_copy(receive, err);
         else
             restore(&copy);
     }

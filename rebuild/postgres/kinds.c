@@ -20,4 +20,6 @@ const struct rebuild_kind rebuild_postgresql = {
     .write_errant = save_rows_write,
     .explain_errant = save_rows_explain,
     .copy = copy_postgresql,
+    .check_restored = pg_check_restored,
+    .start_restored = pg_start_copy,
 };

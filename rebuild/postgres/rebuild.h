@@ -70,5 +70,8 @@ void save_rows_explain(struct text *text, const struct save_parts *parts, const 
 
 bool pg_start_failure(struct rebuild_run *run, uint64_t started_us, struct error *cause);
 enum error_code copy_postgresql(struct receive *receive, struct error *err);
+enum error_code pg_check_restored(struct receive *receive, struct query *primary, const struct position *now,
+                                  struct error *err);
+enum error_code pg_start_copy(struct receive *receive, struct error *err);
 
 #endif

@@ -1,0 +1,32 @@
+/* from_backup.h - `mhactl setup --from` and `mhactl join --from`. mha4rdb-backup does the restoring. */
+#ifndef MHA_CLIENT_SETUP_FROM_BACKUP_H
+#define MHA_CLIENT_SETUP_FROM_BACKUP_H
+
+#include "client/setup/setup.h"
+#include "common/base/child.h"
+
+/* From the command line; NULL: not given. */
+struct backup_source {
+    const char *from, *key, *rclone_config, *to, *line;
+};
+
+/* ERR_INVALID: these options do not go together. */
+enum error_code source_check_options(const struct backup_source *source, struct error *err);
+/* Whether the target can be reached, for this kind of server. `out` (may be NULL) gets the plan. */
+enum error_code source_check(const struct backup_source *source, const struct setup_spec *spec,
+                             const struct setup_host *host, FILE *out, struct error *err);
+
+/* Before setup_plan: the empty server gets the backup's data, and runs without the old cluster's accounts. An
+ * interrupted attempt is continued, and without source->from it is a reason to refuse. Updates host->runs. */
+enum error_code source_restore(const struct backup_source *source, const struct setup_spec *spec,
+                               struct setup_host *host, bool dry_run, FILE *out, struct error *err);
+/* The host is set up, or has left: there is nothing to continue. */
+void source_forget(void);
+
+/* For a host that is set up, before it is admitted: from now on its first copy comes from the backup. */
+enum error_code source_start_seeding(const struct backup_source *source, const struct setup_spec *spec,
+                                     const struct setup_host *host, struct child *child, struct error *err);
+/* ERR_TIMEOUT: it still runs; -1 waits for ever. ERR_REFUSED: it has failed, and has printed why. */
+enum error_code source_wait(struct child *child, int timeout_ms, struct error *err);
+
+#endif

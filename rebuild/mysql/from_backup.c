@@ -1,0 +1,74 @@
+/* MariaDB's and MySQL's part in a rebuild from a backup (rebuild/restored.h). */
+#include "rebuild/mysql/rebuild.h"
+#include "rebuild/server.h"
+
+/* Without a name BINLOG_GTID_POS reads the oldest file, and it needs no privilege. */
+static enum error_code read_purged(struct query *primary, struct position *out, struct error *err)
+{
+    char text[QUERY_TEXT_BYTES];
+    enum error_code code =
+        query_text(primary, text, sizeof text, err, "SELECT %s",
+                   primary->mariadb ? "COALESCE(BINLOG_GTID_POS('', 4), 'unknown')" : "@@global.gtid_purged");
+
+    if (code == ERR_OK && !position_parse(text, out))
+        return error_set(err, ERR_IO, "cannot tell where the primary's binary log begins: %.200s", text);
+    return code;
+}
+
+enum error_code from_backup_check(struct receive *receive, struct query *primary, const struct position *now,
+                                  struct error *err)
+{
+    struct position needed;
+
+    if (read_purged(primary, &needed, err) != ERR_OK)
+        return err->code;
+    if (!position_contains(&receive->restored.position, &needed))
+        return error_set(err, ERR_REFUSED,
+                         "the primary's binary log no longer reaches back to the end of the backup; see "
+                         "mhactl status, or rebuild from a donor");
+    if (!query_is_connected(receive->own))
+        return ERR_OK;
+    if (compare_own_part(receive, now, &needed, err) != ERR_OK)
+        return err->code;
+    if (!position_contains(&receive->restored.position, &needed))
+        return error_set(err, ERR_REFUSED,
+                         "the backup lacks some of what this server wrote as the primary, which replication "
+                         "would skip; try again when the archive has caught up");
+    return ERR_OK;
+}
+
+/* For a server that has not found the restored state, because the name of its log was not known. */
+static enum error_code set_state(struct query *own, const struct position *position, struct error *err)
+{
+    char text[QUERY_TEXT_BYTES / 4];
+
+    if (!position_format(position, text, sizeof text))
+        return error_set(err, ERR_INVALID, "the backup's position is too long");
+    if (query_run(own, err, "RESET MASTER") != ERR_OK)
+        return err->code;
+    return query_run(own, err, "SET GLOBAL gtid_binlog_state = '%s'", text);
+}
+
+enum error_code from_backup_start(struct receive *receive, struct error *err)
+{
+    struct query *own = receive->own;
+    struct position now;
+    enum error_code code;
+
+    run_phase(receive->run, "starting");
+    code = server_start(receive->run, own, err);
+    if (code == ERR_REFUSED)
+        return error_prefix(err,
+                            "the server has the accounts and passwords of the backup, and refuses the agent");
+    if (code == ERR_OK)
+        code = query_run(own, err, "SET GLOBAL %s = 1", own->mariadb ? "read_only" : "super_read_only");
+    if (code == ERR_OK)
+        code = replica_forget_source(own, err);
+    if (code == ERR_OK)
+        code = query_position(own, &now, err);
+    if (code != ERR_OK || position_contains(&now, &receive->restored.position))
+        return code;
+    if (own->mariadb && now.count > 0)
+        return set_state(own, &receive->restored.position, err);
+    return error_set(err, ERR_IO, "the server is not at the backup's position; see its log");
+}
