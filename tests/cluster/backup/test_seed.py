@@ -1,0 +1,130 @@
+"""mhactl rebuild --from-backup"""
+
+import os
+import pathlib
+import re
+import subprocess
+
+import pytest
+
+from bed.backup import SERVICE, Backups
+from bed.host import wait_for
+from tiers import SERVERS
+
+pytestmark = [pytest.mark.full, pytest.mark.parametrize("kind", SERVERS)]
+
+
+def rebuild(node):
+    return "rebuild", "--node", node.name, "--from-backup"
+
+
+def refused(backups, node, *options, on=None):
+    result = backups.mhactl(*rebuild(node), *options, node=on or node, check=False)
+    assert result.returncode == 1, result.stdout + result.stderr
+    return result.stderr
+
+
+def leftovers(node):
+    return [path for pattern in (".mha4rdb-*", "rebuild.unfinished", "restore.sock") for path in pathlib.Path(node.host.dir).rglob(pattern)]
+
+
+def begin(make_cluster, kind):
+    """The logs are outside the data directories."""
+    cluster = make_cluster(kind=kind, rejoin="manual")
+    for node in cluster.data:
+        if kind == "postgresql":
+            node.server.move_wal()
+        else:
+            node.server.configure("log_bin={0}/changes\nrelay_log={0}/relay\n".format(node.host.directory("logs", cluster.run.users.database)))
+    backups = Backups(cluster)
+    primary = cluster.begin(pace_ms=50)
+    backups.begin()
+    return cluster, backups, primary, cluster.other(primary)
+
+
+def switch_over(cluster, old):
+    cluster.wait_in_sync()
+    result = cluster.mhactl("switchover")
+    assert result.returncode == 0, result.stderr
+    cluster.wait_primary(but=old)
+    cluster.wait_in_sync()
+
+
+def test_a_former_primary_with_errant_transactions(make_cluster, kind):
+    cluster, backups, node, primary = begin(make_cluster, kind)
+    assert "is the primary" in refused(backups, node)
+    switch_over(cluster, node)
+    assert "as root on %s itself" % node.name in refused(backups, node, on=primary)
+    assert "leave out --datadir" in refused(backups, node, "--datadir", primary.server.datadir)
+    own = pathlib.Path(node.server.datadir, "notes.txt")
+    own.write_text("the operator's")
+    uuid = kind == "mysql" and node.server.variable("server_uuid")
+    node.server.make_errant("errant")
+    backups.wait_archived()
+    wait_for("the server is up", node.server.answers, 60)
+
+    output = backups.mhactl(*rebuild(node), node=node).stdout
+    assert "errant" in pathlib.Path(re.search(r"are saved in (.*)\.\n", output)[1], "transactions.sql").read_text(errors="replace")
+    assert not node.server.has_errant()
+    assert "from the backup" in node.host.log("agent") and "asks for a copy" not in primary.host.log("agent")
+    assert own.read_text() == "the operator's" and not leftovers(node)
+    assert not uuid or node.server.variable("server_uuid") == uuid
+    if kind != "postgresql":  # nothing of the discarded database is in the way
+        primary.server.query("CREATE DATABASE errant")
+    switch_over(cluster, primary)
+    backups.wait_archived()
+    assert len(backups.files("line-*")) == 1
+    assert not cluster.harm()
+
+
+def test_killed_with_half_of_the_files_moved(make_cluster, kind):
+    cluster, backups, primary, node = begin(make_cluster, kind)
+    tools = node.host.directory("tools", cluster.run.users.database)
+    node.host.file("tools/mv", '#!/bin/sh\ncase "$*" in *.mha4rdb-new/shop\\ * | *.mha4rdb-new/pg_xact\\ *)\n'
+                   ': >%s/reached; exec tail -s 0.1 --pid=$PPID -f /dev/null ;; esac\nexec /bin/mv "$@"\n' % tools, cluster.run.users.database, 0o755)
+    command = backups.command(node, *rebuild(node))
+    command.insert(command.index(node.host.program("mhactl")), "PATH=%s:/usr/sbin:/usr/bin:/sbin:/bin" % tools)
+    process = cluster.run.spawn(command, stdin=subprocess.DEVNULL)
+    wait_for("the files are being moved", lambda: os.path.exists(tools + "/reached") or process.poll() is not None, 180)
+    assert "from a backup already" in refused(backups, node)
+    process.kill()
+    process.wait()
+    wait_for("the status shows it", lambda: "did not finish" in cluster.mhactl("status").stdout, 30)
+    assert not node.server.answers()
+
+    backups.mhactl(*rebuild(node), node=node)
+    cluster.wait_in_sync()
+    assert not leftovers(node)
+    assert not cluster.harm()
+
+
+def discard_log(cluster, primary):
+    server = primary.server
+    if cluster.kind == "postgresql":
+        last = server.value("SELECT pg_walfile_name(pg_current_wal_lsn())")
+        server.set(wal_keep_size="0")
+        server.query("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE NOT active")
+    else:
+        last = server.query("SHOW BINARY LOGS")[-1]["Log_name"]
+        server.query("FLUSH BINARY LOGS")
+
+    def gone():
+        if cluster.kind == "postgresql":
+            server.query("SELECT pg_switch_wal()", "CHECKPOINT", timeout_s=30)
+            return not os.path.exists(os.path.join(server.datadir, "pg_wal", last))
+        server.query("PURGE BINARY LOGS TO '%s'" % server.query("SHOW BINARY LOGS")[-1]["Log_name"])
+        return last not in [row["Log_name"] for row in server.query("SHOW BINARY LOGS")]
+
+    wait_for("the log is gone", gone, 60, 0.5)
+
+
+def test_the_primary_has_discarded_the_log_since(make_cluster, kind):
+    cluster, backups, primary, node = begin(make_cluster, kind)
+    primary.host.stop(SERVICE)
+    primary.server.query("CREATE TABLE shop.later (i INT PRIMARY KEY)")
+    discard_log(cluster, primary)
+    pid = node.server.pid()
+    assert re.search("no files were replaced: .* no longer reaches back", refused(backups, node))
+    assert node.server.pid() == pid and not leftovers(node)
+    cluster.wait_in_sync()
+    assert not cluster.harm()
