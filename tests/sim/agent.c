@@ -75,6 +75,7 @@ static void step(struct cluster *cluster, unsigned host)
     uint64_t now_us;
 
     agent_gather(cluster, host);
+    cluster_check_archivable(cluster, host, &agent->step);
     step_decide(&agent->step, &agent->tracer);
     cluster_check_hands_off(cluster, host, &agent->step);
     agent_carry_out(cluster, host);

@@ -247,6 +247,7 @@ void cluster_check_opening(struct cluster *cluster, unsigned host)
     if (server->acks < check->state.sync.acks)
         world_violate(cluster->world, "I4: %s opens under acks = %u, committed are %u",
                       cluster_host_name(cluster, host), server->acks, check->state.sync.acks);
+    check_holds_settled(cluster, host);
     /* From now on clients can read all of it. */
     for (unsigned i = 0, count = readable(server); i < count; i++)
         protect_row(cluster, server->log.txns[i].uid);
@@ -423,6 +424,10 @@ void cluster_check_applied(struct cluster *cluster, uint64_t index, const struct
                       cluster_host_name(cluster, cluster_host_of(command->node)));
     if (command->kind == COMMAND_SYNC && check->state.sync.acks == 0)
         cluster->faults.rule_removed = false;
+    if (command->kind == COMMAND_PROMOTE && command->change != MHA__CHANGE_KIND__CHANGE_FAILOVER &&
+        command->change != MHA__CHANGE_KIND__CHANGE_SWITCHOVER &&
+        command->change != MHA__CHANGE_KIND__CHANGE_RESTART)
+        check->loss_epoch = check->state.primary.epoch;
     check->changes += command->kind == COMMAND_PROMOTE;
     counts_add(&cluster->world->counts, COUNT_LEVEL_RAISED, command->kind == COMMAND_LEVEL);
     count_command(cluster, command, members);

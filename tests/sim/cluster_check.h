@@ -10,6 +10,7 @@
  *   I6  without a live lease no address and no writable server, as far as the enforcer lives
  *   I8  after the faults a primary serves in time, or the rules forbid it: derived here from the committed
  *       state and the servers alone
+ *   I12 a row that an agent called settled is in the log of every later opened server
  *   and of section 5, told as I4: the rule in a server is never weaker than the committed one; nothing is cut
  *   on a member of the sync set; a member of the sync set can be counted on */
 #ifndef MHA_SIM_CLUSTER_CHECK_H
@@ -66,5 +67,7 @@ unsigned cluster_serving(const struct cluster *cluster);
 /* After each decision. An agent that has confirmed a maintenance binds its successors, too. */
 struct step;
 void cluster_check_hands_off(struct cluster *cluster, unsigned host, const struct step *step);
+/* Before each decision: notes how far a backup could read there. */
+void cluster_check_archivable(struct cluster *cluster, unsigned host, const struct step *step);
 
 #endif

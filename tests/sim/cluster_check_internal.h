@@ -7,7 +7,12 @@
 
 enum row { ROW_NONE, ROW_COUNTS /* a client was told it, or could read it */, ROW_MARKED, ROW_GIVEN_UP };
 
+struct settled_row {
+    uint64_t uid, epoch;
+};
+
 struct host_check {
+    struct settled_row settled; /* the last that its agent called so */
     uint64_t no_lease_since_us; /* 0: has one */
     uint64_t probed_us;         /* when that was last looked at */
     uint64_t answers;           /* since the mark */
@@ -31,6 +36,7 @@ struct cluster_check {
     uint64_t rows_size;
     uint64_t answered_epoch;
     uint64_t opened_epoch;
+    uint64_t loss_epoch; /* of the last promotion that was allowed to lose something */
     unsigned opened_host;
     struct begun_timeline *timelines;
     unsigned timeline_count;
@@ -41,6 +47,8 @@ struct cluster_check {
     struct cluster_totals totals;
 };
 
+/* check_settled.c: it is about to open. */
+void check_holds_settled(struct cluster *cluster, unsigned host);
 /* It takes writes from whoever may. */
 bool check_is_writable(const struct cluster *cluster, unsigned host);
 /* A commit there would be answered now. */

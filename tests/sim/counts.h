@@ -139,6 +139,7 @@
     X(FAILOVERS, failovers, COUNT_OF_CLUSTER)                                                              \
     X(SWITCHOVERS, switchovers, COUNT_OF_CLUSTER)                                                          \
     X(RESTARTS, restarts, COUNT_OF_CLUSTER)                                                                \
+    X(SETTLED, settled, COUNT_OF_CLUSTER)                                                                  \
     X(OPENINGS, openings, COUNT_OF_CLUSTER)                                                                \
     X(JOINED, joined, COUNT_OF_CLUSTER) /* the sync set grew */                                            \
     X(LEFT, left, COUNT_OF_CLUSTER)     /* it shrank */                                                    \
