@@ -30,6 +30,15 @@
     FINDING(DISK, "disk", "disk") \
     FINDING(HOOKS_DOWN, "hooks-down", "hooks") \
     FINDING(SERVICE_MISSING, "service-missing", NULL) \
+    /* backups: common/status/backup.c */ \
+    FINDING(BACKUP_MISSING, "backup-missing", "backups") \
+    FINDING(BACKUP_SILENT, "backup-silent", "backups") \
+    FINDING(BACKUP_DIFFERS, "backup-differs", "backups") \
+    FINDING(BACKUP_ARCHIVE, "backup-archive", "backups") \
+    FINDING(BACKUP_BEHIND, "backup-behind", "backups") \
+    FINDING(BACKUP_COPY, "backup-copy", "backups") \
+    FINDING(BACKUP_VERIFY, "backup-verify", "backups") \
+    FINDING(BACKUP_PRUNE, "backup-prune", "backups") \
     /* the virtual IP */ \
     FINDING(VIPD_MISSING, "vipd-missing", "VIP") \
     FINDING(VIP_TROUBLE, "vip-trouble", "VIP") \

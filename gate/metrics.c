@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/status/backup.h"
 #include "common/status/drained.h"
 #include "common/status/status.h"
 
@@ -197,6 +198,40 @@ static void write_cluster(struct writer *writer, const Mha__StatusReply *status)
     write_last_change(writer, status->state);
 }
 
+/* ---- backups ---- */
+
+static void sample_backup_fault(void *context, const struct backup_fault *fault)
+{
+    sample_fault(context, fault->node, fault->name);
+}
+
+static void sample_age(struct writer *writer, const char *what, struct backup_moment moment)
+{
+    if (moment.at_us)
+        sample(writer, "of", what, (int64_t)moment.age_s);
+}
+
+static void write_backups(struct writer *writer, const Mha__StatusReply *status, const Mha__NodeStatus *self)
+{
+    struct backup_summary summary;
+    char task[BACKUP_LINE_BYTES];
+    bool runs = backup_describe_task(self, task);
+
+    if (!backup_summarise(status, &summary))
+        return;
+    gauge(writer, "backup_age_seconds",
+          "Age of the archived log, the newest full copy and the last verification.");
+    sample_age(writer, "log", summary.archived);
+    sample_age(writer, "copy", summary.copied);
+    sample_age(writer, "verification", summary.verified);
+    gauge(writer, "backup_fault", "1 for each finding about backups.");
+    backup_find_faults(status, sample_backup_fault, writer);
+    simple(writer, "backup_done_bytes", runs ? (int64_t)self->backup->done_bytes : 0,
+           "Progress of the copy or verification on this host; 0 if none is running.");
+    simple(writer, "backup_expected_bytes", runs ? (int64_t)self->backup->total_bytes : 0,
+           "Estimated size of that task; 0 if none is running, or unknown.");
+}
+
 /* ---- the node ---- */
 
 static void write_node(struct writer *writer, const struct status_view *view, const Mha__NodeStatus *self)
@@ -272,6 +307,7 @@ char *metrics_write(const struct status_view *view, size_t *size)
     if (self && !status_is_arbiters(view->status)) {
         write_cluster(&writer, view->status);
         write_node(&writer, view, self);
+        write_backups(&writer, view->status, self);
     }
     if (view->status->tells_host)
         write_host(&writer, view->status);

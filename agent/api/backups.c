@@ -24,7 +24,7 @@ struct backups {
     struct agent *agent;
     char path[PATH_MAX]; /* of backup.conf */
     uint64_t looked_us;
-    uint64_t on_since_us, primary_since_us, failing_since_us; /* 0: not so */
+    uint64_t on_since_us, primary_since_us, failing_since_us, unverified_since_us; /* 0: not so */
     struct kept own, members[POLICY_NODES_MAX];
     char archived[VERIFY_POSITION_BYTES];
 };
@@ -64,8 +64,8 @@ static void own_state(const struct backups *backups, Mha__BackupState *out)
 {
     *out = backups->own.state;
     out->now_us = clock_wall_us();
-    out->on_s = seconds_since(backups->on_since_us);
-    out->silent_s = backups->own.taken_us ? seconds_since(backups->own.taken_us) : out->on_s;
+    out->unverified_s = seconds_since(backups->unverified_since_us);
+    out->silent_s = seconds_since(backups->own.taken_us ? backups->own.taken_us : backups->on_since_us);
     out->primary_s = seconds_since(backups->primary_since_us);
     out->failing_s = seconds_since(backups->failing_since_us);
     out->unsettled = backups->primary_since_us && backups->agent->settled.position.count == 0;
@@ -74,7 +74,7 @@ static void own_state(const struct backups *backups, Mha__BackupState *out)
 static void forget_own(struct backups *backups)
 {
     mha__backup_state__init(&backups->own.state);
-    backups->own.taken_us = backups->failing_since_us = 0;
+    backups->own.taken_us = backups->failing_since_us = backups->unverified_since_us = 0;
     backups->archived[0] = '\0';
 }
 
@@ -133,6 +133,7 @@ void backups_take_own(struct backups *backups, const Mha__BackupState *state)
         if (!own->archived_us)
             own->archived_us = archived_us; /* a program that has just restarted does not know yet */
         track(&backups->failing_since_us, own->archive_error[0]);
+        track(&backups->unverified_since_us, own->copied_us && !own->verified_us);
     } else if (backups->own.taken_us) {
         forget_own(backups);
         backups->on_since_us = 0;

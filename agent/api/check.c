@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/queue.h>
 
+#include "agent/api/api.h"
 #include "agent/api/compare.h"
 #include "agent/api/local_check.h"
 #include "agent/api/regular.h"
@@ -12,6 +13,7 @@
 #include "agent/cluster/vip.h"
 #include "common/base/clock.h"
 #include "common/base/message.h"
+#include "common/status/backup.h"
 
 #define CHECKS_MAX 16
 /* Beyond what a local check takes: both ways. */
@@ -262,6 +264,26 @@ static void warn_in_an_outage(struct agent *agent, struct findings *out)
                      "restarting it or changing its replication, as advised below, can discard them");
 }
 
+static void take_backup_fault(void *context, const struct backup_fault *fault)
+{
+    for (enum finding what = 0; what < FINDING_COUNT; what++)
+        if (strcmp(finding_name(what), fault->name) == 0)
+            findings_add(context, fault->node, false, what, fault->remedy, "%s", fault->problem);
+}
+
+/* Always warnings, and no part of the regular check or a switchover's: the service does not depend on backups. */
+static void check_backups(struct agent *agent, struct findings *out)
+{
+    Mha__StatusReply *status = api_status_make(agent);
+
+    if (!status) {
+        out->incomplete = true;
+        return;
+    }
+    backup_find_faults(status, take_backup_fault, out);
+    api_status_free(status);
+}
+
 static void answer_observers(struct checks *checks, Mha__ControlReply *reply)
 {
     struct observer *observer;
@@ -291,6 +313,7 @@ static void finish_all(struct gathering *gathering)
     take_findings(gathering, &findings);
     compare(gathering, &findings);
     regular_take(&gathering->checks->regular, &findings, true);
+    check_backups(gathering->checks->agent, &findings);
     reply.n_findings = findings.count;
     reply.findings = findings.items;
     if (findings.incomplete)

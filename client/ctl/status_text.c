@@ -5,6 +5,7 @@
 #include "client/ctl/ctl.h"
 #include "client/ctl/table.h"
 #include "common/base/text.h"
+#include "common/status/backup.h"
 #include "common/status/drained.h"
 #include "common/status/priority.h"
 
@@ -207,6 +208,28 @@ static void show_upgrade(struct table *facts, const Mha__StatusReply *status)
         return;
     heading(facts, "upgrade");
     table_set(facts, 1, CTL_YELLOW, "under way, %s", status->upgrade);
+}
+
+static void show_backups(struct table *facts, const Mha__StatusReply *status)
+{
+    bool faulty = backup_find_faults(status, NULL, NULL) > 0;
+    struct backup_summary summary;
+    char text[BACKUP_LINE_BYTES];
+
+    if (!backup_summarise(status, &summary))
+        return;
+    backup_describe_ages(&summary, text);
+    heading(facts, "backups");
+    table_set(facts, 1, faulty ? CTL_YELLOW : CTL_PLAIN, "%s%s", text, faulty ? "; see the notes" : "");
+    if (summary.reference->backup->repository[0]) {
+        heading(facts, "repository");
+        table_set(facts, 1, CTL_PLAIN, "%s", summary.reference->backup->repository);
+    }
+    for (size_t i = 0; i < status->n_nodes; i++)
+        if (backup_describe_task(status->nodes[i], text)) {
+            heading(facts, "backup task");
+            table_set(facts, 1, CTL_PLAIN, "%s: %s", status->nodes[i]->name, text);
+        }
 }
 
 static void show_members(struct table *facts, const Mha__StatusReply *status)
@@ -448,6 +471,20 @@ static void note_faults(const struct ctl *ctl, bool *any, const Mha__NodeStatus 
     }
 }
 
+struct notes {
+    const struct ctl *ctl;
+    bool *any;
+};
+
+static void note_backup(void *context, const struct backup_fault *fault)
+{
+    const struct notes *notes = context;
+    const char *name = fault->node[0] ? fault->node : "the cluster";
+
+    show_note(notes->ctl, notes->any, name, "backups: %s", fault->problem);
+    show_note(notes->ctl, notes->any, name, "  remedy: %s", fault->remedy);
+}
+
 static void print_notes(const struct ctl *ctl, const Mha__StatusReply *status)
 {
     bool any = false;
@@ -468,6 +505,7 @@ static void print_notes(const struct ctl *ctl, const Mha__StatusReply *status)
             (!primary || !status_is_serving(status)))
             note_waiting(ctl, &any, node);
     }
+    backup_find_faults(status, note_backup, &(struct notes){ctl, &any});
 }
 
 static void print_lines(const struct ctl *ctl, const char *text)
@@ -506,6 +544,7 @@ void status_print(const struct ctl *ctl, const Mha__StatusReply *status)
     show_under_way(&table, status);
     show_members(&table, status);
     show_upgrade(&table, status);
+    show_backups(&table, status);
     if (status->confirmed) {
         heading(&table, "confirmed");
         table_set(&table, 1, CTL_GREEN, "by a majority, after this request was made");

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "common/base/text.h"
 #include "common/status/status.h"
 #include "common/status/writes_hang.h"
 
@@ -196,23 +197,27 @@ static unsigned percent(uint64_t done, uint64_t total)
     return done >= total ? 100 : (unsigned)((double)done * 100 / (double)total);
 }
 
+void status_append_progress(uint64_t done_bytes, uint64_t total_bytes, char *text, size_t size)
+{
+    char done[32], total[32];
+
+    describe_bytes(done_bytes, done, sizeof done);
+    describe_bytes(total_bytes, total, sizeof total);
+    if (total_bytes)
+        text_append(text, size, ": %s of %s (%u %%)", done, total, percent(done_bytes, total_bytes));
+    else if (done_bytes)
+        text_append(text, size, ": %s", done);
+}
+
 void rebuild_describe(const Mha__NodeStatus *node, char *text, size_t size)
 {
     const Mha__RebuildState *rebuild = node->rebuild;
-    char done[32], total[32];
 
     text[0] = '\0';
     if (!rebuild || rebuild->phase[0] == '\0')
         return;
-    describe_bytes(rebuild->done_bytes, done, sizeof done);
-    describe_bytes(rebuild->total_bytes, total, sizeof total);
-    if (rebuild->total_bytes)
-        snprintf(text, size, "%s, from %s: %s of %s (%u %%)", rebuild->phase, rebuild->donor, done, total,
-                 percent(rebuild->done_bytes, rebuild->total_bytes));
-    else if (rebuild->done_bytes)
-        snprintf(text, size, "%s, from %s: %s", rebuild->phase, rebuild->donor, done);
-    else
-        snprintf(text, size, "%s, from %s", rebuild->phase, rebuild->donor);
+    snprintf(text, size, "%s, from %s", rebuild->phase, rebuild->donor);
+    status_append_progress(rebuild->done_bytes, rebuild->total_bytes, text, size);
 }
 
 void status_wall_time(uint64_t since_1970_us, char text[STATUS_TIME_BYTES])

@@ -50,6 +50,8 @@ void status_short_position(const char *position, char *text, size_t size);
 /* The same, but where it does not fit, the part that the primary writes to is kept. */
 void status_moving_position(const Mha__StatusReply *status, const char *position, char *text, size_t size);
 
+/* Appends ": 1.2 GB of 3.4 GB (35 %)", as far as that is known. */
+void status_append_progress(uint64_t done_bytes, uint64_t total_bytes, char *text, size_t size);
 /* One node's rebuild in a few words, "copying from db1: 1.2 of 3.4 GB (35 %)"; "" when none runs. */
 void rebuild_describe(const Mha__NodeStatus *node, char *text, size_t size);
 const char *status_trouble_name(Mha__DbTrouble kind); /* "" for none and what has no name */

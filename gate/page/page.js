@@ -268,6 +268,20 @@ function showMembers(status) {
   });
 }
 
+// ---- backups ----
+
+function showBackups(backup) {
+  at("backups").hidden = !backup;
+  at("backup-alarm").hidden = !backup || backup.faults.length === 0;
+  if (!backup)
+    return;
+  put(at("backup-ages"), backup.summary.replace(/^./, (letter) => letter.toUpperCase()) + ".");
+  put(at("repository"), backup.repository ? "Stored in " + backup.repository : "");
+  const faults = backup.faults.map((fault) => ["trouble", (fault.node ? fault.node + ": " : "") + fault.problem]);
+  const tasks = backup.running.map((task) => ["", task.node + ": " + task.summary]);
+  fill(at("backup-notes"), [...faults, ...tasks], ([className, text]) => make("li", className, text));
+}
+
 // ---- findings ----
 
 async function copy(button, text) {
@@ -377,6 +391,7 @@ function show(status) {
   showPause(status);
   fill(at("next"), status.if_one_fails.length ? status.if_one_fails : ["Not known while clients cannot write."], (text) => make("li", "", text));
   showMembers(status);
+  showBackups(status.backup);
   showFindings(status);
   showChanges(status);
 }

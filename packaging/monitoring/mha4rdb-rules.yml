@@ -38,6 +38,22 @@ groups:
     annotations:
       summary: No host has the virtual address of {{ $labels.scope }}
       description: There is a primary, and clients do not reach it. Look at "systemctl status mha4rdb-vipd" there.
+  - alert: Mha4rdbArchiveStalled
+    expr: >-
+      max by (scope) (mha4rdb_backup_fault{cause=~"backup-behind|backup-missing"}
+      and on (scope, member) label_replace(mha4rdb_primary == 1, "member", "$1", "name", "(.*)"))
+    for: 15m
+    labels: {severity: critical}
+    annotations:
+      summary: Recent writes to {{ $labels.scope }} are in no backup
+      description: The primary is not archiving its log, or cannot keep up. "mhactl status" has the details.
+  - alert: Mha4rdbBackupFault
+    expr: max by (scope, member, cause) (mha4rdb_backup_fault) == 1
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: 'The backups of {{ $labels.scope }} need attention: {{ $labels.cause }} {{ $labels.member }}'
+      description: '"mhactl status" has the cause and the remedy.'
   - alert: Mha4rdbNoSuccessor
     expr: max by (scope) (mha4rdb_successors) == 0
     for: 2m

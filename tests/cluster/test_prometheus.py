@@ -114,16 +114,16 @@ class Prometheus:
 
 
 def expect_documented_names(prometheus):
-    """Without mha4rdb-hooks there are no counts of hooks, and without a fault there is no series of one."""
+    """Without hooks or backups there are no metrics of them, and without a fault there is no series of one."""
     documented = set(re.findall(r"^\.It Cm (\w+)", read("man", "mha4rdb-metrics.7"), re.M))
     scraped = {name for name in prometheus.api("label/__name__/values") if name.startswith("mha4rdb_")}
-    assert scraped == {name for name in documented if not name.startswith(("mha4rdb_hook_", "mha4rdb_fault"))}
+    assert scraped == {name for name in documented if not name.startswith(("mha4rdb_hook_", "mha4rdb_fault", "mha4rdb_backup_"))}
 
 
 def expect_dashboard(prometheus):
-    """No panel is empty."""
+    """No panel is empty, except those of backups, which this cluster does not make."""
     for panel in json.loads(read("packaging", "monitoring", "grafana-dashboard.json"))["panels"]:
-        for target in panel["targets"]:
+        for target in (t for t in panel["targets"] if "mha4rdb_backup_" not in t["expr"]):
             wait_for("there are data for " + target["expr"], lambda: prometheus.query(target["expr"].replace("$scope", "shop")), 20, 0.1)
 
 

@@ -53,6 +53,27 @@ tests:
     eval_time: 5m
     exp_samples: [{labels: 'ALERTS{alertname="Mha4rdbVipNowhere",alertstate="firing",scope="shop",severity="critical"}', value: 1}]
 
+- name: a backup fault that lasts is a warning, and critical once the primary's log is not archived
+  interval: 15s
+  input_series:
+  - {series: 'mha4rdb_primary{scope="shop",name="db1"}', values: '1x80'}
+  - {series: 'mha4rdb_backup_fault{scope="shop",name="db1",member="db1",cause="backup-behind"}', values: '1x80'}
+  - {series: 'mha4rdb_backup_fault{scope="shop",name="db2",member="db1",cause="backup-behind"}', values: '1x80'}
+  - {series: 'mha4rdb_backup_fault{scope="shop",name="db1",cause="backup-copy"}', values: '1x4 stale'}
+  - {series: 'mha4rdb_primary{scope="half",name="db1"}', values: '1x80'}
+  - {series: 'mha4rdb_primary{scope="half",name="db2"}', values: '0x80'}
+  - {series: 'mha4rdb_backup_fault{scope="half",name="db1",member="db2",cause="backup-missing"}', values: '1x80'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertstate="firing"}', eval_time: 1m, exp_samples: []}
+  - expr: ALERTS{alertstate="firing"}
+    eval_time: 3m
+    exp_samples:
+    - {labels: 'ALERTS{alertname="Mha4rdbBackupFault",alertstate="firing",cause="backup-behind",member="db1",scope="shop",severity="warning"}', value: 1}
+    - {labels: 'ALERTS{alertname="Mha4rdbBackupFault",alertstate="firing",cause="backup-missing",member="db2",scope="half",severity="warning"}', value: 1}
+  - expr: ALERTS{alertstate="firing",severity="critical"}
+    eval_time: 16m
+    exp_samples: [{labels: 'ALERTS{alertname="Mha4rdbArchiveStalled",alertstate="firing",scope="shop",severity="critical"}', value: 1}]
+
 - name: maintenance silences the alerts about that server, but not the loss of redundancy
   interval: 15s
   input_series:

@@ -1,0 +1,266 @@
+#include "common/status/backup.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/text.h"
+#include "common/status/drained.h"
+
+#define HOUR_S UINT64_C(3600)
+#define DAY_S (24 * HOUR_S)
+#define ARCHIVE_SLACK_S 30
+#define COPY_SLACK_S (12 * HOUR_S) /* a copy's age counts from its beginning */
+
+#define READ_JOURNAL "journalctl -u mha4rdb-backup   "
+#define COPY_NOW "mhactl backup now"
+#define VERIFY_NOW "mhactl backup verify"
+#define AFTER_THE_CAUSE "   (once the cause is removed)"
+
+struct span {
+    char text[32];
+};
+
+static struct span span(uint64_t seconds)
+{
+    struct span out;
+
+    if (seconds < 100)
+        snprintf(out.text, sizeof out.text, "%" PRIu64 " s", seconds);
+    else if (seconds < 100 * 60)
+        snprintf(out.text, sizeof out.text, "%" PRIu64 " min", seconds / 60);
+    else if (seconds < 2 * DAY_S)
+        snprintf(out.text, sizeof out.text, "%" PRIu64 " h", seconds / HOUR_S);
+    else
+        snprintf(out.text, sizeof out.text, "%" PRIu64 " days", seconds / DAY_S);
+    return out;
+}
+
+static bool is_heard(const Mha__NodeStatus *node)
+{
+    return node->self || (node->reachable && node->database);
+}
+
+static bool is_current(const Mha__NodeStatus *node)
+{
+    return is_heard(node) && node->backup && node->backup->silent_s < BACKUP_GRACE_S;
+}
+
+/* Slashes at the end make no difference. */
+static bool same_place(const char *one, const char *other)
+{
+    for (; *one && *one == *other; one++)
+        other++;
+    return !one[strspn(one, "/")] && !other[strspn(other, "/")];
+}
+
+/* ---- the summary ---- */
+
+static unsigned authority(const Mha__StatusReply *status, const Mha__NodeStatus *node)
+{
+    if (!node || !node->backup)
+        return 0;
+    if (!node->backup->repository[0])
+        return 1;
+    if (!is_current(node))
+        return 2;
+    return node == status_primary(status) ? 4 : 3;
+}
+
+static bool take_newer(struct backup_moment *moment, uint64_t at_us, uint64_t now_us)
+{
+    if (at_us <= moment->at_us)
+        return false;
+    *moment = (struct backup_moment){at_us, now_us > at_us ? (now_us - at_us) / 1000000 : 0};
+    return true;
+}
+
+bool backup_summarise(const Mha__StatusReply *status, struct backup_summary *out)
+{
+    *out = (struct backup_summary){.position = ""};
+    for (size_t i = 0; i < status->n_nodes; i++)
+        if (authority(status, status->nodes[i]) > authority(status, out->reference))
+            out->reference = status->nodes[i];
+    if (!out->reference)
+        return false;
+    out->line = out->reference->backup->line;
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        const Mha__BackupState *state = status->nodes[i]->backup, *reference = out->reference->backup;
+        if (!state || !same_place(state->repository, reference->repository) ||
+            strcmp(state->identity, reference->identity) != 0)
+            continue;
+        if (take_newer(&out->archived, state->archived_us, state->now_us))
+            out->position = state->position;
+        take_newer(&out->verified, state->verified_us, state->now_us);
+        if (!out->line)
+            out->line = state->line;
+        if (state->line == out->line)
+            take_newer(&out->copied, state->copied_us, state->now_us);
+    }
+    return true;
+}
+
+static void add_age(char *text, const char *what, struct backup_moment moment, const char *otherwise)
+{
+    text_append(text, BACKUP_LINE_BYTES, "%s", text[0] ? ", " : "");
+    if (moment.at_us)
+        text_append(text, BACKUP_LINE_BYTES, "%s %s ago", what, span(moment.age_s).text);
+    else
+        text_append(text, BACKUP_LINE_BYTES, "no %s %s", what, otherwise);
+}
+
+void backup_describe_ages(const struct backup_summary *summary, char text[BACKUP_LINE_BYTES])
+{
+    text[0] = '\0';
+    add_age(text, "log", summary->archived, "reported");
+    add_age(text, "full copy", summary->copied, summary->line ? "yet" : "reported");
+    if (summary->verified.at_us || summary->reference->backup->verify_days)
+        add_age(text, "verification", summary->verified, summary->line ? "yet" : "reported");
+}
+
+bool backup_describe_task(const Mha__NodeStatus *node, char text[BACKUP_LINE_BYTES])
+{
+    if (!is_current(node) || !node->backup->phase[0])
+        return false;
+    snprintf(text, BACKUP_LINE_BYTES, "%s", node->backup->phase);
+    status_append_progress(node->backup->done_bytes, node->backup->total_bytes, text, BACKUP_LINE_BYTES);
+    if (node->backup->left_s)
+        text_append(text, BACKUP_LINE_BYTES, ", %s left", span(node->backup->left_s).text);
+    return true;
+}
+
+/* ---- faults ---- */
+
+struct search {
+    const Mha__StatusReply *status;
+    struct backup_summary summary;
+    backup_fault_found found;
+    void *context;
+    unsigned count;
+};
+
+__attribute__((format(printf, 5, 6))) static void
+report(struct search *search, const char *name, const char *node, const char *remedy, const char *format, ...)
+{
+    char problem[1280];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(problem, sizeof problem, format, args);
+    va_end(args);
+    search->count++;
+    if (search->found)
+        search->found(search->context, &(struct backup_fault){name, node, problem, remedy});
+}
+
+static void judge_errors(struct search *search, const Mha__NodeStatus *node)
+{
+    const Mha__BackupState *state = node->backup;
+
+    if (state->archive_error[0] && state->failing_s >= BACKUP_GRACE_S)
+        report(search, "backup-archive", node->name,
+               READ_JOURNAL "(remove the cause; the service keeps trying)", "%s: %s",
+               node == status_primary(search->status) ? "archiving fails"
+                                                      : "this host could not archive after a failover",
+               state->archive_error);
+    if (state->copy_error[0])
+        report(search, "backup-copy", node->name, COPY_NOW AFTER_THE_CAUSE, "the last full copy failed: %s",
+               state->copy_error);
+    if (state->verify_error[0])
+        report(search, "backup-verify", node->name,
+               VERIFY_NOW "   (if a file is damaged or missing, run " COPY_NOW " first)",
+               "the last verification failed: %s", state->verify_error);
+    if (state->prune_error[0])
+        report(search, "backup-prune", node->name, "mhactl backup prune" AFTER_THE_CAUSE,
+               "old backups could not be removed: %s", state->prune_error);
+}
+
+static void judge_host(struct search *search, const Mha__NodeStatus *node)
+{
+    const Mha__NodeStatus *reference = search->summary.reference;
+    const Mha__BackupState *state = node->backup;
+    char remedy[BACKUP_LINE_BYTES];
+
+    snprintf(remedy, sizeof remedy, "mhactl backup init   (on %s; it prints the command for the other hosts)",
+             reference->name);
+    if (!state) {
+        report(search, "backup-missing", node->name, remedy,
+               "backups are set up on %s but not here: nothing is archived while this node is the primary",
+               reference->name);
+        return;
+    }
+    if (!is_current(node)) {
+        report(search, "backup-silent", node->name,
+               "systemctl enable mha4rdb-backup && systemctl restart mha4rdb-backup   (if it does not start, "
+               "journalctl -u mha4rdb-backup says why)",
+               "mha4rdb-backup has not reported for %s%s", state->repository[0] ? "" : "at least ",
+               span(state->silent_s).text);
+        return;
+    }
+    if (state->repository[0] && !same_place(state->repository, reference->backup->repository))
+        report(search, "backup-differs", node->name, remedy, "the repository is %s here, but %s on %s",
+               state->repository, reference->backup->repository, reference->name);
+    else if (state->repository[0] && strcmp(state->identity, reference->backup->identity) != 0)
+        report(search, "backup-differs", node->name, remedy,
+               "the identity in backup.conf differs from that on %s, and the repository accepts only one",
+               reference->name);
+    judge_errors(search, node);
+}
+
+/* Only the time for which this primary has been open counts against it. */
+static void judge_archive(struct search *search)
+{
+    const Mha__NodeStatus *primary = status_primary(search->status);
+    const struct backup_moment *archived = &search->summary.archived;
+    const Mha__BackupState *state = primary && is_heard(primary) ? primary->backup : NULL;
+    uint64_t limit_s = state ? (uint64_t)state->interval_s + ARCHIVE_SLACK_S : 0;
+
+    if (!state || state->primary_s <= limit_s || (archived->at_us && archived->age_s <= limit_s))
+        return;
+    report(search, "backup-behind", primary->name,
+           state->unsettled ? "mhactl status   (the primary must lead, and hear from its sync set)"
+                            : READ_JOURNAL "(deal with this host's other backup findings first)",
+           "the archive is %s%s behind%s", archived->at_us ? "" : "at least ",
+           span(archived->at_us ? archived->age_s : state->primary_s).text,
+           state->unsettled ? ": the agent knows of no position that is safe from a failover" : "");
+}
+
+static void judge_schedule(struct search *search, unsigned databases)
+{
+    const struct backup_summary *summary = &search->summary;
+    const Mha__BackupState *state = summary->reference->backup;
+    uint64_t copy_every_s = databases > 1 ? DAY_S : 2 * DAY_S; /* a primary is spared */
+    uint64_t unverified_s = summary->verified.at_us ? summary->verified.age_s : state->unverified_s;
+
+    if (summary->line && !summary->copied.at_us)
+        report(search, "backup-copy", "", COPY_NOW "   (unless mhactl status shows a copy under way)",
+               "line %u has no full copy yet, so the current data cannot be restored", summary->line);
+    else if (summary->copied.age_s > copy_every_s + COPY_SLACK_S)
+        report(search, "backup-copy", "", COPY_NOW, "the newest full copy is %s old",
+               span(summary->copied.age_s).text);
+    if (state->verify_days && unverified_s > state->verify_days * DAY_S + DAY_S)
+        report(search, "backup-verify", "", VERIFY_NOW,
+               "no verification has succeeded for %s, and verify_days is %u", span(unverified_s).text,
+               state->verify_days);
+}
+
+unsigned backup_find_faults(const Mha__StatusReply *status, backup_fault_found found, void *context)
+{
+    struct search search = {.status = status, .found = found, .context = context};
+    unsigned databases = 0;
+
+    if (!backup_summarise(status, &search.summary))
+        return 0;
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        const Mha__NodeStatus *node = status->nodes[i];
+        if (node->kind != MHA__MEMBER_KIND__MEMBER_DATA)
+            continue;
+        databases++;
+        if (is_heard(node) && !node_is_in_maintenance(status, node))
+            judge_host(&search, node);
+    }
+    judge_archive(&search);
+    judge_schedule(&search, databases);
+    return search.count;
+}

@@ -1,0 +1,43 @@
+/* backup.h - the state of a cluster's backups, judged from what its hosts report. mhactl status and check,
+ * the page and the metrics all show this one verdict; nothing else depends on it. Pure. */
+#ifndef MHA_STATUS_BACKUP_H
+#define MHA_STATUS_BACKUP_H
+
+#include "common/status/status.h"
+
+/* Silence and archiving errors count after this long, so that a restart or a failover raises no alarm. */
+#define BACKUP_GRACE_S 15
+#define BACKUP_LINE_BYTES 256
+
+struct backup_moment {
+    uint64_t at_us; /* since 1970; 0: never, or not known */
+    uint64_t age_s; /* by the clock of the host that reported it */
+};
+
+/* Points into the status. */
+struct backup_summary {
+    const Mha__NodeStatus *reference; /* the host whose settings count: the primary, if it has reported */
+    uint32_t line;                    /* 0: not known */
+    const char *position;
+    struct backup_moment archived, copied, verified;
+};
+
+/* Valid during the callback. A node has at most one fault of each name. */
+struct backup_fault {
+    const char *name; /* as in db/finding.h */
+    const char *node; /* "": the cluster */
+    const char *problem, *remedy;
+};
+typedef void (*backup_fault_found)(void *context, const struct backup_fault *fault);
+
+/* false: no host makes backups. */
+bool backup_summarise(const Mha__StatusReply *status, struct backup_summary *out);
+/* Returns how many there are. `found` may be NULL. */
+unsigned backup_find_faults(const Mha__StatusReply *status, backup_fault_found found, void *context);
+
+/* "log 3 s ago, full copy 5 h ago, verification 2 days ago" */
+void backup_describe_ages(const struct backup_summary *summary, char text[BACKUP_LINE_BYTES]);
+/* "copying: 1.2 GB of 3.4 GB (35 %), 4 min left". false: nothing is known to run there. */
+bool backup_describe_task(const Mha__NodeStatus *node, char text[BACKUP_LINE_BYTES]);
+
+#endif

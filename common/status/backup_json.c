@@ -1,0 +1,63 @@
+#include "common/status/backup.h"
+#include "common/status/json.h"
+
+static json_t *number_or_null(uint64_t value)
+{
+    return value ? json_integer((json_int_t)value) : json_null();
+}
+
+static json_t *moment_to_json(struct backup_moment moment)
+{
+    char at[STATUS_TIME_BYTES];
+
+    status_wall_time(moment.at_us, at);
+    return moment.at_us ? json_pack("{s:s s:I}", "at", at, "age_s", (json_int_t)moment.age_s) : json_null();
+}
+
+static void add_fault(void *context, const struct backup_fault *fault)
+{
+    json_array_append_new(context,
+                          json_pack("{s:s s:o s:o s:o}", "name", fault->name, "node",
+                                    fault->node[0] ? text_to_json(fault->node) : json_null(), "problem",
+                                    text_to_json(fault->problem), "remedy", text_to_json(fault->remedy)));
+}
+
+static json_t *tasks_to_json(const Mha__StatusReply *status)
+{
+    json_t *tasks = json_array();
+    char text[BACKUP_LINE_BYTES];
+
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        const Mha__BackupState *state = status->nodes[i]->backup;
+        if (backup_describe_task(status->nodes[i], text))
+            json_array_append_new(tasks, json_pack("{s:o s:o s:o s:I s:o s:o}", "node",
+                                                   text_to_json(status->nodes[i]->name), "summary",
+                                                   text_to_json(text), "phase", text_to_json(state->phase),
+                                                   "done_bytes", (json_int_t)state->done_bytes, "total_bytes",
+                                                   number_or_null(state->total_bytes), "left_s",
+                                                   number_or_null(state->left_s)));
+    }
+    return tasks;
+}
+
+json_t *backup_to_json(const Mha__StatusReply *status)
+{
+    struct backup_summary summary;
+    char ages[BACKUP_LINE_BYTES];
+    const char *repository;
+    json_t *faults;
+    bool ok;
+
+    if (!backup_summarise(status, &summary))
+        return json_null();
+    repository = summary.reference->backup->repository;
+    faults = json_array();
+    ok = backup_find_faults(status, add_fault, faults) == 0 && summary.archived.at_us && summary.copied.at_us;
+    backup_describe_ages(&summary, ages);
+    return json_pack("{s:b s:s s:o s:o s:o s:o s:o s:o s:o s:o}", "ok", ok, "summary", ages, "repository",
+                     repository[0] ? text_to_json(repository) : json_null(), "line",
+                     number_or_null(summary.line), "position",
+                     summary.position[0] ? text_to_json(summary.position) : json_null(), "archived",
+                     moment_to_json(summary.archived), "copied", moment_to_json(summary.copied), "verified",
+                     moment_to_json(summary.verified), "running", tasks_to_json(status), "faults", faults);
+}

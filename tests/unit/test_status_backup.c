@@ -1,0 +1,187 @@
+/* The verdict on backups, and how it is shown. */
+#include "common/base/text.h"
+#include "common/status/backup.h"
+#include "common/status/public_text.h"
+#include "db/finding.h"
+#include "tests/unit/gate_fixture.h"
+
+#define HOUR 3600
+#define DAY 86400
+#define FAULTS(expected) CU_ASSERT_STRING_EQUAL(faults(), expected)
+
+static Mha__BackupState db1, db2;
+static char names[512];
+
+static uint64_t ago(uint64_t seconds)
+{
+    return view.wall_us - seconds * 1000000;
+}
+
+static void begin(void)
+{
+    stand_beside(0);
+    mha__backup_state__init(&db1);
+    db1.repository = s("/mnt/backups");
+    db1.identity = s("abc");
+    db1.interval_s = 10;
+    db1.verify_days = 7;
+    db1.line = 3;
+    db1.now_us = ago(0);
+    db1.copied_us = ago(5 * HOUR);
+    db1.verified_us = ago(2 * DAY);
+    db2 = db1;
+    db1.archived_us = ago(3);
+    db1.primary_s = DAY;
+    it.node[0].backup = &db1;
+    it.node[1].backup = &db2;
+}
+
+static void note(void *context, const struct backup_fault *fault)
+{
+    bool listed = false;
+
+    (void)context;
+    for (enum finding what = 0; what < FINDING_COUNT; what++)
+        listed = listed || strcmp(finding_name(what), fault->name) == 0;
+    CU_ASSERT_TRUE(listed);
+    text_append(names, sizeof names, "%s%s@%s", names[0] ? " " : "", fault->name + strlen("backup-"),
+                fault->node);
+}
+
+static const char *faults(void)
+{
+    names[0] = '\0';
+    backup_find_faults(&it.status, note, NULL);
+    return names;
+}
+
+static void test_hosts(void)
+{
+    begin();
+    db2.repository = s("/mnt/backups/");
+    FAULTS("");
+    db2.identity = s("other");
+    FAULTS("differs@db2");
+    db2.identity = db1.identity;
+    db2.repository = s("/mnt/backups/2");
+    db1.copied_us = 0;
+    FAULTS("differs@db2 copy@"); /* a copy elsewhere does not count */
+    begin();
+    mha__backup_state__init(&db2);
+    FAULTS("");
+    db2.silent_s = BACKUP_GRACE_S;
+    FAULTS("silent@db2");
+    it.node[1].backup = NULL;
+    FAULTS("missing@db2");
+    maintain_db2();
+    FAULTS("");
+    begin();
+    it.node[0].backup = NULL;
+    it.node[1].reachable = false;
+    FAULTS("missing@db1");
+}
+
+static void test_failover(void)
+{
+    begin();
+    db2.archived_us = ago(600);
+    db2.silent_s = 600;
+    it.node[1].reachable = false;
+    db1.archived_us = db1.copied_us = db1.line = 0;
+    db1.archive_error = s("the server has gone");
+    db1.primary_s = db1.failing_s = 14;
+    db1.unsettled = true;
+    FAULTS("");
+    db1.primary_s = db1.failing_s = 41;
+    FAULTS("archive@db1 behind@db1");
+    expect_text("/status", 200, "the archive is 10 min behind: the agent knows of no position");
+    db2.archived_us = 0;
+    expect_text("/status", 200, "the archive is at least 41 s behind");
+}
+
+static void test_overdue(void)
+{
+    begin();
+    db1.copied_us = db2.copied_us = ago(35 * HOUR);
+    db1.verified_us = db2.verified_us = ago(8 * DAY);
+    db1.archived_us = ago(40);
+    FAULTS("");
+    db1.now_us += 2ull * HOUR * 1000000;
+    FAULTS("behind@db1 copy@ verify@");
+    begin();
+    db1.line++;
+    db1.copied_us = db1.verified_us = db2.verified_us = 0;
+    FAULTS("copy@");
+    db2.line++;
+    FAULTS("");
+    db1.unverified_s = 9 * DAY;
+    FAULTS("verify@");
+    db1.verify_days = 0;
+    FAULTS("");
+}
+
+static void test_shown(void)
+{
+    struct ctl ctl = {0};
+    char *text;
+    size_t size;
+
+    begin();
+    expect_text("/status", 200, "\"ok\": true");
+    db2.phase = s("copying");
+    db2.done_bytes = 1200000000;
+    db2.total_bytes = 3400000000;
+    db2.left_s = 250;
+    db2.copy_error = s("No space left on device");
+    db2.verify_error = s("piece 7 is missing");
+    db1.prune_error = s("Permission denied");
+    FAULTS("prune@db1 copy@db2 verify@db2");
+    ctl.out = open_memstream(&text, &size);
+    status_print(&ctl, &it.status);
+    fclose(ctl.out);
+    compare("backups.txt", text);
+    free(text);
+    expect_body("/metrics", "text/plain; version=0.0.4; charset=utf-8", "gate_metrics_backups.txt");
+    expect_text("/status", 200, "\"ok\": false");
+    expect_code("/primary", 200);
+    db2.silent_s = BACKUP_GRACE_S;
+    expect_text("/status", 200, "\"running\": []");
+}
+
+static void test_public_text(void)
+{
+    static const char *const cases[][2] = {
+        {"rclone:s3:bucket/keys", "rclone:s3:bucket/keys"},
+        {"rclone::s3,access_key_id=A,region=eu,secret_access_key=b/c+d:x",
+         "rclone::s3,access_key_id=***,region=eu,secret_access_key=***:x"},
+        {":sftp,pass='a,b'':c':dir failed", ":sftp,pass=***:dir failed"},
+        {"\":sftp,pass=\\\"a:b\\\":dir\"", "\":sftp,pass=***"},
+        {",pass=\"open", ",pass=***"},
+        {",pass=,token=", ",pass=,token="},
+        {"Get https://me:p@ss@example.org/a@b?X-Amz-Signature=12&n=1",
+         "Get https://***@example.org/a@b?X-Amz-Signature=***&n=1"},
+        {"two\nlines\033", "two lines "},
+    };
+    char out[128];
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        public_text(cases[i][0], out, sizeof out);
+        CU_ASSERT_STRING_EQUAL(out, cases[i][1]);
+    }
+    public_text("ab\xe2\x82\xac", out, 5);
+    CU_ASSERT_STRING_EQUAL(out, "ab");
+}
+
+static void add(CU_pSuite suite)
+{
+    CU_ADD_TEST(suite, test_hosts);
+    CU_ADD_TEST(suite, test_failover);
+    CU_ADD_TEST(suite, test_overdue);
+    CU_ADD_TEST(suite, test_shown);
+    CU_ADD_TEST(suite, test_public_text);
+}
+
+int main(void)
+{
+    return run_tests("backups in the status", add);
+}
