@@ -11,6 +11,7 @@
 
 import contextlib
 import copy
+import datetime
 import glob
 import itertools
 import json
@@ -115,6 +116,11 @@ class Backups:
         """The product's own word, for waiting."""
         return (self.cluster.data_status() or {}).get("backup") or {}
 
+    def time_of(self, what):
+        """Of "archived", "copied" or "verified", as time.time() counts; 0: never."""
+        moment = self.state().get(what)
+        return datetime.datetime.fromisoformat(moment["at"].replace("Z", "+00:00")).timestamp() if moment else 0
+
     def wait(self, what, condition, timeout_s=60):
         try:
             return wait_for(what, condition, timeout_s, 0.2)
@@ -124,12 +130,12 @@ class Backups:
 
     def wait_copied(self, timeout_s=120):
         """The current line has a full copy."""
-        self.wait("a copy is made", lambda: self.state().get("copied_us"), timeout_s)
+        self.wait("a copy is made", lambda: self.state().get("copied"), timeout_s)
 
     def wait_archived(self, timeout_s=60):
         """All that is acknowledged by now. The agents take up to a second to learn that it is settled."""
-        then_us = (time.time() + 1.5) * 1e6
-        self.wait("the archive catches up", lambda: (self.state().get("archived_us") or 0) > then_us, timeout_s)
+        then = time.time() + 1.5
+        self.wait("the archive catches up", lambda: self.time_of("archived") > then, timeout_s)
 
     # -- restoring --
 
