@@ -49,8 +49,8 @@ static void log_settings(const struct cluster_command *command)
 
 static void log_last_change(const struct agent *agent)
 {
-    static const char *const kinds[] = {"first start", "failover",        "switchover",
-                                        "restart",     "forced failover", "lossy failover"};
+    static const char *const kinds[] = {"first start",     "failover",       "switchover", "restart",
+                                        "forced failover", "lossy failover", "restore"};
     const struct cluster_change *change = &agent->state.history[agent->state.history_count - 1];
 
     log_notice("%s %llu: %s -> %s, epoch %llu: %s", kinds[change->kind], (unsigned long long)change->id,
@@ -90,6 +90,15 @@ static void log_command(const struct agent *agent, const struct cluster_command 
         log_notice("switchover %llu to %s requested%s%s", (unsigned long long)state->switchover.id,
                    name_of(agent, command->node), command->by[0] ? " by " : "", command->by);
         break;
+    case COMMAND_RESTORE:
+        log_warning("restore %llu on %s requested by %s", (unsigned long long)state->restore.id,
+                    name_of(agent, command->node), command->by);
+        break;
+    case COMMAND_RESTORE_STOP:
+        log_notice("restore %llu: writes are stopped, and all of them are archived",
+                   (unsigned long long)command->id);
+        break;
+    case COMMAND_RESTORE_END:
     case COMMAND_SWITCHOVER_END:
     case COMMAND_FORCE_END:
         log_notice("request %llu: %s", (unsigned long long)command->id, command->text);

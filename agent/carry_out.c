@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/agent.h"
+#include "agent/rebuild/restore_files.h"
 #include "agent/rebuild/set_aside.h"
 #include "common/base/clock.h"
 #include "common/base/note.h"
@@ -167,6 +168,8 @@ static void on_rebuilt(void *context, const char *error)
     struct agent *agent = context;
 
     step_rebuild_ended(&agent->step, clock_now_us(), !error);
+    if (!error)
+        restore_files_remove_note(agent->settings->data_dir);
     if (error)
         log_error("rebuild: %s", error);
     else
@@ -201,6 +204,7 @@ static bool start_rebuild(struct agent *agent, const struct step_action *action)
                                   .rate_mb = output->rebuild_rate_mb,
                                   .discard = action->discard,
                                   .unsaved = output->rebuild_unsaved,
+                                  .abandoned = output->rebuild_abandoned,
                                   .reason = output->waiting_for};
     struct error err;
 
@@ -298,6 +302,9 @@ static bool carry_out(struct agent *agent, const struct step_action *action)
         return rebuild_child_cancel(agent->rebuild);
     case STEP_REBUILD:
         return start_rebuild(agent, action);
+    case STEP_ADOPT_RESTORED:
+        restore_files_remove_note(agent->settings->data_dir);
+        return true;
     case STEP_NOTE_PROMOTION:
         return note_promotion(agent);
     case STEP_PROPOSE:

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/agent.h"
+#include "agent/rebuild/restore_files.h"
 #include "common/base/clock.h"
 
 static struct agent_node *find_node(struct agent *agent, uint64_t id) /* made when new; NULL: too many */
@@ -73,9 +74,13 @@ static void gather_local(struct agent *agent)
     facts->db = agent->worker ? dbworker_observation(agent->worker) : NULL;
     facts->server_command = agent->server_command != NULL;
     gather_vip(agent);
+    facts->restoring = restore_files_locked(agent->settings->data_dir);
+    facts->restored = restore_files_read_note(agent->settings->data_dir);
     facts->rebuilding = rebuild_child_running(agent->rebuild);
     facts->rebuild_unfinished = rebuild_child_unfinished(agent->rebuild);
     facts->rebuild = rebuild_child_state(agent->rebuild);
+    facts->archived = agent->archived;
+    facts->archive_error = agent->archive_error;
     facts->set_aside = agent->set_aside;
 }
 

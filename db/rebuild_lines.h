@@ -55,6 +55,7 @@ struct rebuild_line {
     unsigned port, primary_port, rate_mb;
     bool discard; /* what stands in no log, too */
     bool unsaved; /* rebuild_order.unsaved */
+    bool abandoned; /* rebuild_order.abandoned */
     uint64_t done_bytes, total_bytes, transactions;
     uint64_t mark; /* restore_socket.h */
 };

@@ -120,7 +120,7 @@ static void write_change_times(struct writer *writer, const Mha__ClusterState *s
     gauge(writer, "last_change_timestamp_seconds",
           "Unix time of the last change of primary of this kind; 0 if never or unknown.");
     for (Mha__ChangeKind kind = MHA__CHANGE_KIND__CHANGE_FIRST_START;
-         kind <= MHA__CHANGE_KIND__CHANGE_LOSSY_FAILOVER; kind++) {
+         kind <= MHA__CHANGE_KIND__CHANGE_RESTORE; kind++) {
         uint64_t at_us = 0;
         for (size_t i = 0; state && i < state->n_history; i++)
             if (state->history[i]->kind == kind)

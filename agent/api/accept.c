@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/cluster/priority.h"
+#include "agent/cluster/restore.h"
 #include "common/base/clock.h"
 
 static bool accept_to(struct agent *agent, const char *name, uint64_t *id, char *error, size_t size)
@@ -152,6 +153,24 @@ static bool accept_rebuild(struct agent *agent, const Mha__RebuildRequest *asked
     return policy_request_rebuild(&agent->step.input, node, donor, asked->rate_mb, command, error, size);
 }
 
+static bool accept_restore(struct agent *agent, const Mha__RestoreRequest *asked,
+                           struct cluster_command *command, char *error, size_t size)
+{
+    char target[CLUSTER_TEXT_BYTES - 16];
+    uint64_t node;
+
+    if (!accept_to(agent, asked->node, &node, error, size))
+        return false;
+    if (asked->cancel)
+        return policy_request_restore_cancel(&agent->step.input, node, command, error, size);
+    if (!policy_request_restore(&agent->step.input, node, asked->without_primary, asked->old_primary_is_off,
+                                command, error, size))
+        return false;
+    audit_reason(asked->target, target, sizeof target);
+    snprintf(command->text, sizeof command->text, "restored to %s", target);
+    return true;
+}
+
 bool api_switchover_target(struct agent *agent, const Mha__SwitchoverRequest *asked, uint64_t *target,
                            char *error, size_t size)
 {
@@ -246,6 +265,9 @@ void api_accept(struct agent *agent, const Mha__ControlRequest *asked, char *err
         break;
     case MHA__CONTROL_REQUEST__BODY_REBUILD:
         sound = accept_rebuild(agent, asked->rebuild, &request, &command, error, size);
+        break;
+    case MHA__CONTROL_REQUEST__BODY_RESTORE:
+        sound = accept_restore(agent, asked->restore, &command, error, size) && !asked->restore->check;
         break;
     case MHA__CONTROL_REQUEST__BODY_PRIORITY:
         request = (struct policy_request){.kind = POLICY_REQUEST_PRIORITY,

@@ -236,6 +236,7 @@ static void wait_for_outcome(struct pending *pending, uint64_t timeout_us)
 static bool changes_nothing(const Mha__ControlRequest *asked)
 {
     return (asked->body_case == MHA__CONTROL_REQUEST__BODY_SWITCHOVER && asked->switchover->check) ||
+           (asked->body_case == MHA__CONTROL_REQUEST__BODY_RESTORE && asked->restore->check) ||
            (asked->body_case == MHA__CONTROL_REQUEST__BODY_FAILOVER && asked->failover->explain);
 }
 

@@ -118,6 +118,13 @@ void audit_describe(const Mha__ControlRequest *asked, char *text, size_t size)
                                                                                : "a rebuild",
                  asked->rebuild->node);
         break;
+    case MHA__CONTROL_REQUEST__BODY_RESTORE:
+        snprintf(text, size, "%sa restore on %s to %s",
+                 asked->restore->check    ? "a check of "
+                 : asked->restore->cancel ? "the end of "
+                                          : "",
+                 asked->restore->node, asked->restore->target);
+        break;
     case MHA__CONTROL_REQUEST__BODY_PRIORITY:
         snprintf(text, size, "priority %u for %s", asked->priority->value, asked->priority->node);
         break;

@@ -12,6 +12,7 @@ static unsigned level_wanted(const Mha__ControlRequest *asked)
             return LEVEL_FIRST;
         return asked->reason[0] ? LEVEL_OPERATIONS : LEVEL_EXCLUSION_REASON;
     case MHA__CONTROL_REQUEST__BODY_PRIORITY:
+    case MHA__CONTROL_REQUEST__BODY_RESTORE:
     case MHA__CONTROL_REQUEST__BODY_VIP:
         return LEVEL_OPERATIONS;
     default:

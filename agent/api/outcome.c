@@ -19,6 +19,7 @@ void outcome_begin(const struct agent *agent, const Mha__ControlRequest *asked, 
     *out = (struct outcome){.what = asked->body_case,
                             .ended_before = state->last_request_id,
                             .epoch_before = state->primary.epoch,
+                            .restore_before = state->restore.id,
                             .pause_before = state->pause.id};
     if (asked->body_case == MHA__CONTROL_REQUEST__BODY_VIP)
         vip_watch_begin(agent, asked->vip->address, &out->vip);
@@ -190,6 +191,8 @@ bool outcome_seen(const struct agent *agent, struct outcome *outcome, char *erro
     case MHA__CONTROL_REQUEST__BODY_RESUME:
         snprintf(message, message_size, "the pause is over");
         return agent->state.pause.id != outcome->pause_before;
+    case MHA__CONTROL_REQUEST__BODY_RESTORE:
+        return agent->state.restore.id != outcome->restore_before;
     case MHA__CONTROL_REQUEST__BODY_VIP:
         return vip_set_seen(agent, &outcome->vip, error, error_size, message, message_size);
     case MHA__CONTROL_REQUEST__BODY_INIT:

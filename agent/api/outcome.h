@@ -13,6 +13,7 @@ struct outcome {
     uint64_t ended_before; /* last_request_id when it was asked for */
     uint64_t epoch_before;
     uint64_t pause_before;
+    uint64_t restore_before;
     struct vip_watch vip;
     struct member_watch member;
     struct cluster_priority priority;

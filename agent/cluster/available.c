@@ -102,6 +102,7 @@ bool policy_others_have_all(const struct policy_input *input, uint64_t node)
     for (unsigned i = state->history_count; i-- > 0 && !policy_may_lose(input);) {
         const struct cluster_change *change = &state->history[i];
         if (change->kind == MHA__CHANGE_KIND__CHANGE_FORCED ||
+            change->kind == MHA__CHANGE_KIND__CHANGE_RESTORE ||
             change->kind == MHA__CHANGE_KIND__CHANGE_LOSSY_FAILOVER)
             return false;
         if (change->from == node && change->to != node)

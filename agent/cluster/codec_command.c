@@ -28,6 +28,9 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
     Mha__LevelCommand raise = MHA__LEVEL_COMMAND__INIT;
     Mha__SettingsCommand settings = MHA__SETTINGS_COMMAND__INIT;
     Mha__PriorityCommand priority = MHA__PRIORITY_COMMAND__INIT;
+    Mha__RestoreCommand restore = MHA__RESTORE_COMMAND__INIT;
+    Mha__RestoreStopCommand restore_stop = MHA__RESTORE_STOP_COMMAND__INIT;
+    Mha__RestoreEndCommand restore_end = MHA__RESTORE_END_COMMAND__INIT;
     struct settings_message settings_storage;
     uint32_t unset[DYNAMIC_COUNT];
     Mha__Phases phases_message;
@@ -138,6 +141,24 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
         written.epoch = command->epoch;
         written.position = (char *)command->position;
         message_set_body(&message.base, &written.base);
+        break;
+    case COMMAND_RESTORE:
+        restore.node = command->node;
+        restore.epoch = command->epoch;
+        restore.without_primary = command->without_primary;
+        restore.reason = text;
+        restore.by = by;
+        message_set_body(&message.base, &restore.base);
+        break;
+    case COMMAND_RESTORE_STOP:
+        restore_stop.id = command->id;
+        restore_stop.epoch = command->epoch;
+        message_set_body(&message.base, &restore_stop.base);
+        break;
+    case COMMAND_RESTORE_END:
+        restore_end.id = command->id;
+        restore_end.outcome = text;
+        message_set_body(&message.base, &restore_end.base);
         break;
     case COMMAND_FORMER:
         former.node = command->node;
@@ -282,6 +303,22 @@ static bool command_from_message(const Mha__Command *message, struct cluster_com
         out->kind = COMMAND_INIT_END;
         out->id = message->init_end->id;
         return true;
+    case MHA__COMMAND__BODY_RESTORE:
+        out->kind = COMMAND_RESTORE;
+        out->node = message->restore->node;
+        out->epoch = message->restore->epoch;
+        out->without_primary = message->restore->without_primary;
+        return codec_copy_text(out->text, sizeof out->text, message->restore->reason) &&
+               codec_copy_text(out->by, sizeof out->by, message->restore->by);
+    case MHA__COMMAND__BODY_RESTORE_STOP:
+        out->kind = COMMAND_RESTORE_STOP;
+        out->id = message->restore_stop->id;
+        out->epoch = message->restore_stop->epoch;
+        return true;
+    case MHA__COMMAND__BODY_RESTORE_END:
+        out->kind = COMMAND_RESTORE_END;
+        out->id = message->restore_end->id;
+        return codec_copy_text(out->text, sizeof out->text, message->restore_end->outcome);
     case MHA__COMMAND__BODY_FORMER:
         out->kind = COMMAND_FORMER;
         out->node = message->former->node;

@@ -9,7 +9,7 @@ bool codec_known(const void *part)
 
 bool codec_change_known(Mha__ChangeKind kind)
 {
-    return kind >= MHA__CHANGE_KIND__CHANGE_FIRST_START && kind <= MHA__CHANGE_KIND__CHANGE_LOSSY_FAILOVER;
+    return kind >= MHA__CHANGE_KIND__CHANGE_FIRST_START && kind <= MHA__CHANGE_KIND__CHANGE_RESTORE;
 }
 
 bool codec_exclusion_known(Mha__AsideKind kind)

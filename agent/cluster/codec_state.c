@@ -16,6 +16,7 @@ Mha__ClusterState *cluster_state_to_message(const struct cluster_state *state)
     Mha__Force force = MHA__FORCE__INIT;
     Mha__VipChange vip;
     Mha__Init init = MHA__INIT__INIT;
+    Mha__Restore restore = MHA__RESTORE__INIT;
     Mha__Aside exclusions[CLUSTER_EXCLUSIONS_MAX];
     Mha__Aside *exclusion_pointers[CLUSTER_EXCLUSIONS_MAX];
     Mha__Priority priorities[CLUSTER_PRIORITIES_MAX];
@@ -59,6 +60,15 @@ Mha__ClusterState *cluster_state_to_message(const struct cluster_state *state)
     init.node = state->init.node;
     init.discard_others = state->init.discard_others;
     init.by = (char *)state->init.by;
+    message.restore = state->restore.id ? &restore : NULL;
+    restore.id = state->restore.id;
+    restore.node = state->restore.node;
+    restore.stopped = state->restore.stopped;
+    restore.without_primary = state->restore.without_primary;
+    restore.reason = (char *)state->restore.reason;
+    restore.by = (char *)state->restore.by;
+    message.restored_id = state->restored_id;
+    message.restored_epoch = state->restored_epoch;
     message.n_asides = state->exclusion_count;
     message.asides = exclusion_pointers;
     for (unsigned i = 0; i < state->exclusion_count; i++) {
@@ -206,6 +216,18 @@ static bool primary_from_message(const Mha__Primary *primary, struct cluster_pri
            codec_copy_text(out->written, sizeof out->written, primary->written);
 }
 
+static bool restore_from_message(const Mha__Restore *restore, struct cluster_restore *out)
+{
+    if (!restore)
+        return true;
+    out->id = restore->id;
+    out->node = restore->node;
+    out->stopped = restore->stopped;
+    out->without_primary = restore->without_primary;
+    return restore->id && codec_known(restore) && codec_copy_text(out->by, sizeof out->by, restore->by) &&
+           codec_copy_text(out->reason, sizeof out->reason, restore->reason);
+}
+
 static bool priorities_from_message(const Mha__ClusterState *message, struct cluster_state *out)
 {
     if (message->n_priorities > CLUSTER_PRIORITIES_MAX)
@@ -232,7 +254,7 @@ bool cluster_state_from_message(const Mha__ClusterState *message, struct cluster
         return false;
     if ((message->sync && !codec_sync_from_message(message->sync, &out.sync)) ||
         !primary_from_message(message->primary, &out.primary) || !requests_from_message(message, &out) ||
-        !priorities_from_message(message, &out) ||
+        !priorities_from_message(message, &out) || !restore_from_message(message->restore, &out.restore) ||
         !codec_settings_from_message(message->settings, message->n_settings, &out.settings))
         return false;
     for (size_t i = 0; i < message->n_history; i++)
@@ -241,6 +263,8 @@ bool cluster_state_from_message(const Mha__ClusterState *message, struct cluster
     out.history_count = (unsigned)message->n_history;
     if (message->level)
         out.level = message->level;
+    out.restored_id = message->restored_id;
+    out.restored_epoch = message->restored_epoch;
     out.next_id = message->next_id;
     out.last_request_id = message->last_request_id;
     *state = out;

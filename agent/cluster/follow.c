@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"
+#include "agent/cluster/restore.h"
 
 /* A receiver that has given up is told to follow again after so long, then after twice as long each time. */
 #define FOLLOW_PAUSE_US 2000000u
@@ -383,6 +384,12 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
                           policy_node_name(input, input->state->primary.node));
         return;
     }
+    if (policy_restore_obstacle(input, input->self) && !policy_is_being_restored(input, input->self)) {
+        if (policy_freeze(input, output))
+            policy_set_reason(output, "%s, and will be replaced automatically",
+                              policy_restore_obstacle(input, input->self));
+        return;
+    }
     if (has_other_gtid_reset(input, output, primary, theirs) ||
         has_other_history(tracker, input, output, primary))
         return;
@@ -474,7 +481,10 @@ void policy_follow(struct policy_tracker *tracker, const struct policy_input *in
     const struct cluster_state *state = input->state;
     const Mha__DbObservation *db = input->db;
     output->db_watch = state->switchover.id != 0; /* the primary waits for what is seen here */
-    if (policy_rebuild_self(tracker, input, output))
+    if ((!policy_is_being_restored(input, input->self) || input->rebuilding) &&
+        policy_rebuild_self(tracker, input, output))
+        return;
+    if (policy_keep_restored(input, output))
         return;
     if (!db || db->state == MHA__DB_STATE__DB_UNKNOWN) {
         output->vip_leave =

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"
+#include "agent/cluster/restore.h"
 
 /* A candidate that takes this long to freeze or drain yields to the old primary, if that can be opened. */
 #define APPLY_TIMEOUT_US 10000000u
@@ -309,7 +310,9 @@ void policy_lead(struct policy_tracker *tracker, const struct policy_input *inpu
         policy_first_start(input, output);
         return;
     }
-    if (policy_serving_here(input))
+    if (input->state->restore.stopped)
+        policy_lead_restore(tracker, input, output);
+    else if (policy_serving_here(input))
         policy_serve(tracker, input, output);
     else
         take_over(tracker, input, output);

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"
+#include "agent/cluster/restore.h"
 #include "agent/cluster/vip.h"
 
 /* How many others could be promoted and hold strictly more than this node or outrank it, as they said last. The primary
@@ -57,9 +58,11 @@ void policy_decide(struct policy_tracker *tracker, const struct policy_input *in
     output->campaign_delay_us = campaign_delay(input, output->promotable);
     if (input->raft->role != RAFT_LEADER) {
         policy_follow(tracker, input, output);
+        policy_watch_restore(tracker, input, output);
         return;
     }
     policy_lead(tracker, input, output);
+    policy_watch_restore(tracker, input, output);
     policy_raise_level(tracker, input, output);
     policy_keep_vip(input, output);
 }

@@ -28,6 +28,7 @@
  *   verify.c         servers that lack what a promotion counted on, or have left the cluster's history
  *   requests.c       the leader: switchover, pause, forced failover, settings, who may leave the group
  *   rebuild.c        rebuilding databases and draining nodes
+ *   restore.c        a backup takes the place of the cluster's data
  *   maintenance.c    nodes that are kept out during work on their hosts
  *   follow.c         all other nodes: close, freeze, follow, start the server
  *   explain.c        what a forced failover would lose
@@ -123,6 +124,7 @@ struct policy_input {
     bool proposal_pending;      /* a proposal of this term is neither applied nor lost */
     const char *cannot_apply;   /* why nothing that is committed is applied here any more; NULL: all is */
     bool stopping;              /* the agent is stopping: give up what it holds, hand over, start nothing */
+    const char *archived, *archive_error; /* BackupState's position and error on this host; NULL: none */
 };
 
 /* What the leader changes about the commit rule with the database's help. */
@@ -148,6 +150,7 @@ enum policy_need {
     NEED_UNFINISHED, /* its last rebuild did not finish */
     NEED_OTHER_GTID_RESET, /* its GTIDs, or the primary's, were reset by hand */
     NEED_LOST_LOG,         /* its server cannot start without the binary log that it lost */
+    NEED_ABANDONED,        /* its data is from before a restore, or from one that was given up */
 };
 
 struct policy_ailing {
@@ -176,6 +179,18 @@ struct policy_service {
     bool here;            /* the own server served at the last turn */
     uint64_t answered_us; /* ... as this observation of it showed */
     uint64_t quorum_us;   /* as a leader: when the newest round was sent that a quorum answered */
+};
+
+/* The leader's memory of the restore under way (restore.c); 0: not yet. */
+struct policy_restore {
+    uint64_t id;
+    bool stopped;
+    uint64_t since_us;   /* it has got no further */
+    uint64_t closing_us; /* the order to stop writes */
+    uint64_t closed_us;  /* its end */
+    uint64_t probed_us;  /* the first observation after that */
+    uint64_t mark_us;
+    struct position mark; /* the end of the log then, which the archive must reach */
 };
 
 /* Since when. Derived by policy_track; may be zeroed at any time. */
@@ -265,6 +280,8 @@ struct policy_tracker {
     uint64_t written_told_us;        /* how far the primary has written */
     uint64_t level_since_us;         /* every data member understands a newer level */
 
+    struct policy_restore restore;
+
     /* phases of the present promotion */
     uint64_t frozen_us, drained_us, open_us, announced_us; /* when first seen; 0: not yet */
 };
@@ -282,6 +299,7 @@ struct policy_output {
     uint64_t rebuild_id;      /* for which cluster_exclusion */
     uint32_t rebuild_rate_mb; /* MB a second at most; 0: as configured */
     bool rebuild_unsaved;     /* if its errant transactions cannot be determined, none are needed */
+    bool rebuild_abandoned;   /* NEED_ABANDONED: nothing is compared or saved */
     bool rebuild_cancel;      /* the one that runs */
     uint64_t aside_over; /* for the report: of this cluster_exclusion nothing is under way here; 0: none */
 

@@ -133,6 +133,14 @@ bool policy_has_trouble(const Mha__DbObservation *db);
 /* Its disk is full, or takes no writes: static text; NULL: neither. */
 const char *policy_disk_trouble(const Mha__DbObservation *db);
 
+/* Its server runs on the files of the restore under way, and could take over. `node` may be NULL. */
+bool policy_restore_is_ready(const struct policy_input *input, const struct policy_node *node);
+/* Its files are being replaced by a restore, are about to be, or have been and await their promotion. */
+bool policy_is_being_restored(const struct policy_input *input, const struct policy_node *node);
+/* Why a restore, past or present, keeps it from following and from being counted: static text; NULL: none does.
+ */
+const char *policy_restore_obstacle(const struct policy_input *input, const struct policy_node *node);
+
 /* ---- promotion.c ---- */
 
 /* `node` has left the sync set for maintenance, a drain or a rebuild; if so, `why` gets a sentence. */
@@ -169,8 +177,9 @@ void policy_sync_after_promotion(const struct policy_input *input, struct sync_s
 /* The position that its promotion counted on, if its server has not applied all of that; NULL: no such thing.
  */
 const char *policy_shortfall(const struct policy_node *node);
-/* Its server has a shortfall, may have skipped a transaction, or is on a timeline that no agent began: it may
- * lack acknowledged writes, and its position stands for nobody. If so, `why` gets what was seen. */
+/* Its server has a shortfall, may have skipped a transaction, has a policy_restore_obstacle, or is on a
+ * timeline that no agent began: it may lack acknowledged writes, and its position stands for nobody. If so,
+ * `why` gets what was seen. */
 bool policy_is_suspect(const struct policy_input *input, const struct policy_node *node, char *why,
                        size_t why_size);
 

@@ -174,7 +174,8 @@ const Mha__DbObservation *policy_eligible_replica(const struct policy_input *inp
         node->report->term != input->raft->term || db->state != MHA__DB_STATE__DB_UP || !db->receiving ||
         !db->applying || db->filtered || policy_disk_trouble(db) || !(db->acknowledging || db->standing_by) ||
         db->source_epoch != input->state->primary.epoch || db->incarnation == 0 ||
-        policy_gtid_resets_differ(input, db) || policy_has_skipped(input, db))
+        policy_gtid_resets_differ(input, db) || policy_has_skipped(input, db) ||
+        policy_restore_obstacle(input, node))
         return NULL;
     return db;
 }
@@ -377,4 +378,38 @@ bool policy_holds_durably(const struct policy_input *input, const Mha__DbObserva
 bool policy_stopped_to_close(const struct policy_tracker *tracker, const struct policy_input *input)
 {
     return input->settings.kind->closes_by_stopping && tracker->closed_since_us && policy_dead(input->db);
+}
+
+bool policy_restore_is_ready(const struct policy_input *input, const struct policy_node *node)
+{
+    const struct cluster_restore *restore = &input->state->restore;
+    const Mha__DbObservation *db = node && node->report ? policy_fresh_db(input, node) : NULL;
+
+    return db && restore->id && node->id == restore->node && node->report->restored == restore->id &&
+           !node->report->restoring && !node->report->rebuild_unfinished && !policy_is_leaving(node) &&
+           !policy_is_too_old(node) && !policy_never_promoted(input, node) &&
+           db->state == MHA__DB_STATE__DB_UP && db->version[0] && !db->open && !policy_disk_trouble(db);
+}
+
+bool policy_is_being_restored(const struct policy_input *input, const struct policy_node *node)
+{
+    return (input->state->restore.id && input->state->restore.node == node->id) ||
+           (node->report && node->report->restoring);
+}
+
+/* Every node of the new history began as a copy of its open primary, and so has at least that epoch's record.
+ * Positions cannot tell: the new history may reuse the numbers of the old one. */
+const char *policy_restore_obstacle(const struct policy_input *input, const struct policy_node *node)
+{
+    const struct cluster_state *state = input->state;
+    const Mha__DbObservation *db = policy_fresh_db(input, node);
+
+    if (policy_is_being_restored(input, node))
+        return "it is being restored from a backup";
+    if (node->report && node->report->restored && node->report->restored != state->restored_id)
+        return "its data is from a restore that was given up";
+    if (db && db->state == MHA__DB_STATE__DB_UP && db->written_epoch &&
+        db->written_epoch < state->restored_epoch && !cluster_sync_find(&state->sync, node->id))
+        return "its data is from before the restore";
+    return NULL;
 }

@@ -56,6 +56,8 @@ bool policy_request_priority(const struct policy_input *input, const char *name,
         snprintf(error, size, "the cluster has not had its first start yet; see mhactl status");
     else if (value == PRIORITY_NEVER && node && node->id == state->primary.node)
         snprintf(error, size, "%s is the primary: move it first with mhactl switchover", name);
+    else if (value == PRIORITY_NEVER && node && node->id == state->restore.node)
+        snprintf(error, size, "a restore is making %s the primary; wait for its outcome", name);
     else if (!listed && value != PRIORITY_DEFAULT && state->priority_count == CLUSTER_PRIORITIES_MAX)
         snprintf(error, size,
                  "too many former members still have a priority; to reset one, run: mhactl priority %s 1",

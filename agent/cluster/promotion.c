@@ -231,6 +231,10 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
     }
     if (policy_kept_out(input, node, why, why_size) || policy_priority_forbids(input, node, why, why_size))
         return false;
+    if (state->restore.stopped && policy_restore_is_ready(input, node))
+        return true;
+    if (state->restore.stopped || policy_is_being_restored(input, node))
+        return refuse(why, why_size, "a backup is being restored");
     if (state->force.id && state->force.node == node->id)
         return true;
     if (policy_is_suspect(input, node, seen, sizeof seen))

@@ -24,6 +24,8 @@
 #define AGAIN_DOUBLINGS 6
 /* After a rebuild that ended well and did not help. */
 #define IN_VAIN_MIN_US 60000000u
+/* So many restores may follow each other closely before their rebuilds are taken for useless. */
+#define RESTORES_IN_A_ROW 4u
 /* A node that replicates for so long is helped, though it is in no sync set. */
 #define HELPED_US 60000000u
 /* The receiver may come back by itself. */
@@ -77,8 +79,10 @@ enum policy_need policy_needs_rebuild(const struct policy_input *input, const st
 
     if (!primary || node->arbiter || node->id == input->state->primary.node || !node->report ||
         !policy_node_reachable(input, node) || node->report->term != input->raft->term ||
-        cluster_sync_find(&input->state->sync, node->id))
+        cluster_sync_find(&input->state->sync, node->id) || policy_is_being_restored(input, node))
         return NEED_NONE;
+    if (policy_restore_obstacle(input, node) && !(db && db->open))
+        return NEED_ABANDONED;
     if (node->report->rebuild_unfinished)
         return NEED_UNFINISHED;
     /* one that copies itself would have to run for that */
@@ -114,7 +118,7 @@ static bool follows_primary(const struct policy_input *input, const struct polic
            db->receiving && db->applying && db->source_epoch == input->state->primary.epoch &&
            !policy_has_trouble(db) && db->lag_ms <= DONOR_LAG_MS && !policy_other_history(input, db) &&
            !policy_gtid_resets_differ(input, db) && !policy_has_skipped(input, db) &&
-           !cluster_exclusion_find(input->state, node->id);
+           !cluster_exclusion_find(input->state, node->id) && !policy_restore_obstacle(input, node);
 }
 
 /* The copy would lack the same row, and its position need not show that. */
@@ -189,6 +193,8 @@ static uint64_t after_vain_us(const struct policy_tracker *tracker, const struct
 
     if (exclusion->by_operator || input->rebuild_unfinished || tracker->rebuilds_in_vain == 0)
         return 0;
+    if (policy_restore_obstacle(input, input->self) && tracker->rebuilds_in_vain <= RESTORES_IN_A_ROW)
+        return 0;
     return input->rebuild_done_us + growing_us(least_us, tracker->rebuilds_in_vain);
 }
 
@@ -213,6 +219,8 @@ static const char *reason_of(enum policy_need need, const Mha__DbObservation *db
         return "its last rebuild did not finish";
     case NEED_OTHER_GTID_RESET:
         return "its GTIDs, or the primary's, were reset by hand";
+    case NEED_ABANDONED:
+        return "a restore left it with data that is not the cluster's";
     case NEED_LOST_LOG:
         return "its server could not start without the binary log that it lost";
     }
@@ -229,7 +237,7 @@ void policy_rebuild_reason(const struct policy_input *input, char *text, size_t 
         reason = "an operator asked for it";
     else if (input->rebuild_unfinished)
         reason = reason_of(NEED_UNFINISHED, db);
-    else if (db && db->trouble[0] && !is_empty(db))
+    else if (db && db->trouble[0] && !is_empty(db) && !policy_restore_obstacle(input, input->self))
         reason = db->trouble;
     snprintf(text, size, "%s", reason);
 }
@@ -269,6 +277,7 @@ static void begin(const struct policy_tracker *tracker, const struct policy_inpu
         output->rebuild_from = donor->id;
         output->rebuild_id = exclusion->id;
         output->rebuild_rate_mb = exclusion->rate_mb;
+        output->rebuild_abandoned = policy_needs_rebuild(input, input->self) == NEED_ABANDONED;
         output->rebuild_unsaved = policy_others_have_all(input, input->self->id);
         policy_set_reason(output, "its database is being rebuilt from %s", donor->name);
     }
@@ -411,7 +420,7 @@ static bool by_itself(const struct policy_input *input, const struct policy_node
         return false;
     if (input->state->init.id && input->state->init.discard_others)
         return true;
-    if (awaits_first_copy(input, node))
+    if (need == NEED_ABANDONED || awaits_first_copy(input, node))
         return true;
     if ((need == NEED_DIVERGED || need == NEED_OTHER_GTID_RESET) && db && db->foreign && !db->empty)
         return false;
@@ -525,6 +534,8 @@ static bool may_exclude(const struct policy_input *input, uint64_t node, char *e
             exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN
                 ? "drained; to end that"
                 : "being rebuilt: wait for that to finish. Only if it may be left without usable data");
+    if (input->state->restore.node == node)
+        return fail(error, size, "a restore is under way on %s; wait for its outcome%s", found->name, "");
     if (input->state->switchover.id && input->state->switchover.to == node)
         return fail(error, size, "a switchover to %s is under way; wait for its outcome%s", found->name, "");
     return true;

@@ -215,6 +215,9 @@ static bool serving_leader(const struct policy_input *input, char *error, size_t
 {
     if (input->raft->role != RAFT_LEADER)
         return fail(error, size, "%s is not the leader now; try again%s", input->self->name, "");
+    if (input->state->restore.id)
+        return fail(error, size, "a restore is under way on %s; wait for its outcome%s",
+                    policy_node_name(input, input->state->restore.node), "");
     if (!policy_serving_here(input) || !input->state->primary.opened)
         return fail(error, size, "there is no writable primary now; see mhactl status%s%s", "", "");
     return true;
@@ -483,6 +486,8 @@ static bool may_leave(const struct policy_input *input, uint64_t node, bool lost
                     name, "");
     if (state->switchover.id && state->switchover.to == node)
         return fail(error, error_size, "a switchover to %s is under way; wait for its outcome%s", name, "");
+    if (state->restore.node == node && !lost)
+        return fail(error, error_size, "a restore is under way on %s; wait for its outcome%s", name, "");
     if (state->force.id && state->force.node == node)
         return fail(error, error_size, "a forced failover to %s is under way; wait for its outcome%s", name,
                     "");

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"
+#include "agent/cluster/restore.h"
 #include "agent/cluster/vip.h"
 
 /* What leads to the opening failed: it is begun again after this. */
@@ -352,6 +353,8 @@ void policy_serve(struct policy_tracker *tracker, const struct policy_input *inp
             policy_keep_sync_set(tracker, input, output);
         return;
     }
+    if (policy_stop_for_restore(tracker, input, output))
+        return;
     if (policy_switchover_step(tracker, input, output)) {
         /* Commits would wait for a member that is gone, and the stop of the writes for them. */
         if (db->open && !input->db_busy && output->order.op == DB_OP_NONE && !output->propose &&

@@ -37,6 +37,8 @@ static uint64_t ended_here(const struct policy_tracker *tracker, const struct po
         ended_us = db->silent_ms ? db->observed_us - (db->silent_ms - 1) * 1000 : service->answered_us;
     else if (db->state == MHA__DB_STATE__DB_UP && !db->open && tracker->closed_since_us)
         ended_us = tracker->closed_since_us;
+    else if (!db->open && tracker->restore.closing_us)
+        ended_us = tracker->restore.closing_us;
     else if (db->state == MHA__DB_STATE__DB_DOWN || !db->open)
         ended_us = db->observed_us;
     /* Cut off, it stays open until its lease ends, but nobody is left to acknowledge a commit. */

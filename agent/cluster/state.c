@@ -142,6 +142,68 @@ static const char *takes_in_one_excluded(const struct cluster_state *state, cons
     return NULL;
 }
 
+static void end_restore(struct cluster_state *state, const char *outcome)
+{
+    if (state->restore.id)
+        end_request(state, state->restore.id, outcome);
+    memset(&state->restore, 0, sizeof state->restore);
+}
+
+/* A node that has left the sync set for a restore may have other data at any moment. */
+static bool takes_in_restored(const struct cluster_state *state, const struct sync_set *new)
+{
+    return state->restore.id && cluster_sync_find(new, state->restore.node) &&
+           !cluster_sync_find(&state->sync, state->restore.node);
+}
+
+static const char *restore_forbids(const struct cluster_state *state, const struct cluster_command *promotion)
+{
+    if (promotion->change == MHA__CHANGE_KIND__CHANGE_RESTORE)
+        return state->restore.stopped && state->restore.node == promotion->node ? NULL
+                                                                                : "the restore was given up";
+    return state->restore.stopped || takes_in_restored(state, &promotion->sync) ? "a restore is under way"
+                                                                                : NULL;
+}
+
+/* The positions of earlier epochs mean nothing in the new history. */
+static void complete_restore(struct cluster_state *state, uint64_t epoch)
+{
+    for (unsigned i = 0; i < state->history_count; i++)
+        memset(state->history[i].position, 0, sizeof state->history[i].position);
+    state->restored_id = state->restore.id;
+    state->restored_epoch = epoch;
+    end_restore(state, "done");
+}
+
+static const char *apply_restore(struct cluster_state *state, const struct cluster_command *command)
+{
+    if (command->kind != COMMAND_RESTORE && (!state->restore.id || command->id != state->restore.id))
+        return "no such restore is under way";
+    if (command->kind == COMMAND_RESTORE_END) {
+        end_restore(state, command->text);
+        return NULL;
+    }
+    if (command->epoch != state->primary.epoch)
+        return "it is of another epoch";
+    if (command->kind == COMMAND_RESTORE_STOP) {
+        state->restore.stopped = true;
+        return NULL;
+    }
+    if (command->node == 0)
+        return "it names no node";
+    if (state->switchover.id || state->force.id || (state->pause.id && !command->without_primary) ||
+        cluster_exclusion_find(state, command->node))
+        return "another operation came first";
+    end_restore(state, "failed: another restore took its place");
+    state->restore = (struct cluster_restore){.id = state->next_id++,
+                                              .node = command->node,
+                                              .stopped = command->without_primary,
+                                              .without_primary = command->without_primary};
+    memcpy(state->restore.reason, command->text, sizeof command->text);
+    memcpy(state->restore.by, command->by, sizeof command->by);
+    return NULL;
+}
+
 static const char *apply_promote(struct cluster_state *state, const struct cluster_command *command)
 {
     const char *unsound = sync_unsound(&command->sync, command->node);
@@ -149,7 +211,8 @@ static const char *apply_promote(struct cluster_state *state, const struct clust
 
     if (!unsound)
         unsound = takes_in_one_excluded(state, &command->sync);
-
+    if (!unsound)
+        unsound = restore_forbids(state, command);
     if (unsound)
         return unsound;
     if (command->replaces_epoch != state->primary.epoch)
@@ -196,6 +259,8 @@ static const char *apply_promote(struct cluster_state *state, const struct clust
                     state->init.node == command->node ? "done" : "failed: another node is the first primary");
         memset(&state->init, 0, sizeof state->init);
     }
+    if (command->change == MHA__CHANGE_KIND__CHANGE_RESTORE)
+        complete_restore(state, command->epoch);
     memset(&state->primary, 0, sizeof state->primary);
     state->primary.node = command->node;
     state->primary.epoch = command->epoch;
@@ -237,6 +302,8 @@ static const char *apply_sync(struct cluster_state *state, const struct cluster_
         return "it is of another epoch";
     if (command->sync.version != state->sync.version + 1)
         return "the sync set changed meanwhile";
+    if (takes_in_restored(state, &command->sync))
+        return "a restore is under way";
     if (!sync_one_step(&state->sync, &command->sync))
         return "it changes the rule by more than one step";
     state->sync = command->sync;
@@ -249,6 +316,8 @@ static const char *apply_switchover(struct cluster_state *state, const struct cl
         return "it is of another epoch";
     if (state->switchover.id)
         return "another switchover is under way";
+    if (state->restore.id)
+        return "a restore is under way";
     if (state->pause.id)
         return "a pause is in force";
     if (command->node == state->primary.node)
@@ -270,6 +339,8 @@ static const char *apply_pause(struct cluster_state *state, const struct cluster
         return "it is of another epoch";
     if (state->switchover.id)
         return "a switchover is under way";
+    if (state->restore.id)
+        return "a restore is under way";
     state->pause = (struct cluster_pause){.id = state->next_id++,
                                           .holder = state->primary.node,
                                           .epoch = command->epoch,
@@ -303,6 +374,8 @@ static const char *apply_exclusion(struct cluster_state *state, const struct clu
         return "it is the primary";
     if (cluster_exclusion_find(state, command->node))
         return "it is already drained or being rebuilt";
+    if (command->node == state->restore.node)
+        return "it is being restored";
     if (state->exclusion_count == CLUSTER_EXCLUSIONS_MAX)
         return "too many nodes are drained or being rebuilt";
     struct cluster_exclusion *exclusion = &state->exclusions[state->exclusion_count++];
@@ -338,6 +411,9 @@ static const char *apply_priority(struct cluster_state *state, const struct clus
 
     if (command->priority.value == PRIORITY_NEVER && command->node == state->primary.node)
         return "it is the primary";
+    if (command->priority.value == PRIORITY_NEVER && state->restore.id &&
+        command->node == state->restore.node)
+        return "it is being restored";
     if (command->priority.value != PRIORITY_DEFAULT) {
         if (i == CLUSTER_PRIORITIES_MAX)
             return "too many nodes have a priority";
@@ -416,6 +492,7 @@ const char *cluster_state_apply(struct cluster_state *state, const struct cluste
         if (state->force.id)
             end_request(state, state->force.id,
                         "failed: superseded by a new request with --old-primary-is-off");
+        end_restore(state, "failed: an operator forced a failover");
         state->force = (struct cluster_force){
             .id = state->next_id++, .node = command->node, .old_primary_is_off = command->old_primary_is_off};
         memcpy(state->force.by, command->by, sizeof command->by);
@@ -441,6 +518,10 @@ const char *cluster_state_apply(struct cluster_state *state, const struct cluste
     case COMMAND_INIT:
     case COMMAND_INIT_END:
         return apply_init(state, command);
+    case COMMAND_RESTORE:
+    case COMMAND_RESTORE_STOP:
+    case COMMAND_RESTORE_END:
+        return apply_restore(state, command);
     case COMMAND_FORMER:
         name_former(state, command);
         return NULL;

@@ -125,6 +125,15 @@ struct cluster_init {
     char by[CLUSTER_BY_BYTES];
 };
 
+struct cluster_restore {
+    uint64_t id; /* 0: none */
+    uint64_t node;
+    bool stopped;
+    bool without_primary;
+    char reason[CLUSTER_TEXT_BYTES];
+    char by[CLUSTER_BY_BYTES];
+};
+
 struct cluster_priority {
     char name[64];
     unsigned value;
@@ -139,6 +148,8 @@ struct cluster_state {
     struct cluster_force force;
     struct cluster_vip vip;
     struct cluster_init init;
+    struct cluster_restore restore;
+    uint64_t restored_id, restored_epoch; /* of the last one that succeeded; 0: none */
     struct dynamic_settings settings;
     unsigned priority_count;
     struct cluster_priority priorities[CLUSTER_PRIORITIES_MAX]; /* those that are not the default */
@@ -172,6 +183,9 @@ enum cluster_command_kind {
     COMMAND_FORMER,
     COMMAND_LEVEL,
     COMMAND_SETTINGS,
+    COMMAND_RESTORE,
+    COMMAND_RESTORE_STOP,
+    COMMAND_RESTORE_END,
     COMMAND_PRIORITY,
 };
 #define CLUSTER_COMMANDS (COMMAND_PRIORITY + 1)
@@ -192,6 +206,7 @@ struct cluster_command {
     uint32_t rate_mb;
     bool by_operator;
     bool discard_others;
+    bool without_primary;
     unsigned level; /* level */
     struct dynamic_change settings;
     struct cluster_priority priority;

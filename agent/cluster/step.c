@@ -106,6 +106,16 @@ static void rebuild(struct step *step)
     action->discard = input->state->init.id && input->state->init.discard_others;
 }
 
+/* A forced failover can adopt the data of a restore that was given up. */
+static void adopt_restored(struct step *step)
+{
+    const struct policy_input *input = &step->input;
+
+    if (step->facts.restored && !policy_is_being_restored(input, input->self) &&
+        (!step->report.restored || (policy_serving_here(input) && input->db && input->db->open)))
+        step_add(step, STEP_ADOPT_RESTORED);
+}
+
 /* ---- raft ---- */
 
 static void move_leadership(struct step *step)
@@ -142,6 +152,7 @@ void step_decide(struct step *step, struct policy_tracer *tracer)
     if (output->server_op != SERVER_OP_NONE && !step->facts.server_command && !step->stopping)
         step_add(step, STEP_START_SERVER);
     rebuild(step);
+    adopt_restored(step);
     proposed = output->propose && !step->proposed_index ? &output->command : NULL;
     if (verify_update(&step->promotion, &step->input, proposed))
         step_add(step, STEP_NOTE_PROMOTION);

@@ -58,6 +58,10 @@ struct step_facts {
     const Mha__RebuildState *rebuild; /* what its program says: without `reason` and `done_ms_ago` */
     const char *set_aside;            /* NodeReport.set_aside */
 
+    bool restoring;                       /* db/restore_note.h: the lock is held */
+    uint64_t restored;                    /* the note's id; 0: there is none */
+    const char *archived, *archive_error; /* as in policy_input */
+
     unsigned member_count; /* for step_gather only */
     struct step_member members[POLICY_NODES_MAX];
 };
@@ -73,6 +77,7 @@ enum step_act {
     STEP_START_SERVER,
     STEP_CANCEL_REBUILD,
     STEP_REBUILD,        /* from `donor`, known, discard; the rest stands in `output` */
+    STEP_ADOPT_RESTORED, /* the own data is the cluster's now: remove the restore's note */
     STEP_NOTE_PROMOTION, /* step.promotion has changed: write it down */
     STEP_PROPOSE,        /* command */
     STEP_END_LEASE,

@@ -33,6 +33,8 @@ static void report_rebuild(struct step *step)
     step->report.set_aside = (char *)facts->set_aside;
     step->report.rebuild_unfinished = facts->rebuild_unfinished;
     step->report.aside_over = step->output.aside_over;
+    step->report.restoring = facts->restoring;
+    step->report.restored = facts->restored == facts->state->restored_id ? 0 : facts->restored;
 }
 
 void step_report(struct step *step)
@@ -132,6 +134,8 @@ void step_gather(struct step *step)
                                         .state = facts->state,
                                         .marks = &step->tracker.marks,
                                         .cannot_apply = facts->cannot_apply[0] ? facts->cannot_apply : NULL,
+                                        .archived = facts->archived,
+                                        .archive_error = facts->archive_error,
                                         .stopping = step->stopping};
     step_report(step);
     gather_members(step);

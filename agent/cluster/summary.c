@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"
+#include "agent/cluster/restore.h"
 #include "common/base/text.h"
 #include "common/status/drained.h"
 #include "common/status/writes_hang.h"
@@ -22,6 +23,8 @@ const char *policy_node_health(const struct policy_input *input, const struct po
         return "no report";
     if (node->report && node->report->durability_available != input->settings.durability_available)
         return "its durability setting differs from this node's";
+    if (policy_restore_obstacle(input, node))
+        return policy_restore_obstacle(input, node);
     switch (db->state) {
     case MHA__DB_STATE__DB_DOWN:
         return policy_maintenance(input->state, node->id) ? HEALTH_STOPPED_FOR_MAINTENANCE : "database down";
@@ -170,4 +173,5 @@ void policy_summary(const struct policy_input *input, char *text, size_t size)
                  input->cannot_apply);
     else
         summarise(input, text, size);
+    policy_describe_restore(input, text, size);
 }

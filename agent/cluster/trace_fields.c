@@ -32,10 +32,13 @@ const char *const policy_trace_commands[POLICY_TRACE_COMMANDS] = {[COMMAND_PROMO
                                                                   [COMMAND_FORMER] = "former",
                                                                   [COMMAND_LEVEL] = "level",
                                                                   [COMMAND_SETTINGS] = "settings",
+                                                                  [COMMAND_RESTORE] = "restore",
+                                                                  [COMMAND_RESTORE_STOP] = "restore-stop",
+                                                                  [COMMAND_RESTORE_END] = "restore-end",
                                                                   [COMMAND_PRIORITY] = "priority"};
 static const char *const exclusions[] = {"rebuild", "drain", "init"};
-const char *const policy_trace_changes[POLICY_TRACE_CHANGES] = {"first-start", "failover", "switchover",
-                                                                "restart",     "forced",   "lossy"};
+const char *const policy_trace_changes[POLICY_TRACE_CHANGES] = {
+    "first-start", "failover", "switchover", "restart", "forced", "lossy", "restore"};
 
 const struct field policy_trace_settings_fields[] = {
     FIELD(struct policy_settings, heartbeat_us, U64),
@@ -95,6 +98,8 @@ const struct field policy_trace_decide_fields[] = {FIELD(struct policy_input, vi
                                                    FIELD(struct policy_input, proposal_pending, BOOL),
                                                    FIELD(struct policy_input, cannot_apply, TEXT),
                                                    FIELD(struct policy_input, stopping, BOOL),
+                                                   FIELD(struct policy_input, archived, TEXT),
+                                                   FIELD(struct policy_input, archive_error, TEXT),
                                                    FIELD_END};
 
 /* With the prefix "db_"; the names are told one by one. */
@@ -116,6 +121,7 @@ const struct field policy_trace_output_fields[] = {FIELD(struct policy_output, d
                                                    FIELD(struct policy_output, rebuild_id, U64),
                                                    FIELD(struct policy_output, rebuild_rate_mb, UNSIGNED),
                                                    FIELD(struct policy_output, rebuild_unsaved, BOOL),
+                                                   FIELD(struct policy_output, rebuild_abandoned, BOOL),
                                                    FIELD(struct policy_output, rebuild_cancel, BOOL),
                                                    FIELD(struct policy_output, aside_over, U64),
                                                    FIELD(struct policy_output, propose, BOOL),
@@ -143,6 +149,7 @@ const struct field policy_trace_command_fields[] = {
     FIELD(struct cluster_command, rate_mb, UNSIGNED),
     FIELD(struct cluster_command, by_operator, BOOL),
     FIELD(struct cluster_command, discard_others, BOOL),
+    FIELD(struct cluster_command, without_primary, BOOL),
     FIELD(struct cluster_command, level, UNSIGNED),
     FIELD(struct cluster_command, priority.value, UNSIGNED),
     FIELD_OF_ENUM(struct cluster_command, change, policy_trace_changes),

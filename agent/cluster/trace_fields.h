@@ -24,7 +24,7 @@ extern const struct field policy_trace_output_fields[];
 extern const struct field policy_trace_request_fields[];
 #define POLICY_TRACE_COMMANDS CLUSTER_COMMANDS
 extern const char *const policy_trace_commands[POLICY_TRACE_COMMANDS];
-#define POLICY_TRACE_CHANGES (MHA__CHANGE_KIND__CHANGE_LOSSY_FAILOVER + 1)
+#define POLICY_TRACE_CHANGES (MHA__CHANGE_KIND__CHANGE_RESTORE + 1)
 extern const char *const policy_trace_changes[POLICY_TRACE_CHANGES];
 extern const struct field policy_trace_command_fields[]; /* but for its kind */
 extern const struct field policy_trace_phases_fields[];

@@ -27,6 +27,8 @@ static const char *member_trouble(const struct policy_input *input, const struct
     if (exclusion)
         return exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? "an operator drains it"
                                                                : "its database is to be rebuilt";
+    if (policy_restore_obstacle(input, node))
+        return policy_restore_obstacle(input, node);
     if (!policy_node_reachable(input, node) || (!db && node->reported_us))
         return "its agent is unreachable";
     if (policy_is_leaving(node) && input->db &&
@@ -161,7 +163,7 @@ static void track_members(struct policy_tracker *tracker, const struct policy_in
     memcpy(before, tracker->nodes, before_count * sizeof before[0]);
     for (unsigned i = 0; i < before_count; i++)
         if (before[i].trouble_since_us && !cluster_sync_find(sync, before[i].id) &&
-            !cluster_exclusion_find(input->state, before[i].id))
+            !cluster_exclusion_find(input->state, before[i].id) && before[i].id != input->state->restore.node)
             note_drop(tracker, input, before[i].id);
     tracker->node_count = 0;
     for (unsigned i = 0; i < sync->count; i++) {

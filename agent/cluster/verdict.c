@@ -38,7 +38,7 @@ bool verdict_takes_part(const struct policy_input *input, const struct policy_no
     const Mha__DbObservation *db = policy_fresh_db(input, node);
 
     if (!policy_node_reachable(input, node) || node->learner ||
-        cluster_exclusion_find(input->state, node->id))
+        cluster_exclusion_find(input->state, node->id) || policy_restore_obstacle(input, node))
         return false;
     return node->arbiter || (db && db->state != MHA__DB_STATE__DB_UNKNOWN && !policy_dead(db));
 }

@@ -156,6 +156,10 @@ bool policy_is_suspect(const struct policy_input *input, const struct policy_nod
 
     if (!db || db->state != MHA__DB_STATE__DB_UP)
         return false;
+    if (policy_restore_obstacle(input, node)) {
+        snprintf(why, why_size, "%s", policy_restore_obstacle(input, node));
+        return true;
+    }
     if (policy_shortfall(node)) {
         snprintf(why, why_size, "its promotion counted on position %.70s, but the server is at %.70s",
                  policy_shortfall(node), db->executed[0] ? db->executed : "none");

@@ -338,6 +338,7 @@ enum error_code rebuild_child_start(struct rebuild_child *child, const struct re
                                 .rate_mb = order->rate_mb,
                                 .discard = order->discard,
                                 .unsaved = order->unsaved,
+                                .abandoned = order->abandoned,
                                 .reason = order->reason};
     enum error_code code;
 

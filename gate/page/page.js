@@ -9,7 +9,7 @@ const PHASES = [
 ];
 const KINDS = {
   "first start": "First start", "failover": "Failover", "switchover": "Switchover", "restart": "Restart in place",
-  "forced failover": "Forced failover", "lossy failover": "Failover that may have lost writes",
+  "forced failover": "Forced failover", "lossy failover": "Failover that may have lost writes", restore: "Restore from a backup",
 };
 
 const at = (id) => document.getElementById(id);

@@ -217,6 +217,11 @@ void agent_rebuild_done(struct cluster *cluster, unsigned host, const char *erro
     agent_wake(cluster, host);
 }
 
+void agent_database_returned(struct cluster *cluster, unsigned host)
+{
+    cluster_after(cluster, host, PROCESS_AGENT, TURN_US, spawn, NULL, 0);
+}
+
 /* ---- life ---- */
 
 /* Into the trace: the state is that of a snapshot. */

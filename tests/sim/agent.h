@@ -30,6 +30,8 @@ void agent_vip_changed(struct cluster *cluster, unsigned host);
 void agent_server_started(struct cluster *cluster, unsigned host);
 
 void agent_rebuild_done(struct cluster *cluster, unsigned host, const char *error);
+/* A restore has removed its marker. */
+void agent_database_returned(struct cluster *cluster, unsigned host);
 
 /* Told to stop (SIGTERM): gives up, hands over, ends. */
 void agent_tell_to_stop(struct cluster *cluster, unsigned host);

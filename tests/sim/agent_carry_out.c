@@ -194,6 +194,9 @@ static bool carry_out(struct cluster *cluster, unsigned host, const struct step_
     case STEP_REBUILD:
         start_rebuild(cluster, host, action->donor->id);
         break;
+    case STEP_ADOPT_RESTORED:
+        cluster->hosts[host].restore.note = 0;
+        break;
     case STEP_NOTE_PROMOTION:
         verify_write(&cluster->hosts[host].agent->step.promotion, cluster->hosts[host].promotion);
         break;

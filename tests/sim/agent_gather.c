@@ -94,6 +94,9 @@ static void gather_local(struct cluster *cluster, unsigned host)
     facts->rebuild_unfinished = rebuild->unfinished;
     facts->rebuild = &agent->rebuild_state;
     facts->set_aside = "";
+    facts->restoring = cluster->hosts[host].restore.locked;
+    facts->restored = cluster->hosts[host].restore.note;
+    facts->archived = cluster->archiving ? cluster->hosts[host].restore.archived : NULL;
 }
 
 static void gather_members(struct cluster *cluster, unsigned host)

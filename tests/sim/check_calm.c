@@ -37,12 +37,21 @@ static bool member_is_there(const struct cluster *cluster, uint64_t id)
     return cluster->world->nodes[host].id == id && is_there(cluster, host);
 }
 
+/* A restore that did not finish has not taken its data. */
+static bool data_is_there(const struct cluster *cluster, uint64_t id)
+{
+    const struct host *host = &cluster->hosts[cluster_host_of(id)];
+
+    return member_is_there(cluster, id) && !(cluster->archiving && host->rebuild.unfinished) &&
+           (!host->restore.note || host->restore.note == cluster->check->state.restored_id);
+}
+
 /* A member that is there, and has what it had received: a restart may have cost it that. */
 static bool counts_as_before(const struct cluster *cluster, const struct sync_member *member)
 {
     unsigned host = cluster_host_of(member->node);
 
-    return member_is_there(cluster, member->node) &&
+    return data_is_there(cluster, member->node) &&
            (cluster->config.kind != SERVER_ONE_WAIT ||
             cluster->check->hosts[host].calm_incarnation == member->incarnation);
 }
@@ -139,7 +148,9 @@ static const char *forbidden(const struct cluster *cluster)
         return "there is no quorum";
     if (state->primary.node == 0)
         return data < cluster->data_count ? "a first start needs all servers" : NULL;
-    if (member_is_there(cluster, state->primary.node) &&
+    if (state->restore.id && member_is_there(cluster, state->restore.node))
+        return NULL;
+    if (data_is_there(cluster, state->primary.node) &&
         !cluster->faults.start_fails[cluster_host_of(state->primary.node)] &&
         !cluster->faults.account_refused[cluster_host_of(state->primary.node)])
         return NULL;

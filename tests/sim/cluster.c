@@ -13,6 +13,7 @@
 #include "tests/sim/cluster_check.h"
 #include "tests/sim/dbworker.h"
 #include "tests/sim/rebuild.h"
+#include "tests/sim/restore.h"
 #include "tests/sim/vip.h"
 
 /* ---- what is ---- */
@@ -238,6 +239,7 @@ void cluster_wipe(struct cluster *cluster, unsigned host)
     if (cluster->hosts[host].server)
         server_wiped(cluster, host);
     cluster->hosts[host].rebuild.unfinished = false;
+    cluster->hosts[host].restore.note = 0;
     cluster->hosts[host].installed_level = LEVEL_NEWEST;
     if (cluster->hosts[host].agent)
         agent_wiped(cluster, host);
@@ -270,6 +272,7 @@ void cluster_power_off(struct cluster *cluster, unsigned host)
         if (i != PROCESS_AGENT)
             process_ends(cluster, host, (enum process)i);
     rebuild_gone(cluster, host);
+    restore_kill(cluster, host);
     world_crash(cluster->world, host, 500);
     if (h->vip) {
         vip_host_down(cluster, host);

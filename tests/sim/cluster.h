@@ -6,6 +6,7 @@
  *   database.c          one server of three kinds: log, read_only, clients' commits, start and death
  *   postgres.c          what the third kind has beyond that: walsenders, checkpointer, timelines
  *   rebuild.c           mha4rdb-rebuild
+ *   restore.c           mhactl restore --over
  *   replication.c       receiver, relay log, applier, acknowledgements between servers
  *   dbworker*.c         mha4rdb-dbworker: looks, operations and fence; who may write, and when
  *                       the fence begins, is the real dbworker/write_permit.c
@@ -31,6 +32,7 @@
 #include "tests/sim/arena.h"
 #include "tests/sim/counts.h"
 #include "tests/sim/rebuild_model.h"
+#include "tests/sim/restore_model.h"
 #include "tests/sim/world.h"
 
 enum process { PROCESS_KERNEL, PROCESS_AGENT, PROCESS_WORKER, PROCESS_VIPD, PROCESS_SERVER, PROCESS_COUNT };
@@ -68,6 +70,7 @@ struct host {
     struct vip_model *vip;
     struct agent_model *agent;
     struct rebuild_model rebuild;
+    struct restore_model restore;
     char received[RECEIVED_TEXT_BYTES]; /* the agent's, on its disk */
     char promotion[VERIFY_TEXT_BYTES];  /* the same */
 };
@@ -84,7 +87,8 @@ struct cluster_faults {
     uint64_t statement_hangs_us[WORLD_NODES_MAX]; /* each takes so much longer */
     uint64_t replication_delay_us[WORLD_NODES_MAX]; /* on the way to this replica, on top of the network's */
     bool vip_refused[WORLD_NODES_MAX];              /* the kernel refuses the address */
-    bool start_fails[WORLD_NODES_MAX];              /* the start command fails */
+    bool archive_fails[WORLD_NODES_MAX];
+    bool start_fails[WORLD_NODES_MAX]; /* the start command fails */
     /* The agent's account is refused: whoever is connected stays so until the server or the worker ends. */
     bool account_refused[WORLD_NODES_MAX];
     bool agent_stays_down[WORLD_NODES_MAX]; /* nobody starts it again */
@@ -140,6 +144,7 @@ struct cluster {
     bool replacing; /* a host that was wiped is to be let in again */
     bool wiped;     /* there was one, once is enough for a run */
     bool upgrading;
+    bool archiving;      /* since the first restore */
     unsigned to_upgrade; /* hosts, as bits */
     struct kept *kept;
     struct arenas arenas;

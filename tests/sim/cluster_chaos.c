@@ -7,8 +7,11 @@
 #include "tests/sim/cluster_strikes.h"
 #include "tests/sim/database.h"
 #include "tests/sim/operator.h"
+#include "tests/sim/restore.h"
 
 #define REDUNDANCY_US 60000000u
+#define RESTORE_EVERY 16     /* seeds; with RESTORES in the environment, all */
+#define RESTORE_US 35000000u /* until one that gets no further is given up */
 #define DRAINED_US \
     125000000u            /* after 120 s a node that is not removed takes part again; one after the other */
 #define DRAIN_US 1500000u /* of what was received, at the slowest applier's pace */
@@ -95,6 +98,11 @@ void cluster_chaos_begin(struct cluster *cluster, struct chaos *chaos)
         world_run(world, world->now_us + LEVEL_CALM_US);
         operator_meddle(cluster, dice);
     }
+    if (cluster->config.program_level >= LEVEL_OPERATIONS &&
+        (chaos->seed % RESTORE_EVERY == 0 || getenv("RESTORES"))) {
+        world_run(world, world->now_us + LEVEL_CALM_US);
+        restore_meddle(cluster, dice_of(chaos->seed, CHAOS_DECISIONS_MAX + 3));
+    }
 }
 
 struct decision {
@@ -168,6 +176,8 @@ uint64_t cluster_chaos_timeout_us(const struct cluster *cluster)
     /* What had begun before the faults ended goes on: a pause, statements that hang. */
     if (cluster_check_state(cluster)->pause.id)
         timeout_us += 2 * CLUSTER_PAUSE_LONGEST_US;
+    if (cluster->archiving)
+        timeout_us += RESTORE_US;
     if (cluster->hangs_until_us > world->now_us)
         timeout_us += cluster->hangs_until_us - world->now_us;
     /* A server that hangs is found out, ended and started again, and another if that one fails. */

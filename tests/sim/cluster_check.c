@@ -22,6 +22,7 @@ void cluster_check_free(struct cluster_check *check)
 {
     free(check->rows);
     free(check->row_us);
+    free(check->archive.txns);
     free(check->timelines);
     free(check);
 }
@@ -362,7 +363,8 @@ static void count_command(struct cluster *cluster, const struct cluster_command 
                                                 [MHA__CHANGE_KIND__CHANGE_SWITCHOVER] = COUNT_SWITCHOVERS,
                                                 [MHA__CHANGE_KIND__CHANGE_RESTART] = COUNT_RESTARTS,
                                                 [MHA__CHANGE_KIND__CHANGE_FORCED] = COUNT_FORCED,
-                                                [MHA__CHANGE_KIND__CHANGE_LOSSY_FAILOVER] = COUNT_FAILOVERS};
+                                                [MHA__CHANGE_KIND__CHANGE_LOSSY_FAILOVER] = COUNT_FAILOVERS,
+                                                [MHA__CHANGE_KIND__CHANGE_RESTORE] = COUNT_RESTORED_OVER};
 
     if (command->kind == COMMAND_PROMOTE)
         counts_add(&cluster->world->counts, of_change[command->change], 1);
@@ -370,6 +372,7 @@ static void count_command(struct cluster *cluster, const struct cluster_command 
         counts_add(&cluster->world->counts, command->sync.count > members ? COUNT_JOINED : COUNT_LEFT, 1);
     if (command->kind == COMMAND_SYNC && strstr(command->text, "an operator drains it"))
         counts_add(&cluster->world->counts, COUNT_DRAINED, 1);
+    counts_add(&cluster->world->counts, COUNT_RESTORE_GIVEN_UP, command->kind == COMMAND_RESTORE_END);
     if (command->kind == COMMAND_PAUSE)
         counts_add(&cluster->world->counts, COUNT_PAUSED, 1);
 }
@@ -387,6 +390,8 @@ static void check_level(struct cluster *cluster, const struct cluster_command *c
         world_violate(cluster->world, "I10: the virtual IP is changed under feature level %u", state->level);
     if ((command->kind == COMMAND_PRIORITY || command->note[0]) && state->level < LEVEL_OPERATIONS)
         world_violate(cluster->world, "I10: a priority or a note under feature level %u", state->level);
+    if (command->kind == COMMAND_RESTORE && state->level < LEVEL_OPERATIONS)
+        world_violate(cluster->world, "I10: a restore under feature level %u", state->level);
     if (command->kind == COMMAND_SETTINGS && state->level < LEVEL_SETTINGS)
         world_violate(cluster->world, "I10: settings are changed under feature level %u", state->level);
     if (command->kind != COMMAND_LEVEL || leader >= cluster->world->node_count)
@@ -400,10 +405,40 @@ static void check_level(struct cluster *cluster, const struct cluster_command *c
     }
 }
 
+void cluster_check_archived(struct cluster *cluster, const struct log *log, unsigned count)
+{
+    if (count == 0 || log->epoch != cluster->check->state.primary.epoch)
+        return;
+    log_cut(&cluster->check->archive, 0);
+    for (unsigned i = 0; i < count; i++)
+        log_append(&cluster->check->archive, &log->txns[i]);
+}
+
+/* A restore can be undone, and only an operator brings the old data back. */
+static void check_restore(struct cluster *cluster, const struct cluster_command *promotion, bool undoable)
+{
+    const struct server *server = cluster->hosts[cluster_host_of(promotion->node)].server;
+    uint64_t epoch = server_epoch(server), missing;
+
+    if (promotion->change == MHA__CHANGE_KIND__CHANGE_RESTORE) {
+        missing = missing_row(cluster, &(struct server){.log = cluster->check->archive}, false);
+        if (missing && undoable)
+            world_violate(cluster->world, "I4: a restore gives up row %" PRIu64 ", which is not archived",
+                          missing);
+        accept_loss(cluster, server, 0);
+    } else if (promotion->change != MHA__CHANGE_KIND__CHANGE_FORCED &&
+               promotion->change != MHA__CHANGE_KIND__CHANGE_RESTART && epoch &&
+               epoch < cluster->check->state.restored_epoch) {
+        world_violate(cluster->world, "I4: %s is promoted with data from before a restore",
+                      cluster_host_name(cluster, server->host));
+    }
+}
+
 void cluster_check_applied(struct cluster *cluster, uint64_t index, const struct cluster_command *command)
 {
     struct cluster_check *check = cluster->check;
     unsigned members = check->state.sync.count;
+    bool undoable = !check->state.restore.without_primary;
 
     if (index <= check->index)
         return;
@@ -413,6 +448,8 @@ void cluster_check_applied(struct cluster *cluster, uint64_t index, const struct
     check->sync_acks_before = check->state.sync.acks;
     if (cluster_state_apply(&check->state, command) != NULL)
         return;
+    if (command->kind == COMMAND_PROMOTE)
+        check_restore(cluster, command, undoable);
     if (command->kind == COMMAND_PROMOTE && command->change == MHA__CHANGE_KIND__CHANGE_FORCED)
         accept_loss(cluster, cluster->hosts[cluster_host_of(command->node)].server, 0);
     else if (command->kind == COMMAND_PROMOTE && cluster->config.available)

@@ -34,6 +34,9 @@ void cluster_check_epoch(struct cluster *cluster, unsigned host, uint64_t epoch)
 /* It has begun its timeline; left to itself it would have taken `own_choice`. */
 void cluster_check_timeline(struct cluster *cluster, unsigned host, uint32_t own_choice);
 
+/* The repository has the first `count` transactions of this log. */
+void cluster_check_archived(struct cluster *cluster, const struct log *log, unsigned count);
+
 /* The committed primary, with the record of its epoch as the newest. */
 bool cluster_check_is_primary(const struct cluster *cluster, unsigned host);
 /* A client was told this row, or could read it; and an operator has accepted its loss. */

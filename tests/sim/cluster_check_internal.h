@@ -34,6 +34,7 @@ struct cluster_check {
     unsigned char *rows;       /* by uid: enum row */
     uint64_t *row_us;          /* since when */
     uint64_t rows_size;
+    struct log archive; /* as last stored */
     uint64_t answered_epoch;
     uint64_t opened_epoch;
     uint64_t loss_epoch; /* of the last promotion that was allowed to lose something */

@@ -129,6 +129,8 @@
     X(PAUSED, paused, COUNT_OF_CLUSTER)                                                                    \
     X(TOLD_TO_STOP, told_to_stop, COUNT_OF_CLUSTER)                                                        \
     X(MAINTENANCE, maintenance, COUNT_OF_CLUSTER)                                                          \
+    X(RESTORED_OVER, restored_over, COUNT_OF_CLUSTER)                                                      \
+    X(RESTORE_GIVEN_UP, restore_given_up, COUNT_OF_CLUSTER)                                                \
     X(PRIORITY_SET, priority_set, COUNT_OF_CLUSTER)                                                        \
     X(UPGRADE, upgrade, COUNT_OF_CLUSTER)                                                                  \
     X(LEVEL_RAISED, level_raised, COUNT_OF_CLUSTER)                                                        \

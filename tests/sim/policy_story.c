@@ -9,6 +9,7 @@
 #include "tests/sim/cluster_check.h"
 #include "tests/sim/database.h"
 #include "tests/sim/policy_story_expect.h"
+#include "tests/sim/restore.h"
 #include "tests/sim/vip.h"
 
 static const char *const op_names[] = {
@@ -599,6 +600,23 @@ static bool do_priority(struct policy_story *story, unsigned count, char **words
                strcmp(words[count - 1], "refused") == 0);
 }
 
+static bool do_restore(struct policy_story *story, unsigned count, char **words)
+{
+    const char *how = words[count - 1];
+    char error[512];
+    unsigned host;
+
+    if (!policy_story_host(story, words[1], &host))
+        return false;
+    if (strcmp(words[0], "archive") == 0)
+        story->cluster->faults.archive_fails[host] = strcmp(how, "fails") == 0;
+    else if (strcmp(how, "killed") == 0)
+        restore_kill(story->cluster, host);
+    else if (restore_begin(story->cluster, host, error, sizeof error) == (strcmp(how, "refused") == 0))
+        return story_fail(&story->base, "the request is %s", count > 2 ? "accepted" : error);
+    return true;
+}
+
 static bool do_pause(struct policy_story *story, unsigned count, char **words)
 {
     uint64_t us = 0;
@@ -667,6 +685,8 @@ static const struct {
     {"address", 3, do_switch},
     {"account", 3, do_switch},
     {"start", 3, do_switch},
+    {"restore", 2, do_restore},
+    {"archive", 3, do_restore},
     {"errant", 2, do_errant},
     {"skips", 2, do_skips},
     {"goes-back", 3, do_goes_back},

@@ -48,6 +48,8 @@
  *   init A [discard-others] [refused]    mhactl init
  *   rebuild A [refused] | drain A [refused] | cancel A
  *   maintenance A on | off [refused], priority A 2 [refused]     0: never promoted
+ *   restore B [refused | killed]  mhactl restore --over
+ *   archive A fails | works
  *   rebuilds fail | work          before they have destroyed anything
  *   quiet | busy                  clients write, or not
  *   mark

@@ -179,8 +179,8 @@ static void look_at_address(struct policy_story *story, unsigned i, struct seen_
 static void look_at_primary(struct policy_story *story, const struct cluster_state *before,
                             const struct cluster_state *now)
 {
-    static const char *const kinds[] = {"first start", "failover", "switchover",
-                                        "restart",     "forced",   "lossy"};
+    static const char *const kinds[] = {"first start", "failover", "switchover", "restart",
+                                        "forced",      "lossy",    "restore"};
     const struct cluster_primary *primary = &now->primary;
     if (primary->node != before->primary.node || primary->epoch != before->primary.epoch)
         story_tell(&story->base, "-", "primary %s, epoch %" PRIu64 " (%s)", name_of(story, primary->node),

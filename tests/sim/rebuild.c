@@ -55,6 +55,7 @@ static void copied(struct cluster *cluster, unsigned host, const void *data)
     }
     server_rebuild(cluster, host, model->donor);
     model->unfinished = false;
+    cluster->hosts[host].restore.note = 0;
     counts_add(&cluster->world->counts, COUNT_REBUILT, 1);
     cluster_process_begins(cluster, host, PROCESS_SERVER);
     server_boot(cluster, host, false);

@@ -161,7 +161,7 @@ static void test_newer_ones_are_refused(void)
     CU_ASSERT_FALSE(takes(&message, &nothing, 0));
     message.n_history = 1;
     CU_ASSERT_TRUE(takes(&message, &nothing, 0));
-    change.kind = (Mha__ChangeKind)(MHA__CHANGE_KIND__CHANGE_LOSSY_FAILOVER + 1);
+    change.kind = (Mha__ChangeKind)(MHA__CHANGE_KIND__CHANGE_RESTORE + 1);
     CU_ASSERT_FALSE(takes(&message, &nothing, 0));
     change.kind = MHA__CHANGE_KIND__CHANGE_FAILOVER;
     memset(text, 'x', sizeof text - 1);
@@ -193,7 +193,7 @@ static void test_newer_commands_are_refused(void)
     command.change = MHA__CHANGE_KIND__CHANGE_FORCED;
     size = cluster_command_pack(&command, LEVEL_NEWEST, bytes, sizeof bytes);
     CU_ASSERT_TRUE(cluster_command_unpack(bytes, size, &back));
-    command.change = (Mha__ChangeKind)(MHA__CHANGE_KIND__CHANGE_LOSSY_FAILOVER + 1);
+    command.change = (Mha__ChangeKind)(MHA__CHANGE_KIND__CHANGE_RESTORE + 1);
     size = cluster_command_pack(&command, LEVEL_NEWEST, bytes, sizeof bytes);
     CU_ASSERT_FALSE(cluster_command_unpack(bytes, size, &back));
 }

@@ -1,0 +1,14 @@
+/* restore_files.h - the agent's side of db/restore_note.h. */
+#ifndef MHA_REBUILD_RESTORE_FILES_H
+#define MHA_REBUILD_RESTORE_FILES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Call it first: what the command wrote before it unlocked is then seen by the other calls. */
+bool restore_files_locked(const char *data_dir);
+/* 0: there is no note. One that cannot be read gives an id that no restore has. */
+uint64_t restore_files_read_note(const char *data_dir);
+void restore_files_remove_note(const char *data_dir);
+
+#endif
