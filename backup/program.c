@@ -13,6 +13,7 @@
 #include "backup/init.h"
 #include "backup/list.h"
 #include "backup/prune.h"
+#include "backup/restore/over.h"
 #include "backup/restore/restore.h"
 #include "backup/restore/seed.h"
 #include "backup/verify.h"
@@ -38,7 +39,7 @@ static enum error_code restore(struct command *command, struct error *err)
     if (options->over == (options->into != NULL))
         return error_set(err, ERR_INVALID,
                          "give either --into DIRECTORY, or --over to replace the cluster's data");
-    return restore_into(command, err);
+    return options->over ? restore_over(command, err) : restore_into(command, err);
 }
 
 static enum error_code verify(struct command *command, struct error *err)
@@ -58,7 +59,9 @@ static const struct verb verbs[] = {
     {"verify", "[--line NUMBER] [--into DIRECTORY] " ELSEWHERE, verify, false},
     {"find", "--since 2h|TIME [--table DATABASE.TABLE] [--line NUMBER] [--output json] " ELSEWHERE,
      backup_find, false},
-    {"restore", "--to TARGET [--line NUMBER] --into DIRECTORY | --over [--yes] [--reason TEXT] " ELSEWHERE,
+    {"restore",
+     "--to TARGET [--line NUMBER] --into DIRECTORY | --over [--yes] [--reason TEXT] "
+     "[--datadir DIRECTORY] [--old-primary-is-off] " ELSEWHERE,
      restore, false},
     /* For other commands of mhactl; not listed. */
     {"for-setup", "KIND [--check] [--datadir DIRECTORY] [--to TARGET] [--line NUMBER] " ELSEWHERE,
@@ -107,6 +110,7 @@ static enum error_code read_options(const struct verb *verb, int argc, char **ar
         {.name = "table", .value = &out->table},
         {.name = "reason", .value = &out->reason},
         {.name = "over", .flag = &out->over},
+        {.name = "old-primary-is-off", .flag = &out->old_primary_is_off},
         {.name = "yes", .flag = &out->yes},
         {.name = "check", .flag = &out->check},
         {.name = "take-over", .flag = &out->take_over},

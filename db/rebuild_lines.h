@@ -53,8 +53,8 @@ struct rebuild_line {
     /* never NULL after reading; they point into the words */
     const char *donor, *host, *known, *reason, *address, *token, *why, *name, *path, *primary_host;
     unsigned port, primary_port, rate_mb;
-    bool discard; /* what stands in no log, too */
-    bool unsaved; /* rebuild_order.unsaved */
+    bool discard;   /* what stands in no log, too */
+    bool unsaved;   /* rebuild_order.unsaved */
     bool abandoned; /* rebuild_order.abandoned */
     uint64_t done_bytes, total_bytes, transactions;
     uint64_t mark; /* restore_socket.h */

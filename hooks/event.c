@@ -79,7 +79,8 @@ static void take_change(struct hook_event *event, const Mha__Change *change)
     if (change->at_us)
         status_wall_time(change->at_us, event->at);
     event->outage_us = change->outage_us;
-    event->may_lose = change->kind == MHA__CHANGE_KIND__CHANGE_FORCED || change->kind == MHA__CHANGE_KIND__CHANGE_RESTORE ||
+    event->may_lose = change->kind == MHA__CHANGE_KIND__CHANGE_FORCED ||
+                      change->kind == MHA__CHANGE_KIND__CHANGE_RESTORE ||
                       change->kind == MHA__CHANGE_KIND__CHANGE_LOSSY_FAILOVER;
 }
 

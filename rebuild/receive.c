@@ -149,7 +149,9 @@ static enum error_code begin_again(struct receive *receive, struct error *err)
     enum error_code code = must_run(receive) ? server_reach(receive->run, receive->own, err)
                                              : server_probe(receive->run, receive->own, err);
 
-    log_notice("%s", receive->run->order.abandoned ? "a restore has made this node's data obsolete, so none of it is saved" : "an earlier rebuild did not finish; this one starts from the beginning");
+    log_notice("%s", receive->run->order.abandoned
+                         ? "a restore has made this node's data obsolete, so none of it is saved"
+                         : "an earlier rebuild did not finish; this one starts from the beginning");
     if (code != ERR_OK && code != ERR_BUSY && !must_run(receive)) {
         receive->kind->close(receive->own);
         code = ERR_OK;

@@ -397,7 +397,8 @@ void policy_describe_restore(const struct policy_input *input, char *text, size_
     const struct policy_node *node = restored_node(input);
     const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
 
-    if (!node && primary && primary->report && primary->report->restored && !primary->report->restoring)
+    if (!node && primary && primary->report &&
+        (primary->report->restored || primary->report->rebuild_unfinished) && !primary->report->restoring)
         text_append(text, size, " A restore on %s did not finish; run mhactl restore --over there again.",
                     primary->name);
     if (node)

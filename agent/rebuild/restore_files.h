@@ -7,7 +7,7 @@
 
 /* Call it first: what the command wrote before it unlocked is then seen by the other calls. */
 bool restore_files_locked(const char *data_dir);
-/* 0: there is no note. One that cannot be read gives an id that no restore has. */
+/* 0: there is no note. One that says 0, or cannot be read, gives an id that no restore has. */
 uint64_t restore_files_read_note(const char *data_dir);
 void restore_files_remove_note(const char *data_dir);
 

@@ -33,7 +33,8 @@ uint64_t next_own_epoch(const struct status_view *view)
 /* A restore waits for the last piece. A switchover does not, and its fence should not meet our sessions. */
 static bool is_closing(const struct status_view *view)
 {
-    return !status_view_not_up(view) && !status_view_self(view)->database->open &&
+    return !status_view_not_up(view) &&
+           (!status_view_self(view)->database->open || view->status->state->restore) &&
            !status_switchover(view->status);
 }
 

@@ -149,7 +149,7 @@ const char *status_change_name(Mha__ChangeKind kind)
                                         [MHA__CHANGE_KIND__CHANGE_RESTART] = "restart",
                                         [MHA__CHANGE_KIND__CHANGE_FORCED] = "forced failover",
                                         [MHA__CHANGE_KIND__CHANGE_LOSSY_FAILOVER] = "lossy failover",
-[MHA__CHANGE_KIND__CHANGE_RESTORE] = "restore"};
+                                        [MHA__CHANGE_KIND__CHANGE_RESTORE] = "restore"};
 
     return name_in(names, sizeof names / sizeof names[0], kind, "unknown");
 }

@@ -1,0 +1,255 @@
+/* The part of a restore that the cluster takes part in. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#include "backup/base/moment.h"
+#include "backup/base/task.h"
+#include "backup/restore/over.h"
+#include "common/base/clock.h"
+#include "common/base/io.h"
+#include "common/net/control_client.h"
+#include "common/status/status.h"
+#include "db/restore_note.h"
+
+#define STATUS_MS 5000u
+#define REQUEST_MS 60000u /* it may wait for the feature level */
+#define POLL_US 20000u
+#define WAIT_US 90000000u /* the leader gives a restore up sooner */
+
+enum error_code over_read_status(struct over *over, struct error *err)
+{
+    Mha__StatusRequest request = MHA__STATUS_REQUEST__INIT;
+    const Mha__NodeStatus *self;
+    Mha__ControlReply *reply;
+
+    if (command_ask_agent(over->command, &request.base, STATUS_MS, &reply, err) != ERR_OK)
+        return err->code;
+    self = reply->status ? status_find_name(reply->status, reply->status->self) : NULL;
+    if (!self || !reply->status->state) {
+        control_client_reply_free(reply);
+        return error_set(err, ERR_REFUSED, "this host's agent is not part of a cluster; see mhactl status");
+    }
+    control_client_reply_free(over->reply);
+    over->reply = reply;
+    over->status = reply->status;
+    over->self = self;
+    return ERR_OK;
+}
+
+enum request { REQUEST_CHECK, REQUEST_BEGIN, REQUEST_CANCEL };
+
+static enum error_code ask(const struct over *over, enum request what, struct error *err)
+{
+    Mha__RestoreRequest request = MHA__RESTORE_REQUEST__INIT;
+    Mha__ControlReply *reply;
+    char target[160] = "";
+    enum error_code code;
+
+    snprintf(target, sizeof target, "%.80s", over->command->options.to);
+    if (over->plan.line.name.number)
+        text_append(target, sizeof target, " (line %u, %s)", over->plan.line.name.number,
+                    moment_format(over->plan.until_us).text);
+    request.node = over->self->name;
+    request.target = target;
+    request.without_primary = over->without_primary;
+    request.old_primary_is_off = over->command->options.old_primary_is_off;
+    request.check = what == REQUEST_CHECK;
+    request.cancel = what == REQUEST_CANCEL;
+    code = command_ask_agent(over->command, &request.base, REQUEST_MS, &reply, err);
+    control_client_reply_free(reply);
+    return code;
+}
+
+enum error_code over_check(const struct over *over, struct error *err)
+{
+    return ask(over, REQUEST_CHECK, err);
+}
+
+/* ---- waiting for the agents ---- */
+
+static const Mha__Restore *under_way(const struct over *over)
+{
+    const Mha__Restore *restore = over->status->state->restore;
+
+    return restore && restore->id == over->id ? restore : NULL;
+}
+
+static bool may_swap(const struct over *over)
+{
+    return under_way(over) && (under_way(over)->stopped || !over->self->in_sync);
+}
+
+static bool serves(const struct over *over)
+{
+    return over->status->state->restored_id == over->id && status_has_open_primary(over->status);
+}
+
+/* An agent that has just restarted may not have come to the restore yet. */
+static bool was_given_up(const struct over *over)
+{
+    const Mha__ClusterState *state = over->status->state;
+
+    return !under_way(over) && state->restored_id != over->id && state->next_id > over->id;
+}
+
+static enum error_code explain_giving_up(const struct over *over, struct error *err)
+{
+    const Mha__ClusterState *state = over->status->state;
+    const char *why = state->last_request_id >= over->id ? strchr(state->last_request_outcome, ':') : NULL;
+
+    return error_set(err, ERR_REFUSED, "the restore was given up%s", why ? why : "");
+}
+
+/* The agent may restart meanwhile. */
+static enum error_code wait_until(struct over *over, bool (*is_so)(const struct over *over),
+                                  struct error *err)
+{
+    uint64_t until_us = clock_now_us() + WAIT_US;
+
+    while (task_pause(POLL_US, err) == ERR_OK) {
+        bool answered = over_read_status(over, err) == ERR_OK;
+
+        if (answered && is_so(over))
+            return ERR_OK;
+        if (answered && was_given_up(over))
+            return explain_giving_up(over, err);
+        if (clock_now_us() < until_us)
+            continue;
+        return answered ? error_set(err, ERR_TIMEOUT, "the restore is not making progress: %s",
+                                    over->status->summary)
+                        : err->code;
+    }
+    return err->code;
+}
+
+/* ---- this host's files ---- */
+
+/* The lock on the data directory keeps a second command out. */
+static enum error_code take_lock(const struct over *over, int *fd, struct error *err)
+{
+    struct flock lock = {.l_type = F_WRLCK};
+    char path[PATH_MAX];
+
+    if (swap_write_note(&over->swap, RESTORE_LOCK_FILE, "", err) != ERR_OK)
+        return err->code;
+    snprintf(path, sizeof path, "%s/" RESTORE_LOCK_FILE, over->command->settings.data_dir);
+    *fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    if (*fd < 0 || fcntl(*fd, F_OFD_SETLK, &lock) != 0)
+        return error_set(err, ERR_IO, "%s cannot be locked: %s", path, strerror(errno));
+    return ERR_OK;
+}
+
+static void hold_signals(int how)
+{
+    sigset_t ending;
+
+    sigemptyset(&ending);
+    sigaddset(&ending, SIGINT);
+    sigaddset(&ending, SIGTERM);
+    sigaddset(&ending, SIGHUP);
+    sigprocmask(how, &ending, NULL);
+}
+
+/* In a child that outlives the command and its terminal: half of the files are of no use to anybody. */
+static enum error_code place(void *context, struct error *err)
+{
+    struct over *over = context;
+    struct swap *swap = &over->swap;
+    struct error ignored;
+    char note[32];
+
+    prctl(PR_SET_PDEATHSIG, 0);
+    setsid();
+    hold_signals(SIG_UNBLOCK);
+    task_begin();
+    snprintf(note, sizeof note, "%" PRIu64 "\n", over->id);
+    /* An id of no restore: a replica that gets no further is then rebuilt, whatever `rejoin` says. */
+    if (!under_way(over)->stopped && swap_write_note(swap, RESTORE_NOTE_FILE, "0\n", err) != ERR_OK)
+        return err->code;
+    if (swap_stop(swap, err) != ERR_OK || swap_write_note(swap, RESTORE_NOTE_FILE, note, err) != ERR_OK) {
+        if (!swap->was_unfinished)
+            swap_release(swap, &ignored);
+        return err->code;
+    }
+    if (swap_files(swap, false, err) != ERR_OK || swap_start(swap, err) != ERR_OK)
+        return err->code;
+    return swap_release(swap, err);
+}
+
+static enum error_code begin(struct over *over, struct error *err)
+{
+    const Mha__Restore *restore;
+
+    task_phase("taking this node out of service", 0);
+    if (ask(over, REQUEST_BEGIN, err) != ERR_OK || over_read_status(over, err) != ERR_OK)
+        return err->code;
+    restore = over->status->state->restore;
+    if (!restore || restore->node != over->self->id)
+        return explain_giving_up(over, err);
+    over->id = restore->id;
+    return wait_until(over, may_swap, err);
+}
+
+static void cancel(const struct over *over)
+{
+    struct error why;
+
+    task_clean_up();
+    if (ask(over, REQUEST_CANCEL, &why) != ERR_OK)
+        fprintf(stderr, "%s; it goes on, even if you interrupt this command again\n", why.text);
+}
+
+static enum error_code finish(struct over *over, int *lock, struct error *err)
+{
+    bool interrupted = task_check(err) != ERR_OK;
+    enum error_code code;
+
+    if (interrupted) /* while the lock still keeps the primary from stopping */
+        cancel(over);
+    io_close(lock);
+    task_phase("switching to the restored data", 0);
+    code = wait_until(over, serves, err);
+    if (code != ERR_BUSY || interrupted)
+        return code;
+    cancel(over);
+    return wait_until(over, serves, err);
+}
+
+enum error_code over_switch(struct over *over, struct error *err)
+{
+    int lock = -1;
+    bool stopped_first, placed;
+    enum error_code code = take_lock(over, &lock, err);
+
+    if (code != ERR_OK || (code = begin(over, err)) != ERR_OK) {
+        io_close(&lock);
+        fprintf(stderr, "No data was changed.\n");
+        return code;
+    }
+    stopped_first = under_way(over)->stopped;
+    hold_signals(SIG_BLOCK);
+    code = command_work_as((struct command_user){geteuid(), getegid()}, place, over, err);
+    hold_signals(SIG_UNBLOCK);
+    placed = code == ERR_OK;
+    if (placed)
+        code = finish(over, &lock, err);
+    io_close(&lock);
+    if (code == ERR_OK)
+        return ERR_OK;
+    if (placed && !was_given_up(over))
+        fprintf(stderr, "The agents carry on with the restore; mhactl status shows its outcome.\n");
+    else if (stopped_first)
+        fprintf(stderr, "%s may have no usable data now. Correct the cause, and run this command again.\n",
+                over->self->name);
+    else
+        fprintf(stderr, "The cluster keeps its data, and %s becomes a replica again automatically.\n",
+                over->self->name);
+    return code;
+}
