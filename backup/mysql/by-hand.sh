@@ -84,5 +84,5 @@ pid=''
 rm -f "$into/auto.cnf"
 sync -f "$into"
 echo "Done. Start a server on it, without a network:"
-printf ' %q' "$(type -p $server)" --no-defaults "${options[@]}" --socket=restored.sock --tmpdir=.
+printf ' %q' env -C "$into" "$(type -p $server)" --no-defaults "${options[@]}" --socket=restored.sock --tmpdir=.
 echo

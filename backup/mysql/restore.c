@@ -217,7 +217,8 @@ static enum error_code advise_on_start(struct scratch *scratch, struct text *adv
 
     text_add(&scratch->options,
              "socket=" SOCKET_FILE "\npid_file=restored.pid\nlog_error=./restored.err\ntmpdir=.\n");
-    add_word(advice, "Start a server on it, without a network:\n  ", scratch->program, "");
+    add_word(advice, "Start a server on it, without a network:\n  env -C ", directory, "");
+    add_word(advice, " ", scratch->program, "");
     add_word(advice, " --defaults-file=", directory, "/" OPTION_FILE);
     add_word(advice, " --datadir=", directory, "");
     if (user)

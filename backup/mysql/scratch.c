@@ -119,7 +119,8 @@ enum error_code scratch_open(struct scratch *scratch, const struct restore_order
                                 .memory_mb = MAX(128, MIN(wanted_mb, spare_mb)),
                                 .directory = open(order->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC),
                                 .sql = {.mariadb = mariadb, .who = "the restoring server"}};
-    if (scratch->directory < 0 || mkdirat(scratch->directory, SCRATCH_FOLDER, 0700) != 0)
+    if (scratch->directory < 0 || fchdir(scratch->directory) != 0 ||
+        mkdirat(scratch->directory, SCRATCH_FOLDER, 0700) != 0)
         return error_set(err, ERR_IO, "%s: %s", order->directory, strerror(errno));
     yield_memory();
     text_add(&scratch->options, "%s%s", safe_both, mariadb ? safe_mariadb : safe_mysql);
@@ -188,13 +189,15 @@ static enum error_code wait_for_end(const struct scratch *scratch, const struct 
 
 enum error_code scratch_finish_tool(const struct scratch *scratch, struct tool *tool, struct error *err)
 {
-    char errors[ERROR_TEXT_BYTES] = "";
+    char errors[ERROR_TEXT_BYTES] = "", own[sizeof tool->name + 8];
     enum error_code code = wait_for_end(scratch, tool, err);
 
     if (code != ERR_OK) {
         tool_stop(tool);
         return code;
     }
+    snprintf(own, sizeof own, "%s: Can't", tool->name); /* before its log is set up */
+    scratch_find_messages(tool, own, errors, sizeof errors);
     scratch_find_messages(tool, "[ERROR]", errors, sizeof errors);
     code = tool_finish(tool, TASK_FOR_EVER, err);
     if (code == ERR_IO && check_room(scratch, err) == ERR_OK && errors[0])
@@ -277,13 +280,11 @@ enum error_code scratch_pause(struct scratch *scratch, uint64_t us, struct error
 static enum error_code try_to_connect(struct scratch *scratch, struct error *err)
 {
     MYSQL *mysql = connection_new(5, scratch->order->settings->timeout_s);
-    char socket[64];
     enum error_code code = ERR_OK;
 
     if (!mysql)
         return error_set(err, ERR_NO_MEMORY, "no memory for a connection");
-    snprintf(socket, sizeof socket, "/proc/self/fd/%d/" SOCKET, scratch->directory);
-    if (mysql_real_connect(mysql, "localhost", "root", "", NULL, 0, socket, 0)) {
+    if (mysql_real_connect(mysql, "localhost", "root", "", NULL, 0, SOCKET, 0)) {
         scratch->sql.mysql = mysql;
         return ERR_OK;
     }

@@ -25,7 +25,8 @@ struct scratch {
     struct query sql; /* has all privileges */
 };
 
-/* Finds the server's program and checks its version. Call scratch_close in every case. */
+/* Changes into the directory, finds the server's program and checks its version.
+ * Call scratch_close in every case. */
 enum error_code scratch_open(struct scratch *scratch, const struct restore_order *order, bool mariadb,
                              struct error *err);
 /* Kills a server that still runs. */

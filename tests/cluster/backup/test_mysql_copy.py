@@ -17,6 +17,7 @@ from bed.backup import Backups
 from bed.host import wait_for
 
 pytestmark = pytest.mark.full
+PATIENT = "probe_timeout_ms = 120000; standstill_timeout_ms = 120000;\n"  # a restore shares the processors and the disk
 
 # Stands before the real zstd, so that the repository hangs at a known place of the stream.
 HANGING = """#!%s
@@ -35,7 +36,7 @@ sys.exit(zstd.wait())
 
 def begin(make_cluster, kind):
     """mariadb-backup holds its lock while it sends a MyISAM table."""
-    cluster = make_cluster(kind=kind)
+    cluster = make_cluster(kind=kind, profile="wan", database_extra=PATIENT)
     backups = Backups(cluster, verify_days=0)
     primary = cluster.begin(writer=False)
     primary.server.query("CREATE TABLE shop.big (i INT PRIMARY KEY, b LONGBLOB) ENGINE=" + ("MyISAM" if kind == "mariadb" else "InnoDB"),
@@ -72,7 +73,7 @@ def producers(node):
 
 
 def rebuild(cluster, node):
-    result = cluster.mhactl("rebuild", "--node", node.name, "--yes", timeout_s=180)
+    result = cluster.mhactl("rebuild", "--node", node.name, "--yes", node=node, timeout_s=180)
     assert result.returncode == 0, result.stdout + result.stderr
     wait_for("it has new files", node.server.made_anew, 120)
     cluster.wait_in_sync(120)

@@ -18,11 +18,12 @@ from bed.host import wait_for
 from bed.server import as_user
 
 pytestmark = pytest.mark.full
+PATIENT = "probe_timeout_ms = 120000; standstill_timeout_ms = 120000;\n"  # a restore shares the processors and the disk
 both = pytest.mark.parametrize("kind", ["mariadb", "mysql"])
 
 
 def begin(make_cluster, kind, writer=False, **options):
-    cluster = make_cluster(kind=kind, **options)
+    cluster = make_cluster(kind=kind, profile="wan", database_extra=PATIENT, **options)
     backups = Backups(cluster, verify_days=0)
     primary = cluster.begin(writer=writer, pace_ms=20)
     primary.server.query("CREATE DATABASE d", "CREATE TABLE d.item (i INT PRIMARY KEY, b LONGBLOB)")
@@ -98,7 +99,7 @@ def test_exact_target_with_xa_and_a_switchover(make_cluster, kind):
     backups.begin()
     server.query("XA COMMIT 'commits'", "XA ROLLBACK 'rolls-back'", "INSERT INTO d.keyless VALUES (1), (1)",
                  "CREATE USER later@localhost IDENTIFIED BY 'x'", "GRANT SELECT ON d.* TO later@localhost")
-    wait_for("a switchover", lambda: cluster.mhactl("switchover", "--to", replica.name).returncode == 0, 60, 1)
+    wait_for("a switchover", lambda: cluster.mhactl("switchover", "--to", replica.name, node=replica).returncode == 0, 60, 1)
     cluster.wait_in_sync()
     server = replica.server
     prepare(server, "open", 2)
@@ -266,7 +267,7 @@ def test_failures_name_their_cause_and_no_password_is_needed(make_cluster, kind)
 @both
 def test_one_large_transaction(make_cluster, kind):
     """MHA_LARGE_MB=1100 takes it beyond the largest packet."""
-    cluster, backups, server = begin(make_cluster, kind, database_extra="probe_timeout_ms = 120000; standstill_timeout_ms = 120000;\n",
+    cluster, backups, server = begin(make_cluster, kind,
                                      server_extra="loose_innodb_log_file_size=256M\nloose_innodb_redo_log_capacity=256M\n")
     backups.begin()
     inserts = ["INSERT INTO d.item VALUES (%d, REPEAT(RANDOM_BYTES(1024), 1024))" % i for i in range(int(os.environ.get("MHA_LARGE_MB", 80)))]
