@@ -165,22 +165,25 @@ const struct copy_entry *next_summarise(const struct line *line, uint64_t wall_u
             continue;
         if (!copy->damaged)
             out->copied_us = copy->began_us;
-        if (copy->damaged || copy->failed_us) {
-            out->failed++;
+        if (copy->damaged || copy->log_damaged) {
+            out->damaged++;
+            out->damaged_us = copy->began_us;
+            failed = copy;
+        } else if (copy->failed_us) {
             failed = copy;
         } else if (copy->verified_us && copy->verified_us <= wall_us + HOURS(24)) {
             out->verified_us = MAX(out->verified_us, copy->verified_us);
-            out->failed = 0;
+            out->damaged = 0;
+            out->damaged_us = 0;
             failed = NULL;
         }
     }
-    out->failed_us = failed ? failed->began_us : 0;
     return failed;
 }
 
 static bool lacks_copy(const struct survey *survey)
 {
-    return survey->copied_us <= survey->failed_us;
+    return survey->copied_us <= survey->damaged_us;
 }
 
 static bool wants_copy(const struct next *next, uint64_t wall_us)
@@ -189,11 +192,11 @@ static bool wants_copy(const struct next *next, uint64_t wall_us)
 
     if (!survey->line)
         return false;
-    if (MAX(survey->copied_us, survey->failed_us) < next->copy_at_us)
+    if (MAX(survey->copied_us, survey->damaged_us) < next->copy_at_us)
         return true;
     /* If every copy fails, replacing each at once would fill the repository. */
     return lacks_copy(survey) &&
-           (survey->failed < 2 || wall_us >= survey->failed_us + HOURS(6) * (survey->failed - 1));
+           (survey->damaged < 2 || wall_us >= survey->damaged_us + HOURS(6) * (survey->damaged - 1));
 }
 
 static bool wants_verification(const struct next *next, uint64_t wall_us)
@@ -201,7 +204,7 @@ static bool wants_verification(const struct next *next, uint64_t wall_us)
     const struct survey *survey = &next->survey;
 
     return next->settings->verify_days && !lacks_copy(survey) &&
-           (survey->failed || !survey->verified_us ||
+           (survey->damaged || survey->failure[0] || !survey->verified_us ||
             wall_us >= survey->verified_us + HOURS(24) * next->settings->verify_days);
 }
 
@@ -316,7 +319,7 @@ void next_surveyed(struct next *next, const struct survey *survey)
         next->jobs[JOB_PRUNE].prompted = true;
     }
     if (new_line || survey->verified_us > next->survey.verified_us ||
-        survey->failed_us > next->survey.failed_us)
+        survey->damaged_us > next->survey.damaged_us)
         forget_failures(&next->jobs[JOB_VERIFY]);
     next->survey = *survey;
 }

@@ -18,9 +18,9 @@ struct survey {
     unsigned line;                  /* 0: there is none */
     uint64_t copied_us;             /* the newest that is not damaged */
     uint64_t verified_us;           /* the last success */
-    unsigned failed;                /* so many have failed verification since the last that passed */
-    uint64_t failed_us;             /* when the newest of those began */
-    char failure[ERROR_TEXT_BYTES]; /* why it failed */
+    unsigned damaged;               /* so many, or the log after them, since the last that passed */
+    uint64_t damaged_us;            /* when the newest of those began */
+    char failure[ERROR_TEXT_BYTES]; /* why the last verification failed; "": it did not */
 };
 
 struct job_state {

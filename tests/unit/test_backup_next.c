@@ -201,6 +201,9 @@ static void test_verifications(void)
     CU_ASSERT_PTR_NULL(next_summarise(&line, NOON, &survey));
     CU_ASSERT(survey.copied_us == NOON - 2 && due(JOB_VERIFY, 0));
     copies[0].failed_us = NOON;
+CU_ASSERT_PTR_EQUAL(next_summarise(&line, NOON, &survey), &copies[0]);
+CU_ASSERT(!due(JOB_COPY, 0) && due(JOB_VERIFY, 0));
+copies[0].log_damaged = true;
     CU_ASSERT_PTR_EQUAL(next_summarise(&line, NOON, &survey), &copies[0]);
     CU_ASSERT(due(JOB_COPY, 0) && !due(JOB_VERIFY, 0));
     copies[1].whole = true;
