@@ -19,6 +19,7 @@ struct copier {
     struct line_name line;
     struct manifest manifest;
     struct piece_head head;
+    bool hopeless; /* the chain will never cover the copy */
 };
 
 static enum error_code take_lock(const struct backup_settings *settings, struct error *err)
@@ -107,7 +108,12 @@ static enum error_code choose_line(struct copier *copier, struct error *err)
     return code;
 }
 
-/* ERR_REFUSED: the chain will never cover the copy. */
+static enum error_code give_up(struct copier *copier, const char *why, struct error *err)
+{
+    copier->hopeless = true;
+    return error_set(err, ERR_REFUSED, "line %u %s; see mhactl status", copier->line.number, why);
+}
+
 static enum error_code check_covered(struct copier *copier, struct error *err)
 {
     const struct manifest *manifest = &copier->manifest;
@@ -116,7 +122,7 @@ static enum error_code check_covered(struct copier *copier, struct error *err)
 
     if (code == ERR_OK && (line.name.number != copier->line.number || line.name.epoch != copier->line.epoch ||
                            !line.piece_count))
-        code = error_set(err, ERR_REFUSED, "line %u ended during the copy", copier->line.number);
+        code = give_up(copier, "ended during the copy", err);
     else if (code == ERR_OK)
         code = repository_read_head(copier->repository, line.name, &line.pieces[line.piece_count - 1],
                                     &copier->head, err);
@@ -125,16 +131,14 @@ static enum error_code check_covered(struct copier *copier, struct error *err)
         return code;
     if (copier->head.mark != manifest->mark ||
         position_compare(&copier->head.to, &manifest->to) == POSITION_DIVERGED)
-        return error_set(err, ERR_REFUSED,
-                         "this server's history differs from that of line %u; see mhactl status",
-                         copier->line.number);
+        return give_up(copier, "has a different history from this server", err);
     if (!position_contains(&copier->head.to, &manifest->to))
         return error_set(err, ERR_TIMEOUT,
                          "the archived log has not reached the end of the copy; see mhactl status");
     if (read_beginning(copier, err) != ERR_OK)
         return err->code;
     if (!position_contains(&manifest->from, &copier->head.from))
-        return error_set(err, ERR_REFUSED, "the copy needs older log than line %u has", copier->line.number);
+        return give_up(copier, "lacks the log from the beginning of the copy", err);
     return ERR_OK;
 }
 
@@ -151,7 +155,7 @@ static enum error_code complete(struct copier *copier, struct error *err)
 
         if (code == ERR_OK)
             code = repository_put_manifest(copier->repository, copier->line, &copier->manifest, err);
-        if (code == ERR_OK || code == ERR_REFUSED ||
+        if (code == ERR_OK || copier->hopeless ||
             waited_us > SECONDS(settings->interval_s) + COPIER_PATIENCE * SECONDS(settings->timeout_s))
             return code;
         if (task_pause(MIN(PAUSE_US + waited_us / 8, SECONDS(5)), err) != ERR_OK)

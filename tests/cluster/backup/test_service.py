@@ -48,7 +48,7 @@ class Story(Backups):
         self.primary, self.replica = self.cluster.wait_primary(60, but=self.primary), self.primary
 
     def archive_goes_on(self):
-        epoch = self.cluster.status(self.primary)["epoch"]
+        epoch = self.cluster.status(self.primary)["primary"]["epoch"]
         self.wait("the new primary archives", lambda: self.files("line-*/log/*/?????????.e%d.*.age" % epoch), 15)
 
     def stuck_upload(self):
