@@ -9,9 +9,7 @@
 #include "common/base/clock.h"
 #include "common/net/control_client.h"
 
-#define PAUSE_US 250000u
-
-static const char awaiting_log[] = "waiting for the log to be archived";
+#define PAUSE_US 50000u
 
 struct copier {
     const struct command *command;
@@ -148,7 +146,8 @@ static enum error_code complete(struct copier *copier, struct error *err)
     const struct backup_settings *settings = &copier->command->settings;
     uint64_t since_us = clock_now_us();
 
-    task_phase(awaiting_log, 0);
+    task_phase(next_awaiting_log, 0);
+    state_dir_lock(settings, LOCK_OF_WAIT, NULL);
     for (;;) {
         enum error_code code = check_covered(copier, err);
         uint64_t waited_us = clock_now_us() - since_us;
@@ -158,7 +157,7 @@ static enum error_code complete(struct copier *copier, struct error *err)
         if (code == ERR_OK || copier->hopeless ||
             waited_us > SECONDS(settings->interval_s) + COPIER_PATIENCE * SECONDS(settings->timeout_s))
             return code;
-        if (task_pause(MIN(PAUSE_US + waited_us / 8, SECONDS(5)), err) != ERR_OK)
+        if (task_pause(MIN(PAUSE_US + waited_us / 4, SECONDS(5)), err) != ERR_OK)
             return err->code;
         task_advance(0);
     }
@@ -213,6 +212,6 @@ void copier_supervise(struct worker *worker, const struct status_view *view, uin
 {
     const char *why = next_why_give_way(view, epoch);
 
-    if (why && worker->running && worker->progress.phase != awaiting_log)
+    if (why && worker->running && worker->progress.phase != next_awaiting_log)
         worker_cancel(worker, why);
 }

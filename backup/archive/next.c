@@ -8,12 +8,14 @@
 #include "common/base/digest.h"
 #include "common/status/status.h"
 
-#define CLOSING_PERIOD_US 200000u
+#define HURRY_US 200000u
 #define SILENT_S 15
 #define REATTACH_US SECONDS(3)
 #define STAND_IN_US SECONDS(600) /* the host whose turn it is has not begun */
 #define LAG_MAX_MS 60000u
 #define CLOCK_SKEW_US SECONDS(60)
+
+const char next_awaiting_log[] = "waiting for the log to be archived";
 
 /* ---- the cluster ---- */
 
@@ -335,6 +337,14 @@ static bool is_time(const struct job_state *state, uint64_t now_us, uint64_t per
     return state->prompted || state->failures || now_us >= state->began_us + period_us;
 }
 
+static uint64_t archive_period_us(const Mha__StatusReply *status, uint64_t interval_us)
+{
+    for (size_t i = 0; i < status->n_nodes; i++)
+        if (has_service(status->nodes[i]) && strcmp(status->nodes[i]->backup->phase, next_awaiting_log) == 0)
+            return HURRY_US;
+    return holds_only_copy(status) ? SECONDS(1) : interval_us;
+}
+
 bool next_is_due(const struct next *next, const struct status_view *view, enum job job)
 {
     const struct job_state *state = &next->jobs[job], *survey = &next->jobs[JOB_SURVEY];
@@ -346,10 +356,10 @@ bool next_is_due(const struct next *next, const struct status_view *view, enum j
         return state->prompted || (is_time(state, now_us, next_survey_period_us(next->settings)) &&
                                    may_retry(state, now_us, SECONDS(1), MIN(3 * interval_us, SECONDS(30))));
     if (job == JOB_ARCHIVE && next->epoch && is_closing(view))
-        return state->prompted || now_us >= state->began_us + CLOSING_PERIOD_US;
+        return state->prompted || now_us >= state->began_us + HURRY_US;
     if (job == JOB_ARCHIVE)
         return next->epoch && may_retry(state, now_us, SECONDS(1) / 2, MIN(interval_us, SECONDS(10))) &&
-               is_time(state, now_us, holds_only_copy(view->status) ? SECONDS(1) : interval_us);
+               is_time(state, now_us, archive_period_us(view->status, interval_us));
 
     if (survey->running || survey->prompted || survey->failures || !status_view_is_fresh(view) ||
         !status_view_self(view) || !may_retry(state, now_us, MIN(2 * interval_us, SECONDS(20)), HOURS(1)))

@@ -13,6 +13,9 @@
 
 enum job { JOB_ARCHIVE, JOB_SURVEY, JOB_COPY, JOB_VERIFY, JOB_PRUNE, JOB_COUNT };
 
+/* The last phase of a copy. The primary hurries while a host reports it. */
+extern const char next_awaiting_log[];
+
 /* The whole copies of the newest line. Times are wall clock; 0: never. */
 struct survey {
     unsigned line;                  /* 0: there is none */

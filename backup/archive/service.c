@@ -137,7 +137,9 @@ static void start(struct service *service, enum job job, uint64_t now_us)
 static void describe_progress(const struct service *service, Mha__BackupState *state)
 {
     if (service->next.copying_by_hand)
-        state->phase = (char *)jobs[JOB_COPY].name;
+        state->phase =
+            (char *)(state_dir_holder(&service->command->settings, LOCK_OF_WAIT) ? next_awaiting_log
+                                                                                 : jobs[JOB_COPY].name);
     for (enum job job = JOB_COPY; job <= JOB_VERIFY; job++) {
         const struct progress *progress = &service->workers[job].progress;
 
@@ -217,7 +219,7 @@ static void on_tick(evutil_socket_t fd, short what, void *context)
         return;
     }
     status_watch_view(service->watch, &view);
-    if (view.now_us >= service->looked_us + SECONDS(1))
+    if (view.now_us >= service->looked_us + TICK_US)
         look_at_host(service, &view);
     next_observe(&service->next, &view);
     copier_supervise(&service->workers[JOB_COPY], &view, service->epochs[JOB_COPY]);

@@ -1,4 +1,4 @@
-/* state_dir.h - this host's own files: two locks, and a spool of one piece.
+/* state_dir.h - this host's own files: locks, and a spool of one piece.
  *
  * An upload that fails may still arrive. So a name, once tried, is only ever sent with the same content. */
 #ifndef MHA_BACKUP_ARCHIVE_STATE_DIR_H
@@ -10,6 +10,7 @@
 
 #define LOCK_OF_SERVICE "service.lock"
 #define LOCK_OF_COPY "copy.lock"
+#define LOCK_OF_WAIT "wait.lock" /* tells the service that the copy only lacks its log */
 
 /* Held until this process ends, and not by its children. ERR_BUSY: another has it. */
 enum error_code state_dir_lock(const struct backup_settings *settings, const char *lock, struct error *err);

@@ -90,6 +90,9 @@ static void test_the_primary_archives(void)
     run(JOB_ARCHIVE, "");
     CU_ASSERT(!due(JOB_ARCHIVE, 9) && due(JOB_ARCHIVE, 1));
     run(JOB_ARCHIVE, "");
+    backups[DB2].phase = next_awaiting_log;
+    CU_ASSERT(due(JOB_ARCHIVE, 0.25));
+    backups[DB2].phase = "";
     sync_set.acks = 0;
     CU_ASSERT(!due(JOB_ARCHIVE, 1));
     nodes[DB2].reachable = nodes[DB3].reachable = false;
@@ -201,9 +204,9 @@ static void test_verifications(void)
     CU_ASSERT_PTR_NULL(next_summarise(&line, NOON, &survey));
     CU_ASSERT(survey.copied_us == NOON - 2 && due(JOB_VERIFY, 0));
     copies[0].failed_us = NOON;
-CU_ASSERT_PTR_EQUAL(next_summarise(&line, NOON, &survey), &copies[0]);
-CU_ASSERT(!due(JOB_COPY, 0) && due(JOB_VERIFY, 0));
-copies[0].log_damaged = true;
+    CU_ASSERT_PTR_EQUAL(next_summarise(&line, NOON, &survey), &copies[0]);
+    CU_ASSERT(!due(JOB_COPY, 0) && due(JOB_VERIFY, 0));
+    copies[0].log_damaged = true;
     CU_ASSERT_PTR_EQUAL(next_summarise(&line, NOON, &survey), &copies[0]);
     CU_ASSERT(due(JOB_COPY, 0) && !due(JOB_VERIFY, 0));
     copies[1].whole = true;

@@ -29,7 +29,7 @@ class Story(Backups):
         self.primary = self.cluster.begin(pace_ms=20)
         self.replica = self.cluster.other(self.primary)
         self.begin()
-        self.wait("the copy is verified", lambda: self.state().get("verified_us"))
+        self.wait("the copy is verified", lambda: self.state().get("verified"))
 
     def lines(self):
         return len(self.files("line-*"))
@@ -39,7 +39,7 @@ class Story(Backups):
 
     def wait_told(self, node, words):
         self.wait("%s reports: %s" % (node.name, words), lambda: any(
-            n["name"] == node.name and words in str(n["backup"]) for n in self.cluster.status(node)["nodes"]))
+            fault["node"] == node.name and words in fault["problem"] for fault in self.state()["faults"]))
 
     def writes_go_on(self):
         self.cluster.wait_acknowledged(wire.now_ns(), 60, count=20)
@@ -141,12 +141,12 @@ def test_a_void_tail_is_neither_archived_nor_acknowledged(run, make_cluster, kin
     story = Story(run, make_cluster, kind)
     cluster, old = story.cluster, story.primary
     cluster.stop_writer()
-    story.mhactl("pause", "--for", "15s", node=old)
+    story.mhactl("pause", "--length", "15000", node=old)
     old.host.cut()
     with pytest.raises(ERRORS):
         insert(old, -1, timeout_s=4)
     assert old.server.waiting_commits()
-    assert cluster.status(old)["backup"]["archived_us"] > (time.time() - 3) * 1e6
+    assert cluster.status(old)["backup"]["archived"]["age_s"] < 3
     story.failed_over()
     story.archive_goes_on()
     cluster.start_writer(20, keys_above=10 ** 6)
@@ -237,15 +237,15 @@ def test_repository_full_hung_and_gone(run, make_cluster, kind):
 @ON_ALL
 def test_now_damage_take_over_and_off(run, make_cluster, kind):
     story = Story(run, make_cluster, kind)
-    first = story.state()["copied_us"]
+    first = story.time_of("copied")
     assert [path.endswith(story.replica.name) for path in story.copies()] == [True]
     assert "is complete in line 1" in story.mhactl("backup", "now", node=story.primary).stdout
-    story.wait("the status shows it", lambda: story.state()["copied_us"] > first, 3)
+    story.wait("the status shows it", lambda: story.time_of("copied") > first, 3)
 
-    verified = story.state()["verified_us"]
+    verified = story.time_of("verified")
     os.truncate(next(pathlib.Path(story.copies()[-1]).glob("*.0000")), 1000)
     assert story.mhactl("backup", "verify", check=False).returncode == 1
-    story.wait("a new copy is made and verified", lambda: story.state()["verified_us"] > verified)
+    story.wait("a new copy is made and verified", lambda: story.time_of("verified") > verified)
 
     # The primary may not write while the repository has another owner.
     story.mhactl("backup", "init", story.repository, "--take-over", node=story.replica)
