@@ -97,7 +97,7 @@ enum error_code backup_now(struct command *command, struct error *err)
     now.watch = status_watch_new(base, command->settings.observe_socket);
     if (now.watch && program_watch_signals(&signals, base, on_signal, &now.worker)) {
         status_watch_on_news(now.watch, on_status, &now);
-        worker_run(&now.worker);
+        worker_launch(&now.worker);
         event_base_dispatch(base);
         worker_close(&now.worker);
         service_notify(&command->settings);

@@ -131,7 +131,7 @@ static void start(struct service *service, enum job job, uint64_t now_us)
     worker->patience_us = MARGIN_US + (SECONDS(service->command->settings.timeout_s) * jobs[job].patience
                                        << MIN(service->timeouts[job], 3));
     next_began(&service->next, job, now_us);
-    worker_run(worker);
+    worker_launch(worker);
 }
 
 static void describe_progress(const struct service *service, Mha__BackupState *state)

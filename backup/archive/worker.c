@@ -197,7 +197,7 @@ bool worker_is_ready(const struct worker *worker)
     return !worker->running && !worker->leaving;
 }
 
-void worker_run(struct worker *worker)
+void worker_launch(struct worker *worker)
 {
     struct error err;
 

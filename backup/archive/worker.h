@@ -12,7 +12,7 @@ struct worker {
     struct event_base *base;
     void *context;
     enum error_code (*work)(void *context, struct error *err); /* in the process */
-    /* Once for each worker_run, from the loop or from that call. err->text is "" after success. */
+    /* Once for each worker_launch, from the loop or from that call. err->text is "" after success. */
     void (*done)(struct worker *worker, const struct error *err);
     void (*show)(const struct progress *progress); /* may be NULL */
     void *result; /* copied back from the process when `work` returns; may be NULL */
@@ -33,7 +33,7 @@ struct worker {
 
 /* false while it runs, and until a process that should end has gone: the kernel may hold it for ever. */
 bool worker_is_ready(const struct worker *worker);
-void worker_run(struct worker *worker);
+void worker_launch(struct worker *worker);
 /* Asks the process, if any, to end, and kills it if it does not. `why` is a literal. */
 void worker_cancel(struct worker *worker, const char *why);
 /* Kills the process, if any, without calling `done`. */

@@ -43,7 +43,7 @@ static void begin(enum error_code (*work)(void *, struct error *), uint64_t pati
                              .result_size = sizeof runs,
                              .patience_us = patience_us};
     outcomes = 0;
-    worker_run(&worker);
+    worker_launch(&worker);
 }
 
 static enum error_code await(void)
@@ -64,12 +64,12 @@ static void test_it_remembers_until_it_dies(void)
 {
     begin(count, 60000000);
     CU_ASSERT(await() == ERR_OK && runs == 1);
-    worker_run(&worker);
+    worker_launch(&worker);
     CU_ASSERT(await() == ERR_IO && runs == 2);
-    worker_run(&worker);
+    worker_launch(&worker);
     await();
     CU_ASSERT_STRING_EQUAL(outcome.text, "the worker process was ended by signal 9");
-    worker_run(&worker);
+    worker_launch(&worker);
     CU_ASSERT(await() == ERR_OK && runs == 1);
     end(4);
 }
