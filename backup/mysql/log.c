@@ -131,6 +131,8 @@ static enum error_code seek(struct fetch *fetch, struct query *reader, struct lo
                             struct error *err)
 {
     char(*files)[LOG_FILE_BYTES] = NULL, history[QUERY_TEXT_BYTES];
+    /* SHOW BINLOG EVENTS needs BINLOG MONITOR on MariaDB, and REPLICATION SLAVE on MySQL. */
+    struct query *allowed = reader->mariadb ? &fetch->own : reader;
     struct position before;
     unsigned count = 0;
     bool found = false;
@@ -139,7 +141,7 @@ static enum error_code seek(struct fetch *fetch, struct query *reader, struct lo
     if (count)
         strcpy(fetch->newest, files[count - 1]);
     while (code == ERR_OK && count && !found) {
-        code = log_files_read_history(reader, files[--count], history, sizeof history, &found, err);
+        code = log_files_read_history(allowed, files[--count], history, sizeof history, &found, err);
         found =
             found && log_files_parse_history(history, &before) && gtid_covers(&fetch->head->from, &before);
         task_advance(0);
