@@ -267,7 +267,11 @@ void api_accept(struct agent *agent, const Mha__ControlRequest *asked, char *err
         sound = accept_rebuild(agent, asked->rebuild, &request, &command, error, size);
         break;
     case MHA__CONTROL_REQUEST__BODY_RESTORE:
-        sound = accept_restore(agent, asked->restore, &command, error, size) && !asked->restore->check;
+        sound = accept_restore(agent, asked->restore, &command, error, size);
+        if (sound && asked->restore->check) {
+            snprintf(message, message_size, "nothing is blocking a restore");
+            return;
+        }
         break;
     case MHA__CONTROL_REQUEST__BODY_PRIORITY:
         request = (struct policy_request){.kind = POLICY_REQUEST_PRIORITY,

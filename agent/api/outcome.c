@@ -192,6 +192,7 @@ bool outcome_seen(const struct agent *agent, struct outcome *outcome, char *erro
         snprintf(message, message_size, "the pause is over");
         return agent->state.pause.id != outcome->pause_before;
     case MHA__CONTROL_REQUEST__BODY_RESTORE:
+        snprintf(message, message_size, "the restore has %s", agent->state.restore.id ? "begun" : "ended");
         return agent->state.restore.id != outcome->restore_before;
     case MHA__CONTROL_REQUEST__BODY_VIP:
         return vip_set_seen(agent, &outcome->vip, error, error_size, message, message_size);
