@@ -233,6 +233,9 @@ PERMIT_O := $(patsubst %,$(BUILD)/dbworker/%.o,write_permit lease timeouts)
 POSTGRES_VALUES_O := $(patsubst %,$(BUILD)/db/postgres/%.o,rule timeline)
 $(BUILD)/tests/unit/test_postgres_values: %: %.o $(POSTGRES_VALUES_O) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit
+WAL_READER_O := $(patsubst %,$(BUILD)/backup/postgres/%.o,wal entries names history) $(BUILD)/db/postgres/timeline.o $(BUILD)/tests/unit/wal_stream.o
+$(BUILD)/tests/unit/test_postgres_wal: %: %.o $(WAL_READER_O) $(DB_LIB) $(COMMON_LIB)
+	$(link) -lcunit
 $(BUILD)/tests/sim/test_%: $(BUILD)/tests/sim/test_%.o $(BUILD)/vipd/lease.o $(PERMIT_O) $(POSTGRES_VALUES_O) $(SIM_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz -Wl,--wrap=getrandom
 

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <pwd.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -131,16 +132,23 @@ static void add_word(struct text *text, const char *before, const char *word)
     text_add(text, "%s", quote);
 }
 
+/* Unless the operator, whose process is our parent, is the server's user already. */
+static void add_change_of_user(struct text *text)
+{
+    const struct passwd *entry = getpwuid(geteuid());
+
+    if (entry && kill(getppid(), 0) != 0)
+        text_add(text, " runuser -u %s --", entry->pw_name);
+}
+
+/* They run inside the directory, so that its length and characters do not matter to pg_ctl and libpq. */
 static void add_commands(const struct pg_restore *restore, struct text *advice)
 {
     const char *directory = restore->order->directory;
-    const struct passwd *entry = getpwuid(geteuid());
     struct text start = {0};
-    char number[16];
 
-    /* From inside the directory, its length and characters do not matter to pg_ctl and libpq. */
-    snprintf(number, sizeof number, "#%u", geteuid());
-    add_word(&start, "  sudo -u ", entry ? entry->pw_name : number);
+    text_add(&start, " ");
+    add_change_of_user(&start);
     add_word(&start, " env -C ", directory);
     add_word(&start, " ", restore->programs);
     if (!start.failed) {

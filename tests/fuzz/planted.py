@@ -21,6 +21,7 @@ PLANTED = {
     "membership": ("common/group/membership.c", "if (group_membership_by_id(membership, member->id))", "if (0)"),
     "peer": ("common/group/wire.c", "if (message->n_entries > RAFT_APPEND_ENTRIES_MAX)", "if (0)"),
     "position": ("db/position/gtid_list.c", "if (position->count == POSITION_ITEMS_MAX)", "if (0)"),
+    "postgres": ("backup/postgres/wal.c", "if (flags & PAGE_OVERWRITES) {", "if (0) {"),
     "raft": ("common/raft/append.c", "commit = message->commit < match ? message->commit : match", "commit = message->commit"),
     "rebuild": ("rebuild/chunks.c", "    if (length == FAILED)\n        return read_failure(stream, err);\n    if (length > size || length > CHUNK_BYTES_MAX)", "    if (length > size || length > CHUNK_BYTES_MAX)\n        return ERR_OK;\n    if (0)"),
     "reply": ("common/status/status.c", "DOMAINS_SHOWN_MAX * DOMAIN_END_BYTES", "DOMAINS_SHOWN_MAX * 48"),

@@ -112,6 +112,8 @@ static void test_proof(void)
 static void test_slot_names(void)
 {
     static const char *const nodes[] = {"db_1",
+                                        "archive",
+                                        &PG_BACKUP_SLOT[sizeof "mha4rdb_" - 1],
                                         "db-1",
                                         "db.1",
                                         "DB_1",
@@ -122,6 +124,7 @@ static void test_slot_names(void)
     for (size_t i = 0; i < sizeof nodes / sizeof nodes[0]; i++) {
         pg_slot_name(nodes[i], names[i]);
         CU_ASSERT_TRUE(strlen(names[i]) <= 63);
+        CU_ASSERT_STRING_NOT_EQUAL(names[i], PG_BACKUP_SLOT);
         CU_ASSERT_EQUAL(strspn(names[i], "abcdefghijklmnopqrstuvwxyz0123456789_"), strlen(names[i]));
         CU_ASSERT_EQUAL(strncmp(names[i], "mha4rdb_", 8), 0);
         for (size_t j = 0; j < i; j++)

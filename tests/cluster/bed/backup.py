@@ -39,6 +39,11 @@ class Backups:
         self.folder = os.path.join(self.repository, "shop")
         self.key = os.path.join(cluster.data[0].host.dir, "etc/backup.key")
         self.numbers = itertools.count(1)
+        self.with_names = []  # before a command: PostgreSQL's single-user mode wants a user who has a name
+        if cluster.kind == "postgresql":
+            users = {"root": 0, "postgres": self.run.users.database, "mha4rdb": self.run.users.agent}
+            names = cluster.client.file("passwd", "".join("{0}:x:{1}:{1}::/:/bin/sh\n".format(*user) for user in users.items()))
+            self.with_names = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/passwd && exec "$@"', names]
         for node in cluster.data:
             self.configure(node, **keys)
 
@@ -73,7 +78,8 @@ class Backups:
     def command(self, node, *arguments):
         """The command line of mhactl, as root in that host's network."""
         env = {**settings.environments(self.cluster, node, self.run.users.agent)[0], "MHACTL_BACKUP_CONF": self.conf(node)}
-        return node.host.enter("env", *("%s=%s" % item for item in env.items()), node.host.program("mhactl"), "-s", node.control, *arguments)
+        return node.host.enter(*self.with_names, "env", *("%s=%s" % item for item in env.items()),
+                               node.host.program("mhactl"), "-s", node.control, *arguments)
 
     def mhactl(self, *arguments, node=None, check=True, answer="", timeout_s=240):
         node = node or next(n for n in self.cluster.data if n.host.pid)

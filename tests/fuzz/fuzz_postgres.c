@@ -1,0 +1,83 @@
+/* PostgreSQL's WAL, as a backup reads it (backup/postgres/wal.h, entries.h, names.h).
+ * fuzz: runs=20000 max_len=600
+ *
+ * The input describes records, which get valid checksums and tiny pages. All of them are found, however the
+ * stream is divided. After a byte is changed, none is found that was not written. */
+#include <sys/param.h>
+
+#include "backup/postgres/names.h"
+#include "tests/fuzz/fuzz.h"
+#include "tests/unit/wal_stream.h"
+
+#define RECORDS_MAX 64
+
+static struct wal_entries entries;
+static uint64_t begins[RECORDS_MAX], ends[RECORDS_MAX], last_entry;
+static unsigned written, found;
+
+static bool see_entry(void *context, const struct wal_entry *entry)
+{
+    char text[128];
+
+    (void)context;
+    FUZZ_CHECK(last_entry <= entry->before && entry->before <= entry->begin && entry->begin < entry->end,
+               "entries come in order");
+    last_entry = entry->end;
+    wal_entry_describe(entry, text, sizeof text);
+    wal_entry_may_redefine(entry, text);
+    return true;
+}
+
+static bool see_record(void *context, const struct wal_record *record)
+{
+    while (found < written && begins[found] < record->begin && *(bool *)context)
+        found++;
+    FUZZ_CHECK(found < written && record->begin == begins[found] && record->end == ends[found],
+               "a record is found where it was written");
+    found++;
+    return wal_entries_add(&entries, record);
+}
+
+static bool read_all(const struct wal_stream *stream, size_t portion, bool damaged)
+{
+    static struct wal_walk walk;
+    enum error_code code =
+        wal_walk_begin(&walk, &stream->format, WAL_STREAM_START, see_record, &damaged, NULL);
+
+    entries = (struct wal_entries){.major = stream->format.major, .visit = see_entry};
+    last_entry = found = 0;
+    for (size_t at = 0; at < stream->bytes.size && code == ERR_OK; at += portion)
+        code = wal_walk_add(&walk, stream->bytes.data + at, MIN(portion, stream->bytes.size - at), NULL);
+    wal_entries_flush(&entries, 1);
+    return code == ERR_OK && found == written && walk.whole == ends[written - 1];
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static const unsigned types[] = {
+        WAL_COMMIT | 0x80,          WAL_COMMIT, WAL_PREPARE,         WAL_ABORT | 0x80,
+        WAL_COMMIT_PREPARED | 0x80, WAL_DELETE, WAL_UPDATE_IN_PLACE, WAL_SWITCH};
+    struct fuzz_input input = {data, size};
+    unsigned shape = fuzz_u8(&input), portion = fuzz_u8(&input) + 1u, place = fuzz_u16(&input),
+             change = fuzz_u8(&input);
+    struct wal_stream stream = {.format = {15 + shape % 4, 64u << shape / 4 % 2, 256}};
+
+    for (written = 0; input.left > 0 && written < RECORDS_MAX; written++) {
+        unsigned control = fuzz_u8(&input);
+        size_t length;
+        const uint8_t *body = fuzz_take(&input, fuzz_u8(&input), &length);
+
+        if (control & 8)
+            wal_stream_crash(&stream);
+        begins[written] =
+            wal_stream_add(&stream, types[control % 8], control / 16 * ENTRIES_OPEN_MAX, body, length);
+        ends[written] = wal_stream_end(&stream);
+    }
+    if (written > 0) {
+        FUZZ_CHECK(read_all(&stream, portion, false), "every record is found");
+        stream.bytes.data[place % stream.bytes.size] ^= (char)change;
+        read_all(&stream, portion, true);
+    }
+    text_free(&stream.bytes);
+    return 0;
+}
