@@ -1,5 +1,6 @@
 """mhactl setup --from and mhactl join --from. Each host gets a copy of the repository, in the place of a shared mount."""
 
+import datetime
 import time
 
 import pytest
@@ -18,11 +19,11 @@ pytestmark = pytest.mark.parametrize("server", SERVERS)
 
 
 def wait_archived(host):
-    then_us = (time.time() + 1.5) * 1e6
+    then = time.time() + 1.5
 
     def archived():
         backup = (host.status() or {}).get("backup") or {}
-        return backup.get("copied_us") and (backup.get("archived_us") or 0) > then_us
+        return backup.get("copied") and backup["archived"] and datetime.datetime.fromisoformat(backup["archived"]["at"]).timestamp() > then
 
     wait_for("the archive catches up", archived, 180, 1)
 
