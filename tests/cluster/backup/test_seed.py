@@ -44,7 +44,7 @@ def begin(make_cluster, kind):
 
 def switch_over(cluster, old):
     cluster.wait_in_sync()
-    result = cluster.mhactl("switchover")
+    result = cluster.mhactl("switchover", node=old)
     assert result.returncode == 0, result.stderr
     cluster.wait_primary(but=old)
     cluster.wait_in_sync()
@@ -89,7 +89,7 @@ def test_killed_with_half_of_the_files_moved(make_cluster, kind):
     assert "from a backup already" in refused(backups, node)
     process.kill()
     process.wait()
-    wait_for("the status shows it", lambda: "did not finish" in cluster.mhactl("status").stdout, 30)
+    wait_for("the status shows it", lambda: "did not finish" in cluster.mhactl("status", node=node).stdout, 30)
     assert not node.server.answers()
 
     backups.mhactl(*rebuild(node), node=node)
