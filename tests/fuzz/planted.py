@@ -25,6 +25,7 @@ PLANTED = {
     "raft": ("common/raft/append.c", "commit = message->commit < match ? message->commit : match", "commit = message->commit"),
     "rebuild": ("rebuild/chunks.c", "    if (length == FAILED)\n        return read_failure(stream, err);\n    if (length > size || length > CHUNK_BYTES_MAX)", "    if (length > size || length > CHUNK_BYTES_MAX)\n        return ERR_OK;\n    if (0)"),
     "reply": ("common/status/status.c", "DOMAINS_SHOWN_MAX * DOMAIN_END_BYTES", "DOMAINS_SHOWN_MAX * 48"),
+    "repository": ("backup/repository/chain.c", "return piece->epoch == next->previous_epoch;", "return true;"),
     "sealed": ("common/store/fileio.c", "if (le32toh(crc) != sealed_crc(bytes, whole - SEALED_HEADER_BYTES))", "if (0)"),
     "tls": ("common/net/net.c", "return strcmp(a, b);", "return strncmp(a, b, strlen(b));"),
     "vip": ("agent/vip/vip.c", "if (strcmp(message->address, vip->address) != 0)", "if (0)"),

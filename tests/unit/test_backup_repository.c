@@ -1,0 +1,258 @@
+/* A repository in a directory, with the real zstd and age. */
+#include <CUnit/Basic.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "backup/base/task.h"
+#include "backup/repository/internal.h"
+#include "backup/repository/inventory.h"
+#include "common/base/io.h"
+
+#define SHELL(...) CU_ASSERT(system(path_format(__VA_ARGS__).text) == 0)
+#define FAILS(call, code, words) CU_ASSERT(is(call, code, words))
+#define OK(call) CU_ASSERT_FATAL(is(call, ERR_OK, ""))
+
+static struct backup_settings settings = {.key_file = "key", .timeout_s = 60};
+static struct repository *repository;
+static struct line_name first;
+static struct error err;
+
+static bool is(enum error_code code, enum error_code expected, const char *words)
+{
+    if (code == expected && strstr(err.text, words))
+        return true;
+    printf("\ncode %d: %s", code, err.text);
+    return false;
+}
+
+static void begin(const char *cluster)
+{
+    repository_close(repository);
+    strcpy(settings.cluster, cluster);
+    strcpy(settings.identity, "aa");
+    OK(repository_open(&settings, &repository, &err));
+    OK(repository_claim(repository, &(struct repository_owner){"aa", "mariadb"}, &err));
+    OK(repository_next_line(repository, 5, &first, &err));
+}
+
+static struct position at(uint64_t sequence)
+{
+    return (struct position){.count = 1, .items = {{0, 1, sequence}}};
+}
+
+/* Piece N leads from transaction N to N + 1, at second 10 N. */
+static enum error_code put(struct line_name line, uint64_t number, uint64_t epoch, const char *content)
+{
+    struct piece_head head = {at(number), at(number + 1), .mark = UINT64_MAX, .detail = "a=\"b c\""};
+    struct piece_name name = {number, epoch, 5, number * 10 * SECOND_US, 0};
+    int plain = io_memory_file("plain", content), packed = io_memory_file("packed", "");
+    enum error_code code = repository_pack_piece(repository, &head, plain, packed, &err);
+
+    code = code ?: repository_put_piece(repository, line, &name, packed, &err);
+    close(plain);
+    close(packed);
+    return code;
+}
+
+/* `expected` is what comes before the end or the error. */
+static enum error_code read_log(const char *expected)
+{
+    struct piece_reader *reader;
+    struct piece_head head;
+    enum error_code code;
+    struct line line;
+    char text[64] = "";
+    int plain;
+
+    OK(repository_read_line(repository, first, false, &line, &err));
+    reader = piece_reader_new(repository, &line, 0, line.piece_count);
+    while (!(code = piece_reader_next(reader, &head, &plain, &err)) && plain >= 0) {
+        CU_ASSERT(read(plain, text + strlen(text), 4) >= 0);
+        CU_ASSERT(head.mark == UINT64_MAX && strcmp(head.detail, "a=\"b c\"") == 0);
+        close(plain);
+    }
+    CU_ASSERT_STRING_EQUAL(text, expected);
+    piece_reader_free(reader);
+    line_free(&line);
+    return code;
+}
+
+static void test_pieces(void)
+{
+    static const char *const contents[] = {"a", "", "c", "d", "e", "f"};
+
+    begin("pieces");
+    for (unsigned i = 0; i < 6; i++)
+        OK(put(first, i + 1, 5, contents[i]));
+    OK(read_log("acdef"));
+    SHELL("set -e; for p in pieces/*/log/*/*; do age -d -i key $p | zstd -d; done >out; grep -qx acdef out");
+    SHELL("truncate -s -1 pieces/*/log/*/*06.e*");
+    FAILS(read_log("acde"), ERR_CORRUPT, "000000006.e5.e5.19700101T000100Z.zst.age: damaged");
+    SHELL("cp pieces/*/log/*/*01.e* pieces/*/log/*/*05.e*");
+    FAILS(read_log("acd"), ERR_CORRUPT, "does not begin where");
+    SHELL("rm pieces/*/log/*/*04.e*");
+    FAILS(read_log("ac"), ERR_CORRUPT, "piece 4 is missing");
+    SHELL("head -c 3000000 /dev/zero | tee pieces/*/log/*/*03.e* >/dev/null");
+    FAILS(read_log("a"), ERR_CORRUPT, "damaged");
+    SHELL("rm -r pieces");
+    FAILS(put(first, 7, 5, "g"), ERR_IO, "No such file");
+    FAILS(repository_check_owner(repository, &err), ERR_REFUSED, "mounted");
+}
+
+static enum error_code get(const struct manifest *manifest, const char *path)
+{
+    int out = creat(path, 0600);
+    enum error_code code = repository_get_stream(repository, first, manifest, 0, out, &err);
+
+    close(out);
+    return code;
+}
+
+static void test_copies(void)
+{
+    static struct manifest manifest = {.node = "db2", .mark = UINT64_MAX, .detail = "a=\"\\x0a\""}, again;
+    static char buffer[100000];
+    struct stream_writer *writer;
+    int in;
+
+    begin("copies");
+    SHELL("head -c 5000000 /dev/urandom >data");
+    in = open("data", O_RDONLY);
+    repository->part_bytes = 2 << 20;
+    manifest_set_name(&manifest);
+    OK(stream_writer_open(repository, first, &manifest, "base", &writer, &err));
+    for (ssize_t got; (got = read(in, buffer, 1 + (size_t)rand() % sizeof buffer)) > 0;)
+        OK(stream_writer_add(writer, buffer, (size_t)got, &err));
+    OK(stream_writer_finish(writer, &err));
+    stream_writer_free(writer);
+    close(in);
+    OK(repository_put_manifest(repository, first, &manifest, &err));
+    OK(repository_read_manifest(repository, first, manifest.name, &again, &err));
+    CU_ASSERT(again.streams[0].parts == 3 && memcmp(&manifest, &again, sizeof again) == 0);
+    OK(get(&again, "out"));
+    SHELL("cmp data out");
+    FAILS(get(&again, "/dev/full"), ERR_IO, "No space");
+
+    SHELL("cat copies/*/copy/*/base.* | age -d -i key | zstd -d | cmp - data");
+    SHELL("rm copies/*/copy/*/base.0002");
+    FAILS(get(&again, "out"), ERR_CORRUPT, "base.0002: the file is missing");
+    FAILS(repository_put_manifest(repository, first, &manifest, &err), ERR_CORRUPT, "missing");
+    SHELL("cd copies/*/copy/* && echo damage | dd of=base.0000 seek=9 conv=notrunc status=none");
+    FAILS(get(&again, "out"), ERR_CORRUPT, "base.*: damaged");
+    SHELL("cd copies/*/copy/* && rm base.0000 && mkfifo base.0000");
+    settings.timeout_s = 1;
+    FAILS(get(&again, "out"), ERR_TIMEOUT, "base.0000: no progress");
+    settings.timeout_s = 60;
+    SHELL("sed -i 's/\"format\": 1/\"format\": 2/' copies/*/copy/*/manifest.json");
+    FAILS(repository_read_manifest(repository, first, manifest.name, &again, &err), ERR_NEWER, "upgrade");
+    FAILS(repository_remove_copy(repository, first, "", &err), ERR_INVALID, "");
+    OK(repository_remove_copy(repository, first, manifest.name, &err));
+    SHELL("test ! -e copies/line-*");
+}
+
+static void test_a_copy_is_found_by_position_whatever_its_clock(void)
+{
+    struct manifest manifest = {.from = at(4), .to = at(6)};
+    struct span needs;
+    struct line line;
+
+    begin("clock");
+    for (unsigned i = 1; i <= 9; i++)
+        OK(i == 2 ? ERR_OK : put(first, i, 5, ""));
+    OK(repository_read_line(repository, first, false, &line, &err));
+    for (unsigned second = 0; second <= 100; second += 50) {
+        manifest.began_us = manifest.ended_us = second * SECOND_US;
+        OK(inventory_locate(repository, &line, &manifest, &needs, &err));
+        CU_ASSERT(line.pieces[needs.first].number <= 4 && line.pieces[needs.last].number >= 5);
+    }
+    manifest.from = at(2);
+    FAILS(inventory_locate(repository, &line, &manifest, &needs, &err), ERR_CORRUPT, "missing");
+    line_free(&line);
+}
+
+static unsigned current_line(void)
+{
+    struct line_name *names;
+    unsigned number;
+    size_t count;
+
+    OK(repository_list_lines(repository, &names, &count, &err));
+    number = names[count - 1].number;
+    free(names);
+    return number;
+}
+
+static void test_lines_and_owners(void)
+{
+    struct line_name late, taken;
+
+    begin("lines");
+    OK(put(first, 999, 7, ""));
+    OK(put(first, 1000, 5, ""));
+    OK(repository_next_line(repository, 6, &late, &err));
+    OK(put(late, 1, 6, ""));
+    CU_ASSERT(late.number == 2 && current_line() == 1);
+
+    FAILS(repository_claim(repository, &(struct repository_owner){"00", "mysql"}, &err), ERR_REFUSED,
+          "mariadb");
+    OK(repository_claim(repository, &(struct repository_owner){"00", "mariadb"}, &err));
+    FAILS(repository_next_line(repository, 8, &taken, &err), ERR_REFUSED, "another cluster");
+    strcpy(settings.identity, "00");
+    OK(repository_next_line(repository, 1, &taken, &err));
+    OK(put(taken, 1, 1, ""));
+    late.number = 4;
+    OK(put(late, 1, 9, ""));
+    CU_ASSERT(current_line() == 3 && repository_owns_line(repository, taken) &&
+              !repository_owns_line(repository, late));
+    settings.cluster[0] = '\0';
+    FAILS(repository_find_cluster(&settings, &err), ERR_REFUSED, "several clusters");
+}
+
+static enum error_code try_key(const char *command)
+{
+    struct backup_settings other = settings;
+    struct repository *opened;
+    enum error_code code;
+
+    SHELL("(%s) <key >saved 2>/dev/null", command);
+    strcpy(other.key_file, "saved");
+    code = repository_open(&other, &opened, &err) ?: repository_check_owner(opened, &err);
+    repository_close(opened);
+    return code;
+}
+
+static void test_keys(void)
+{
+    begin("keys");
+    OK(try_key("printf '\\357\\273\\277%s ' $(tail -n 1)"));
+    OK(try_key("sed 's/$/\\r/' | iconv -t UTF-16"));
+    FAILS(try_key("age-keygen"), ERR_REFUSED, "wrong key");
+    FAILS(try_key("age-keygen -y"), ERR_INVALID, "not a key");
+    FAILS(try_key("cat; age-keygen"), ERR_INVALID, "several keys");
+    FAILS(try_key("head -c -3"), ERR_INVALID, "72 characters");
+    FAILS(try_key("sed 's/......$/QQQQQQ/'"), ERR_INVALID, "mistyped");
+}
+
+int main(void)
+{
+    CU_pSuite suite;
+    unsigned failures;
+
+    strcpy(settings.repository, "/tmp/mha4rdb-repository-XXXXXX");
+    if (!mkdtemp(settings.repository) || chdir(settings.repository) != 0 || system("age-keygen -o key") != 0)
+        return 1;
+    task_begin();
+    CU_initialize_registry();
+    suite = CU_add_suite("backup: repository", NULL, NULL);
+    CU_ADD_TEST(suite, test_pieces);
+    CU_ADD_TEST(suite, test_copies);
+    CU_ADD_TEST(suite, test_a_copy_is_found_by_position_whatever_its_clock);
+    CU_ADD_TEST(suite, test_lines_and_owners);
+    CU_ADD_TEST(suite, test_keys);
+    CU_basic_set_mode(CU_BRM_VERBOSE);
+    CU_basic_run_tests();
+    failures = CU_get_number_of_failures();
+    CU_cleanup_registry();
+    return system(path_format("rm -r %s", settings.repository).text) != 0 || failures != 0;
+}
