@@ -5,9 +5,11 @@
 MHA_MYSQL ?= $(CURDIR)/build/servers/mysql
 MHA_MARIADB_NEW ?= $(CURDIR)/build/servers/mariadb
 MHA_POSTGRESQL_NEW ?= $(CURDIR)/build/servers/postgresql
-export MHA_MYSQL MHA_MARIADB_NEW
+# The S3 server for the tests of backups: a folder with bin/weed.
+MHA_SEAWEEDFS ?= $(CURDIR)/build/servers/seaweedfs
+export MHA_MYSQL MHA_MARIADB_NEW MHA_SEAWEEDFS
 
-.PHONY: servers mariadb-new postgresql-new other-mariadb other-postgresql old-versions other-versions client-headers client-libraries
+.PHONY: servers seaweedfs mariadb-new postgresql-new other-mariadb other-postgresql old-versions other-versions client-headers client-libraries
 
 servers: $(MHA_MYSQL)/server.cnf ## fetch MySQL for the tests into build/servers (as root)
 	@:
@@ -16,6 +18,10 @@ mariadb-new: $(MHA_MARIADB_NEW)/server.cnf ## fetch a newer MariaDB for the test
 
 postgresql-new: $(MHA_POSTGRESQL_NEW)/bin/postgres ## fetch PostgreSQL 18 from conda-forge into build/servers (needs micromamba)
 	@:
+
+seaweedfs: $(MHA_SEAWEEDFS)/bin/weed ## fetch the tests' S3 server from conda-forge into build/servers (needs micromamba)
+	@:
+check-full: seaweedfs
 
 other-versions: ## the tests of the dbworker and of rebuilds on a newer MariaDB; those and the quick scenarios on a newer PostgreSQL; upgrades of old servers
 	@$(MAKE) --no-print-directory -k other-mariadb other-postgresql old-versions
@@ -56,6 +62,12 @@ $(CURDIR)/build/servers/postgresql/bin/postgres:
 	@echo "  FETCH build/servers/postgresql"
 	$(Q)micromamba create --quiet --yes --prefix $(CURDIR)/build/servers/postgresql --override-channels --channel conda-forge postgresql=18 || \
 		{ rm -rf build/servers/postgresql; exit 1; }
+
+$(CURDIR)/build/servers/seaweedfs/bin/weed:
+	@command -v micromamba >/dev/null || { echo "micromamba is needed to fetch SeaweedFS; or name a folder that has it: MHA_SEAWEEDFS=DIR" >&2; exit 1; }
+	@echo "  FETCH build/servers/seaweedfs"
+	$(Q)micromamba create --quiet --yes --prefix $(CURDIR)/build/servers/seaweedfs --override-channels --channel conda-forge seaweedfs || \
+		{ rm -rf build/servers/seaweedfs; exit 1; }
 
 $(CURDIR)/build/servers/%/server.cnf: tests/servers/fetch.sh
 	@echo "  FETCH build/servers/$*"

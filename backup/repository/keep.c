@@ -19,6 +19,25 @@ static uint64_t end_of(const struct line *line)
     return line->piece_count ? line->pieces[line->piece_count - 1].time_us : 0;
 }
 
+/* The moment that lies `left_us` of archiving before the end. A pause counts as one day at most, so neither a long
+ * outage nor a clock that jumps ahead makes everything expire at once. */
+static uint64_t go_back(const struct inventory *inventory, uint64_t left_us)
+{
+    uint64_t at_us = UINT64_MAX;
+
+    for (size_t i = inventory->line_count; i-- > 0;)
+        for (size_t k = inventory->lines[i].piece_count; k-- > 0;) {
+            uint64_t time_us = MIN(at_us, inventory->lines[i].pieces[k].time_us);
+            uint64_t step_us = at_us == UINT64_MAX ? 0 : MIN(at_us - time_us, DAY_US);
+
+            if (step_us >= left_us)
+                return at_us - left_us;
+            left_us -= step_us;
+            at_us = time_us;
+        }
+    return 0;
+}
+
 static int month_of(const struct listed_copy *copy)
 {
     time_t seconds = (time_t)(copy->entry->began_us / SECOND_US);
@@ -98,17 +117,12 @@ static size_t log_from(const struct retention *retention, const struct line *lin
 bool keep_decide(const struct inventory *inventory, uint64_t now_us, unsigned days, unsigned monthly,
                  struct retention *out)
 {
-    uint64_t end_us = 0;
-
     *out = (struct retention){.inventory = inventory,
                               .copies = calloc(inventory->copy_count + 1, sizeof *out->copies),
                               .log_from = calloc(inventory->line_count + 1, sizeof *out->log_from)};
     if (!out->copies || !out->log_from)
         return false;
-    for (size_t i = 0; i < inventory->line_count; i++)
-        end_us = MAX(end_us, end_of(&inventory->lines[i]));
-    /* Backups do not expire while nothing replaces them. */
-    out->horizon_us = before(MIN(now_us, end_us), days * DAY_US);
+    out->horizon_us = MIN(before(now_us, days * DAY_US), go_back(inventory, days * DAY_US));
     keep_recent(out, now_us);
     keep_monthly(out, monthly);
     for (size_t i = 0; i < inventory->line_count; i++)

@@ -1,0 +1,215 @@
+"""The repository: damage, retention, storage that fails, and S3."""
+
+import datetime
+import json
+import os
+import pathlib
+import subprocess
+import time
+
+import pytest
+
+from bed import faults, rows, wire
+from bed.backup import SERVICE, Backups
+from bed.s3 import S3
+from tiers import SERVERS
+
+pytestmark = pytest.mark.full
+
+
+def listed(backups, *options):
+    return json.loads(backups.mhactl("backup", "list", "-o", "json", *options).stdout)["lines"]
+
+
+def refused(backups, *arguments):
+    result = backups.mhactl("backup", *arguments, check=False)
+    assert result.returncode == 1, result.stdout + result.stderr
+    return result.stderr
+
+
+def flip(path):
+    data = bytearray(pathlib.Path(path).read_bytes())
+    data[-20] ^= 1
+    pathlib.Path(path).write_bytes(data)
+
+
+def stop_services(backups):
+    for node in backups.cluster.data:
+        node.host.stop(SERVICE)
+
+
+def outlast(backups, cause):
+    """The status names the cause, and commits go on."""
+    backups.wait("the status says: " + cause, lambda: cause in json.dumps(backups.cluster.data_status()))
+    backups.cluster.wait_acknowledged(wire.now_ns(), count=3)
+
+
+def check_latest(backups):
+    backups.cluster.end_writing()
+    backups.wait_archived()
+    with backups.restored() as server:
+        assert rows.written(server) == rows.written(backups.cluster.primary().server)
+
+
+def test_verify_finds_damage_and_records_it(make_cluster):
+    cluster = make_cluster(kind="mariadb")
+    backups = Backups(cluster, verify_days=0)
+    cluster.begin(pace_ms=50)
+    backups.begin()
+    count = len(backups.pieces())
+    backups.wait("more pieces", lambda: len(backups.pieces()) > count + 6)
+    cluster.end_writing()
+    stop_services(backups)
+
+    def copy():
+        return listed(backups)[0]["copies"][0]
+
+    other = cluster.client.file("other.key", subprocess.check_output(["age-keygen"], text=True))
+    assert "wrong key" in refused(backups, "verify", "--from", backups.repository, "--key", other)
+    assert "cannot create" in refused(backups, "verify", "--into", backups.new_directory() + "/typo")
+    backups.mhactl("backup", "verify", "--from", backups.repository, "--key", backups.key)
+    assert not copy()["verified"] and not copy()["failed"]
+
+    part, piece = backups.files("line-*/copy/*/*.0000")[0], backups.pieces()[-2]
+    for path, state in (part, "damaged"), (piece, "complete"):
+        flip(path)
+        assert path + ": damaged" in refused(backups, "verify")
+        assert copy()["state"] == state and path in backups.mhactl("backup", "list").stdout
+        flip(path)
+        backups.mhactl("backup", "verify")
+        assert copy()["verified"] and not copy()["failed"]
+
+    scratch = cluster.client.directory("scratch", 0)
+    cluster.client.file("scratch/mine", "")
+    assert "Restored" in backups.mhactl("backup", "verify", "--into", scratch).stdout
+    assert os.listdir(scratch) == ["mine"]
+
+    os.unlink(piece)
+    assert "piece %d is missing" % int(os.path.basename(piece)[:9]) in refused(backups, "verify")
+    line, = listed(backups)
+    assert [gap["from"] for gap in line["gaps"]] == [span["to"] for span in line["ranges"]] != []
+    assert {os.stat(path).st_uid for path in backups.files("line-*/copy/*/*")} == {cluster.run.users.agent}
+
+    for node in cluster.data:
+        backups.start(node)
+    backups.wait("a new copy makes up for it", lambda: len(backups.copies()) == 2, 120)
+    backups.mhactl("backup", "verify")
+    check_latest(backups)
+
+
+@pytest.mark.parametrize("kind", SERVERS)
+def test_what_retention_keeps_can_be_restored(make_cluster, kind):
+    cluster = make_cluster(kind=kind, clocks=True)
+    backups = Backups(cluster, keep_days=3000, keep_monthly=1, verify_days=0)
+    primary = cluster.begin(pace_ms=100)
+    primary.server.query("CREATE TABLE shop.item (i INT PRIMARY KEY)", "INSERT INTO shop.item VALUES (0)")
+    backups.begin()
+    to_next_month = 35 - datetime.datetime.now(datetime.timezone.utc).day
+    for number in 1, 2, 3, 4:  # two days pass, and the service makes a copy
+        primary.server.query("INSERT INTO shop.item VALUES (%d)" % number)
+        ahead_s = (to_next_month + 2 * number) * 86400
+        for node in cluster.data:
+            node.clock.jump(ahead_s)
+        backups.wait("copy %d" % number, lambda: len(backups.copies()) > number, 120)
+        then_us = (time.time() + ahead_s + 3) * 1e6
+        backups.wait("the log goes on", lambda: (backups.state().get("archived_us") or 0) > then_us)
+    cluster.end_writing()
+    stop_services(backups)
+
+    copies, first = backups.copies(), backups.pieces()[0]
+    leftovers = [pathlib.Path(path) for path in (copies[0] + "x/base.0000", first + "~abcdef", first.replace("001.e", "000.e"))]
+    others = [pathlib.Path(copies[-1] + "x/base.0000"), pathlib.Path(first).with_name("notes.txt")]  # under way; not ours
+    for path in leftovers + others:
+        path.parent.mkdir(exist_ok=True)
+        os.chown(path.parent, cluster.run.users.agent, -1)
+        path.write_text("x")
+    conf = pathlib.Path(backups.conf(cluster.data[0]))
+    text = conf.read_text().replace("keep_days = 3000", "keep_days = 1")
+    before = backups.files("*/*/*/*")
+    conf.write_text(text.replace(os.path.basename(backups.files("owner/*")[0])[5:-5], "0" * 32))
+    assert "another cluster" in refused(backups, "prune")
+    conf.write_text(text)
+    announced = backups.mhactl("backup", "prune", "--check").stdout
+    assert backups.files("*/*/*/*") == before
+    assert backups.mhactl("backup", "prune").stdout == announced.replace("Would remove", "Removed")
+    assert backups.copies() == [copies[1], copies[3], copies[4]]
+    assert [path for path in leftovers + others if path.exists()] == others and not os.path.exists(first)
+    assert backups.mhactl("backup", "prune").stdout == "Nothing to remove.\n"
+
+    print(backups.mhactl("backup", "list").stdout)
+    monthly, recent = listed(backups)[0]["ranges"]
+    for target, newest in (monthly["from"], 1), (recent["from"], 3), (recent["to"], 4):
+        with backups.restored(target) as server:
+            assert [row["i"] for row in server.query("SELECT i FROM shop.item ORDER BY i")] == list(range(newest + 1))
+
+
+@pytest.mark.separate_users
+def test_storage_that_is_full_hung_or_gone(make_cluster, run):
+    faults.own_mounts()
+    disk = faults.Disk(run, "share", 64)
+    cluster = make_cluster(kind="postgresql")
+    backups = Backups(cluster, disk.folders[0], timeout_s=5, verify_days=0)
+    replica = cluster.other(cluster.begin(pace_ms=50))
+    backups.begin()
+
+    disk.leave(1 << 20)
+    assert "No space left" in backups.mhactl("backup", "now", node=replica, check=False).stderr
+    assert backups.files("line-*/copy/*") == backups.copies()
+    disk.fill()
+    outlast(backups, "No space left")
+    backups.mhactl("backup", "prune")
+    disk.make_room()
+    backups.wait_archived()
+
+    disk.freeze()
+    outlast(backups, "no progress for 5 s")
+    assert "no progress" in refused(backups, "verify")
+    disk.thaw()
+    backups.wait_archived()
+
+    os.rename(backups.folder, backups.folder + ".away")
+    os.chmod(backups.repository, 0o777)
+    outlast(backups, "mounted")
+    assert not os.path.exists(backups.folder)
+    os.rename(backups.folder + ".away", backups.folder)
+    check_latest(backups)
+    assert [line["gaps"] for line in listed(backups)] == [[]]
+
+
+@pytest.mark.parametrize("kind", SERVERS)
+def test_s3(make_cluster, kind):
+    cluster = make_cluster(kind=kind)
+    s3 = S3(cluster.run, cluster.switch)
+    backups = Backups(cluster, s3.repository, timeout_s=15, interval_s=2,
+                      verify_dir=cluster.client.directory("verify", cluster.run.users.agent, 0o700))
+    old = cluster.begin(pace_ms=50)
+    s3.wait_ready()
+    assert "SignatureDoesNotMatch" in refused(backups, "init", s3.repository, "--rclone-config", s3.configure("wrong.conf", "wrong"))
+    backups.begin("--rclone-config", s3.config)
+    backups.wait("the service restores its copy", lambda: backups.state().get("verified_us"), 150)
+
+    s3.host.pause()
+    outlast(backups, "no progress")
+    old.power_off()
+    cluster.wait_primary(but=old)
+    cluster.wait_acknowledged(wire.now_ns(), count=3)
+    s3.host.resume()
+    check_latest(backups)
+
+    pieces = [path for path in s3.files() if path.endswith(".age")]
+    leftover = pieces[0].split("/log/")[0] + "/copy/20200101T000000Z-db2/base.0000"
+    s3.rclone("rcat", "s3:backups/" + leftover)
+    before = set(s3.files())
+    backups.mhactl("backup", "prune")
+    assert before - set(s3.files()) == {leftover}
+
+    def verify_on_a_bare_host():
+        return cluster.client.run_command("env", "MHACTL_BACKUP_CONF=%s/etc/backup.conf" % cluster.client.dir, cluster.client.program("mhactl"),
+                                          "backup", "verify", "--from", s3.repository, "--key", backups.key, "--rclone-config", s3.config)
+
+    assert verify_on_a_bare_host().returncode == 0
+    s3.rclone("rcat", "s3:backups/" + pieces[-1])
+    assert pieces[-1] + ": damaged" in verify_on_a_bare_host().stderr
+    part = [path for path in s3.files() if path.endswith(".0000")][-1]
+    s3.rclone("deletefile", "s3:backups/" + part)
+    assert part + ": the file is missing" in verify_on_a_bare_host().stderr
