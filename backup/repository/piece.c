@@ -76,7 +76,7 @@ enum error_code repository_put_piece(struct repository *repository, struct line_
     struct error ignored;
 
     /* A locked bucket refuses a piece for ever if only the answer to an earlier attempt was lost. */
-    if (code == ERR_IO && repository->storage.kind == &storage_rclone && strstr(err->text, "403")) {
+    if (code == ERR_IO && repository->storage.kind == &storage_rclone) {
         *slash = '\0';
         storage_list(&repository->storage, path.text, 1, see_file, &sought, &ignored);
     }

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <ftw.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "backup/base/task.h"
@@ -59,9 +60,31 @@ static int measure(const char *path, const struct stat *about, int type)
     return 0;
 }
 
+/* Its last complaint takes several lines, and the cause comes after a long URL. "": there is none. */
+static void read_complaint(const struct tool *tool, char *out, size_t size)
+{
+    static const char *const openings[] = {"Failed to ", "last error was: ", "error in ListJSON: "};
+    char said[4096] = "", *text = said, *word;
+    off_t end = lseek(tool->messages, 0, SEEK_END);
+
+    out[0] = '\0';
+    if (pread(tool->messages, said, sizeof said - 1, MAX(0, end + 1 - (off_t)sizeof said)) <= 0 ||
+        !strstr(said, openings[0]))
+        return;
+    for (size_t i = 0; i < sizeof openings / sizeof *openings; i++)
+        for (char *at = text; (at = strstr(at, openings[i])); at++)
+            text = i == 0 ? at : at + strlen(openings[i]);
+    if ((word = strstr(text, ", request id:")))
+        *word = '\0';
+    while ((word = strsep(&text, " \t\n")))
+        if (*word)
+            text_append(out, size, strncmp(word, "\"http", 5) == 0 ? ":%.0s" : " %s", word);
+}
+
 static enum error_code finish(struct tool *tool, const struct call *call, struct error *err)
 {
     enum error_code code;
+    char complaint[ERROR_TEXT_BYTES];
     int status;
 
     /* It shares the offsets of its files with us, and those show its progress. */
@@ -75,7 +98,10 @@ static enum error_code finish(struct tool *tool, const struct call *call, struct
             job_advance(0);
     }
     status = child_exit_status(&tool->child);
+    read_complaint(tool, complaint, sizeof complaint);
     code = tool_finish(tool, TASK_FOR_EVER, err);
+    if (code == ERR_IO && complaint[0])
+        error_set(err, code, "rclone:%s", complaint);
     job_advance(0);
     return call->may_be_missing && (status == EXIT_NO_FOLDER || status == EXIT_NO_FILE) ? ERR_OK : code;
 }

@@ -213,3 +213,5 @@ def test_s3(make_cluster, kind):
     part = [path for path in s3.files() if path.endswith(".0000")][-1]
     s3.rclone("deletefile", "s3:backups/" + part)
     assert part + ": the file is missing" in verify_on_a_bare_host().stderr
+    s3.host.kill("weed")
+    assert "connection refused" in verify_on_a_bare_host().stderr
