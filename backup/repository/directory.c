@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "backup/repository/room.h"
 #include "backup/repository/storage.h"
 #include "common/base/io.h"
 
@@ -55,9 +56,22 @@ static bool make_folder(struct path path)
 
 static enum error_code prepare(const struct storage *storage, bool create, struct error *err)
 {
+    const char *root = storage->root.text;
+    struct stat about;
+    bool denied;
+
     if (create && !make_folder(storage->root))
         return failed("create it", err);
-    return access(storage->root.text, W_OK | X_OK) == 0 ? ERR_OK : failed("write there", err);
+    if (access(root, W_OK | X_OK) == 0)
+        return ERR_OK;
+    denied = errno == EACCES;
+    failed("write there", err);
+    if (denied && stat(root, &about) == 0 && about.st_uid != geteuid())
+        text_append(err->text, sizeof err->text,
+                    "; it belongs to uid %u. Add the user to a group that has the same id on all hosts, then "
+                    "run: chgrp -R GROUP '%s' && chmod -R g+rwX '%s'",
+                    about.st_uid, root, root);
+    return ERR_IO;
 }
 
 static enum error_code list_below(const char *top, const char *below, unsigned depth, int out,
@@ -97,12 +111,14 @@ static enum error_code list(const struct storage *storage, const char *folder, u
 }
 
 /* Flushes as it goes: one long sync at the end would look like a hang, and hold up the server's own. */
-static enum error_code fill(int file, int in, uint64_t limit, struct error *err)
+static enum error_code fill(const struct storage *storage, int file, int in, uint64_t limit,
+                            struct error *err)
 {
     uint64_t start = job_bytes();
 
     for (uint64_t done = 0; done < limit && job_bytes() - start == done; done += STEP_BYTES) {
-        if (job_copy(in, file, MIN(STEP_BYTES, limit - done), err))
+        if (room_check(storage->settings, file, 0, err) ||
+            job_copy(in, file, MIN(STEP_BYTES, limit - done), err))
             return err->code;
         if (sync_file_range(file, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) != 0 &&
             errno != ENOSYS)
@@ -126,7 +142,7 @@ static enum error_code put(const struct storage *storage, const char *path, int 
     if (file < 0)
         return failed("create it", err);
     inherit_access(file, draft, 0644);
-    code = fill(file, in, limit, err);
+    code = fill(storage, file, in, limit, err);
     if (close(file) != 0 && !code)
         code = failed("write it", err);
     if (!code && (rename(draft.text, final.text) != 0 || (!io_sync_folder_of(final.text) && errno != EINVAL)))

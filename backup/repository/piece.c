@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "backup/base/task.h"
+#include "backup/repository/room.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
 
@@ -128,7 +129,8 @@ static enum error_code expand(const struct order *order, int in, int plain, stru
     struct tool zstd = TOOL_NONE;
     off_t written = 0;
 
-    if (pack_start(&zstd, PACK_EXPAND, order->key, in, plain, err))
+    if (room_check(order->source->settings, plain, order->head->bytes, err) ||
+        pack_start(&zstd, PACK_EXPAND, order->key, in, plain, err))
         return err->code;
     while (task_wait(zstd.child.pidfd, POLLIN, clock_now_us() + MS_TO_US(LOOK_MS), err) == ERR_TIMEOUT) {
         off_t before = written;

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "backup/repository/piece.h"
+#include "backup/repository/room.h"
 #include "common/base/io.h"
 
 #define AHEAD 4
@@ -100,9 +101,13 @@ static enum error_code fetch(const void *context, int file, struct error *err)
 
 static enum error_code request_batch(struct piece_reader *reader, struct error *err)
 {
-    for (uint64_t bytes = 0; reader->requested < reader->end &&
-                             reader->requested - reader->fetched < BATCH_PIECES && bytes < BATCH_BYTES;)
+    uint64_t bytes = 0;
+
+    while (reader->requested < reader->end && reader->requested - reader->fetched < BATCH_PIECES &&
+           bytes < BATCH_BYTES)
         bytes += reader->line->pieces[reader->requested++].stored_bytes;
+    if (room_check(reader->cache.settings, reader->cache_lock, bytes, err))
+        return err->code;
     return storage_start(&reader->repository->storage, path_in_line(reader->line->name, "log").text,
                          (struct job_order){.work = fetch, .context = reader}, &reader->batch, err);
 }

@@ -40,7 +40,7 @@ def stop_services(backups):
 
 def outlast(backups, cause):
     """The status names the cause, and commits go on."""
-    backups.wait("the status says: " + cause, lambda: cause in json.dumps(backups.cluster.data_status()))
+    backups.wait("the status says: " + cause, lambda: cause in json.dumps(backups.state().get("faults")))
     backups.cluster.wait_acknowledged(wire.now_ns(), count=3)
 
 
@@ -111,8 +111,8 @@ def test_what_retention_keeps_can_be_restored(make_cluster, kind):
         for node in cluster.data:
             node.clock.jump(ahead_s)
         backups.wait("copy %d" % number, lambda: len(backups.copies()) > number, 120)
-        then_us = (time.time() + ahead_s + 3) * 1e6
-        backups.wait("the log goes on", lambda: (backups.state().get("archived_us") or 0) > then_us)
+        then = time.time() + ahead_s + 3
+        backups.wait("the log goes on", lambda: backups.time_of("archived") > then)
     cluster.end_writing()
     stop_services(backups)
 
@@ -167,6 +167,13 @@ def test_storage_that_is_full_hung_or_gone(make_cluster, run):
     disk.thaw()
     backups.wait_archived()
 
+    subprocess.run(["chown", "-R", "4321:4321", backups.folder], check=True)  # as another client of a share sees it
+    remedy = refused(backups, "prune").split("then run: ")[1]
+    subprocess.run(remedy.replace("GROUP", str(run.users.agent)), shell=True, check=True)
+    backups.wait_archived()
+    backups.mhactl("backup", "now", node=replica)
+    assert os.stat(backups.copies()[-1]).st_mode & 0o777 == 0o775
+
     os.rename(backups.folder, backups.folder + ".away")
     os.chmod(backups.repository, 0o777)
     outlast(backups, "mounted")
@@ -174,6 +181,24 @@ def test_storage_that_is_full_hung_or_gone(make_cluster, run):
     os.rename(backups.folder + ".away", backups.folder)
     check_latest(backups)
     assert [line["gaps"] for line in listed(backups)] == [[]]
+
+
+@pytest.mark.separate_users
+def test_backups_do_not_fill_a_disk_that_the_host_needs(make_cluster, run):
+    faults.own_mounts()
+    disk = faults.Disk(run, "share", 128, ("data", "db1", "db2"))
+    cluster = make_cluster(kind="postgresql")
+    backups = Backups(cluster, disk.folders[0])
+    for node, folder in zip(cluster.data, disk.folders[1:]):
+        os.chown(folder, run.users.agent, -1)
+        backups.configure(node, state_dir=folder, verify_days=0)
+    cluster.begin(pace_ms=50)
+    backups.begin()
+    disk.leave(4 << 20)
+    outlast(backups, "nearly full")
+    backups.mhactl("backup", "prune")
+    disk.make_room()
+    backups.wait_archived()
 
 
 @pytest.mark.parametrize("kind", SERVERS)
@@ -186,7 +211,7 @@ def test_s3(make_cluster, kind):
     s3.wait_ready()
     assert "SignatureDoesNotMatch" in refused(backups, "init", s3.repository, "--rclone-config", s3.configure("wrong.conf", "wrong"))
     backups.begin("--rclone-config", s3.config)
-    backups.wait("the service restores its copy", lambda: backups.state().get("verified_us"), 150)
+    backups.wait("the service restores its copy", lambda: backups.state().get("verified"), 150)
 
     s3.host.pause()
     outlast(backups, "no progress")
