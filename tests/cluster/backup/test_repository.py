@@ -9,12 +9,26 @@ import time
 
 import pytest
 
-from bed import faults, rows, wire
+from bed import faults
 from bed.backup import SERVICE, Backups
 from bed.s3 import S3
 from tiers import SERVERS
 
 pytestmark = pytest.mark.full
+
+
+def begin(cluster):
+    primary = cluster.begin(writer=False)
+    primary.server.query("CREATE TABLE shop.tick (i BIGINT PRIMARY KEY)")
+    return primary
+
+
+def write(cluster):
+    cluster.wait_primary().server.query("INSERT INTO shop.tick VALUES (%d)" % time.monotonic_ns())
+
+
+def write_until(backups, what, condition):
+    backups.wait(what, lambda: write(backups.cluster) or condition())
 
 
 def listed(backups, *options):
@@ -40,25 +54,24 @@ def stop_services(backups):
 
 def outlast(backups, cause):
     """The status names the cause, and commits go on."""
-    backups.wait("the status says: " + cause, lambda: cause in json.dumps(backups.state().get("faults")))
-    backups.cluster.wait_acknowledged(wire.now_ns(), count=3)
+    write_until(backups, "the status says: " + cause, lambda: cause in json.dumps(backups.state().get("faults")))
 
 
 def check_latest(backups):
-    backups.cluster.end_writing()
+    ticks = "SELECT i FROM shop.tick ORDER BY i"
+    write(backups.cluster)
     backups.wait_archived()
     with backups.restored() as server:
-        assert rows.written(server) == rows.written(backups.cluster.primary().server)
+        assert server.query(ticks) == backups.cluster.wait_primary().server.query(ticks)
 
 
 def test_verify_finds_damage_and_records_it(make_cluster):
     cluster = make_cluster(kind="mariadb")
     backups = Backups(cluster, verify_days=0)
-    cluster.begin(pace_ms=50)
+    begin(cluster)
     backups.begin()
     count = len(backups.pieces())
-    backups.wait("more pieces", lambda: len(backups.pieces()) > count + 6)
-    cluster.end_writing()
+    write_until(backups, "more pieces", lambda: len(backups.pieces()) > count + 6)
     stop_services(backups)
 
     def copy():
@@ -101,7 +114,7 @@ def test_verify_finds_damage_and_records_it(make_cluster):
 def test_what_retention_keeps_can_be_restored(make_cluster, kind):
     cluster = make_cluster(kind=kind, clocks=True)
     backups = Backups(cluster, keep_days=3000, keep_monthly=1, verify_days=0)
-    primary = cluster.begin(pace_ms=100)
+    primary = begin(cluster)
     primary.server.query("CREATE TABLE shop.item (i INT PRIMARY KEY)", "INSERT INTO shop.item VALUES (0)")
     backups.begin()
     to_next_month = 35 - datetime.datetime.now(datetime.timezone.utc).day
@@ -112,8 +125,7 @@ def test_what_retention_keeps_can_be_restored(make_cluster, kind):
             node.clock.jump(ahead_s)
         backups.wait("copy %d" % number, lambda: len(backups.copies()) > number, 120)
         then = time.time() + ahead_s + 3
-        backups.wait("the log goes on", lambda: backups.time_of("archived") > then)
-    cluster.end_writing()
+        write_until(backups, "the log goes on", lambda: backups.time_of("archived") > then)
     stop_services(backups)
 
     copies, first = backups.copies(), backups.pieces()[0]
@@ -149,7 +161,7 @@ def test_storage_that_is_full_hung_or_gone(make_cluster, run):
     disk = faults.Disk(run, "share", 64)
     cluster = make_cluster(kind="postgresql")
     backups = Backups(cluster, disk.folders[0], timeout_s=5, verify_days=0)
-    replica = cluster.other(cluster.begin(pace_ms=50))
+    replica = cluster.other(begin(cluster))
     backups.begin()
 
     disk.leave(1 << 20)
@@ -192,7 +204,7 @@ def test_backups_do_not_fill_a_disk_that_the_host_needs(make_cluster, run):
     for node, folder in zip(cluster.data, disk.folders[1:]):
         os.chown(folder, run.users.agent, -1)
         backups.configure(node, state_dir=folder, verify_days=0)
-    cluster.begin(pace_ms=50)
+    begin(cluster)
     backups.begin()
     disk.leave(4 << 20)
     outlast(backups, "nearly full")
@@ -207,7 +219,7 @@ def test_s3(make_cluster, kind):
     s3 = S3(cluster.run, cluster.switch)
     backups = Backups(cluster, s3.repository, timeout_s=15, interval_s=2,
                       verify_dir=cluster.client.directory("verify", cluster.run.users.agent, 0o700))
-    old = cluster.begin(pace_ms=50)
+    old = begin(cluster)
     s3.wait_ready()
     assert "SignatureDoesNotMatch" in refused(backups, "init", s3.repository, "--rclone-config", s3.configure("wrong.conf", "wrong"))
     backups.begin("--rclone-config", s3.config)
@@ -217,7 +229,7 @@ def test_s3(make_cluster, kind):
     outlast(backups, "no progress")
     old.power_off()
     cluster.wait_primary(but=old)
-    cluster.wait_acknowledged(wire.now_ns(), count=3)
+    write(cluster)
     s3.host.resume()
     check_latest(backups)
 

@@ -249,9 +249,10 @@ class Host:
 
     # -- services --
 
-    def service(self, name, args, uid=0, caps=None, mode=None, env=None, first=False, group_stop=None):
+    def service(self, name, args, uid=0, caps=None, mode=None, env=None, first=False, group_stop=None, before=()):
         """Writes down how a service is started; start() starts it. `first`: it gets ten times the CPU of others, as by CPUWeight=1000.
-        `group_stop`: it has many processes, and this signal to the first one stops it; kill() and signal() reach all of them."""
+        `group_stop`: it has many processes, and this signal to the first one stops it; kill() and signal() reach all of them.
+        `before`: a command that runs as root and starts the rest."""
         command = []
         if uid or caps is not None:
             command += ["setpriv", "--reuid=%d" % uid, "--regid=%d" % uid, "--clear-groups", "--no-new-privs"]
@@ -261,6 +262,7 @@ class Host:
             command = ["nice", "-n", "-10"] + command
         if not self.run.users.separate:
             command = []
+        command = [*before, *command]
         if env:
             command += ["env"] + ["%s=%s" % item for item in env.items()]
         path = os.path.join(self.dir, "services", name + ("." + mode if mode else ""))
