@@ -21,6 +21,7 @@ import history  # noqa: E402
 import plan  # noqa: E402
 from bed import host as hosts  # noqa: E402
 from bed import rows, wire  # noqa: E402
+from bed.backup import SERVICE as BACKUP, Backups  # noqa: E402
 from bed.cluster import KINDS, ONE_DISK, VIP, Cluster  # noqa: E402
 from bed.host import BedError, wait_for  # noqa: E402
 from bed.server import APP_USER, ERRORS  # noqa: E402
@@ -67,7 +68,7 @@ class Supervisor(threading.Thread):
     def run(self):
         while not self.stopping.wait(RESTART_S / 2):
             for node in self.bed.cluster.nodes.values():
-                for program in node.daemons:
+                for program in node.daemons + [BACKUP] * bool(node.server):
                     with contextlib.suppress(BedError, OSError, ConnectionError):
                         self.look(node, program)
 
@@ -125,9 +126,11 @@ class Chaos:
             if node.disk:  # as every data directory once was: what is tested is the server's own care from here on
                 subprocess.run(["sync", "-f", node.disk.path], check=True)
         self.nft("table bridge chaos {}\n")
+        self.backups = Backups(self.cluster)
         primary = self.cluster.begin(writer=False)
         history.make_schema(primary.server, REGISTERS)
         self.start_load()
+        self.backups.begin()
         self.supervisor = Supervisor(self)
         self.supervisor.start()
         self.kinds = tuple(k for k in plan.KINDS if (self.cluster.disk_mb or k not in faults.NEED_DISKS) and
@@ -331,8 +334,9 @@ class Chaos:
         for node in settled[1:]:
             if not held[node.name].same_as(final):
                 self.problem("%s does not hold the same rows as %s" % (node.name, settled[0].name))
+        self.judge_backups(settled[0], final)
         for death in self.supervisor.deaths:
-            if "signalled" in death:
+            if "signalled" in death or death.startswith(BACKUP):
                 self.problem(death)
         self.problems += cluster.sanitizer_reports()
         if cluster.trace:
@@ -340,6 +344,23 @@ class Chaos:
         self.acknowledged = notes.acknowledged + sum(map(len, sights.tries.values()))
         self.tell(notes, sights)
         return found
+
+    def judge_backups(self, primary, final):
+        """Unless a fault has caused another copy, this replays the archive of the whole run."""
+        backups = self.backups
+        try:
+            backups.wait_archived(IN_SYNC_S)
+            backups.wait("the backups have no fault", lambda: backups.state().get("ok"), IN_SYNC_S)
+            directory = backups.new_directory()
+            backups.mhactl("restore", "--to", "latest", "--into", directory, timeout_s=240 + self.options.seconds)
+            with backups.serving(directory) as server:
+                restored = history.Rows(server)
+                if not restored.same_as(final) or rows.tried(server) != rows.tried(primary.server):
+                    self.problem("the restored backup in %s does not hold the same rows as %s" % (directory, primary.name))
+            self.log("restored %d of %d inserts; lines: %d, copies: %d, pieces: %d"
+                     % (len(restored.inserts), len(final.inserts), len(backups.files("line-*")), len(backups.copies()), len(backups.pieces())))
+        except (BedError, *ERRORS) as e:
+            self.problem("backups: %s" % e)
 
     def tell(self, notes, sights):
         """The table: what was done, what was seen of it, and what the clients felt."""
