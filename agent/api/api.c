@@ -565,7 +565,7 @@ static void on_request(void *context, struct control_request *request, enum role
         break;
     case MHA__CONTROL_REQUEST__BODY_BACKUP:
         backups_take_own(api->agent->backups, asked->backup);
-        answer_text(api, request, "", "");
+        answer_text(api, request, "", "noted");
         break;
     case MHA__CONTROL_REQUEST__BODY_INVITE:
         join_invite(api->join, &requester, asked->invite);

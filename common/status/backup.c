@@ -63,17 +63,28 @@ static unsigned authority(const Mha__StatusReply *status, const Mha__NodeStatus 
         return 0;
     if (!node->backup->repository[0])
         return 1;
-    if (!is_current(node))
+    if (!is_current(node) || node_is_in_maintenance(status, node))
         return 2;
     return node == status_primary(status) ? 4 : 3;
 }
 
-static bool take_newer(struct backup_moment *moment, uint64_t at_us, uint64_t now_us)
+static void take_newer(struct backup_moment *moment, uint64_t at_us, uint64_t now_us)
 {
-    if (at_us <= moment->at_us)
-        return false;
-    *moment = (struct backup_moment){at_us, now_us > at_us ? (now_us - at_us) / 1000000 : 0};
-    return true;
+    if (at_us > moment->at_us)
+        *moment = (struct backup_moment){at_us, now_us > at_us ? (now_us - at_us) / 1000000 : 0};
+}
+
+/* Each host has stamped its own, so ages are compared. A stamp in the future would hide a standstill. */
+static void take_archived(struct backup_summary *summary, const Mha__BackupState *state)
+{
+    struct backup_moment moment = {0};
+
+    take_newer(&moment, state->archived_us, state->now_us);
+    if (!moment.at_us || moment.at_us > state->now_us + ARCHIVE_SLACK_S * 1000000 ||
+        (summary->archived.at_us && moment.age_s >= summary->archived.age_s))
+        return;
+    summary->archived = moment;
+    summary->position = state->position;
 }
 
 bool backup_summarise(const Mha__StatusReply *status, struct backup_summary *out)
@@ -90,13 +101,12 @@ bool backup_summarise(const Mha__StatusReply *status, struct backup_summary *out
         if (!state || !same_place(state->repository, reference->repository) ||
             strcmp(state->identity, reference->identity) != 0)
             continue;
-        if (take_newer(&out->archived, state->archived_us, state->now_us))
-            out->position = state->position;
-        take_newer(&out->verified, state->verified_us, state->now_us);
+        take_archived(out, state);
+        take_newer(&out->verified, state->verified_us, reference->now_us);
         if (!out->line)
             out->line = state->line;
         if (state->line == out->line)
-            take_newer(&out->copied, state->copied_us, state->now_us);
+            take_newer(&out->copied, state->copied_us, reference->now_us);
     }
     return true;
 }
@@ -156,6 +166,7 @@ report(struct search *search, const char *name, const char *node, const char *re
 
 static void judge_errors(struct search *search, const Mha__NodeStatus *node)
 {
+    const Mha__NodeStatus *reference = search->summary.reference;
     const Mha__BackupState *state = node->backup;
 
     if (state->archive_error[0] && state->failing_s >= BACKUP_GRACE_S)
@@ -167,23 +178,35 @@ static void judge_errors(struct search *search, const Mha__NodeStatus *node)
     if (state->copy_error[0])
         report(search, "backup-copy", node->name, COPY_NOW AFTER_THE_CAUSE, "the last full copy failed: %s",
                state->copy_error);
-    if (state->verify_error[0])
+    /* Every host repeats a failure that is recorded in the repository. */
+    if (state->verify_error[0] &&
+        (node == reference || strcmp(state->verify_error, reference->backup->verify_error) != 0))
         report(search, "backup-verify", node->name,
                VERIFY_NOW "   (if a file is damaged or missing, run " COPY_NOW " first)",
                "the last verification failed: %s", state->verify_error);
     if (state->prune_error[0])
-        report(search, "backup-prune", node->name, "mhactl backup prune" AFTER_THE_CAUSE,
+        report(search, "backup-prune", node->name, "systemctl restart mha4rdb-backup" AFTER_THE_CAUSE,
                "old backups could not be removed: %s", state->prune_error);
+}
+
+/* A name that a shell would change, or with hidden credentials, is left for the operator to fill in. */
+static void suggest_init(const Mha__NodeStatus *reference, char *remedy, size_t size)
+{
+    const char *repository = reference->backup->repository;
+    bool plain = repository[0] && !strpbrk(repository, " !\"#$&'()*;<>?[\\]`{|}~");
+
+    snprintf(remedy, size, "mhactl backup init %s --key backup.key%s   (with the %s copied from %s)",
+             plain ? repository : "REPOSITORY", repository[0] == 'r' ? " --rclone-config rclone.conf" : "",
+             repository[0] == 'r' ? "files" : "key", reference->name);
 }
 
 static void judge_host(struct search *search, const Mha__NodeStatus *node)
 {
     const Mha__NodeStatus *reference = search->summary.reference;
     const Mha__BackupState *state = node->backup;
-    char remedy[BACKUP_LINE_BYTES];
+    char remedy[1024];
 
-    snprintf(remedy, sizeof remedy, "mhactl backup init   (on %s; it prints the command for the other hosts)",
-             reference->name);
+    suggest_init(reference, remedy, sizeof remedy);
     if (!state) {
         report(search, "backup-missing", node->name, remedy,
                "backups are set up on %s but not here: nothing is archived while this node is the primary",

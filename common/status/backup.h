@@ -11,7 +11,7 @@
 
 struct backup_moment {
     uint64_t at_us; /* since 1970; 0: never, or not known */
-    uint64_t age_s; /* by the clock of the host that reported it */
+    uint64_t age_s; /* by the clock of a database host */
 };
 
 /* Points into the status. */

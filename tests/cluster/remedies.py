@@ -309,6 +309,9 @@ def settings_of_single_servers():
 
 ELSEWHERE = {
     "program-cannot-apply": "cluster/upgrade/test_next.py::test_todays_programs_put_back",
+    **dict.fromkeys(("backup-missing", "backup-silent", "backup-differs"), "cluster/backup/test_visibility.py::test_hosts_that_make_no_backups"),
+    **dict.fromkeys(("backup-archive", "backup-behind", "backup-copy", "backup-verify", "backup-prune"),
+                    "cluster/backup/test_visibility.py::test_a_failing_repository"),
     "hooks-down": "cluster/test_remedies_hosts.py::test_hooks_that_nobody_runs",
     "arbiter-file": "cluster/test_arbiter.py::test_a_mistake_changes_nothing",
     "arbiter-cluster": "cluster/test_arbiter.py::test_a_damaged_store",

@@ -5,6 +5,8 @@
 #include "agent/cluster/step.h"
 #include "tests/sim/cluster_check_internal.h"
 
+#define TURNS_PER_LOOK 4 /* looking costs as much as the turn */
+
 static bool covers(const struct position *position, const struct server *server, unsigned index)
 {
     struct position one;
@@ -35,7 +37,8 @@ void cluster_check_archivable(struct cluster *cluster, unsigned host, const stru
     unsigned count = server->log.count;
     struct settled settled;
 
-    if (count == 0 || server->log.txns[count - 1].uid == row->uid)
+    if (check->hosts[host].turns++ % TURNS_PER_LOOK != 0 || count == 0 ||
+        server->log.txns[count - 1].uid == row->uid)
         return;
     settled.epoch = settled.numbers_since_us = settled.position.count = 0;
     settled_update(&settled, &step->tracker, &step->input);

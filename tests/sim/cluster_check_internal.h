@@ -13,6 +13,7 @@ struct settled_row {
 
 struct host_check {
     struct settled_row settled; /* the last that its agent called so */
+    unsigned turns;
     uint64_t no_lease_since_us; /* 0: has one */
     uint64_t probed_us;         /* when that was last looked at */
     uint64_t answers;           /* since the mark */

@@ -73,6 +73,8 @@ static void test_hosts(void)
     FAULTS("silent@db2");
     it.node[1].backup = NULL;
     FAULTS("missing@db2");
+    db1.repository = s("/mnt/a; b");
+    expect_text("/status", 200, "mhactl backup init REPOSITORY --key");
     maintain_db2();
     FAULTS("");
     begin();
@@ -99,6 +101,17 @@ static void test_failover(void)
     expect_text("/status", 200, "the archive is at least 41 s behind");
 }
 
+static void test_clocks(void)
+{
+    begin();
+    db2.archived_us = ago(600) + 1000000ull * DAY;
+    db2.now_us += 1000000ull * DAY;
+    FAULTS("");
+    db2.now_us = ago(0);
+    db1.archived_us = ago(100);
+    FAULTS("behind@db1");
+}
+
 static void test_overdue(void)
 {
     begin();
@@ -118,6 +131,8 @@ static void test_overdue(void)
     FAULTS("verify@");
     db1.verify_days = 0;
     FAULTS("");
+    db1.verify_error = db2.verify_error = s("damaged");
+    FAULTS("verify@db1");
 }
 
 static void test_shown(void)
@@ -176,6 +191,7 @@ static void add(CU_pSuite suite)
 {
     CU_ADD_TEST(suite, test_hosts);
     CU_ADD_TEST(suite, test_failover);
+    CU_ADD_TEST(suite, test_clocks);
     CU_ADD_TEST(suite, test_overdue);
     CU_ADD_TEST(suite, test_shown);
     CU_ADD_TEST(suite, test_public_text);

@@ -12,7 +12,7 @@ import subprocess
 from .host import BedError, wait_for
 from .server import REPLICATION_PASSWORD, SERVICE
 
-UNITS = {"mha4rdb-agent": "agent", "mha4rdb-vipd": "vipd", "mha4rdb-arbiter": "arbiter", "mha4rdb-hooks": "hooks"}
+UNITS = {"mha4rdb-agent": "agent", "mha4rdb-vipd": "vipd", "mha4rdb-arbiter": "arbiter", "mha4rdb-hooks": "hooks", "mha4rdb-backup": "backup"}
 STATEMENT = re.compile(r"[A-Z]{3,} [^a-z]*[A-Za-z`]")
 
 
