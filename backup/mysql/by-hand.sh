@@ -10,9 +10,10 @@ else
     server=mysqld client=mysql reader=mysqlbinlog
     options+=(--skip-replica-start --loose-mysqlx=OFF --gtid-mode=ON --enforce-gtid-consistency=ON --secure-file-priv=NULL)
 fi
+server=$(realpath "$(type -p $server)") || fail "install the $kind server"
 for setting in $(manifest detail); do options+=("--loose-${setting//\"/}"); done
 series=$(manifest server_version | cut -d. -f1,2)
-[[ $($server --no-defaults --version) == *" Ver $series."* ]] || fail "the copy needs $server $series"
+[[ $("$server" --no-defaults --version) == *" Ver $series."* ]] || fail "the copy needs $server $series"
 
 stop_gtid='' stop_time=''
 if [[ $stop == before:* ]]; then
@@ -84,5 +85,5 @@ pid=''
 rm -f "$into/auto.cnf"
 sync -f "$into"
 echo "Done. Start a server on it, without a network:"
-printf ' %q' env -C "$into" "$(type -p $server)" --no-defaults "${options[@]}" --socket=restored.sock --tmpdir=.
+printf ' %q' env -C "$into" "$server" --no-defaults "${options[@]}" --socket=restored.sock --tmpdir=.
 echo

@@ -111,6 +111,7 @@ enum error_code scratch_open(struct scratch *scratch, const struct restore_order
 {
     uint64_t wanted_mb = (order->manifest->streams[0].bytes + 2 * order->log_bytes) >> 20,
              spare_mb = spare_memory_mb();
+    char found[PATH_MAX];
     enum error_code code;
 
     *scratch = (struct scratch){.order = order,
@@ -128,7 +129,9 @@ enum error_code scratch_open(struct scratch *scratch, const struct restore_order
     if (code == ERR_OK && scratch->options.failed)
         code = error_set(err, ERR_NO_MEMORY, "no memory for the server's options");
     if (code == ERR_OK)
-        code = scratch_find(scratch, mariadb ? "mariadbd" : "mysqld", scratch->program, err);
+        code = scratch_find(scratch, mariadb ? "mariadbd" : "mysqld", found, err);
+    if (code == ERR_OK && !realpath(found, scratch->program)) /* MySQL finds its plugins by its own path */
+        code = error_set(err, ERR_IO, "%s: %s", found, strerror(errno));
     return code == ERR_OK ? check_version(scratch, err) : code;
 }
 
@@ -303,6 +306,9 @@ enum error_code scratch_connect(struct scratch *scratch, struct error *err)
         if (code == ERR_OK)
             code = try_to_connect(scratch, err);
     }
+    /* Errors that it has survived, as about the donor's relay log, would hide a later cause. */
+    if (code == ERR_OK && ftruncate(scratch->server.messages, 0) == 0)
+        lseek(scratch->server.messages, 0, SEEK_SET);
     /* Otherwise the log's CREATE USER and GRANT would be refused. This session keeps its privileges. */
     return code == ERR_OK ? query_run(&scratch->sql, err, "FLUSH PRIVILEGES") : code;
 }
