@@ -120,8 +120,7 @@ enum error_code scratch_open(struct scratch *scratch, const struct restore_order
                                 .memory_mb = MAX(128, MIN(wanted_mb, spare_mb)),
                                 .directory = open(order->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC),
                                 .sql = {.mariadb = mariadb, .who = "the restoring server"}};
-    if (scratch->directory < 0 || fchdir(scratch->directory) != 0 ||
-        mkdirat(scratch->directory, SCRATCH_FOLDER, 0700) != 0)
+    if (scratch->directory < 0 || fchdir(scratch->directory) != 0)
         return error_set(err, ERR_IO, "%s: %s", order->directory, strerror(errno));
     yield_memory();
     text_add(&scratch->options, "%s%s", safe_both, mariadb ? safe_mariadb : safe_mysql);
@@ -261,8 +260,12 @@ static enum error_code roll_back_unlogged(struct scratch *scratch, struct error 
 
 enum error_code scratch_start(struct scratch *scratch, struct error *err)
 {
-    enum error_code code = write_options(scratch, err);
+    enum error_code code;
 
+    /* Only now, because mariadb-backup removes empty folders. */
+    if (mkdirat(scratch->directory, SCRATCH_FOLDER, 0700) != 0)
+        return error_set(err, ERR_IO, "%s: %s", scratch->order->directory, strerror(errno));
+    code = write_options(scratch, err);
     if (code == ERR_OK && scratch->mariadb)
         code = roll_back_unlogged(scratch, err);
     return code == ERR_OK ? launch(scratch, NULL, NULL, err) : code;

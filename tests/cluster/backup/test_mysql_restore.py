@@ -43,10 +43,10 @@ def prepare(server, name, number):
 
 def drop(backups, server, table):
     """Returns the target just before that."""
-    server.query("DROP TABLE " + table)
+    server.query("DROP TABLE IF EXISTS " + table)
     backups.wait_archived()
     events = server.query("SHOW BINLOG EVENTS IN '%s'" % os.path.basename(server.binlogs()[-1]))
-    at = max(i for i, event in enumerate(events) if "DROP TABLE `d`" in event["Info"])
+    at = max(i for i, event in enumerate(events) if "DROP TABLE IF EXISTS `d`" in event["Info"])
     return "before:" + re.search(r"[0-9a-f]+-[-0-9a-f:]+", events[at - 1]["Info"])[0]
 
 
@@ -231,17 +231,18 @@ def test_tables_outside_the_data_directory_are_left_alone(make_cluster, run, kin
 @both
 def test_failures_name_their_cause_and_no_password_is_needed(make_cluster, kind):
     cluster, backups, server = begin(make_cluster, kind)
-    root = server.connect().cursor()
     server.unlogged("CREATE TABLE d.unlogged (i INT PRIMARY KEY)")
-    root.execute("ALTER USER root@localhost IDENTIFIED BY 'forgotten'")
+    # Only a server that starts on the copy enforces it: the bed needs root.
+    server.query("UPDATE mysql.global_priv SET Priv = JSON_SET(Priv, '$.plugin', 'mysql_native_password', '$.authentication_string', PASSWORD('x')) "
+                 "WHERE User = 'root'" if kind == "mariadb" else "UPDATE mysql.user SET account_locked = 'Y' WHERE User = 'root'")
     backups.begin()
-    root.execute("ALTER USER root@localhost IDENTIFIED BY ''")
-    root.execute("INSERT INTO d.item VALUES (1, '')")
+    server.query("ALTER USER root@localhost IDENTIFIED BY '' ACCOUNT UNLOCK")
+    server.query("INSERT INTO d.item VALUES (1, '')")
     backups.wait_archived()
     moment = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
     backups.wait_archived()
     cluster.other(cluster.primary()).server.unlogged("CREATE TABLE d.unlogged (i INT PRIMARY KEY)")
-    root.execute("INSERT INTO d.unlogged VALUES (1)")
+    server.query("INSERT INTO d.unlogged VALUES (1)")
     backups.wait_archived()
 
     def refused():
