@@ -145,7 +145,7 @@ static enum error_code apply_options(struct command *command, struct error *err)
     struct backup_settings *settings = &command->settings;
     enum error_code code = ERR_OK;
 
-    if (options->argument) /* init copies these files instead */
+    if (options->argument && !options->from) /* init copies these files instead */
         return ERR_OK;
     if (options->cluster)
         snprintf(settings->cluster, sizeof settings->cluster, "%s", options->cluster);

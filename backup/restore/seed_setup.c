@@ -35,6 +35,8 @@ static enum error_code replace(const struct command *command, struct repository 
                           &(struct restore_place){.directory = swap.staged, .in_place = true}, &advice, err);
     if (code == ERR_OK)
         code = swap_files(&swap, false, err);
+    if (code == ERR_OK && advice.data)
+        fputs(advice.data, stdout);
     swap_close(&swap);
     text_free(&advice);
     return code;
