@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import stat
 import subprocess
 
 import pytest
@@ -35,7 +36,7 @@ def begin(make_cluster, kind):
         if kind == "postgresql":
             node.server.move_wal()
         else:
-            node.server.configure("log_bin={0}/changes\nrelay_log={0}/relay\n".format(node.host.directory("logs", cluster.run.users.database)))
+            node.server.move_logs()
     backups = Backups(cluster)
     primary = cluster.begin(pace_ms=50)
     backups.begin()
@@ -126,5 +127,13 @@ def test_the_primary_has_discarded_the_log_since(make_cluster, kind):
     pid = node.server.pid()
     assert re.search("no files were replaced: .* no longer reaches back", refused(backups, node))
     assert node.server.pid() == pid and not leftovers(node)
+    cluster.wait_in_sync()
+
+    # The remedy works, even with the socket of a killed restore in the way.
+    stale = os.path.join(node.host.dir, "agent/restore.sock")
+    os.mknod(stale, stat.S_IFSOCK | 0o600)
+    os.chown(stale, cluster.run.users.agent, -1)
+    result = cluster.mhactl("rebuild", "--node", node.name, "--watch", node=primary, timeout_s=240)
+    assert result.returncode == 0, result.stderr
     cluster.wait_in_sync()
     assert not cluster.harm()

@@ -253,11 +253,17 @@ class BinlogServer(Server):
         insist(self.unlogged, "REVOKE INSERT ON mha4rdb.* FROM '%s'@'localhost'" % AGENT_USER)
         return lambda: insist(self.unlogged, "GRANT INSERT ON mha4rdb.* TO '%s'@'localhost'" % AGENT_USER)
 
+    def move_logs(self):
+        """Before its start: binary and relay logs go to the host's folder `logs`."""
+        self.log_folder = self.host.directory("logs", self.run.users.database)
+        self.configure("log_bin={0}/binlog\nrelay_log={0}/relay\n".format(self.log_folder))
+
     def binlogs(self):
         """Paths of its binary logs, oldest first."""
-        with open(os.path.join(self.datadir, "binlog.index")) as f:
+        folder = getattr(self, "log_folder", self.datadir)
+        with open(os.path.join(folder, "binlog.index")) as f:
             names = dict.fromkeys(os.path.basename(line.strip()) for line in f if line.strip())  # MySQL may give a number again
-        return [os.path.join(self.datadir, name) for name in names]
+        return [os.path.join(folder, name) for name in names]
 
     def transactions(self):
         return binlog.transactions(self.binlogs())
