@@ -228,12 +228,12 @@ def test_the_printed_commands_start_a_server_that_dials_nobody(make_cluster):
 
 
 def test_the_slot_keeps_wal_within_its_bound(make_cluster):
-    cluster, backups, primary = begin(make_cluster, data=("a", "archive"),
+    cluster, backups, primary = begin(make_cluster, data=("db1", "archive"),
                                       server_extra="wal_keep_size = 0\nmax_slot_wal_keep_size = 24MB\nmax_wal_size = 8MB\n")
     if primary.name == "archive":
-        assert cluster.mhactl("switchover", "--to", "a", node=primary).returncode == 0
+        assert cluster.mhactl("switchover", "--to", "db1", node=primary).returncode == 0
         cluster.wait_in_sync()
-        primary = cluster["a"]
+        primary = cluster["db1"]
         backups.wait_archived()
     server = primary.server
 
