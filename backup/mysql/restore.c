@@ -2,6 +2,7 @@
  *
  * The result has no binary log, so it suits a server with any log_bin. MySQL keeps its position in a table. MariaDB
  * reads its own from BINLOG.state when it finds no log. */
+#include <dirent.h>
 #include <errno.h>
 #include <fnmatch.h>
 #include <fts.h>
@@ -281,8 +282,38 @@ enum error_code copy_restore_mariadb(const struct restore_order *order, struct f
     return restore(order, true, feed, advice, err);
 }
 
+static enum error_code move_up(const char *path, struct error *err)
+{
+    DIR *folder = opendir(path);
+    const struct dirent *entry;
+    char above[NAME_MAX + 4];
+    bool moved = folder != NULL;
+
+    while (moved && (entry = readdir(folder))) {
+        snprintf(above, sizeof above, "../%s", entry->d_name);
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
+            moved = renameat(dirfd(folder), entry->d_name, dirfd(folder), above) == 0;
+    }
+    moved = moved && rmdir(path) == 0 && io_sync_folder_of(path);
+    if (!moved)
+        error_set(err, ERR_IO, "cannot move the files out of %s: %s", path, strerror(errno));
+    if (folder)
+        closedir(folder);
+    return moved ? ERR_OK : ERR_IO;
+}
+
+/* InnoDB looks for no tablespaces in a directory whose name begins with a dot, as the staged one's does. */
 enum error_code copy_restore_mysql(const struct restore_order *order, struct feed *feed, struct text *advice,
                                    struct error *err)
 {
-    return restore(order, false, feed, advice, err);
+    struct restore_order below = *order;
+    char path[PATH_MAX];
+
+    if (!order->in_place)
+        return restore(order, false, feed, advice, err);
+    snprintf(path, sizeof path, "%s/mha4rdb-data", order->directory);
+    below.directory = path;
+    if (mkdir(path, 0700) != 0)
+        return error_set(err, ERR_IO, "%s cannot be created: %s", path, strerror(errno));
+    return restore(&below, false, feed, advice, err) == ERR_OK ? move_up(path, err) : err->code;
 }
