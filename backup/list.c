@@ -151,8 +151,10 @@ enum error_code backup_list(struct command *command, struct error *err)
 {
     struct repository *repository = NULL;
     struct inventory inventory = {0};
-    enum error_code code = repository_open(&command->settings, &repository, err);
+    /* On a share, root may have fewer rights than the service. */
+    enum error_code code = command->options.from ? ERR_OK : command_become_service(command, err);
 
+    code = code ?: repository_open(&command->settings, &repository, err);
     code = code ?: repository_check_present(repository, err);
     code = code ?: inventory_read(repository, &inventory, err);
     code = code ?: print(command, repository, &inventory, err);

@@ -117,6 +117,7 @@ def test_what_retention_keeps_can_be_restored(make_cluster, kind):
     primary = begin(cluster)
     primary.server.query("CREATE TABLE shop.item (i INT PRIMARY KEY)", "INSERT INTO shop.item VALUES (0)")
     backups.begin()
+    write_until(backups, "there is log that will expire", lambda: len(backups.pieces()) > 7)
     to_next_month = 35 - datetime.datetime.now(datetime.timezone.utc).day
     for number in 1, 2, 3, 4:  # two days pass, and the service makes a copy
         primary.server.query("INSERT INTO shop.item VALUES (%d)" % number)
