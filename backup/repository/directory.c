@@ -147,8 +147,8 @@ static enum error_code put(const struct storage *storage, const char *path, int 
         code = failed("write it", err);
     if (!code && (rename(draft.text, final.text) != 0 || (!io_sync_folder_of(final.text) && errno != EINVAL)))
         code = failed("put it in place", err);
-    if (code)
-        unlink(draft.text);
+    if (code && unlink(draft.text) == 0 && strchr(path, '/'))
+        rmdir(dirname(draft.text)); /* if it is empty */
     return code;
 }
 

@@ -117,10 +117,13 @@ def test_what_retention_keeps_can_be_restored(make_cluster, kind):
     primary = begin(cluster)
     primary.server.query("CREATE TABLE shop.item (i INT PRIMARY KEY)", "INSERT INTO shop.item VALUES (0)")
     backups.begin()
-    write_until(backups, "there is log that will expire", lambda: len(backups.pieces()) > 7)
     to_next_month = 35 - datetime.datetime.now(datetime.timezone.utc).day
     for number in 1, 2, 3, 4:  # two days pass, and the service makes a copy
         primary.server.query("INSERT INTO shop.item VALUES (%d)" % number)
+        count = len(backups.pieces())
+        write_until(backups, "there is log that no copy needs", lambda: len(backups.pieces()) > count + 5)
+        if kind == "postgresql":  # a standby's copy needs the log since the segment of the last checkpoint
+            primary.server.query("SELECT pg_switch_wal()", "CHECKPOINT")
         ahead_s = (to_next_month + 2 * number) * 86400
         for node in cluster.data:
             node.clock.jump(ahead_s)
@@ -149,7 +152,6 @@ def test_what_retention_keeps_can_be_restored(make_cluster, kind):
     assert [path for path in leftovers + others if path.exists()] == others and not os.path.exists(first)
     assert backups.mhactl("backup", "prune").stdout == "Nothing to remove.\n"
 
-    print(backups.mhactl("backup", "list").stdout)
     monthly, recent = listed(backups)[0]["ranges"]
     for target, newest in (monthly["from"], 1), (recent["from"], 3), (recent["to"], 4):
         with backups.restored(target) as server:
