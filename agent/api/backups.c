@@ -128,11 +128,9 @@ void backups_take_own(struct backups *backups, const Mha__BackupState *state)
     uint64_t archived_us = strcmp(own->identity, state->identity) == 0 ? own->archived_us : 0;
 
     if (strcmp(own->identity, state->identity) != 0 || own->line != state->line ||
-        own->copied_us != state->copied_us)
+        own->copied_us != state->copied_us || strcmp(own->phase, state->phase) != 0)
         backups->looked_us = 0; /* other hosts wait for these */
     if (state->repository[0] || state->archive_error[0]) {
-        if (strcmp(own->phase, state->phase) != 0)
-            backups->looked_us = 0; /* tell the members now: a copy may be waiting for the primary */
         keep(&backups->own, state);
         snprintf(backups->archived, sizeof backups->archived, "%s", state->position);
         if (!own->archived_us)

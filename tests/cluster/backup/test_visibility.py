@@ -48,7 +48,7 @@ def expect(backups, name, node, cause):
         assert shown.returncode == 0 and cause in shown.stdout, shown
     finding = look(cluster, node)[name, node.name, "backups"]
     assert cause in finding["problem"] and not finding["fatal"] and not backups.state()["ok"]
-    assert cluster.mhactl("status", "--redundant", "--wait", "10").returncode == 0 and code(cluster.primary().host) == 200
+    assert cluster.mhactl("status", "--redundant", "--wait", "10", node=node).returncode == 0 and code(cluster.primary().host) == 200
     return finding
 
 
@@ -115,7 +115,7 @@ def test_a_failing_repository(make_cluster):
     expect(backups, "backup-behind", primary, "the archive is")
     assert metrics(replica)["backup_age_seconds", "log"] > 30
     prometheus.expect("ArchiveStalled", 20)
-    prometheus.expect("BackupFault", 20)
+    prometheus.expect("BackupFault " + primary.name, 20)
     assert {labels["cause"] for labels, _one in prometheus.query(panels["Backup faults"])} == {"backup-archive", "backup-behind"}
     os.chmod(log, 0o755)
     cure(backups)
