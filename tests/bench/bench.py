@@ -1,5 +1,5 @@
 """`make bench`: the gap that a client sees in each kind of event, what ordinary clients see of it, how long a hang goes unnoticed, what
-the commit rule costs, what the programs cost at rest, how fast the replicated log is, and how fast the gate answers. Ends with tables for
+the commit rule costs, what the programs cost at rest, and how fast the replicated log, the gate and backups are. Ends with tables for
 docs/figures.md. PARTS=probe: how long busy servers take to answer. PARTS=arbiter: an arbiter of 10,000 clusters.
 
 Every round is printed; a round that fails, loses a row or leaves a connected client waiting for ever fails the bench. The gap is the
@@ -16,6 +16,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "cluster"))
 
 import arbiter  # noqa: E402
+import backups  # noqa: E402
 import clients  # noqa: E402
 import cost  # noqa: E402
 import events  # noqa: E402
@@ -194,8 +195,8 @@ def main():
                            help="some of %s; nothing: none" % ", ".join(events.EVENTS))
     arguments.add_argument("--drivers", type=lambda s: [d for d in s.split(",") if d != "none"], default=list(DRIVERS),
                            help="of the ordinary clients: %s; none: no ordinary clients" % ", ".join(DRIVERS))
-    arguments.add_argument("--parts", type=lambda s: s.split(","), default=["events", "cost", "rest", "log", "gate"],
-                           help="events, cost, rest, log, gate, probe, arbiter")
+    arguments.add_argument("--parts", type=lambda s: s.split(","), default=["events", "cost", "rest", "log", "gate", "backup"],
+                           help="events, cost, rest, log, gate, backup, probe, arbiter")
     arguments.add_argument("--rows", type=int, default=1500000, help="of the table that the loads of `probe` work on")
     arguments.add_argument("--loads", type=lambda s: s.split(","), default=None, help="of `probe`, some of %s" % ", ".join(probe.LOADS))
     arguments.add_argument("--seconds", type=int, default=6, help="of each measurement of the cost and the log")
@@ -204,7 +205,7 @@ def main():
     begun = time.monotonic()
     good, measured, seen = True, {}, {}
     drivers = clients.available(options.drivers) if "events" in options.parts else []
-    costs, rests, probes, requests = [], [], {}, {}
+    costs, rests, probes, requests, restores = [], [], {}, {}, {}
     try:
         for server in options.servers:
             for variant, profile in itertools.product([server] + BESIDE.get(server, []), options.profiles if "events" in options.parts else ()):
@@ -216,6 +217,8 @@ def main():
                 costs += cost.bench_commit_rule(server, options.seconds)
             if "rest" in options.parts:
                 rests.append(cost.bench_rest(server, 20))
+            if "backup" in options.parts:
+                restores[server] = backups.bench_backups(server, options.rounds)
             if "probe" in options.parts and server != "postgresql":  # its loads are statements of MariaDB and MySQL
                 probes[SERVERS[server].NAME] = probe.bench_probe(server, options.rounds, options.seconds, options.rows, options.loads or probe.LOADS)
         if "log" in options.parts:
@@ -240,6 +243,8 @@ def main():
         cost.print_costs(costs)
     if rests:
         cost.print_rests(rests)
+    if restores:
+        backups.print_backups(restores)
     if probes:
         probe.print_probes(probes, options.rows)
     if requests:
