@@ -74,13 +74,6 @@ bool event_open(const uint8_t *bytes, size_t known, bool checksums, struct event
     return true;
 }
 
-bool event_checksum_matches(const struct event *event)
-{
-    uint32_t covered = event->size - EVENT_CHECKSUM_BYTES;
-
-    return crc32(0, event->bytes, covered) == event_get(event->bytes + covered);
-}
-
 void event_set_checksum(uint8_t *bytes)
 {
     uint32_t covered = event_get(bytes + EVENT_AT_SIZE) - EVENT_CHECKSUM_BYTES;

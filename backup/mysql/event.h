@@ -76,8 +76,7 @@ uint32_t event_get(const uint8_t *bytes);
 void event_put(uint8_t *bytes, uint32_t value);
 /* The event of which `known` bytes are at hand; they may go beyond its end. false: it is none. */
 bool event_open(const uint8_t *bytes, size_t known, bool checksums, struct event *out);
-/* Both need the whole event. */
-bool event_checksum_matches(const struct event *event);
+/* Needs the whole event. */
 void event_set_checksum(uint8_t *bytes);
 /* The statement of a query event, compressed or not, and its default database. */
 struct span event_statement(const struct event *event, struct span *database);

@@ -3,12 +3,14 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
+#include <zlib.h>
 
 #include "backup/mysql/describe.h"
 #include "backup/mysql/gtid.h"
 
 #define FORMAT_AT_STARTED (EVENT_HEADER_BYTES + 52)
 #define FLAG_IN_USE 0x1
+#define CHECKSUM_RESIDUE 0x2144df1cu /* the CRC-32 of anything that ends with its own */
 
 static void check_done(struct gather *gather)
 {
@@ -39,12 +41,10 @@ static enum error_code unwritten(struct error *err)
     return error_set(err, ERR_IO, "cannot write a piece of the log: %s", strerror(errno));
 }
 
-static enum error_code put(struct gather *gather, const uint8_t *event, struct error *err)
+static enum error_code put(struct gather *gather, const uint8_t *bytes, size_t size, struct error *err)
 {
-    uint32_t size = event_get(event + EVENT_AT_SIZE);
-
     gather->written += size;
-    return fwrite(event, size, 1, gather->out) == 1 ? ERR_OK : unwritten(err);
+    return fwrite(bytes, size, 1, gather->out) == 1 ? ERR_OK : unwritten(err);
 }
 
 static enum error_code fault(const struct gather *gather, enum error_code code, const char *what,
@@ -123,7 +123,8 @@ static enum error_code begin_transaction(struct gather *gather, struct error *er
     if (gather->written != head->bytes && fseeko(gather->out, (off_t)head->bytes, SEEK_SET) != 0)
         return unwritten(err);
     gather->written = head->bytes;
-    return head->transactions ? ERR_OK : put(gather, gather->format, err);
+    return head->transactions ? ERR_OK
+                              : put(gather, gather->format, event_get(gather->format + EVENT_AT_SIZE), err);
 }
 
 /* Maintenance that was run on this server while it was a replica. No position names it. */
@@ -133,12 +134,12 @@ static bool is_local(const struct gather *gather, const struct event *last)
            describe_is_maintenance(last);
 }
 
-static enum error_code end_transaction(struct gather *gather, const struct event *last, struct error *err)
+static enum error_code end_transaction(struct gather *gather, struct error *err)
 {
     const struct event_parser *parser = &gather->parser;
     struct piece_head *head = gather->head;
 
-    if (gather->taking && !is_local(gather, last)) {
+    if (gather->taking) {
         if (!position_merge(&head->to, &parser->gtid))
             return fault(gather, ERR_CORRUPT, "GTIDs of too many origins", err);
         head->bytes = gather->written;
@@ -154,36 +155,56 @@ static enum error_code end_transaction(struct gather *gather, const struct event
     return ERR_OK;
 }
 
-static enum error_code take_part(struct gather *gather, const struct event *event, enum event_role role,
-                                 struct error *err)
+static enum error_code take_part(struct gather *gather, const struct event *event, struct error *err)
 {
     /* The lower half of the offset; 0 within a transaction since MariaDB 11.4. */
     uint32_t end = event_get(event->bytes + EVENT_AT_END);
-    enum error_code code = ERR_OK;
 
-    if ((gather->taking || role == ROLE_BEGINS) && gather->parser.checksums && !event_checksum_matches(event))
-        return fault(gather, ERR_REFUSED, "a wrong checksum", err);
     gather->offset += end ? (uint32_t)(end - gather->offset) : event->size;
-    if (role == ROLE_BEGINS)
-        code = begin_transaction(gather, err);
-    if (code == ERR_OK && gather->taking)
-        code = put(gather, event->bytes, err);
-    return code == ERR_OK && role == ROLE_ENDS ? end_transaction(gather, event, err) : code;
+    if (gather->role == ROLE_ENDS && is_local(gather, event))
+        gather->taking = false;
+    return gather->role == ROLE_BEGINS ? begin_transaction(gather, err) : ERR_OK;
+}
+
+static enum error_code take(struct gather *gather, const struct event *event, struct error *err)
+{
+    if (gather->role == ROLE_FORMAT)
+        return take_format(gather, event, err);
+    if (gather->role == ROLE_BETWEEN)
+        return take_between(gather, event, err);
+    if (gather->role != ROLE_STRAY)
+        return take_part(gather, event, err);
+    gather->stray = true;
+    return gather->taking ? fault(gather, ERR_CORRUPT, "an incident", err) : ERR_OK;
+}
+
+enum error_code gather_more(struct gather *gather, const uint8_t *bytes, size_t size, struct error *err)
+{
+    bool kept = gather->taking && gather->role != ROLE_BETWEEN;
+
+    if (size > gather->left)
+        return fault(gather, ERR_REFUSED, "an unreadable event", err);
+    gather->left -= (uint32_t)size;
+    if (gather->parser.checksums && (kept || gather->role == ROLE_BEGINS)) {
+        gather->checksum = (uint32_t)crc32(gather->checksum, bytes, (uInt)size);
+        if (!gather->left && gather->checksum != CHECKSUM_RESIDUE)
+            return fault(gather, ERR_REFUSED, "a wrong checksum", err);
+    }
+    if (kept && put(gather, bytes, size, err) != ERR_OK)
+        return ERR_IO;
+    return !gather->left && gather->role == ROLE_ENDS ? end_transaction(gather, err) : ERR_OK;
 }
 
 enum error_code gather_event(struct gather *gather, const uint8_t *bytes, size_t size, struct error *err)
 {
     struct event event;
-    enum event_role role = event_parse(&gather->parser, bytes, size, &event);
+    enum error_code code;
 
-    if (role == ROLE_DAMAGED || event.size != size)
+    gather->role = event_parse(&gather->parser, bytes, size, &event);
+    if (gather->role == ROLE_DAMAGED || gather->left)
         return fault(gather, ERR_REFUSED, "an unreadable event", err);
-    if (role == ROLE_FORMAT)
-        return take_format(gather, &event, err);
-    if (role == ROLE_BETWEEN)
-        return take_between(gather, &event, err);
-    if (role != ROLE_STRAY)
-        return take_part(gather, &event, role, err);
-    gather->stray = true;
-    return gather->taking ? fault(gather, ERR_CORRUPT, "an incident", err) : ERR_OK;
+    gather->left = event.size;
+    gather->checksum = 0;
+    code = take(gather, &event, err);
+    return code == ERR_OK ? gather_more(gather, bytes, size, err) : code;
 }

@@ -33,13 +33,20 @@ struct gather {
     uint64_t written; /* to `out` */
     bool taking;      /* the open transaction */
     bool stray;       /* ROLE_STRAY since the last transaction */
+
+    /* Of the current event: */
+    enum event_role role;
+    uint32_t left, checksum;
 };
 
 /* Starts the piece that follows head->from, at the beginning of `out`. From now on the head always describes
  * the first head->bytes of `out`, even after an error; the caller flushes it and cuts off the rest. */
 void gather_begin(struct gather *gather, const struct log_place *place, const struct position *settled,
                   struct piece_head *head, FILE *out);
-/* One whole event. ERR_CORRUPT: the log has a gap. ERR_REFUSED: it is damaged, or the place is wrong. ERR_IO. */
+/* An event, or at least its first EVENT_KNOWN_BYTES. ERR_CORRUPT: the log has a gap. ERR_REFUSED: it is
+ * damaged, or the place is wrong. ERR_IO. */
 enum error_code gather_event(struct gather *gather, const uint8_t *bytes, size_t size, struct error *err);
+/* The rest of that event, in parts that are not empty. The same errors. */
+enum error_code gather_more(struct gather *gather, const uint8_t *bytes, size_t size, struct error *err);
 
 #endif

@@ -127,12 +127,9 @@ static enum error_code check_history(struct fetch *fetch, struct error *err)
 }
 
 /* The newest file that begins within the archive. */
-static enum error_code seek(struct fetch *fetch, struct query *reader, struct log_place *place,
-                            struct error *err)
+static enum error_code seek(struct fetch *fetch, struct log_place *place, struct error *err)
 {
     char(*files)[LOG_FILE_BYTES] = NULL, history[QUERY_TEXT_BYTES];
-    /* SHOW BINLOG EVENTS needs BINLOG MONITOR on MariaDB, and REPLICATION SLAVE on MySQL. */
-    struct query *allowed = reader->mariadb ? &fetch->own : reader;
     struct position before;
     unsigned count = 0;
     bool found = false;
@@ -141,7 +138,9 @@ static enum error_code seek(struct fetch *fetch, struct query *reader, struct lo
     if (count)
         strcpy(fetch->newest, files[count - 1]);
     while (code == ERR_OK && count && !found) {
-        code = log_files_read_history(allowed, files[--count], history, sizeof history, &found, err);
+        code = log_files_read_history(&fetch->own, files[--count], history, sizeof history, &found, err);
+        if (!fetch->own.mariadb && fetch->own.last_errno == ER_SPECIFIC_ACCESS_DENIED_ERROR)
+            code = dump_lacks_privilege(fetch->source->database->user, err);
         found =
             found && log_files_parse_history(history, &before) && gtid_covers(&fetch->head->from, &before);
         task_advance(0);
@@ -166,29 +165,23 @@ static enum error_code damaged(const struct fetch *fetch, struct error *err)
 /* Reads from the source's place, and moves it on. A place that led to an error is forgotten. */
 static enum error_code read_once(struct fetch *fetch, struct error *err)
 {
-    const struct db_settings *database = fetch->source->database;
     struct log_place *place = &fetch->source->place;
     bool seeks = !place->file[0] || place->offset > UINT32_MAX; /* a request has 32 bits for it */
-    struct query reader;
-    enum error_code code =
-        query_connect_other(&reader, database, database->host, database->port, "this server", err);
+    enum error_code code = seeks ? seek(fetch, place, err) : ERR_OK;
 
-    if (code == ERR_OK && seeks)
-        code = seek(fetch, &reader, place, err);
-    if (code == ERR_OK) {
-        gather_begin(&fetch->gather, place, fetch->settled, fetch->head, fetch->out);
-        code = dump_read(&reader, &fetch->gather, err);
-        *place = fetch->gather.place;
-        if (code != ERR_OK)
-            place->file[0] = '\0';
-        /* What precedes a fault is kept, and a fault counts only if seeking afresh does not avoid it. */
-        if ((code == ERR_REFUSED || code == ERR_CORRUPT) && (fetch->head->transactions || !seeks))
-            code = ERR_OK;
-        else if (code == ERR_REFUSED)
-            code = damaged(fetch, err);
+    if (code != ERR_OK)
+        return code;
+    gather_begin(&fetch->gather, place, fetch->settled, fetch->head, fetch->out);
+    code = dump_read(fetch->source->database, &fetch->gather, err);
+    *place = fetch->gather.place;
+    if (code != ERR_OK) {
+        place->file[0] = '\0';
+        fetch->gather.done = false;
     }
-    query_close(&reader);
-    return code;
+    /* What precedes a fault is kept, and a fault counts only if seeking afresh does not avoid it. */
+    if ((code == ERR_REFUSED || code == ERR_CORRUPT) && (fetch->head->transactions || !seeks))
+        return ERR_OK;
+    return code == ERR_REFUSED ? damaged(fetch, err) : code;
 }
 
 static enum error_code read_piece(struct fetch *fetch, struct error *err)
