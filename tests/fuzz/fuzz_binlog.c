@@ -1,0 +1,83 @@
+/* A binary log, as a piece from a repository and as the events that a server sends (backup/mysql/).
+ * fuzz: runs=5000 max_len=4096
+ *
+ * Whatever is gathered can be scanned and cut, and holds what its head says. */
+#include <jansson.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "backup/mysql/cut.h"
+#include "backup/mysql/gather.h"
+#include "backup/mysql/scan.h"
+#include "backup/suspects.h"
+#include "tests/fuzz/fuzz.h"
+
+struct tally {
+    uint64_t count;
+    struct position end;
+};
+
+static bool visit(void *context, const struct log_entry *entry)
+{
+    static struct suspects suspects;
+    struct tally *tally = context;
+    struct position gtid;
+    json_t *summary;
+
+    FUZZ_CHECK(position_parse(entry->id, &gtid) && position_contains(entry->after, &gtid),
+               "an id is a target");
+    suspects.count = suspects.drops = suspects.changes = 0;
+    suspects_consider(&suspects, 1, entry);
+    summary = json_string(suspects.list[0].summary);
+    FUZZ_CHECK(summary && !strpbrk(suspects.list[0].summary, "\033\n"), "a summary is printable");
+    json_decref(summary);
+    tally->count++;
+    tally->end = *entry->after;
+    return true;
+}
+
+static void check_gathered(const uint8_t *data, size_t size, const struct position *settled, FILE *file)
+{
+    struct gather gather;
+    struct piece_head head = {0};
+    struct tally tally = {0};
+    struct event event;
+    struct error err;
+    uint64_t cut = 0;
+    int relay = memfd_create("relay", 0);
+
+    gather_begin(&gather, &(struct log_place){0}, settled, &head, file);
+    for (size_t at = BINLOG_MAGIC_BYTES; at < size && !gather.done; at += event.size)
+        if (!event_open(data + at, size - at, false, &event) || event.size > size - at ||
+            gather_event(&gather, data + at, event.size, &err) != ERR_OK)
+            break;
+    fflush(file);
+    FUZZ_CHECK(scan_binlog(&head, fileno(file), true, visit, &tally, &err) == ERR_OK, "a piece can be read");
+    FUZZ_CHECK(tally.count == head.transactions && position_contains(&head.to, &tally.end),
+               "its head is true");
+    FUZZ_CHECK(cut_piece(&head, fileno(file), &head.from, &head.to, relay, &cut, &err) == ERR_OK &&
+                   cut == tally.count,
+               "all of it is replayed");
+    close(relay);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    FILE *file = fdopen(memfd_create("piece", 0), "w");
+    struct tally tally = {0};
+    struct error err;
+
+    fwrite(data, 1, size, file);
+    fflush(file);
+    scan_binlog(&(struct piece_head){.bytes = size}, fileno(file), true, visit, &tally, &err);
+    /* So that gathering goes on where the scan gave up. */
+    for (unsigned i = 0; i < tally.end.count; i++)
+        if (tally.end.kind == POSITION_GTID_LIST)
+            tally.end.items[i].sequence = UINT64_MAX;
+        else if (i + 1 == tally.end.count)
+            tally.end.intervals[i].last = INT64_MAX;
+    check_gathered(data, size, &tally.end, file);
+    fclose(file);
+    return 0;
+}
