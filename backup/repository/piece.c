@@ -46,8 +46,8 @@ enum error_code repository_pack_piece(struct repository *repository, const struc
     if (!code && !empty)
         code = pack_start(&zstd, PACK_COMPRESS, key, plain, ends[1], err);
     io_close(&ends[1]);
-    if (age.child.pid)
-        code = pack_finish(&age, key, err) ?: code;
+    if (age.child.pid && pack_finish(&age, key, err))
+        code = err->code;
     if (!code && !empty)
         code = pack_finish(&zstd, key, err);
     tool_stop(&zstd);
