@@ -17,7 +17,7 @@ import tiers
 
 RESULTS = tiers.ROOT / "build/check"
 MAIN = ("origin/main", "main")
-SLICE_S, CHECK_S, EVERY_SUITE_S = 30 * 60, 15 * 60, 40 * 60  # the budgets, on 2 cores
+SLICE_S, CHECK_S, EVERY_SUITE_S = 30 * 60, 15 * 60, 45 * 60  # the budgets, on 2 cores
 TURNS = 6  # a multiple of every number of kinds that a test can have
 # The checkout may belong to another user than root, who runs this.
 ANY_OWNER = {"GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": "safe.directory", "GIT_CONFIG_VALUE_0": "*"}
@@ -33,6 +33,7 @@ def on_hosts(pick, *folders):
 # Slice -> part -> the arguments of make.
 SLICES = {
     **{case: {**BUILD, **on_hosts("--slice=" + case, "cluster")} for case in (*tiers.CASES, *tiers.SERVERS)},
+    **{"backup-" + kind: {**BUILD, "s3": "seaweedfs", **on_hosts("--slice=backup-" + kind, "cluster")} for kind in tiers.SERVERS},
     "db": {**BUILD, **on_hosts("--slice=db", "db")},
     "rebuild": {**BUILD, **on_hosts("--slice=rebuild", "rebuild"), "client-libraries": "client-libraries"},
     "tools": {**BUILD, "self": "check-self", "lint": "check-lint", **on_hosts("--slice=tools", "vip", "vip-release", "cluster"),

@@ -21,7 +21,6 @@ postgresql-new: $(MHA_POSTGRESQL_NEW)/bin/postgres ## fetch PostgreSQL 18 from c
 
 seaweedfs: $(MHA_SEAWEEDFS)/bin/weed ## fetch the tests' S3 server from conda-forge into build/servers (needs micromamba)
 	@:
-check-full: seaweedfs
 
 other-versions: ## the tests of the dbworker and of rebuilds on a newer MariaDB; those and the quick scenarios on a newer PostgreSQL; upgrades of old servers
 	@$(MAKE) --no-print-directory -k other-mariadb other-postgresql old-versions

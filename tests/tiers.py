@@ -191,6 +191,8 @@ def slice_of(test):
     for folder, name in (("db", "db"), ("rebuild", "rebuild"), ("vip", "tools"), ("cluster/upgrade", "upgrades")):
         if test.startswith("tests/%s/" % folder):
             return name
+    if test.startswith("tests/cluster/backup/"):
+        return "backup-" + (server_of(test) or "postgresql")
     named = re.search("|".join(CASES), case)
     return named[0] if named else server_of(test) or "tools"
 
