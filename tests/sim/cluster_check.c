@@ -172,6 +172,9 @@ void cluster_check_acknowledged(struct cluster *cluster, unsigned host, const st
         check->hosts[host].answers++;
         return;
     }
+    /* Answered late, as below: the primaries since had the row, until a restore removed it. */
+    if (epoch < check->state.restored_epoch && cluster_check_is_given_up(cluster, txn->uid))
+        return;
     /* A process that was stopped with the acknowledgement in its socket may answer late, if whoever opened
      * since then had the row. */
     if (epoch < check->answered_epoch && !cluster_check_row_counts(cluster, txn->uid) &&

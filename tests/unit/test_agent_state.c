@@ -22,6 +22,9 @@ static void random_command(const struct cluster_state *state, struct cluster_com
         command->id = state->exclusions[0].id;
     if (command->kind == COMMAND_INIT_END)
         command->id = state->init.id;
+    if (command->kind == COMMAND_RESTORE_STOP || command->kind == COMMAND_RESTORE_END)
+        command->id = state->restore.id;
+    command->without_primary = rand() % 2;
     command->aside = (Mha__AsideKind)(rand() % 2);
     command->donor = (uint64_t)rand();
     command->rate_mb = (uint32_t)rand();
@@ -38,7 +41,8 @@ static void random_command(const struct cluster_state *state, struct cluster_com
     command->timeout_us = (uint64_t)rand();
     command->length_us = (uint64_t)rand();
     command->old_primary_is_off = rand() % 2;
-    command->change = (Mha__ChangeKind)(rand() % 5);
+    command->change =
+        state->restore.stopped ? MHA__CHANGE_KIND__CHANGE_RESTORE : (Mha__ChangeKind)(rand() % 5);
     command->phases = (struct cluster_phases){1, (uint64_t)rand(), 3, (uint64_t)rand(), 5, 6};
     snprintf(command->position, sizeof command->position, "0-1-%d", rand());
     snprintf(command->text, sizeof command->text, "%s: %d", rand() % 2 ? "done" : "failed", rand());
@@ -103,7 +107,7 @@ static void test_all_of_it_comes_back(void)
     CU_ASSERT_PTR_NULL(cluster_state_apply(&state, &command));
     kinds |= 1u << COMMAND_INIT_END;
     round_trip(&state);
-    for (unsigned i = 0; i < 3000; i++) {
+    for (unsigned i = 0; i < 10000; i++) {
         random_command(&state, &command);
         if (cluster_state_apply(&state, &command) != NULL)
             continue;

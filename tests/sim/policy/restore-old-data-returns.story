@@ -51,6 +51,7 @@ cluster A B C postgresql available=60s
         | 40.35 - nobody serves
         | 40.50 A has the address no more
         | 40.50 A leads no more
+        | 40.50 A server dies
         | 40.50 B leads term 2
         | 40.51 - request: done
         | 40.51 - primary B, epoch 2 (restore)
@@ -64,6 +65,7 @@ cluster A B C postgresql available=60s
         on C
         | 40.52 C is on
 +500ms  off B
+        | 40.91 A server starts in place
         | 40.93 C server starts in place
         | 41.02 B is off
         | 41.02 - nobody serves

@@ -51,6 +51,7 @@ cluster A B X postgresql
         | 14.50 - nobody serves
         | 14.60 A has the address no more
         | 14.60 A leads no more
+        | 14.60 A server dies
         | 14.60 B leads term 2
         | 14.61 - request: done
         | 14.61 - primary B, epoch 2 (restore)
@@ -64,53 +65,59 @@ cluster A B X postgresql
         expect change restore
         expect gap 600ms
         expect sync B A within 10s
-        | 15.62 - A is to be rebuilt: a restore left it with data that is not the cluster's
-        | 15.62 A is rebuilt from B
-        | 15.62 A dbworker ends
-        | 15.65 A server dies
-        | 16.15 A dbworker starts
-        | 16.15 A its rebuild ends
-        | 16.15 A server starts in place
-        | 16.16 - A is no longer rebuilt
-        | 16.36 A receives from B and acknowledges
-        | 16.36 B its commits wait for 1 acknowledgement
-        | 16.36 - nobody serves
-        | 16.36 - B serves
-        | 16.37 - sync {B A}, acks 1
+        | 15.01 A server starts in place
+        | 16.03 - A is to be rebuilt: a restore left it with data that is not the cluster's
+        | 16.03 A is rebuilt from B
+        | 16.03 A dbworker ends
+        | 16.06 A server dies
+        | 16.56 A dbworker starts
+        | 16.56 A its rebuild ends
+        | 16.56 A server starts in place
+        | 16.57 - A is no longer rebuilt
+        | 16.61 A receives from B and acknowledges
+        | 16.61 B its commits wait for 1 acknowledgement
+        | 16.61 - nobody serves
+        | 16.61 - B serves
+        | 16.62 - sync {B A}, acks 1
         restore A
         expect serves A within 3s
-        | 16.41 - sync {B}, acks 0
-        | 16.41 A dbworker ends
-        | 16.41 B its commits wait for 0 acknowledgements
-        | 16.43 A server dies
-        | 16.73 A server starts in place
-        | 16.73 A begins timeline 6000
-        | 16.73 A dbworker starts
-        | 16.90 B closes
-        | 16.90 - nobody serves
-        | 17.10 B has the address no more
-        | 17.10 B leads no more
-        | 17.10 A leads term 3
-        | 17.11 - request: done
-        | 17.11 - primary A, epoch 3 (restore)
-        | 17.11 - sync {A}, acks 0
-        | 17.11 A begins timeline 6003
-        | 17.11 A has the record of epoch 3 written
-        | 17.12 - the record of epoch 3 is committed
-        | 17.12 A opens
-        | 17.12 A has the address
-        | 17.12 - A serves
+        | 16.71 - sync {B}, acks 0
+        | 16.71 A receives no more
+        | 16.71 - nobody serves
+        | 16.71 B its commits wait for 0 acknowledgements
+        | 16.71 - B serves
+        | 16.72 A dbworker ends
+        | 16.74 A server dies
+        | 17.04 A server starts in place
+        | 17.04 A begins timeline 6000
+        | 17.04 A dbworker starts
+        | 17.20 B closes
+        | 17.20 - nobody serves
+        | 17.40 B has the address no more
+        | 17.40 B leads no more
+        | 17.40 B server dies
+        | 17.40 A leads term 3
+        | 17.41 - request: done
+        | 17.41 - primary A, epoch 3 (restore)
+        | 17.41 - sync {A}, acks 0
+        | 17.41 A begins timeline 6003
+        | 17.41 A has the record of epoch 3 written
+        | 17.42 - the record of epoch 3 is committed
+        | 17.42 A opens
+        | 17.42 A has the address
+        | 17.42 - A serves
         expect sync A B within 10s
-        | 18.12 - B is to be rebuilt: a restore left it with data that is not the cluster's
-        | 18.12 B is rebuilt from A
-        | 18.12 B dbworker ends
-        | 18.15 B server dies
-        | 18.65 B dbworker starts
-        | 18.65 B its rebuild ends
-        | 18.65 B server starts in place
-        | 18.66 - B is no longer rebuilt
-        | 18.86 B receives from A and acknowledges
-        | 18.86 A its commits wait for 1 acknowledgement
-        | 18.86 - nobody serves
-        | 18.87 - A serves
-        | 18.87 - sync {A B}, acks 1
+        | 17.81 B server starts in place
+        | 18.83 - B is to be rebuilt: a restore left it with data that is not the cluster's
+        | 18.83 B is rebuilt from A
+        | 18.83 B dbworker ends
+        | 18.86 B server dies
+        | 19.36 B dbworker starts
+        | 19.36 B its rebuild ends
+        | 19.36 B server starts in place
+        | 19.36 - B is no longer rebuilt
+        | 19.41 B receives from A and acknowledges
+        | 19.41 A its commits wait for 1 acknowledgement
+        | 19.41 - nobody serves
+        | 19.41 - A serves
+        | 19.42 - sync {A B}, acks 1
