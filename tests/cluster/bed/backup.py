@@ -55,7 +55,8 @@ class Backups:
         keys = {"interval_s": 1, "state_dir": host.directory("backup", users.agent, 0o700), "server_user": str(users.database),
                 **self.keys_of_kind(node), **keys}
         host.file("etc/backup.conf", "".join("%s = %s;\n" % (key, json.dumps(value)) for key, value in keys.items() if value is not None))
-        host.service(SERVICE, [host.program("mha4rdb-backup"), "-c", self.conf(node)], users.agent, before=self.with_names,
+        before = [] if node.disk else self.with_names  # its mount namespace would keep other hosts' disks busy in a power cut
+        host.service(SERVICE, [host.program("mha4rdb-backup"), "-c", self.conf(node)], users.agent, before=before,
                      env=settings.environments(self.cluster, node, users.agent)[0])
 
     def keys_of_kind(self, node):
