@@ -74,8 +74,8 @@ static enum error_code unpack(struct feed *feed, unsigned stream, const char *fo
     if (code == ERR_OK && (code = feed_stream(feed, stream, ends[1], err)) != ERR_OK)
         poll(&pipe, 1, 0); /* if tar has gone, it knows the cause */
     io_close(&ends[1]);
-    if (code == ERR_OK || pipe.revents)
-        code = tool_finish(&tar, TASK_FOR_EVER, err) ?: code;
+    if ((code == ERR_OK || pipe.revents) && tool_finish(&tar, TASK_FOR_EVER, err) != ERR_OK)
+        code = err->code;
     tool_stop(&tar);
     return code;
 }

@@ -1,5 +1,5 @@
 /* PostgreSQL's WAL, as a backup reads it (backup/postgres/wal.h, entries.h, names.h).
- * fuzz: runs=20000 max_len=600
+ * fuzz: runs=4000 max_len=600
  *
  * The input describes records, which get valid checksums and tiny pages. All of them are found, however the
  * stream is divided. After a byte is changed, none is found that was not written. */

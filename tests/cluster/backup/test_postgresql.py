@@ -345,7 +345,7 @@ def test_a_transaction_larger_than_a_piece(make_cluster):
     backups.wait_archived(240)
     peaks_kb = [int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path("/proc/%d/status" % pid).read_text())[1])
                 for pid in primary.host.processes("mha4rdb-backup")]
-    print(peaks_kb)
+    print("peak memory, kB:", peaks_kb)
     assert backups.run.variant != "release" or max(peaks_kb) < 20000
     large, = find(backups)
     assert size_mb < large["bytes"] / 1e6 < size_mb * 1.05
