@@ -4,10 +4,10 @@
 PATH=$PATH:/usr/sbin:/usr/libexec
 options=("--datadir=$into" --skip-networking --skip-log-bin --event-scheduler=OFF --max-allowed-packet=1G)
 if [[ $kind == mariadb ]]; then
-    server=mariadbd client=mariadb reader=mariadb-binlog
+    server=mariadbd client=mariadb reader=mariadb-binlog exec_mode='GLOBAL slave_exec_mode'
     options+=(--skip-slave-start --skip-symbolic-links) # which also ignores DATA DIRECTORY
 else
-    server=mysqld client=mysql reader=mysqlbinlog
+    server=mysqld client=mysql reader=mysqlbinlog exec_mode='SESSION rbr_exec_mode'
     options+=(--skip-replica-start --loose-mysqlx=OFF --gtid-mode=ON --enforce-gtid-consistency=ON --secure-file-priv=NULL)
 fi
 server=$(realpath "$(type -p $server)") || fail "install the $kind server"
@@ -67,6 +67,9 @@ bounds() {
 
 {
     [[ $kind == mariadb ]] || echo 'RESET REPLICA ALL;'
+    # No copy has the rows of MEMORY tables, and the log may change them.
+    echo "SET $exec_mode = (SELECT IF(COUNT(*), 'IDEMPOTENT', 'STRICT') FROM information_schema.TABLES
+        WHERE ENGINE = 'MEMORY' AND TABLE_TYPE = 'BASE TABLE');"
     echo 'FLUSH PRIVILEGES;' # lets the log change accounts; only this session keeps its privileges
     end=0
     for path in $(pieces); do

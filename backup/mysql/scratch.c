@@ -122,6 +122,10 @@ enum error_code scratch_open(struct scratch *scratch, const struct restore_order
                                 .sql = {.mariadb = mariadb, .who = "the restoring server"}};
     if (scratch->directory < 0 || fchdir(scratch->directory) != 0)
         return error_set(err, ERR_IO, "%s: %s", order->directory, strerror(errno));
+    if (!mariadb && basename(order->directory)[0] == '.')
+        return error_set(err, ERR_REFUSED,
+                         "MySQL cannot use %s, because its name begins with a dot; choose another",
+                         order->directory);
     yield_memory();
     text_add(&scratch->options, "%s%s", safe_both, mariadb ? safe_mariadb : safe_mysql);
     code = needs_write_options(order->manifest->detail, &scratch->options, err);

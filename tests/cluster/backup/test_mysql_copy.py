@@ -46,8 +46,10 @@ def begin(make_cluster, kind):
     return cluster, backups, primary, cluster.other(primary)
 
 
-def start_copy(backups, node, *prefix):
-    return backups.run.spawn([*prefix, *backups.command(node, "backup", "now")], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+def start_copy(backups, node, *variables):
+    command = backups.command(node, "backup", "now")
+    at = command.index(node.host.program("mhactl"))
+    return backups.run.spawn([*command[:at], *variables, *command[at:]], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
 
 @contextlib.contextmanager
@@ -56,7 +58,7 @@ def hanging_copy(backups, node):
     program = node.host.file("hanging/zstd", HANGING % (sys.executable, shutil.which("zstd")), mode=0o755)
     with open(node.host.file("hanging/zstd.gate", "", mode=0o666)) as gate:
         fcntl.flock(gate, fcntl.LOCK_EX)
-        process = start_copy(backups, node, "env", "PATH=%s:%s" % (os.path.dirname(program), os.environ["PATH"]))
+        process = start_copy(backups, node, "PATH=%s:%s" % (os.path.dirname(program), os.environ["PATH"]))
         wait_for("the repository hangs", lambda: os.path.getsize(gate.name) or process.poll() is not None, 90)
         assert process.poll() is None, process.stdout.read()
         yield process
@@ -73,7 +75,7 @@ def producers(node):
 
 
 def rebuild(cluster, node):
-    result = cluster.mhactl("rebuild", "--node", node.name, "--yes", node=node, timeout_s=180)
+    result = cluster.mhactl("rebuild", "--node", node.name, node=node, timeout_s=180)
     assert result.returncode == 0, result.stdout + result.stderr
     wait_for("it has new files", node.server.made_anew, 120)
     cluster.wait_in_sync(120)

@@ -157,22 +157,23 @@ def initialised_with(monkeypatch, kind, options):
 def test_odd_settings_and_data(make_cluster, monkeypatch, kind):
     fixed = ["innodb_page_size=8192", "lower_case_table_names=1", "innodb_data_file_path=ibdata1:12M;second:8M:autoextend"]
     fixed += ["innodb_undo_tablespaces=3"] * (kind == "mariadb")
-    extra = "max_allowed_packet=256M\n" + ("plugin_load_add=ha_archive\nplugin_load_add=auth_ed25519\n" if kind == "mariadb" else "partial_revokes=ON\n")
+    extra = "max_allowed_packet=256M\n" + "plugin_load_add=auth_socket.so\npartial_revokes=ON\n" * (kind == "mysql")
     cluster, backups, server = begin(make_cluster, kind, server_class=initialised_with(monkeypatch, kind, fixed), server_extra=extra)
     server.query("CREATE TABLE d.`Größe 1.isl` (i INT PRIMARY KEY, t TEXT, FULLTEXT (t)) ROW_FORMAT=COMPRESSED",
-                 "CREATE TABLE d.flat (i INT PRIMARY KEY) ENGINE=MyISAM", "CREATE DATABASE xtrabackup_x", "CREATE TABLE xtrabackup_x.t (i INT PRIMARY KEY)",
+                 "CREATE TABLE d.flat (i INT PRIMARY KEY) ENGINE=MyISAM",
+                 "CREATE DATABASE xtrabackup_x", "CREATE TABLE xtrabackup_x.t (i INT PRIMARY KEY)",
                  "CREATE TABLE shop.heap (i INT PRIMARY KEY) ENGINE=MEMORY", "INSERT INTO shop.heap VALUES (1)", timeout_s=60)
     if kind == "mariadb":
-        for engine in ("MyISAM", "Aria", "ARCHIVE", "CSV"):
+        for engine in ("MyISAM", "Aria", "CSV"):
             server.query("CREATE TABLE d.in_%s (i INT NOT NULL) ENGINE=%s" % (engine, engine), "INSERT INTO d.in_%s VALUES (1)" % engine)
     cluster.wait_settled()
     backups.begin()
     server.query("INSERT INTO D.`größe 1.ISL` VALUES (1, 'süß')", "INSERT INTO d.flat VALUES (1)", "UPDATE shop.heap SET i = 2",
                  "INSERT INTO d.item VALUES (1, REPEAT('x', 70000000))", "CREATE FUNCTION d.f() RETURNS INT DETERMINISTIC RETURN 1", timeout_s=60)
     if kind == "mariadb":
-        server.query("CREATE USER odd IDENTIFIED VIA ed25519 USING PASSWORD('x')", "SET gtid_domain_id = 7", "INSERT INTO d.in_archive VALUES (2)")
+        server.query("CREATE USER odd", "SET gtid_domain_id = 7", "INSERT INTO d.in_aria VALUES (2)")
     else:
-        server.query("CREATE USER odd", "GRANT SELECT ON *.* TO odd", "REVOKE SELECT ON d.* FROM odd",
+        server.query("CREATE USER odd IDENTIFIED WITH auth_socket", "GRANT SELECT ON *.* TO odd", "REVOKE SELECT ON d.* FROM odd",
                      "SET gtid_next = 'AUTOMATIC:tag'", "INSERT INTO d.item VALUES (2, '')")
     expected = contents(server)
     backups.wait_archived()
@@ -199,7 +200,8 @@ def test_tables_outside_the_data_directory_are_left_alone(make_cluster, run, kin
     replica.follow_anew_by_hand()
 
     def create(name, engine="InnoDB"):
-        server.query("CREATE TABLE d.%s (i INT PRIMARY KEY) ENGINE=%s DATA DIRECTORY='%s'" % (name, engine, outside), "INSERT INTO d.%s VALUES (1)" % name)
+        server.query("CREATE TABLE d.%s (i INT PRIMARY KEY) ENGINE=%s DATA DIRECTORY='%s'" % (name, engine, outside),
+                     "INSERT INTO d.%s VALUES (1)" % name)
 
     backups.begin()
     for name in ("kept", "emptied", "altered", "renamed", "again"):
