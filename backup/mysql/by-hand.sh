@@ -46,6 +46,14 @@ until sql -e 'DO 0' 2>/dev/null; do
     sleep 0.2
 done
 
+# A table that has lost its DATA DIRECTORY must be copied, or a later ALTER TABLE crashes the server.
+[[ $kind != mariadb ]] || sql -Nr --default-character-set=utf8mb4 <<'SQL' | sql --default-character-set=utf8mb4
+SELECT 'SET foreign_key_checks = 0, system_versioning_alter_history = KEEP;';
+SELECT DISTINCT BINARY CONCAT('ALTER TABLE `', CONVERT(CONVERT(BINARY REPLACE(REPLACE(SUBSTRING_INDEX(NAME, '#', 1), '@0060', '@0060@0060'),
+    '/', '@0060@002e@0060') USING filename) USING utf8mb4), '` FORCE, ALGORITHM = COPY;')
+    FROM information_schema.INNODB_SYS_TABLES WHERE FLAG & 64 AND NAME NOT RLIKE '/(#|FTS_0)';
+SQL
+
 # Two offsets in the file "plain": the first transaction to apply, and the one to stop before; 0 for none.
 # MySQL itself skips the transactions that it has.
 bounds() {

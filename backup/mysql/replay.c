@@ -251,6 +251,33 @@ static enum error_code allow_for_memory_tables(const struct replay *replay, stru
                : code;
 }
 
+/* A table that has lost its DATA DIRECTORY keeps a flag for it, and crashes MariaDB 10.11 when it is next rebuilt
+ * in place. Copying it clears the flag. One that a prepared XA transaction has locked is skipped. */
+static enum error_code adopt_outside_tables(struct scratch *scratch, struct error *err)
+{
+    static const char statement[] =
+        "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR 1205 DO 0; "
+        "SET foreign_key_checks = 0, innodb_lock_wait_timeout = 1, system_versioning_alter_history = KEEP; "
+        "FOR t IN (SELECT DISTINCT BINARY REPLACE(REPLACE(SUBSTRING_INDEX(NAME, '#', 1), "
+        "'@0060', '@0060@0060'), '/', '@0060@002e@0060') AS name "
+        "FROM information_schema.INNODB_SYS_TABLES WHERE FLAG & 64 AND NAME NOT RLIKE '/(#|FTS_0)') DO "
+        "EXECUTE IMMEDIATE CONCAT('ALTER TABLE `', CONVERT(CONVERT(t.name USING filename) USING utf8mb4), "
+        "'` FORCE, ALGORITHM = COPY'); "
+        "END FOR; END";
+    MYSQL *mysql = scratch->sql.mysql;
+    enum error_code code = query_run(&scratch->sql, err, "SET NAMES utf8mb4");
+    bool sent = code == ERR_OK && mysql_send_query(mysql, statement, strlen(statement)) == 0;
+
+    while (sent && code == ERR_OK &&
+           poll(&(struct pollfd){.fd = query_socket(&scratch->sql), .events = POLLIN}, 1, POLL_US / 1000) <=
+               0)
+        code = scratch_pause(scratch, 0, err);
+    if (code == ERR_OK && (!sent || mysql_read_query_result(mysql)))
+        return error_set(err, ERR_IO, "cannot rebuild the tables that had a DATA DIRECTORY: %s",
+                         mysql_error(mysql));
+    return code;
+}
+
 static enum error_code apply(struct replay *replay, struct error *err)
 {
     struct query *sql = &replay->scratch->sql;
@@ -288,8 +315,12 @@ enum error_code replay_log(struct scratch *scratch, struct feed *feed, struct er
     if (code == ERR_OK) /* a clone remembers its donor's source */
         code = scratch->mariadb ? replay_set_applied(scratch, &order->manifest->from, err)
                                 : query_run(&scratch->sql, err, "%s", mysql_words.forget);
+    if (code == ERR_OK && scratch->mariadb)
+        code = adopt_outside_tables(scratch, err);
     if (code == ERR_OK && replay.transactions)
         code = apply(&replay, err);
+    if (code == ERR_OK && scratch->mariadb) /* those that were locked */
+        code = adopt_outside_tables(scratch, err);
     if (code == ERR_OK)
         code = check_position(&replay, err);
     if (code == ERR_IO && scratch->sql.last_errno) { /* if the server has died, it knows why */

@@ -27,25 +27,29 @@
 
 static const char safe_both[] =
     "[mysqld]\nskip_networking\nskip_log_bin\nevent_scheduler=OFF\nmax_allowed_packet=1G\n";
-static const char safe_mariadb[] = "skip_slave_start\n";
+static const char safe_mariadb[] = "skip_slave_start\nskip_symbolic_links\n";
 static const char safe_mysql[] =
     "skip_replica_start\nloose_mysqlx=OFF\ngtid_mode=ON\nenforce_gtid_consistency=ON\n"
     "persisted_globals_load=OFF\nsecure_file_priv=NULL\n";
 
 /* A failed restore starts again, so nothing has to survive a crash. Paths are relative because a socket's must be
- * short, and tmpdir is split at colons. NO_DIR_IN_CREATE also binds the applier: a DATA DIRECTORY in the log names the live server's files. */
+ * short, and tmpdir is split at colons.
+ *
+ * A DATA DIRECTORY in the log names the live server's files. MySQL's applier ignores it under NO_DIR_IN_CREATE, and
+ * MariaDB's, which that mode would stop, under skip_symbolic_links. */
 static const char replay_both[] =
     "skip_grant_tables\nsocket=" SOCKET "\npid_file=" SCRATCH_FOLDER "/pid\n"
     "relay_log=" SCRATCH_RELAY "\ntmpdir=./" SCRATCH_FOLDER "\n"
-    "sql_mode=NO_DIR_IN_CREATE\nperformance_schema=OFF\nwait_timeout=31536000\nmax_heap_table_size=1024G\n"
+    "sql_mode=\nperformance_schema=OFF\nwait_timeout=31536000\nmax_heap_table_size=1024G\n"
     "innodb_flush_log_at_trx_commit=0\ninnodb_doublewrite=0\ninnodb_io_capacity=10000\ninnodb_io_capacity_"
     "max=20000\n"
     "innodb_buffer_pool_load_at_startup=OFF\ninnodb_buffer_pool_dump_at_shutdown=OFF\n";
 static const char replay_mariadb[] =
     "slave_parallel_mode=optimistic\nslave_parallel_max_queued=4M\nlog_warnings=1\n"
+    "ignore_db_dirs=" SCRATCH_FOLDER "\n"
     "master_info_file=" SCRATCH_FOLDER "/master.info\nrelay_log_info_file=" SCRATCH_FOLDER "/relay.info\n";
 static const char replay_mysql[] =
-    "replica_preserve_commit_order=OFF\nreplica_checkpoint_group=8192\n"
+    "sql_mode=NO_DIR_IN_CREATE\nreplica_preserve_commit_order=OFF\nreplica_checkpoint_group=8192\n"
     "replica_transaction_retries=100\ninnodb_log_writer_threads=OFF\nlog_error_verbosity=1\n"
     "auto_generate_certs=OFF\ntls_version=\nloose_sha256_password_auto_generate_rsa_keys=OFF\n"
     "caching_sha2_password_auto_generate_rsa_keys=OFF\n";

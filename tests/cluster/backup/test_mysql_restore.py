@@ -59,7 +59,7 @@ def by_hand(backups, *stop):
     folder = backups.new_directory()
     os.mkdir(folder)
     with contextlib.ExitStack() as stack:
-        for node in backups.cluster.data:
+        for node in (n for n in backups.cluster.data if n.host.pid):
             node.host.stop("backup")
             stack.callback(node.host.start, "backup")
         subprocess.run(["cp", "-r", backups.folder, backups.key, folder], check=True)
@@ -195,18 +195,18 @@ def test_tables_outside_the_data_directory_are_left_alone(make_cluster, run, kin
     os.chown(outside, run.users.database, run.users.database)
     cluster, backups, server = begin(make_cluster, kind, server_extra="loose_innodb_directories=%s\n" % outside)
     primary = cluster.primary()
-    replica = cluster.other(primary).server
-    replica.query("SET GLOBAL sql_mode = NO_DIR_IN_CREATE")  # the hosts share one file system
-    replica.follow_anew_by_hand()
 
     def create(name, engine="InnoDB"):
         server.query("CREATE TABLE d.%s (i INT PRIMARY KEY) ENGINE=%s DATA DIRECTORY='%s'" % (name, engine, outside),
                      "INSERT INTO d.%s VALUES (1)" % name)
 
     backups.begin()
-    for name in ("kept", "emptied", "altered", "renamed", "again"):
+    cluster.other(primary).power_off()  # the hosts share one file system
+    server.query("INSERT INTO d.item VALUES (1, '')", timeout_s=60)
+    for name in ("kept", "emptied", "altered", "renamed", "again", "`süß #1`"):
         create(name)
     create("flat", "MyISAM")
+    server.query("CREATE TABLE d.parted (i INT PRIMARY KEY) PARTITION BY HASH (i) (PARTITION p DATA DIRECTORY='%s')" % outside)
     result = backups.mhactl("backup", "now", node=primary, check=kind == "mariadb")
     assert kind == "mariadb" or "outside the data directory" in result.stderr
     server.query("TRUNCATE d.emptied", "ALTER TABLE d.altered FORCE", "RENAME TABLE d.renamed TO d.other", "DROP TABLE d.again",
@@ -217,16 +217,16 @@ def test_tables_outside_the_data_directory_are_left_alone(make_cluster, run, kin
     backups.wait_archived()
     files = {path: path.stat().st_ino for path in outside.rglob("*")}
     directories = [backups.new_directory()]
-    backups.mhactl("restore", "--to", "latest", "--into", directories[0])
+    backups.mhactl("restore", "--to", "latest", "--into", directories[0], node=primary)
     if kind == "mariadb":
         directory, result = by_hand(backups)
         assert result.returncode == 0, result.stderr
         directories.append(directory)
     for directory in directories:
         os.rename(directory, directory + "-moved")  # as a restore in place does
-        with backups.serving(directory + "-moved") as restored:
+        with backups.serving(directory + "-moved", "--loose-skip-symbolic-links") as restored:
             assert contents(restored) == expected
-            restored.query("TRUNCATE d.kept", "DROP DATABASE d", timeout_s=60)
+            restored.query("ALTER TABLE d.`süß #1` FORCE", "ALTER TABLE d.parted FORCE", "TRUNCATE d.kept", "DROP DATABASE d", timeout_s=60)
     assert {path: path.stat().st_ino for path in outside.rglob("*")} == files and contents(server) == expected
 
 
