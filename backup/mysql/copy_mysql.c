@@ -87,6 +87,24 @@ static enum error_code clear(const struct cloning *cloning, struct error *err)
     return donor_run(cloning->settings, &request, err) == ERR_OK ? code : err->code;
 }
 
+/* Returns the copy's outcome. A cancellation can also arrive meanwhile: a rebuild ends the clone and the task. */
+static enum error_code clean_up(const struct cloning *cloning, enum error_code code, struct error *err)
+{
+    struct error why;
+    bool cleared;
+
+    do {
+        if (task_check(err) != ERR_OK) {
+            code = ERR_BUSY;
+            task_clean_up();
+        }
+        cleared = clear(cloning, &why) == ERR_OK;
+    } while (!cleared && task_check(NULL) != ERR_OK);
+    if (!cleared)
+        log_warning("a clone may be left in %s until the next copy: %s", cloning->folder, why.text);
+    return code;
+}
+
 static enum error_code no_room(const struct cloning *cloning, uint64_t left, struct error *err)
 {
     return error_set(err, ERR_REFUSED,
@@ -175,20 +193,12 @@ enum error_code copy_by_clone(const struct backup_settings *settings, struct rep
     if (code == ERR_OK)
         code = check_donor(&cloning, &cloning.guard, err);
     if (code == ERR_OK) {
-        struct error later;
-
         code = make_clone(&cloning, err);
         if (code == ERR_OK)
             code = copy_end(settings, &own, manifest, err);
         if (code == ERR_OK)
             code = store(&cloning, repository, line, manifest, err);
-        if (task_check(&later) != ERR_OK) {
-            *err = later;
-            code = later.code;
-            task_clean_up();
-        }
-        if (clear(&cloning, &later) != ERR_OK)
-            log_warning("a clone may be left in %s until the next copy: %s", cloning.folder, later.text);
+        code = clean_up(&cloning, code, err);
     }
     query_close(&own);
     query_close(&cloning.guard);

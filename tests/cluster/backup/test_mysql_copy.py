@@ -160,5 +160,5 @@ def test_mysql_refusals_and_a_rebuild_during_the_clone(make_cluster, run):
         wait_for("it clones", lambda: primary.server.running("CLONE LOCAL DATA"))
         primary.server.query("SET GLOBAL clone_block_ddl = OFF")
         rebuild(cluster, replica)
-        outcome(process, 1)
-    assert len(backups.copies()) == 1 and not os.listdir(primary.host.dir + "/clone")
+        printed = outcome(process, 1)
+    assert len(backups.copies()) == 1 and not os.listdir(primary.host.dir + "/clone"), printed
