@@ -70,7 +70,7 @@ def test_backups(hosts, server, tmp_path, monkeypatch):
     wait_archived(hosts)
 
     db1.shell("mhactl leave")
-    assert "not set up" in db1.try_("mhactl", "backup", "prune").stdout
+    assert 'identity = ""' in db1.read("/etc/mha4rdb/backup.conf")
     db2.shell("apt-get purge -q -y mha4rdb")
     for host in (db1, db2):
         assert not host.try_("pgrep", "mha4rdb-backup").stdout and host.read(KEY) == key
