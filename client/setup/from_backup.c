@@ -266,6 +266,16 @@ static enum error_code check_server(const struct setup_spec *spec, const struct 
     return postgresql_check_empty(spec, host, err);
 }
 
+/* Debian's my.cnf may point at MariaDB's files, with which MySQL would not start again. The plan corrects that too late for us. */
+static enum error_code select_option_files(struct setup_host *host, struct error *err)
+{
+    if (host->server != SETUP_MYSQL || strcmp(host->options_includer, "/etc/mysql/my.cnf") != 0)
+        return ERR_OK;
+    host->options_includer[0] = '\0';
+    return run(RUN("update-alternatives", "--set", "my.cnf", "/etc/mysql/mysql.cnf"), NULL, RUN_QUERY_MS,
+               NULL, err);
+}
+
 static enum error_code replace_files(const struct backup_source *source, const struct setup_spec *spec,
                                      struct setup_host *host, struct attempt *attempt, struct error *err)
 {
@@ -275,7 +285,7 @@ static enum error_code replace_files(const struct backup_source *source, const s
 
     memcpy(attempt->unit, host->unit, sizeof attempt->unit);
     add_option(&arguments, "--datadir", attempt->datadir);
-    attempt->restored = write_attempt(attempt, err) == ERR_OK &&
+    attempt->restored = select_option_files(host, err) == ERR_OK && write_attempt(attempt, err) == ERR_OK &&
                         run(RUN("systemctl", "stop", host->unit), NULL, UNIT_MS, NULL, err) == ERR_OK &&
                         start(&arguments, -1, &child, err) == ERR_OK &&
                         source_wait(&child, -1, err) == ERR_OK;
