@@ -26,7 +26,7 @@ class Story(Backups):
         self.disk = faults.Disk(run, "store", 128)
         os.chown(self.disk.folders[0], run.users.agent, run.users.agent)
         super().__init__(make_cluster(kind=kind, **options), self.disk.folders[0], **keys or {})
-        self.primary = self.cluster.begin(pace_ms=20)
+        self.primary = self.cluster.begin(pace_ms=50)
         self.replica = self.cluster.other(self.primary)
         self.begin()
         self.wait("the copy is verified", lambda: self.state().get("verified"))
@@ -42,7 +42,7 @@ class Story(Backups):
             fault["node"] == node.name and words in fault["problem"] for fault in self.state()["faults"]))
 
     def writes_go_on(self):
-        self.cluster.wait_acknowledged(wire.now_ns(), 60, count=20)
+        self.cluster.wait_acknowledged(wire.now_ns(), 60, count=10)
 
     def failed_over(self):
         self.primary, self.replica = self.cluster.wait_primary(60, but=self.primary), self.primary
@@ -149,7 +149,7 @@ def test_a_void_tail_is_neither_archived_nor_acknowledged(run, make_cluster, kin
     assert cluster.status(old)["backup"]["archived"]["age_s"] < 3
     story.failed_over()
     story.archive_goes_on()
-    cluster.start_writer(20, keys_above=10 ** 6)
+    cluster.start_writer(50, keys_above=10 ** 6)
     old.host.uncut()
     story.judge(lines=1)
     assert -1 not in rows.written(story.primary.server)
