@@ -1,20 +1,23 @@
 """The backup service through failovers and storage faults, judged by what a restore holds."""
 
 import contextlib
+import itertools
 import os
 import pathlib
 import signal
 import subprocess
+import threading
 import time
 
 import pytest
 
-from bed import faults, rows, wire
+from bed import faults, rows
 from bed.backup import SERVICE, Backups
 from bed.server import ERRORS
 
 pytestmark = [pytest.mark.full, pytest.mark.separate_users]
 ON_ALL = pytest.mark.parametrize("kind", ["mariadb", "mysql", "postgresql"])
+INSERT = "INSERT INTO shop.writes VALUES (%d, 0, '')"
 LITTLE_WAL = "wal_keep_size = 0\nmax_slot_wal_keep_size = 16MB\nmax_wal_size = 16MB\n"
 
 
@@ -26,10 +29,23 @@ class Story(Backups):
         self.disk = faults.Disk(run, "store", 128)
         os.chown(self.disk.folders[0], run.users.agent, run.users.agent)
         super().__init__(make_cluster(kind=kind, **options), self.disk.folders[0], **keys or {})
-        self.primary = self.cluster.begin(pace_ms=50)
+        self.primary = self.cluster.begin(writer=False)
+        self.cluster.end_writing()
+        self.acknowledged, self.done = 0, threading.Event()
+        self.writer = threading.Thread(target=self.write, daemon=True)
+        self.writer.start()
         self.replica = self.cluster.other(self.primary)
         self.begin()
         self.wait("the copy is verified", lambda: self.state().get("verified"))
+
+    def write(self):
+        """The bed's writer measures outages, and is too impatient for a machine that is busy with copies."""
+        keys = itertools.count(1)
+        while not self.done.wait(0.2) and self.cluster.client.pid:
+            with contextlib.suppress(*ERRORS), contextlib.closing(self.primary.server.connect_app()) as session:
+                while not self.done.wait(0.05):
+                    session.cursor().execute(INSERT % next(keys))
+                    self.acknowledged += 1
 
     def lines(self):
         return len(self.files("line-*"))
@@ -41,8 +57,9 @@ class Story(Backups):
         self.wait("%s reports: %s" % (node.name, words), lambda: any(
             fault["node"] == node.name and words in fault["problem"] for fault in self.state()["faults"]))
 
-    def writes_go_on(self):
-        self.cluster.wait_acknowledged(wire.now_ns(), 60, count=10)
+    def writes_go_on(self, count=10):
+        count += self.acknowledged
+        self.wait("writes are acknowledged", lambda: self.acknowledged >= count)
 
     def failed_over(self):
         self.primary, self.replica = self.cluster.wait_primary(60, but=self.primary), self.primary
@@ -80,7 +97,7 @@ class Story(Backups):
 
     def purge_log(self):
         def lost():
-            self.cluster.wait_acknowledged(wire.now_ns())
+            self.writes_go_on(1)
             self.primary.server.query("SELECT pg_switch_wal()", "CHECKPOINT", timeout_s=30)
             return self.slots()[0]["wal_status"] == "lost"
 
@@ -95,7 +112,8 @@ class Story(Backups):
 
     def judge(self, lines):
         self.writes_go_on()
-        self.cluster.end_writing()
+        self.done.set()
+        self.writer.join()
         self.wait_archived()
         with self.restored() as server:
             assert rows.written(server) == rows.written(self.cluster.wait_primary().server)
@@ -103,7 +121,7 @@ class Story(Backups):
 
 
 def insert(node, key, timeout_s=30):
-    node.server.query("INSERT INTO shop.writes VALUES (%d, 0, '')" % key, timeout_s=timeout_s)
+    node.server.query(INSERT % key, timeout_s=timeout_s)
 
 
 @ON_ALL
@@ -140,7 +158,6 @@ def test_a_void_tail_is_neither_archived_nor_acknowledged(run, make_cluster, kin
     """The pause keeps the primary open, and archiving, for several rounds after it is cut off."""
     story = Story(run, make_cluster, kind)
     cluster, old = story.cluster, story.primary
-    cluster.stop_writer()
     story.mhactl("pause", "--length", "15000", node=old)
     old.host.cut()
     with pytest.raises(ERRORS):
@@ -149,7 +166,6 @@ def test_a_void_tail_is_neither_archived_nor_acknowledged(run, make_cluster, kin
     assert cluster.status(old)["backup"]["archived"]["age_s"] < 3
     story.failed_over()
     story.archive_goes_on()
-    cluster.start_writer(50, keys_above=10 ** 6)
     old.host.uncut()
     story.judge(lines=1)
     assert -1 not in rows.written(story.primary.server)
