@@ -1,7 +1,6 @@
 """The backup service through failovers and storage faults, judged by what a restore holds."""
 
 import contextlib
-import itertools
 import os
 import pathlib
 import signal
@@ -31,7 +30,7 @@ class Story(Backups):
         super().__init__(make_cluster(kind=kind, **options), self.disk.folders[0], **keys or {})
         self.primary = self.cluster.begin(writer=False)
         self.cluster.end_writing()
-        self.acknowledged, self.done = 0, threading.Event()
+        self.last_key, self.acknowledged, self.done = 0, 0, threading.Event()
         self.writer = threading.Thread(target=self.write, daemon=True)
         self.writer.start()
         self.replica = self.cluster.other(self.primary)
@@ -40,11 +39,11 @@ class Story(Backups):
 
     def write(self):
         """The bed's writer measures outages, and is too impatient for a machine that is busy with copies."""
-        keys = itertools.count(1)
         while not self.done.wait(0.2) and self.cluster.client.pid:
             with contextlib.suppress(*ERRORS), contextlib.closing(self.primary.server.connect_app()) as session:
                 while not self.done.wait(0.05):
-                    session.cursor().execute(INSERT % next(keys))
+                    self.last_key += 1
+                    session.cursor().execute(INSERT % self.last_key)
                     self.acknowledged += 1
 
     def lines(self):
@@ -120,8 +119,8 @@ class Story(Backups):
         assert self.lines() == lines
 
 
-def insert(node, key, timeout_s=30):
-    node.server.query(INSERT % key, timeout_s=timeout_s)
+def insert(node, key):
+    node.server.query(INSERT % key, timeout_s=30)
 
 
 @ON_ALL
@@ -155,20 +154,23 @@ def test_failover_during_a_copy_and_an_upload(run, make_cluster, kind):
 
 @ON_ALL
 def test_a_void_tail_is_neither_archived_nor_acknowledged(run, make_cluster, kind):
-    """The pause keeps the primary open, and archiving, for several rounds after it is cut off."""
-    story = Story(run, make_cluster, kind)
-    cluster, old = story.cluster, story.primary
-    story.mhactl("pause", "--length", "15000", node=old)
+    """The long lease lets the primary read its log and store a piece after it is cut off."""
+    story = Story(run, make_cluster, kind, profile="wan")
+    old = story.primary
+    old.host.stop(SERVICE)
+    story.writes_go_on(40)
+    pieces = story.pieces()
     old.host.cut()
-    with pytest.raises(ERRORS):
-        insert(old, -1, timeout_s=4)
-    assert old.server.waiting_commits()
-    assert cluster.status(old)["backup"]["archived"]["age_s"] < 3
+    story.wait("a commit waits", old.server.waiting_commits)
+    acknowledged, void = story.acknowledged, story.last_key
+    old.host.start(SERVICE)
+    story.wait("the primary archives", lambda: story.pieces() != pieces, 5)
+    assert story.acknowledged == acknowledged
     story.failed_over()
     story.archive_goes_on()
     old.host.uncut()
     story.judge(lines=1)
-    assert -1 not in rows.written(story.primary.server)
+    assert void not in rows.written(story.primary.server)
 
 
 @ON_ALL
@@ -182,7 +184,8 @@ def test_forced_failover(run, make_cluster, kind):
     story.primary.power_off()
     story.replica.power_on()
     story.wait("the failover is forced", lambda: story.mhactl(
-        "failover", "--to", story.replica.name, "--accept-data-loss", "--yes", node=story.replica, check=False).returncode == 0)
+        "failover", "--to", story.replica.name, "--accept-data-loss", "--old-primary-is-off", "--yes",
+        node=story.replica, check=False).returncode == 0)
     story.failed_over()
     story.wait_line(2)
     assert "beginning line 2: a failover may have lost transactions" in story.primary.host.log(SERVICE)
