@@ -31,6 +31,7 @@ class Story(Backups):
         self.primary = self.cluster.begin(writer=False)
         self.cluster.end_writing()
         self.last_key, self.acknowledged, self.done = 0, 0, threading.Event()
+        self.between_writes = threading.Lock()
         self.writer = threading.Thread(target=self.write, daemon=True)
         self.writer.start()
         self.replica = self.cluster.other(self.primary)
@@ -42,9 +43,10 @@ class Story(Backups):
         while not self.done.wait(0.2) and self.cluster.client.pid:
             with contextlib.suppress(*ERRORS), contextlib.closing(self.primary.server.connect_app()) as session:
                 while not self.done.wait(0.05):
-                    self.last_key += 1
-                    session.cursor().execute(INSERT % self.last_key)
-                    self.acknowledged += 1
+                    with self.between_writes:
+                        self.last_key += 1
+                        session.cursor().execute(INSERT % self.last_key)
+                        self.acknowledged += 1
 
     def lines(self):
         return len(self.files("line-*"))
@@ -160,9 +162,10 @@ def test_a_void_tail_is_neither_archived_nor_acknowledged(run, make_cluster, kin
     old.host.stop(SERVICE)
     story.writes_go_on(40)
     pieces = story.pieces()
-    old.host.cut()
-    story.wait("a commit waits", old.server.waiting_commits)
-    acknowledged, void = story.acknowledged, story.last_key
+    with story.between_writes:
+        old.host.cut()
+        acknowledged, void = story.acknowledged, story.last_key + 1
+    story.wait("a commit waits", lambda: story.last_key == void and old.server.waiting_commits())
     old.host.start(SERVICE)
     story.wait("the primary archives", lambda: story.pieces() != pieces, 5)
     assert story.acknowledged == acknowledged
