@@ -201,7 +201,8 @@ def test_a_host_returns_with_the_old_data(make_cluster, kind):
     story.writes_go_on()
     story.over(node, story.target, story.kept)
     cluster.wait_in_sync(120, least=2)
-    steps.hand_over(cluster, old, node)
+    story.wait("the new line has a copy", lambda: story.files("line-0002-*/copy/*/manifest.json"), 120)
+    story.mhactl("switchover", "--to", old.name, node=node)
     away.power_on()
     story.judge()
 
