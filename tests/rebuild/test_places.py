@@ -1,6 +1,7 @@
 """MariaDB's rebuilds where not all that the server uses lies as in a new data directory, or where its settings are not the defaults."""
 
 import os
+import pathlib
 import shutil
 import subprocess
 import time
@@ -160,3 +161,16 @@ def test_limits_of_the_servers_settings(make_node):
     os.chmod(slow, 0o700)
     job = replica.receive(primary, mysqlbinlog=slow).done()
     assert job.saved()["transactions"] == "1"
+
+
+def test_a_restore_replaces_a_system_tablespace_of_any_name(make_node):
+    """innodb_data_file_path can give it a name that looks like somebody else's file."""
+    data = pathlib.Path(make_node(1, start=False).server.data)
+    for folder, text in (data, "old"), (data / ".mha4rdb-new", "restored"):
+        (folder / "mysql").mkdir(parents=True, exist_ok=True)
+        give(folder, SERVER_UID)
+        give(folder / "mysql", SERVER_UID)
+        for name in "system1", "own.pem":
+            (folder / name).write_text(text)
+    as_server(["sh", "-c", 'exec "$0" --restored=new --datadir="$1" <"$1"', f"{LIBEXEC}/mariadb-receive", data], cwd="/", check=True)
+    assert (data / "system1").read_text() == "restored" and (data / "own.pem").read_text() == "old"
