@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -142,6 +143,35 @@ static enum error_code run_script(const struct swap *swap, const char *step, str
 
 /* ---- where the files are ---- */
 
+struct question {
+    const struct command *command;
+    struct local_places *answer; /* shared with the child that asks */
+};
+
+static enum error_code ask_in_child(void *context, struct error *err)
+{
+    const struct question *question = context;
+
+    return question->command->kind->local->ask(&question->command->settings.database, question->answer, err);
+}
+
+/* Without a password, the server recognises the agent's account by its system user. */
+static enum error_code ask_server(const struct command *command, struct local_places *out, struct error *err)
+{
+    struct question question = {.command = command};
+    enum error_code code;
+
+    if (command->settings.database.password_file[0])
+        return command->kind->local->ask(&command->settings.database, out, err);
+    question.answer = mmap(NULL, sizeof *out, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (question.answer == MAP_FAILED)
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    code = command_work_as(command_service_user(command), ask_in_child, &question, err);
+    *out = *question.answer;
+    munmap(question.answer, sizeof *out);
+    return code;
+}
+
 static void recall_places(struct swap *swap)
 {
     char text[4 * sizeof swap->places];
@@ -186,7 +216,7 @@ static enum error_code find_places(struct swap *swap, struct error *err)
         return err->code;
     if (!command->settings.member) {
         error_set(err, ERR_REFUSED, "this host is not a member of a cluster");
-    } else if (command->kind->local->ask(&command->settings.database, &swap->places, err) == ERR_OK) {
+    } else if (ask_server(command, &swap->places, err) == ERR_OK) {
         if (resolve(datadir, datadir, err) != ERR_OK)
             return err->code;
         if (named[0] && strcmp(named, datadir) != 0)
@@ -308,16 +338,15 @@ enum error_code swap_stop(struct swap *swap, struct error *err)
 enum error_code swap_start(struct swap *swap, struct error *err)
 {
     const struct backup_settings *settings = &swap->command->settings;
-    const struct local_kind *kind = swap->command->kind->local;
     uint64_t until_us = clock_now_us() + (uint64_t)settings->rebuild.timeout_s * 1000000u;
-    struct local_places now;
+    struct local_places now = {0};
     enum error_code code;
 
     task_phase("starting the server", 0);
     code = run_line(&settings->database, settings->database.start, err);
     if (code == ERR_TIMEOUT)
         code = ERR_OK;
-    while (code == ERR_OK && (code = kind->ask(&settings->database, &now, err)) == ERR_IO &&
+    while (code == ERR_OK && (code = ask_server(swap->command, &now, err)) == ERR_IO &&
            clock_now_us() < until_us)
         code = task_pause(POLL_US, err);
     if (code == ERR_REFUSED)
