@@ -7,6 +7,7 @@
 
 #include "backup/base/task.h"
 #include "common/net/control_client.h"
+#include "common/status/backup.h"
 #include "common/status/status.h"
 
 #define SWITCHOVER_MS 120000u
@@ -31,6 +32,11 @@ static enum error_code check(const struct over *over, struct error *err)
             "status. If the others are lost for good, make a new cluster with mhactl setup --from");
     if (over_check(over, err) != ERR_OK)
         return err->code;
+    if (primary && primary->backup && primary->backup->silent_s >= BACKUP_GRACE_S)
+        return error_set(err, ERR_REFUSED,
+                         "mha4rdb-backup is not reporting on the primary %s, and must archive the last "
+                         "writes; run there: systemctl restart mha4rdb-backup",
+                         primary->name);
     if (primary && (!primary->backup || primary->backup->archive_error[0]))
         return error_set(
             err, ERR_REFUSED,

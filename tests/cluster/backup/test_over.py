@@ -191,6 +191,9 @@ def test_the_last_piece_is_not_stored(make_cluster, kind):
     assert story.cluster.primary() is primary and steps.gap_ms(story.cluster, began) <= OUTAGE_MS
     story.judge()
 
+    primary.host.stop(SERVICE)
+    story.wait("it is refused before the question", lambda: "is not reporting on the primary" in story.refused(node))
+
 
 def test_a_host_returns_with_the_old_data(make_cluster, kind):
     story = Story(make_cluster, kind, data=("db1", "db2", "db3"), arbiter=None)
