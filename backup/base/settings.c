@@ -151,6 +151,8 @@ static enum error_code read_agent_file(struct backup_settings *out, struct error
         read_text(&file, "data_dir", out->data_dir, sizeof out->data_dir);
         read_text(&file, "control_socket", out->control_socket, sizeof out->control_socket);
         read_text(&file, "observe_socket", out->observe_socket, sizeof out->observe_socket);
+        if (!out->observe_socket[0]) /* switched off */
+            memcpy(out->observe_socket, out->control_socket, sizeof out->observe_socket);
         config_get_log_level(&file, root, &out->log_level);
         rebuild_settings_read(&file, root, &out->rebuild);
     }
