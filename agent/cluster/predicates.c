@@ -387,7 +387,7 @@ bool policy_restore_is_ready(const struct policy_input *input, const struct poli
 
     return db && restore->id && node->id == restore->node && node->report->restored == restore->id &&
            !node->report->restoring && !node->report->rebuild_unfinished && !policy_is_leaving(node) &&
-           !policy_is_too_old(node) && !policy_never_promoted(input, node) &&
+           !policy_is_too_old(node) && cluster_priority_of(input->state, node->name) != PRIORITY_NEVER &&
            db->state == MHA__DB_STATE__DB_UP && db->version[0] && !db->open && !policy_disk_trouble(db);
 }
 
