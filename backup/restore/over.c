@@ -47,6 +47,19 @@ static enum error_code check(const struct over *over, struct error *err)
     return ERR_OK;
 }
 
+/* Not repository_check_owner, which also demands that it can be written. */
+static enum error_code check_repository(const struct over *over, struct error *err)
+{
+    if (repository_check_present(over->repository, err) != ERR_OK)
+        return err->code;
+    if (repository_is_ours(over->repository))
+        return ERR_OK;
+    return error_set(err, ERR_REFUSED,
+                     "the backups in %s now belong to another cluster, so the newest may hold its data; "
+                     "choose a line with mhactl backup list, and restore it with --line N --into DIRECTORY",
+                     over->command->settings.repository);
+}
+
 static bool hands_over_first(const struct over *over)
 {
     return open_primary(over) == over->self && status_count_successors(over->status) > 0;
@@ -99,6 +112,7 @@ static enum error_code agree(struct over *over, struct error *err)
         return err->code;
     swap_close(&over->swap); /* a rebuild need not wait for an answer */
     if (repository_open(&command->settings, &over->repository, err) != ERR_OK ||
+        check_repository(over, err) != ERR_OK ||
         restore_make_plan(over->repository, command->kind->log, command->options.to, command->options.line,
                           &over->plan, err) != ERR_OK)
         return err->code;

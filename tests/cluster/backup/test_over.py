@@ -2,6 +2,7 @@
 
 import contextlib
 import datetime
+import json
 import os
 import pathlib
 import re
@@ -219,6 +220,14 @@ def test_without_a_primary(make_cluster, kind):
     node.power_on()
     story.wait("it leads", lambda: node.server.answers() and "no node may be promoted" in steps.words(story.cluster))
     assert "--old-primary-is-off" in story.refused(node, "--yes")
+
+    ours = pathlib.Path(*story.files("owner/*.json"))
+    theirs = ours.with_name("0002-%s.json" % ("f" * 32))  # as another cluster's --take-over leaves it
+    theirs.write_text(json.dumps({**json.loads(ours.read_text()), "identity": "f" * 32}))
+    assert "belong to another cluster" in story.refused(node, "--yes", "--old-primary-is-off")
+    theirs.unlink()
+
+    story.with_names = ["unshare", "--mount", "sh", "-c", 'mount --bind -o ro "$0" "$0" && exec "$@"', story.repository, *story.with_names]
     output, _ = story.over(node, story.target + ["--old-primary-is-off"], story.kept, outage_ms=None)
     assert "for good" in output
     old.power_on()
