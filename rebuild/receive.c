@@ -197,6 +197,32 @@ static enum error_code compare_and_save(struct receive *receive, struct error *e
     return code == ERR_OK ? save(receive, err) : code;
 }
 
+/* Nothing is saved of data that a restore has made obsolete. But the agent goes by the number of the epoch
+ * record, and another cluster's may be lower too. A server that is down was judged by the restore's note. */
+static enum error_code abandon(struct receive *receive, struct error *err)
+{
+    const struct rebuild_kind *kind = receive->kind;
+    struct position theirs;
+    struct errant errant;
+    enum error_code code = server_probe(receive->run, receive->own, err);
+
+    if (code == ERR_OK) {
+        code = kind->position(receive->own, &receive->mine, err);
+        if (code == ERR_OK)
+            code = kind->position(receive->donor, &receive->theirs, err);
+        theirs = receive->theirs;
+        if (code == ERR_OK && kind->narrow)
+            code = kind->narrow(receive, &theirs, err);
+        if (code == ERR_OK && errant_find(&receive->mine, &theirs, &errant) &&
+            errant_is_all(&errant, &receive->mine))
+            code = kind->check_foreign(receive, err);
+    } else if (code != ERR_BUSY) {
+        code = ERR_OK;
+    }
+    kind->close(receive->own);
+    return code == ERR_OK ? receive_mark(receive, err) : code;
+}
+
 static enum error_code receive_copy(struct receive *receive, const char *lock_path, struct error *err)
 {
     struct rebuild_run *run = receive->run;
@@ -210,8 +236,8 @@ static enum error_code receive_copy(struct receive *receive, const char *lock_pa
     run_phase(run, "saving");
     code = receive->kind->connect_other(receive->donor, settings, run->order.host, run->order.port,
                                         "the donor", err);
-    if (code == ERR_OK && run->order.abandoned)
-        code = receive_mark(receive, err);
+    if (code == ERR_OK && run->order.abandoned && !receive_is_marked(receive))
+        code = abandon(receive, err);
     if (code != ERR_OK)
         return code;
     receive->unfinished = receive_is_marked(receive);

@@ -299,7 +299,7 @@ struct policy_output {
     uint64_t rebuild_id;      /* for which cluster_exclusion */
     uint32_t rebuild_rate_mb; /* MB a second at most; 0: as configured */
     bool rebuild_unsaved;     /* if its errant transactions cannot be determined, none are needed */
-    bool rebuild_abandoned;   /* NEED_ABANDONED: nothing is compared or saved */
+    bool rebuild_abandoned;   /* NEED_ABANDONED: nothing is saved */
     bool rebuild_cancel;      /* the one that runs */
     uint64_t aside_over; /* for the report: of this cluster_exclusion nothing is under way here; 0: none */
 

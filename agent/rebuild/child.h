@@ -64,7 +64,7 @@ struct rebuild_order {
     unsigned rate_mb;   /* MB a second at most; 0: the configured one */
     bool discard;       /* the operator does not want the node's own data: what stands in no log goes, too */
     bool unsaved;       /* its errant transactions were never acknowledged, and may go if unknown */
-    bool abandoned;     /* a restore has abandoned its history: nothing is compared or saved */
+    bool abandoned;     /* a restore has abandoned its history: nothing is saved */
     const char *reason; /* for the log and the notes in the set-aside folder */
 };
 

@@ -34,11 +34,11 @@ database = {{
 rebuild = {{ receive = "{self.command if receive is None else receive}"; rate_mb = {rate_mb}; timeout_s = {timeout_s}; }};
 ''')
 
-    def receive(self, donor, primary=None, discard=False, **settings):
+    def receive(self, donor, primary=None, discard=False, abandoned=False, **settings):
         primary = primary or donor
         job = Job(self, "receive", self.config(**settings))
         job.tell(f'receive donor={donor.name} host=127.0.0.1 port={donor.server.port} known="{primary.position()}" {"discard " * discard}'
-                 f'reason="a test" primary_host=127.0.0.1 primary_port={primary.server.port}')
+                 f'{"abandoned " * abandoned}reason="a test" primary_host=127.0.0.1 primary_port={primary.server.port}')
         return job
 
     # ---- the database ----

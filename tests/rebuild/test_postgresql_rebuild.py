@@ -380,6 +380,7 @@ def test_a_stranger_is_given_up_only_by_the_operator(nodes):
     try:
         serve(stranger, statements=["INSERT INTO orders VALUES (777001)"])
         assert "never a replica of this cluster" in stranger.receive(primary).failed()
+        assert "never a replica of this cluster" in stranger.receive(primary, abandoned=True).failed()
         check_untouched(stranger)
         stranger.receive(primary, discard=True).done()
         check_rejoins(stranger, primary)

@@ -165,6 +165,7 @@ def test_a_server_from_elsewhere(make_node):
     replica.close()
     why = replica.receive(primary).failed()
     assert "databases of its own: my-old;" in why and "dump what you need" in why, why
+    assert replica.receive(primary, abandoned=True).failed() == why
     assert replica.server.value("COUNT(*) FROM `my-old`.t") == 1 and not replica.unfinished() and replica.set_aside() == []
     replica.receive(primary, discard=True).done()
     assert len(replica.set_aside()) == 1 and values(replica) == values(primary)
