@@ -65,8 +65,8 @@ struct restore_order {
     struct position until; /* the result holds exactly this */
     uint64_t log_bytes;    /* roughly, between the copy and `until` */
     const char *directory; /* absolute, empty, and this user's */
-    /* It is DATADIR/.mha4rdb-new, and will replace the local server's files. What belongs outside DATADIR is
-     * staged as a rebuild stages it. Otherwise nothing outside `directory` is touched, now or when it runs. */
+    /* It is DATADIR/.mha4rdb-new, and will replace the local server's files. PostgreSQL's tablespaces are
+     * staged as a rebuild stages them. Otherwise nothing outside `directory` is touched, now or when it runs. */
     bool in_place;
     /* It will follow the cluster that was backed up, so it keeps its mark, timeline and epoch records.
      * Otherwise it becomes a server that was never ours, whose numbers lie above all of `ends`. */
