@@ -16,6 +16,7 @@
 #include "common/base/notify.h"
 #include "common/base/program.h"
 #include "common/status/watch.h"
+#include "db/password.h"
 
 #define TICK_US 200000u
 #define MARGIN_US SECONDS(5) /* a worker's own timeout names the cause better than ours */
@@ -39,11 +40,25 @@ struct service {
 
 /* ---- in the workers ---- */
 
+/* As in the dbworker, a changed password needs no restart. If a file cannot be read, the old one stays. */
+static struct command *with_current_passwords(const struct service *service)
+{
+    struct db_settings *database = &service->command->settings.database;
+    char password[DB_TEXT_BYTES] = "";
+    struct error ignored;
+
+    if (password_read(database->password_file, password, sizeof password, &ignored) == ERR_OK)
+        password_renew(database, password, NULL);
+    if (password_read(database->replication_password_file, password, sizeof password, &ignored) == ERR_OK)
+        password_renew(database, NULL, password);
+    return service->command;
+}
+
 static enum error_code archive(void *context, struct error *err)
 {
     struct service *service = context;
 
-    return archiver_round(service->command, service->next.epoch, &service->archived, err);
+    return archiver_round(with_current_passwords(service), service->next.epoch, &service->archived, err);
 }
 
 static enum error_code survey(void *context, struct error *err)
@@ -56,7 +71,7 @@ static enum error_code survey(void *context, struct error *err)
 static enum error_code copy(void *context, struct error *err)
 {
     log_info("making a copy");
-    return copier_run(((struct service *)context)->command, err);
+    return copier_run(with_current_passwords(context), err);
 }
 
 static enum error_code verify(void *context, struct error *err)
