@@ -75,6 +75,12 @@ struct restore_order {
     size_t end_count;
 };
 
+/* The running agents must be able to log in to the result, so their accounts get this host's passwords. */
+static inline bool restore_sets_passwords(const struct restore_order *order)
+{
+    return order->in_place && !order->as_replica && order->settings->member;
+}
+
 struct backup_kind {
     const char *name;        /* database.kind */
     const char *server_user; /* the default */

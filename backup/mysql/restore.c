@@ -168,6 +168,48 @@ static enum error_code reset_records(struct scratch *scratch, struct error *err)
     return code == ERR_OK ? set_new_mark(&scratch->sql, err) : code;
 }
 
+/* SET PASSWORD keeps the account's plugin. If that plugin or a rule against reuse refuses, the restore goes on,
+ * since the password has probably not changed. */
+static enum error_code set_password(struct query *sql, const char *account, const char *password,
+                                    struct text *advice, struct error *err)
+{
+    char quoted[2 * DB_TEXT_BYTES + 3];
+    enum error_code code;
+
+    if (!password[0] || !query_quote(sql, password, quoted, sizeof quoted))
+        return ERR_OK;
+    code =
+        query_run(sql, err, sql->mariadb ? "SET PASSWORD FOR %s = PASSWORD(%s)" : "SET PASSWORD FOR %s = %s",
+                  account, quoted);
+    if (code != ERR_REFUSED)
+        return code;
+    text_add(advice, "%s keeps the password that it had at the target (%s).\n", account, err->text);
+    return ERR_OK;
+}
+
+static enum error_code set_passwords(struct scratch *scratch, struct text *advice, struct error *err)
+{
+    enum { USER, ACCOUNT, IS_LOCAL, REPLICATES };
+    const struct db_settings *ours = &scratch->order->settings->database;
+    char node[DB_NODE_BYTES];
+    MYSQL_RES *result;
+    MYSQL_ROW row;
+    enum error_code code = query_ask(&scratch->sql, false, &result, err,
+                                     "SELECT User, CONCAT(QUOTE(User), '@', QUOTE(Host)), "
+                                     "'localhost' LIKE Host, Repl_slave_priv FROM mysql.user");
+
+    while (code == ERR_OK && (row = mysql_fetch_row(result))) {
+        if (strcmp(row[USER], ours->user) == 0 && row[IS_LOCAL][0] == '1')
+            code = set_password(&scratch->sql, row[ACCOUNT], ours->password, advice, err);
+        else if (strcmp(row[USER], ours->replication_user) == 0 ||
+                 (db_replication_node(ours, row[USER], node, sizeof node) && row[REPLICATES] &&
+                  row[REPLICATES][0] == 'Y'))
+            code = set_password(&scratch->sql, row[ACCOUNT], ours->replication_password, advice, err);
+    }
+    mysql_free_result(result);
+    return code;
+}
+
 static enum error_code set_numbers(struct scratch *scratch, struct error *err)
 {
     const struct restore_order *order = scratch->order;
@@ -241,6 +283,8 @@ static enum error_code finish(struct scratch *scratch, struct text *advice, stru
     enum error_code code = reset_records(scratch, err);
 
     task_phase("writing the data to disk", 0);
+    if (code == ERR_OK && restore_sets_passwords(scratch->order))
+        code = set_passwords(scratch, advice, err);
     if (code == ERR_OK && scratch->mariadb)
         code = set_numbers(scratch, err);
     if (code == ERR_OK)

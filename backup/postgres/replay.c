@@ -59,6 +59,7 @@ static const char while_replaying[] = "restore_command = 'exit 1'\n"
                                       "lock_timeout = 10s\n"
                                       "search_path = pg_catalog\n"
                                       "log_line_prefix = ''\n"
+                                      "log_min_error_statement = panic\n"
                                       "log_startup_progress_interval = 1s\n";
 
 static const char statements[] =
@@ -244,12 +245,52 @@ static void read_log(struct pg_restore *restore, struct watch *watch, int log)
 
 /* ---- the replay ---- */
 
+/* Every byte is escaped, so that none can end the line or the block around it. */
+static void add_literal(struct text *text, const char *before, const char *value)
+{
+    text_add(text, "%sE'", before);
+    for (; *value; value++)
+        text_add(text, "\\x%02x", (unsigned char)*value);
+    text_add(text, "'");
+}
+
+/* `user` may contain %n. An error is raised again without its context, which would show the password. */
+static void add_password(struct text *text, const char *user, const char *password)
+{
+    if (!password[0])
+        return;
+    add_literal(text, "DO $$ DECLARE account text; ours text := ", user);
+    add_literal(text, "; secret text := ", password);
+    text_add(text, "%s",
+             "; BEGIN FOR account IN SELECT rolname FROM pg_roles WHERE rolname = ours OR rolreplication"
+             " AND rolname LIKE replace(replace(ours, '_', '\\_'), '%n', '_%')"
+             " LOOP EXECUTE format('ALTER ROLE %I PASSWORD %L', account, secret); END LOOP;"
+             " EXCEPTION WHEN OTHERS THEN RAISE 'cannot set the password of %: %', account, SQLERRM;"
+             " END $$\n");
+}
+
+static int open_statements(const struct restore_order *order)
+{
+    const struct db_settings *ours = &order->settings->database;
+    struct text text = {0};
+    int file;
+
+    text_add(&text, "%s", statements);
+    if (restore_sets_passwords(order)) {
+        add_password(&text, ours->replication_user, ours->replication_password);
+        add_password(&text, ours->user, ours->password);
+    }
+    file = text.failed ? -1 : io_memory_file("statements", text.data);
+    text_free(&text);
+    return file;
+}
+
 static enum error_code start_server(const struct pg_restore *restore, struct tool *server, struct error *err)
 {
     char path[PATH_MAX];
     const char *alone[] = {path, "--single", "-D", restore->order->directory, "postgres", NULL};
     const char *postmaster[] = {path, "-D", restore->order->directory, NULL};
-    int in = io_memory_file("statements", statements), out = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    int in = open_statements(restore->order), out = open("/dev/null", O_WRONLY | O_CLOEXEC);
     struct tool_order order = {.argv = restore->order->as_replica ? postmaster : alone, .in = in, .out = out};
     enum error_code code;
 

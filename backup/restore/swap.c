@@ -350,8 +350,7 @@ enum error_code swap_start(struct swap *swap, struct error *err)
            clock_now_us() < until_us)
         code = task_pause(POLL_US, err);
     if (code == ERR_REFUSED)
-        return error_prefix(err,
-                            "the server has the accounts and passwords of the backup, and refuses the agent");
+        return error_prefix(err, "the server has the accounts of the backup, and refuses the agent");
     if (code == ERR_OK)
         code = resolve(now.datadir, now.datadir, err);
     if (code != ERR_OK)

@@ -15,7 +15,7 @@ import steps
 from bed import rows, wire
 from bed.backup import SERVICE, Backups
 from bed.cluster import sleep_ms
-from bed.host import wait_for
+from bed.host import NETWORK, wait_for
 from tiers import SERVERS
 
 pytestmark = [pytest.mark.full, pytest.mark.separate_users, pytest.mark.parametrize("kind", SERVERS)]
@@ -231,6 +231,27 @@ def test_without_a_primary(make_cluster, kind):
     output, _ = story.over(node, story.target + ["--old-primary-is-off"], story.kept, outage_ms=None)
     assert "for good" in output
     old.power_on()
+    story.judge()
+
+
+def test_passwords_changed_since_the_target(make_cluster, kind):
+    story = Story(make_cluster, kind)
+    cluster, node, server = story.cluster, story.replica(), story.cluster.primary().server
+    own, replication = "it's $$ new\\%s", 'so "is" this'
+    if kind == "postgresql":
+        server.query("ALTER ROLE mha4rdb PASSWORD $x$%s$x$" % own)
+        server.set_replication_password(None, replication)
+    else:
+        server.query("ALTER USER mha4rdb@localhost IDENTIFIED BY '%s'" % re.sub(r"['\\]", r"\\\g<0>", own),
+                     *("ALTER USER '%s'@'%s%%' IDENTIFIED BY '%s'" % (server.replication_user(name), NETWORK, replication)
+                       for name in ("db1", "db2", "standby")))
+    for each in cluster.data:
+        each.host.file("etc/db.password", own + "\n", story.run.users.agent, 0o600)
+        each.host.file("etc/replication.password", replication + "\n", story.run.users.agent, 0o600)
+    story.wait_archived()
+    output, _ = story.over(node, story.target, story.kept, outage_ms=None)
+    assert "password" not in output
+    story.wait("the new line has a copy", lambda: story.files("line-0002-*/copy/*/manifest.json"), 120)
     story.judge()
 
 
