@@ -117,7 +117,7 @@ static enum error_code fill(const struct storage *storage, int file, int in, uin
     uint64_t start = job_bytes();
 
     for (uint64_t done = 0; done < limit && job_bytes() - start == done; done += STEP_BYTES) {
-        if (room_check(storage->settings, file, 0, err) ||
+        if (room_check(storage->settings, storage->root.text, 0, err) ||
             job_copy(in, file, MIN(STEP_BYTES, limit - done), err))
             return err->code;
         if (sync_file_range(file, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) != 0 &&

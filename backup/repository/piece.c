@@ -129,7 +129,8 @@ static enum error_code expand(const struct order *order, int in, int plain, stru
     struct tool zstd = TOOL_NONE;
     off_t written = 0;
 
-    if (room_check(order->source->settings, plain, order->head->bytes, err) ||
+    if (room_check(order->source->settings, pack_scratch_folder(order->source->settings), order->head->bytes,
+                   err) ||
         pack_start(&zstd, PACK_EXPAND, order->key, in, plain, err))
         return err->code;
     while (task_wait(zstd.child.pidfd, POLLIN, clock_now_us() + MS_TO_US(LOOK_MS), err) == ERR_TIMEOUT) {

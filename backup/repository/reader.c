@@ -106,7 +106,7 @@ static enum error_code request_batch(struct piece_reader *reader, struct error *
     while (reader->requested < reader->end && reader->requested - reader->fetched < BATCH_PIECES &&
            bytes < BATCH_BYTES)
         bytes += reader->line->pieces[reader->requested++].stored_bytes;
-    if (room_check(reader->cache.settings, reader->cache_lock, bytes, err))
+    if (room_check(reader->cache.settings, reader->cache.root.text, bytes, err))
         return err->code;
     return storage_start(&reader->repository->storage, path_in_line(reader->line->name, "log").text,
                          (struct job_order){.work = fetch, .context = reader}, &reader->batch, err);

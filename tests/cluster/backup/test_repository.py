@@ -168,10 +168,11 @@ def test_storage_that_is_full_hung_or_gone(make_cluster, run):
     backups.begin()
 
     disk.leave(1 << 20)
-    assert "No space left" in backups.mhactl("backup", "now", node=replica, check=False).stderr
+    assert "nearly full" in backups.mhactl("backup", "now", node=replica, check=False).stderr
     assert backups.files("line-*/copy/*") == backups.copies()
+    outlast(backups, "nearly full")
+    assert disk.free() > 1 << 19  # a database may need it
     disk.fill()
-    outlast(backups, "No space left")
     backups.mhactl("backup", "prune")
     disk.make_room()
     backups.wait_archived()
@@ -196,24 +197,6 @@ def test_storage_that_is_full_hung_or_gone(make_cluster, run):
     os.rename(backups.folder + ".away", backups.folder)
     check_latest(backups)
     assert [line["gaps"] for line in listed(backups)] == [[]]
-
-
-@pytest.mark.separate_users
-def test_backups_do_not_fill_a_disk_that_the_host_needs(make_cluster, run):
-    faults.own_mounts()
-    disk = faults.Disk(run, "share", 128, ("data", "db1", "db2"))
-    cluster = make_cluster(kind="postgresql")
-    backups = Backups(cluster, disk.folders[0])
-    for node, folder in zip(cluster.data, disk.folders[1:]):
-        os.chown(folder, run.users.agent, -1)
-        backups.configure(node, state_dir=folder, verify_days=0)
-    begin(cluster)
-    backups.begin()
-    disk.leave(4 << 20)
-    outlast(backups, "nearly full")
-    backups.mhactl("backup", "prune")
-    disk.make_room()
-    backups.wait_archived()
 
 
 @pytest.mark.parametrize("kind", SERVERS)

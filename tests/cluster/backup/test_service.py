@@ -230,7 +230,7 @@ def test_repository_full_hung_and_gone(run, make_cluster, kind):
     story = Story(run, make_cluster, kind, {"timeout_s": 5}, server_extra=LITTLE_WAL * (kind == "postgresql"))
     host = story.primary.host
     story.disk.fill()
-    story.wait_told(story.primary, "No space left")
+    story.wait_told(story.primary, "nearly full")
     story.writes_go_on()
     story.disk.make_room()
     story.wait_archived()
