@@ -16,6 +16,7 @@
 struct archiver {
     const struct command *command;
     uint64_t epoch;
+    unsigned broken_line;
     struct repository *repository;
     struct log_source *source;
     struct repeat complaint;
@@ -80,6 +81,8 @@ static enum error_code read_end(struct archiver *archiver, const struct line *li
         end_line(archiver, err->text);
     else if (code != ERR_OK)
         return code;
+    else if (line->name.number == archiver->broken_line)
+        end_line(archiver, "the log after the newest copy is damaged, and a new copy has failed");
     else
         end_line(archiver, next_why_new_line(archiver->view.status, archiver->last.epoch));
     return ERR_OK;
@@ -246,8 +249,8 @@ static void describe(const struct archiver *archiver, struct archived *out)
         out->position[0] = '\0';
 }
 
-enum error_code archiver_round(const struct command *command, uint64_t epoch, struct archived *out,
-                               struct error *err)
+enum error_code archiver_round(const struct command *command, uint64_t epoch, unsigned broken_line,
+                               struct archived *out, struct error *err)
 {
     static struct archiver archiver;
     enum error_code code;
@@ -255,6 +258,7 @@ enum error_code archiver_round(const struct command *command, uint64_t epoch, st
     if (!archiver.source) {
         archiver.command = command;
         archiver.epoch = epoch;
+        archiver.broken_line = broken_line;
         if (!(archiver.source = command->kind->log->open(&command->settings)))
             return error_set(err, ERR_NO_MEMORY, "out of memory");
         release_log(&archiver); /* up to nothing: it keeps its log even if the repository is away */

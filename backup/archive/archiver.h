@@ -14,8 +14,9 @@ struct archived {
     bool behind; /* the next round should follow at once */
 };
 
-/* Fills `out` with what it knows even after an error. What it keeps between rounds lasts as long as the process. */
-enum error_code archiver_round(const struct command *command, uint64_t epoch, struct archived *out,
-                               struct error *err);
+/* Fills `out` with what it knows even after an error. What it keeps between rounds lasts as long as the process,
+ * and includes `epoch` and `broken_line` (next_broken_line). */
+enum error_code archiver_round(const struct command *command, uint64_t epoch, unsigned broken_line,
+                               struct archived *out, struct error *err);
 
 #endif

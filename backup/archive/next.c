@@ -14,6 +14,7 @@
 #define STAND_IN_US SECONDS(600) /* the host whose turn it is has not begun */
 #define LAG_MAX_MS 60000u
 #define CLOCK_SKEW_US SECONDS(60)
+#define SURVEYS_PER_COUNT 12 /* a count takes one request for every thousand pieces */
 
 const char next_awaiting_log[] = "waiting for the log to be archived";
 
@@ -165,6 +166,7 @@ const struct copy_entry *next_summarise(const struct line *line, uint64_t wall_u
         /* A date from a wrong clock must not suspend the schedule until then. */
         if (!copy->whole || copy->began_us > wall_us + HOURS(24))
             continue;
+        out->log_damaged = copy->log_damaged;
         if (!copy->damaged)
             out->copied_us = copy->began_us;
         if (copy->damaged || copy->log_damaged) {
@@ -186,6 +188,31 @@ const struct copy_entry *next_summarise(const struct line *line, uint64_t wall_u
 static bool lacks_copy(const struct survey *survey)
 {
     return survey->copied_us <= survey->damaged_us;
+}
+
+struct copy_entry *next_copy_to_count(const struct backup_settings *settings, const struct line *line,
+                                      const struct survey *survey, uint64_t now_us)
+{
+    bool due = !survey->counted_us ||
+               now_us >= survey->counted_us + SURVEYS_PER_COUNT * next_survey_period_us(settings);
+
+    for (size_t i = 1; i < line->piece_count; i++)
+        due |= line->pieces[i - 1].number + 1 != line->pieces[i].number &&
+               line->pieces[i - 1].time_us >= survey->copied_us;
+    for (size_t i = line->copy_count; due && !lacks_copy(survey) && i-- > 0;)
+        if (line->copies[i].whole && line->copies[i].began_us == survey->copied_us)
+            return &line->copies[i];
+    return NULL;
+}
+
+/* A copy of PostgreSQL needs the whole segment of the last checkpoint, which a quiet server may not leave for
+ * days. A new line fetches that segment again. */
+unsigned next_broken_line(const struct next *next, const struct status_view *view)
+{
+    for (size_t i = 0; next->epoch && next->survey.log_damaged && i < view->status->n_nodes; i++)
+        if (has_service(view->status->nodes[i]) && view->status->nodes[i]->backup->copy_error[0])
+            return next->survey.line;
+    return 0;
 }
 
 static bool wants_copy(const struct next *next, uint64_t wall_us)

@@ -23,6 +23,8 @@ struct survey {
     uint64_t verified_us;           /* the last success */
     unsigned damaged;               /* so many, or the log after them, since the last that passed */
     uint64_t damaged_us;            /* when the newest of those began */
+    bool log_damaged;               /* after the newest copy */
+    uint64_t counted_us;            /* when missing files were last looked for; not wall clock */
     char failure[ERROR_TEXT_BYTES]; /* why the last verification failed; "": it did not */
 };
 
@@ -58,6 +60,11 @@ const char *next_archive_error(const struct next *next);
 
 /* Returns the copy whose `failure` is still to be read, or NULL. */
 const struct copy_entry *next_summarise(const struct line *line, uint64_t wall_us, struct survey *out);
+/* The copy whose files and log should be counted now, or NULL. `line` may be only its end; `survey` is its summary. */
+struct copy_entry *next_copy_to_count(const struct backup_settings *settings, const struct line *line,
+                                      const struct survey *survey, uint64_t now_us);
+/* The line that must end because no copy gets past the damage in its log; 0: none. */
+unsigned next_broken_line(const struct next *next, const struct status_view *view);
 /* The epoch in which this node is the primary, even if it is closed for the moment; 0: it is not. */
 uint64_t next_own_epoch(const struct status_view *view);
 /* Why a line whose last piece is of `epoch` must end there; NULL: it may go on. */

@@ -35,6 +35,8 @@ struct service {
     struct archived archived;
     struct survey surveyed;
     uint64_t looked_us;
+    unsigned broken_line;
+    bool recount; /* in the next survey */
     bool stopping;
 };
 
@@ -58,7 +60,8 @@ static enum error_code archive(void *context, struct error *err)
 {
     struct service *service = context;
 
-    return archiver_round(with_current_passwords(service), service->next.epoch, &service->archived, err);
+    return archiver_round(with_current_passwords(service), service->next.epoch, service->broken_line,
+                          &service->archived, err);
 }
 
 static enum error_code survey(void *context, struct error *err)
@@ -140,6 +143,10 @@ static void start(struct service *service, enum job job, uint64_t now_us)
     if (job == JOB_ARCHIVE && service->epochs[job] != service->next.epoch) {
         log_notice("archiving as the primary of epoch %llu", (unsigned long long)service->next.epoch);
         service->archived = (struct archived){0};
+    }
+    if (job == JOB_SURVEY && service->recount) {
+        service->surveyed.counted_us = 0;
+        service->recount = false;
     }
     service->epochs[job] = service->next.epoch;
     /* Work that is slow, and not hung, gets through in the end. */
@@ -237,6 +244,10 @@ static void on_tick(evutil_socket_t fd, short what, void *context)
     if (view.now_us >= service->looked_us + TICK_US)
         look_at_host(service, &view);
     next_observe(&service->next, &view);
+    if (service->broken_line != next_broken_line(&service->next, &view)) {
+        service->broken_line = next_broken_line(&service->next, &view);
+        worker_cancel(&service->workers[JOB_ARCHIVE], "the line is changing");
+    }
     copier_supervise(&service->workers[JOB_COPY], &view, service->epochs[JOB_COPY]);
     for (enum job job = 0; job < JOB_COUNT; job++) {
         if ((job == JOB_ARCHIVE || job == JOB_PRUNE) && service->epochs[job] != service->next.epoch)
@@ -253,7 +264,7 @@ static void on_signal(evutil_socket_t number, short what, void *context)
 
     (void)what;
     if (number == SIGHUP) {
-        service->next.jobs[JOB_SURVEY].prompted = true;
+        service->next.jobs[JOB_SURVEY].prompted = service->recount = true;
     } else {
         notify_manager("STOPPING=1");
         service->stopping = true;

@@ -5,8 +5,10 @@
 
 #include "backup/archive/state_dir.h"
 #include "backup/base/task.h"
+#include "backup/repository/inventory.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
+#include "common/base/log.h"
 #include "common/net/control_client.h"
 
 #define AGENT_MS 3000
@@ -43,6 +45,48 @@ static enum error_code check_packing(const struct backup_settings *settings, str
     return code;
 }
 
+/* An error here does not fail the survey, as that would hold up pruning and the next copy. */
+static void count_files(struct repository *repository, const struct line *line, struct copy_entry *copy,
+                        struct survey *out)
+{
+    struct error cause, ignored;
+    enum verdict verdict;
+    enum error_code code = inventory_check_latest(repository, line->name, copy->name, &verdict, &cause);
+
+    /* A listing can skip a file that arrives meanwhile, and a share can go away. */
+    if (code == ERR_CORRUPT)
+        code = inventory_check_latest(repository, line->name, copy->name, &verdict, &cause);
+    if (code == ERR_CORRUPT && repository_check_owner(repository, &ignored) == ERR_OK) {
+        log_warning("the current data cannot be restored from copy %s: %s", copy->name, cause.text);
+        repository_put_verdict(repository, line->name, copy->name, verdict, cause.text, &ignored);
+        copy->damaged = verdict == VERDICT_DAMAGED;
+        copy->log_damaged = verdict == VERDICT_LOG_DAMAGED;
+        next_summarise(line, clock_wall_us(), out);
+    }
+    out->counted_us = code == ERR_OK ? clock_now_us() : 0;
+    if (code != ERR_OK)
+        snprintf(out->failure, sizeof out->failure, "%s", cause.text);
+}
+
+static void summarise(const struct backup_settings *settings, struct repository *repository,
+                      const struct line *line, struct survey *out)
+{
+    const struct survey before = *out;
+    const struct copy_entry *failed = next_summarise(line, clock_wall_us(), out);
+    struct copy_entry *copy;
+    struct error ignored;
+
+    if (failed && repository_read_failure(repository, line->name, failed, out->failure, &ignored) != ERR_OK)
+        snprintf(out->failure, sizeof out->failure, "copy %s failed verification", failed->name);
+    /* A new copy is counted as it is completed. An older one that takes the place of a lost one is not. */
+    if (!out->copied_us)
+        out->counted_us = clock_now_us();
+    else if (out->copied_us >= before.copied_us)
+        out->counted_us = before.counted_us;
+    if ((copy = next_copy_to_count(settings, line, out, clock_now_us())))
+        count_files(repository, line, copy, out);
+}
+
 enum error_code survey_repository(const struct backup_settings *settings, struct survey *out,
                                   struct error *err)
 {
@@ -55,10 +99,7 @@ enum error_code survey_repository(const struct backup_settings *settings, struct
     if (code == ERR_OK)
         code = survey_newest_line(repository, &line, err);
     if (code == ERR_OK) {
-        const struct copy_entry *failed = next_summarise(&line, clock_wall_us(), out);
-
-        if (failed && repository_read_failure(repository, line.name, failed, out->failure, err) != ERR_OK)
-            snprintf(out->failure, sizeof out->failure, "copy %s failed verification", failed->name);
+        summarise(settings, repository, &line, out);
         code = check_packing(settings, repository, err);
     }
     line_free(&line);

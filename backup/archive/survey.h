@@ -9,7 +9,7 @@
  * case. */
 enum error_code survey_newest_line(struct repository *repository, struct line *out, struct error *err);
 /* Also fails if this host could not pack a piece or write to the directory, so that a replica finds out before it
- * is promoted. */
+ * is promoted. Records a missing file as a failed verification. `out` holds the previous survey, or is zeroed. */
 enum error_code survey_repository(const struct backup_settings *settings, struct survey *out,
                                   struct error *err);
 /* *reply, which `view` points into, replaces the one that was there, and is the caller's. The view has a self with

@@ -1,5 +1,6 @@
 #include "backup/repository/inventory.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -75,6 +76,36 @@ enum error_code inventory_locate(struct repository *repository, const struct lin
     if (code == ERR_CORRUPT && run.first > 0)
         code = locate_near(&search, run.first - 1, out, err);
     return code;
+}
+
+static enum error_code check_log(struct repository *repository, struct line_name name,
+                                 const struct manifest *manifest, struct error *err)
+{
+    struct span needs = {0};
+    struct line line;
+    enum error_code code = repository_read_line(repository, name, false, &line, err);
+
+    code = code ?: inventory_locate(repository, &line, manifest, &needs, err);
+    if (!code) {
+        size_t last = chain_run(line.pieces, line.piece_count, needs.last).last;
+
+        if (last + 1 < line.piece_count)
+            code = error_set(err, ERR_CORRUPT, "piece %" PRIu64 " of line %u is missing",
+                             line.pieces[last].number + 1, name.number);
+    }
+    line_free(&line);
+    return code;
+}
+
+enum error_code inventory_check_latest(struct repository *repository, struct line_name name, const char *copy,
+                                       enum verdict *verdict, struct error *err)
+{
+    struct manifest manifest;
+    enum error_code code = repository_read_manifest(repository, name, copy, &manifest, err);
+
+    code = code ?: repository_check_parts(repository, name, &manifest, err);
+    *verdict = code ? VERDICT_DAMAGED : VERDICT_LOG_DAMAGED;
+    return code ?: check_log(repository, name, &manifest, err);
 }
 
 static enum error_code examine(struct repository *repository, struct listed_copy *copy, struct error *err)

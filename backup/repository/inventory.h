@@ -35,5 +35,9 @@ void inventory_free(struct inventory *inventory);
 /* Finds pieces that cover the copy, and at least the time that it took. ERR_CORRUPT: there are none. */
 enum error_code inventory_locate(struct repository *repository, const struct line *line,
                                  const struct manifest *manifest, struct span *out, struct error *err);
+/* Whether the files are there to restore the end of the line from that copy. Lists the whole line, and reads the
+ * manifest and a few heads. ERR_CORRUPT: they are not, and *verdict says which part is affected. */
+enum error_code inventory_check_latest(struct repository *repository, struct line_name name, const char *copy,
+                                       enum verdict *verdict, struct error *err);
 
 #endif

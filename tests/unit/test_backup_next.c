@@ -223,6 +223,34 @@ static void test_verifications(void)
     CU_ASSERT(!due(JOB_VERIFY, 0));
 }
 
+static void test_missing_files(void)
+{
+    struct copy_entry copies[] = {{.began_us = NOON - 2, .whole = true}, {.began_us = NOON - 1}};
+    struct piece_name pieces[] = {
+        {.number = 1}, {.number = 5, .time_us = NOON}, {.number = 6, .time_us = NOON}};
+    struct line line = {{.number = 1}, pieces, 3, copies, 2};
+
+    begin(DB1);
+    next_summarise(&line, NOON, &survey);
+    CU_ASSERT_PTR_EQUAL(next_copy_to_count(&settings, &line, &survey, 1), &copies[0]);
+    survey.counted_us = 1;
+    CU_ASSERT_PTR_NULL(next_copy_to_count(&settings, &line, &survey, HOURS(1)));
+    CU_ASSERT_PTR_NOT_NULL(next_copy_to_count(&settings, &line, &survey, HOURS(1) + 1));
+    pieces[2].number++;
+    CU_ASSERT_PTR_NOT_NULL(next_copy_to_count(&settings, &line, &survey, 1));
+
+    copies[0].log_damaged = true;
+    next_summarise(&line, NOON, &next.survey);
+    next_observe(&next, &view);
+    CU_ASSERT_PTR_NULL(next_copy_to_count(&settings, &line, &next.survey, 1));
+    CU_ASSERT_EQUAL(next_broken_line(&next, &view), 0);
+    backups[DB2].copy_error = "it lacks the log";
+    CU_ASSERT_EQUAL(next_broken_line(&next, &view), 1);
+    copies[1].whole = true;
+    next_summarise(&line, NOON, &next.survey);
+    CU_ASSERT_EQUAL(next_broken_line(&next, &view), 0);
+}
+
 static void test_pruning_is_daily_and_follows_a_copy(void)
 {
     begin(DB1);
@@ -318,6 +346,7 @@ int main(void)
         !CU_ADD_TEST(suite, test_the_next_replica_stands_in) ||
         !CU_ADD_TEST(suite, test_a_lone_primary_copies_only_if_it_must) ||
         !CU_ADD_TEST(suite, test_failed_copies_back_off) || !CU_ADD_TEST(suite, test_verifications) ||
+        !CU_ADD_TEST(suite, test_missing_files) ||
         !CU_ADD_TEST(suite, test_pruning_is_daily_and_follows_a_copy) ||
         !CU_ADD_TEST(suite, test_a_copy_gives_way) || !CU_ADD_TEST(suite, test_new_lines) ||
         !CU_ADD_TEST(suite, test_times) || !CU_ADD_TEST(suite, test_one_copy_a_day))

@@ -4,6 +4,7 @@ import datetime
 import json
 import os
 import pathlib
+import signal
 import subprocess
 import time
 
@@ -107,6 +108,28 @@ def test_verify_finds_damage_and_records_it(make_cluster):
         backups.start(node)
     backups.wait("a new copy makes up for it", lambda: len(backups.copies()) == 2, 120)
     backups.mhactl("backup", "verify")
+    check_latest(backups)
+
+
+@pytest.mark.parametrize("kind, lost", [("mariadb", "piece"), ("postgresql", "piece"), ("postgresql", "part")])
+def test_the_service_notices_a_lost_file_and_makes_a_new_copy(make_cluster, kind, lost):
+    cluster = make_cluster(kind=kind)
+    backups = Backups(cluster)
+    primary = begin(cluster)
+    backups.begin()
+    backups.wait("the copy is verified", lambda: backups.state().get("verified"))
+
+    count = len(backups.pieces())
+    write_until(backups, "more pieces", lambda: len(backups.pieces()) > count + 3)
+    lost_at, piece = time.time(), backups.pieces()[-2]
+    if lost == "piece":
+        os.unlink(piece)
+        outlast(backups, "piece %d of line 1 is missing" % int(os.path.basename(piece)[:9]))
+    else:
+        os.unlink(backups.files("line-*/copy/*/*.0000")[0])
+        primary.host.signal(SERVICE, signal.SIGHUP)  # saves a minute
+        outlast(backups, "a part is missing")
+    backups.wait("a new copy is verified", lambda: backups.time_of("verified") > lost_at and backups.state()["ok"], 120)
     check_latest(backups)
 
 
