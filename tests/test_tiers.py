@@ -110,7 +110,7 @@ def test_make_has_every_target():
 
 @pytest.mark.parametrize("path, suites", [
     ("db/postgres/rule.c", {"postgres"}), ("db/kind.c", {"mysql", "postgres"}), ("gate/page/page.js", {"gate"}), ("README.md", set()),
-    ("backup/archive.c", EVERY_SUITE), ("common/new/part.c", EVERY_SUITE), ("tests/cluster/bed/host.py", EVERY_SUITE),
+    ("unknown/part.c", EVERY_SUITE), ("common/new/part.c", EVERY_SUITE), ("tests/cluster/bed/host.py", EVERY_SUITE),
     ("tests/cluster/scenarios/test_deaths.py", {"tests/cluster/scenarios/test_deaths.py"})])
 def test_a_path_selects(path, suites):
     assert set(tiers.select([path])) == suites

@@ -24,8 +24,8 @@ class S3:
         data = host.directory("data", 0)
         # Its sockets have fixed names in /tmp.
         host.service(SERVICE, ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /tmp && cd /tmp && exec env -i "$@"', host.dir, weed, "server",
-                               "-ip=" + host.address, "-dir=" + os.path.relpath(data, host.dir), "-s3", "-s3.config=" + os.path.relpath(keys, host.dir),
-                               "-master.volumeSizeLimitMB=256", "-volume.max=30", *private])
+                               "-ip=" + host.address, "-dir=" + os.path.relpath(data, host.dir), "-s3",
+                               "-s3.config=" + os.path.relpath(keys, host.dir), "-master.volumeSizeLimitMB=256", "-volume.max=30", *private])
         host.start(SERVICE)
 
     def configure(self, name, secret):
