@@ -82,8 +82,8 @@ def test_times_gaps_and_the_nearest_target(make_cluster, kind):
     earlier = backups.pieces()
     third = insert(backups, primary, 3)
     lost = set(backups.pieces()) - set(earlier)
-    if kind == "postgresql":  # a standby's copy needs the log since the primary's last checkpoint
-        primary.server.query("CHECKPOINT", timeout_s=60)
+    if kind == "postgresql":  # a standby's copy needs the log from the segment of the last checkpoint on
+        primary.server.query("SELECT pg_switch_wal()", "CHECKPOINT", timeout_s=60)
     insert(backups, primary, 4)
     backups.mhactl("backup", "now", node=cluster.other(primary))
     insert(backups, primary, 5)
