@@ -46,9 +46,7 @@ def ask(cluster, host, code, step="settings", name=None, arbiter=False, kind="ma
     return json.loads(result.stdout)
 
 
-def other_code(code):
-    """As good as that one to the eye, and nobody's: another cluster's."""
-    return "04hm-asw9-nf6y-zzpw-qac7-cn1j-208s" if code[0] != "0" else "k" + code[1:]
+OTHER_CODE = "04hm-asw9-nf6y-zzpw-qac7-cn1j-208s"  # well formed, but another cluster's
 
 
 def test_a_code_is_for_one_host_and_gives_what_its_kind_needs(cluster, hosts):
@@ -56,7 +54,7 @@ def test_a_code_is_for_one_host_and_gives_what_its_kind_needs(cluster, hosts):
     code = invite(cluster)
 
     # whoever has no code, or another one, reaches nothing
-    assert "does not know this code" in ask(cluster, one, other_code(code))["error"]
+    assert "does not know this code" in ask(cluster, one, OTHER_CODE)["error"]
     assert "typo in group 1" in ask(cluster, one, ("1" if code[0] != "1" else "2") + code[1:])["error"]
 
     # what cannot be is refused before anything is given, and the code stays good
