@@ -6,6 +6,7 @@
 #include "backup/archive/state_dir.h"
 #include "backup/archive/survey.h"
 #include "backup/kind.h"
+#include "backup/repository/chain.h"
 #include "common/base/clock.h"
 #include "common/net/control_client.h"
 
@@ -42,10 +43,8 @@ static enum error_code read_beginning(struct copier *copier, struct error *err)
     if (code == ERR_OK && !line.piece_count) {
         code = error_set(err, ERR_REFUSED, "line %u has no log; see mhactl status", copier->line.number);
     } else if (code == ERR_OK) {
-        size_t first = line.piece_count - 1;
+        size_t first = chain_run(line.pieces, line.piece_count, line.piece_count - 1).first;
 
-        while (first > 0 && line.pieces[first - 1].number + 1 == line.pieces[first].number)
-            first--;
         code = repository_read_head(copier->repository, line.name, &line.pieces[first], &copier->head, err);
     }
     line_free(&line);
