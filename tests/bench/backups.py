@@ -208,6 +208,17 @@ def bench_backups(kind, rounds):
         return bench.found
 
 
+def bench_archive(kind, rounds):
+    """The archive's figures alone, on the same data: its cost is small against the noise, so it takes many rounds."""
+    with host.Run("release", "bench") as run:
+        bench = Bench(run, kind, rounds)
+        bench.fill(range(BATCHES))
+        bench.backups.begin()
+        bench.calm()
+        bench.archive()
+        return bench.found
+
+
 def print_backups(found):
     def cell(values):
         return "%.1f" % statistics.median(values) + " (%.1f to %.1f)" % (min(values), max(values)) * (len(values) > 1) if values else "-"

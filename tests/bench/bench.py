@@ -196,7 +196,7 @@ def main():
     arguments.add_argument("--drivers", type=lambda s: [d for d in s.split(",") if d != "none"], default=list(DRIVERS),
                            help="of the ordinary clients: %s; none: no ordinary clients" % ", ".join(DRIVERS))
     arguments.add_argument("--parts", type=lambda s: s.split(","), default=["events", "cost", "rest", "log", "gate", "backup"],
-                           help="events, cost, rest, log, gate, backup, probe, arbiter")
+                           help="events, cost, rest, log, gate, backup, archive, probe, arbiter")
     arguments.add_argument("--rows", type=int, default=1500000, help="of the table that the loads of `probe` work on")
     arguments.add_argument("--loads", type=lambda s: s.split(","), default=None, help="of `probe`, some of %s" % ", ".join(probe.LOADS))
     arguments.add_argument("--seconds", type=int, default=6, help="of each measurement of the cost and the log")
@@ -219,6 +219,8 @@ def main():
                 rests.append(cost.bench_rest(server, 20))
             if "backup" in options.parts:
                 restores[server] = backups.bench_backups(server, options.rounds)
+            elif "archive" in options.parts:
+                restores[server] = backups.bench_archive(server, options.rounds)
             if "probe" in options.parts and server != "postgresql":  # its loads are statements of MariaDB and MySQL
                 probes[SERVERS[server].NAME] = probe.bench_probe(server, options.rounds, options.seconds, options.rows, options.loads or probe.LOADS)
         if "log" in options.parts:
