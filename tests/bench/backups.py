@@ -26,6 +26,7 @@ PROGRAM = "mha4rdb-backup"
 
 FIGURES = {
     "behind_p99_s": "the archive is behind, p99, s",
+    "behind_busy_p99_s": "... without the idle time before the load, when there was nothing to archive",
     "cost_percent": "commits lost to the archive, %",
     "cpu_percent": "the archiver's share of the processors meanwhile, %",
     "copy_s": "a full copy, s",
@@ -157,9 +158,10 @@ class Bench:
 
     def load(self, samples):
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            begun = time.monotonic()
             running = pool.submit(cost.measure, self.cluster, VIP, SESSIONS, LOAD_S)
             while not running.done():
-                samples.append(self.behind_s())
+                samples.append((self.behind_s(), time.monotonic() - begun))
                 sleep_ms(100)
             return running.result()["per_second"]
 
@@ -182,7 +184,8 @@ class Bench:
             self.note("cost_percent", 100 * (1 - with_archive / self.load([])))
             self.primary.host.start(SERVICE)
             self.calm()
-        self.note("behind_p99_s", statistics.quantiles(behind, n=100)[98])
+        self.note("behind_p99_s", statistics.quantiles([age for age, _ in behind], n=100)[98])
+        self.note("behind_busy_p99_s", statistics.quantiles(map(min, behind), n=100)[98])
 
     def over(self):
         self.cluster.start_writer(pace_ms=20)
