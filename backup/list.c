@@ -36,7 +36,7 @@ static json_t *describe_copy(struct repository *repository, const struct listed_
 
 /* From the first whole second after the earliest copy in `run`. */
 static void add_range(json_t *ranges, const struct inventory *inventory, const struct line *line,
-                      struct span run)
+                      struct piece_range run)
 {
     uint64_t from_us = UINT64_MAX, to_us = line->pieces[run.last].time_us;
 

@@ -104,7 +104,7 @@ static enum error_code read_pieces(struct verification *work, size_t first, stru
 static enum error_code read_log(struct verification *work, struct error *err)
 {
     struct piece_head head;
-    struct span needs;
+    struct piece_range needs;
     enum error_code code = inventory_locate(work->repository, &work->line, &work->manifest, &needs, err);
 
     if (code)

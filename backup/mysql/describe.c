@@ -66,8 +66,8 @@ static void note_table(struct description *description, struct span database, st
     struct table table = {id, changes, ""};
     unsigned i = 0;
 
-    snprintf(table.name, sizeof table.name, "%.*s.%.*s", (int)database.left, database.at, (int)name.left,
-             name.at);
+    snprintf(table.name, sizeof table.name, "%.*s.%.*s", (int)database.size, database.data, (int)name.size,
+             name.data);
     for (char *at = table.name; (at = strchr(at, '\n'));)
         *at = ' ';
     while (i < description->table_count && strcmp(description->tables[i].name, table.name) != 0)
@@ -102,7 +102,7 @@ static void note_statement(struct description *description, struct span text, st
     if (effect < EFFECT_REWRITES || effect <= description->effect)
         return;
     description->effect = effect;
-    snprintf(description->statement, sizeof description->statement, "%.*s", (int)text.left, text.at);
+    snprintf(description->statement, sizeof description->statement, "%.*s", (int)text.size, text.data);
 }
 
 static struct span read_statement(const struct event *event, struct span *database,
@@ -113,8 +113,8 @@ static struct span read_statement(const struct event *event, struct span *databa
 
     if (event->type != EVENT_COMPRESSED_QUERY)
         return text;
-    span_take(&text, span_number(&text, 1) & 7); /* its length */
-    uncompress(room, &size, text.at, text.left); /* as much as is known and fits */
+    span_take(&text, span_number(&text, 1) & 7);   /* its length */
+    uncompress(room, &size, text.data, text.size); /* as much as is known and fits */
     return (struct span){room, size, false};
 }
 
@@ -208,7 +208,7 @@ static bool unpack(struct description *description, ZSTD_inBuffer *in)
 
 void describe_more_payload(struct description *description, struct span part)
 {
-    ZSTD_inBuffer in = {part.at, part.left, 0};
+    ZSTD_inBuffer in = {part.data, part.size, 0};
 
     while (description->unpacking && unpack(description, &in)) {
         struct event event;

@@ -51,11 +51,11 @@ static enum error_code receive(struct dump *dump, uint8_t *out, size_t size, str
     while (size) {
         struct span taken;
 
-        if (!dump->unread.left && refill(dump, err) != ERR_OK)
+        if (!dump->unread.size && refill(dump, err) != ERR_OK)
             return err->code;
-        taken = span_take(&dump->unread, MIN(size, dump->unread.left));
-        out = mempcpy(out, taken.at, taken.left);
-        size -= taken.left;
+        taken = span_take(&dump->unread, MIN(size, dump->unread.size));
+        out = mempcpy(out, taken.data, taken.size);
+        size -= taken.size;
     }
     return ERR_OK;
 }
@@ -104,7 +104,7 @@ static enum error_code refused(const struct dump *dump, const char *user, const 
     if (number == ER_SPECIFIC_ACCESS_DENIED_ERROR)
         return dump_lacks_privilege(user, err);
     return error_set(err, number == CANNOT_READ_LOG ? ERR_REFUSED : ERR_IO,
-                     "cannot read the binary log %s: %.*s", file, (int)text.left, text.at);
+                     "cannot read the binary log %s: %.*s", file, (int)text.size, text.data);
 }
 
 static enum error_code receive_events(int fd, const char *user, struct gather *gather, struct error *err)

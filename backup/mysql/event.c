@@ -10,29 +10,6 @@
 #define ORIGINAL_TIME_FOLLOWS (1ull << 55)
 #define GTID_LIST_COUNT_MASK 0x0fffffffu
 
-struct span span_take(struct span *span, uint64_t size)
-{
-    struct span taken = {span->at, (size_t)size, false};
-
-    if (span->overrun || size > span->left) {
-        *span = (struct span){span->at, 0, true};
-        return *span;
-    }
-    span->at += size;
-    span->left -= size;
-    return taken;
-}
-
-uint64_t span_number(struct span *span, unsigned size)
-{
-    struct span taken = span_take(span, size);
-    uint64_t value = 0;
-
-    while (taken.left)
-        value = value << 8 | taken.at[--taken.left];
-    return value;
-}
-
 uint64_t span_packed(struct span *span)
 {
     uint64_t first = span_number(span, 1);
@@ -118,7 +95,7 @@ static enum event_role read_format(struct event_parser *parser, const struct eve
         event->size < EVENT_HEADER_BYTES + 2 + VERSION_BYTES + 4 + 2 + EVENT_CHECKSUM_BYTES)
         return ROLE_DAMAGED;
     parser->has_format = true;
-    parser->mariadb = memmem(event->body.at + 2, VERSION_BYTES, "MariaDB", 7) != NULL;
+    parser->mariadb = memmem(event->body.data + 2, VERSION_BYTES, "MariaDB", 7) != NULL;
     parser->checksums = event->bytes[event->size - EVENT_CHECKSUM_BYTES - 1] == 1;
     parser->open = false;
     return ROLE_FORMAT;
@@ -157,12 +134,12 @@ static bool read_untagged(struct event_parser *parser, struct span body, struct 
 
 static bool read_tag(struct span text, char tag[POSITION_TAG_BYTES])
 {
-    if (text.left >= POSITION_TAG_BYTES)
+    if (text.size >= POSITION_TAG_BYTES)
         return false;
-    for (size_t i = 0; i < text.left; i++) {
-        if (text.at[i] != '_' && !islower(text.at[i]) && !(i && isdigit(text.at[i])))
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] != '_' && !islower(text.data[i]) && !(i && isdigit(text.data[i])))
             return false;
-        tag[i] = (char)text.at[i];
+        tag[i] = (char)text.data[i];
     }
     return true;
 }
@@ -209,7 +186,7 @@ static bool says(const struct event *event, const char *word)
 {
     struct span database, text = event_statement(event, &database);
 
-    return text.left == strlen(word) && memcmp(text.at, word, text.left) == 0;
+    return text.size == strlen(word) && memcmp(text.data, word, text.size) == 0;
 }
 
 static enum event_role go_on(struct event_parser *parser, const struct event *event)

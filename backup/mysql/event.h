@@ -2,6 +2,7 @@
 #ifndef MHA_BACKUP_MYSQL_EVENT_H
 #define MHA_BACKUP_MYSQL_EVENT_H
 
+#include "backup/base/span.h"
 #include "db/position/position.h"
 
 #define BINLOG_MAGIC "\xfe\x62\x69\x6e"
@@ -52,15 +53,6 @@ enum event_type {
     EVENT_COMPRESSED_DELETE = 171,
 };
 
-/* Bytes that are taken from the front. Taking too many gives nothing, and sets `overrun`. */
-struct span {
-    const uint8_t *at;
-    size_t left;
-    bool overrun;
-};
-
-struct span span_take(struct span *span, uint64_t size);
-uint64_t span_number(struct span *span, unsigned size);
 /* The protocol's length-encoded integer. */
 uint64_t span_packed(struct span *span);
 

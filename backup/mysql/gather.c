@@ -93,7 +93,7 @@ static enum error_code take_between(struct gather *gather, const struct event *e
             return gap(gather, err);
     } else if (event->type == EVENT_ROTATE && gather->parser.has_format) { /* the first repeats the request */
         span_take(&name, 8);
-        snprintf(place->file, sizeof place->file, "%.*s", (int)name.left, name.at);
+        snprintf(place->file, sizeof place->file, "%.*s", (int)name.size, name.data);
         gather->offset = place->offset = BINLOG_MAGIC_BYTES;
         place->created = 0;
     }

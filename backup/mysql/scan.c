@@ -60,7 +60,7 @@ static enum error_code describe_next(struct walk *walk, const struct event *even
     describe_event(walk->description, event);
     if (event->type != EVENT_PAYLOAD)
         return ERR_OK;
-    for (uint64_t at = walk->at + EVENT_HEADER_BYTES + event->body.left; at < end; at += part.left) {
+    for (uint64_t at = walk->at + EVENT_HEADER_BYTES + event->body.size; at < end; at += part.size) {
         enum error_code code = look(walk, at, end, &part, err);
 
         if (code != ERR_OK)
@@ -80,7 +80,7 @@ static enum error_code step(struct walk *walk, enum event_role role, struct erro
 
     if (code != ERR_OK)
         return code;
-    found = event_parse(&walk->parser, bytes.at, bytes.left, &event);
+    found = event_parse(&walk->parser, bytes.data, bytes.size, &event);
     if ((found == ROLE_ENDS ? ROLE_INSIDE : found) != role || event.size > walk->size - walk->at)
         return damaged(walk, err);
     if (walk->description)
@@ -103,7 +103,7 @@ static enum error_code walk_begin(struct walk *walk, const struct piece_head *he
     code = look(walk, 0, walk->size, &magic, err);
     if (code != ERR_OK)
         return code;
-    if (magic.left < BINLOG_MAGIC_BYTES || memcmp(magic.at, BINLOG_MAGIC, BINLOG_MAGIC_BYTES) != 0)
+    if (magic.size < BINLOG_MAGIC_BYTES || memcmp(magic.data, BINLOG_MAGIC, BINLOG_MAGIC_BYTES) != 0)
         return damaged(walk, err);
     walk->at = BINLOG_MAGIC_BYTES;
     if (walk->at < walk->size)
@@ -173,10 +173,10 @@ static enum error_code put_range(struct walk *walk, uint64_t at, uint64_t end, i
     struct span part = {0};
     enum error_code code = ERR_OK;
 
-    for (; code == ERR_OK && at < end; at += part.left) {
+    for (; code == ERR_OK && at < end; at += part.size) {
         code = look(walk, at, end, &part, err);
         if (code == ERR_OK)
-            code = put(relay, part.at, part.left, err);
+            code = put(relay, part.data, part.size, err);
     }
     return code;
 }

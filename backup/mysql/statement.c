@@ -15,7 +15,7 @@ static bool skip(struct span *text, const char *prefix)
 {
     size_t length = strlen(prefix);
 
-    if (text->left < length || memcmp(text->at, prefix, length) != 0)
+    if (text->size < length || memcmp(text->data, prefix, length) != 0)
         return false;
     span_take(text, length);
     return true;
@@ -23,22 +23,22 @@ static bool skip(struct span *text, const char *prefix)
 
 static void skip_past(struct span *text, const char *end)
 {
-    while (text->left && !skip(text, end))
+    while (text->size && !skip(text, end))
         span_take(text, 1);
 }
 
 /* The server runs what a comment with a version holds, as in a dump. */
 static void skip_space(struct span *text)
 {
-    while (text->left) {
+    while (text->size) {
         if (skip(text, "/*!") || skip(text, "/*M!"))
-            while (text->left && isdigit(*text->at))
+            while (text->size && isdigit(*text->data))
                 span_take(text, 1);
         else if (skip(text, "/*"))
             skip_past(text, "*/");
         else if (skip(text, "#") || skip(text, "--"))
             skip_past(text, "\n");
-        else if (isspace(*text->at))
+        else if (isspace(*text->data))
             span_take(text, 1);
         else if (!skip(text, "*/"))
             break;
@@ -57,12 +57,12 @@ static void advance(struct reader *reader)
     char first[2] = "";
 
     skip_space(text);
-    reader->ended = text->left == 0;
+    reader->ended = text->size == 0;
     first[0] = (char)span_number(text, 1);
     reader->quoted = first[0] && strchr("`\"'", first[0]);
     if (!reader->quoted)
         reader->token[length++] = first[0];
-    while (text->left && (reader->quoted || (in_word((uint8_t)first[0]) && in_word(*text->at)))) {
+    while (text->size && (reader->quoted || (in_word((uint8_t)first[0]) && in_word(*text->data)))) {
         char c = (char)span_number(text, 1);
 
         if (reader->quoted && c == first[0] && !skip(text, first))

@@ -91,20 +91,20 @@ static struct wal_entry entry_at(const struct wal_record *record)
                               .work.bytes = record->length};
 }
 
-static struct wal_bytes take_list(struct wal_bytes *rest, bool present, size_t item_bytes)
+static struct span take_list(struct span *rest, bool present, size_t item_bytes)
 {
-    struct wal_bytes list = wal_take(rest, present ? wal_take_number(rest, 4) * item_bytes : 0);
+    struct span list = span_take(rest, present ? wal_take_number(rest, 4) * item_bytes : 0);
 
     list.overrun = present && rest->overrun;
     return list;
 }
 
-static void read_outcome(struct wal_entries *entries, struct wal_bytes rest, struct wal_entry *entry)
+static void read_outcome(struct wal_entries *entries, struct span rest, struct wal_entry *entry)
 {
     uint64_t flags = wal_take_number(&rest, 4);
-    struct wal_bytes children;
+    struct span children;
 
-    wal_take(&rest, flags & HAS_DATABASE ? 8 : 0);
+    span_take(&rest, flags & HAS_DATABASE ? 8 : 0);
     children = take_list(&rest, flags & HAS_CHILDREN, 4);
     while (children.size > 0)
         collect(entries, (uint32_t)wal_take_number(&children, 4), &entry->work);
@@ -117,11 +117,11 @@ static void read_outcome(struct wal_entries *entries, struct wal_bytes rest, str
 
 static bool end_transaction(struct wal_entries *entries, const struct wal_record *record)
 {
-    struct wal_bytes rest = wal_record_parts(record).main;
+    struct span rest = wal_record_parts(record).main;
     struct wal_entry entry = entry_at(record);
 
     collect(entries, record->xid, &entry.work);
-    wal_take(&rest, record->type == WAL_PREPARE ? PREPARE_TIME_OFFSET : 0);
+    span_take(&rest, record->type == WAL_PREPARE ? PREPARE_TIME_OFFSET : 0);
     entry.time_us = wal_take_number(&rest, 8) + YEAR_2000_US;
     if (record->info & INFO_HAS_FLAGS)
         read_outcome(entries, rest, &entry);
@@ -130,16 +130,16 @@ static bool end_transaction(struct wal_entries *entries, const struct wal_record
 }
 
 /* The columns of the row that is updated in place (storage/bufpage.h, access/htup_details.h). */
-static struct wal_bytes updated_row(const struct wal_parts *parts)
+static struct span updated_row(const struct wal_parts *parts)
 {
-    struct wal_bytes page = parts->image;
+    struct span page = parts->image;
     uint64_t offset = wal_number_at(page, 20 + 4 * wal_number_at(parts->main, 0, 2), 4) & 0x7fff;
     uint64_t hole = parts->has_hole ? wal_number_at(page, 14, 2) - wal_number_at(page, 12, 2) : 0;
 
     if (parts->block.size > 0)
         return parts->block;
-    wal_take(&page, offset - hole);
-    wal_take(&page, wal_number_at(page, 22, 1));
+    span_take(&page, offset - hole);
+    span_take(&page, wal_number_at(page, 22, 1));
     return page;
 }
 
@@ -147,7 +147,7 @@ static struct wal_bytes updated_row(const struct wal_parts *parts)
 static void look_for_drop(struct wal_entries *entries, const struct wal_record *record)
 {
     struct wal_parts parts = wal_record_parts(record);
-    struct wal_bytes row = updated_row(&parts);
+    struct span row = updated_row(&parts);
     bool readable = row.size >= CONNECTION_LIMIT_OFFSET + 4;
 
     if (parts.tablespace != SHARED_TABLESPACE ||

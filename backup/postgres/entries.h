@@ -21,9 +21,9 @@ struct wal_entry {
     unsigned type; /* WAL_UPDATE_IN_PLACE: a DROP DATABASE */
     uint64_t time_us;
     struct wal_work work;
-    uint64_t removed;               /* relations whose files it removes */
-    struct wal_bytes invalidations; /* valid during the visit */
-    char database[64]; /* that is dropped; "": the record is compressed, and may also be a VACUUM's */
+    uint64_t removed;          /* relations whose files it removes */
+    struct span invalidations; /* valid during the visit */
+    char database[64];         /* that is dropped; "": the record is compressed, and may also be a VACUUM's */
 };
 
 /* The owner sets the first three members, and zeroes the rest. */

@@ -137,11 +137,11 @@ static bool take_record(void *context, const struct wal_record *record)
     return wal_entries_add(&round->entries, record) && record->end - round->from < PIECE_BYTES;
 }
 
-static enum error_code take_message(struct round *round, struct wal_bytes message, uint64_t until,
+static enum error_code take_message(struct round *round, struct span message, uint64_t until,
                                     struct error *err)
 {
-    struct wal_bytes header = wal_take(&message, DATA_HEADER_BYTES);
-    struct wal_bytes wal = wal_take(&message, until - round->walk.at);
+    struct span header = span_take(&message, DATA_HEADER_BYTES);
+    struct span wal = span_take(&message, until - round->walk.at);
 
     if (wal_number_at(header, 0, 1) != 'w')
         return ERR_OK;
@@ -210,7 +210,7 @@ static enum error_code stream(struct round *round, struct position_timeline unti
             break;
         if (size > DATA_HEADER_BYTES) /* a keepalive is no progress */
             pg_server_sender(round->server);
-        code = size ? take_message(round, (struct wal_bytes){(uint8_t *)data, size, false}, until.lsn, err)
+        code = size ? take_message(round, (struct span){(uint8_t *)data, size, false}, until.lsn, err)
                     : explain_early_end(sender, err);
         PQfreemem(data);
     }

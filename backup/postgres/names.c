@@ -66,12 +66,12 @@ static uint32_t hash_last_part(const char *table, bool fold)
     return hash_name(name);
 }
 
-static bool lists_name(struct wal_bytes messages, uint32_t name_hash)
+static bool lists_name(struct span messages, uint32_t name_hash)
 {
     uint64_t schema = UINT64_MAX, newest = 0;
 
     while (messages.size > 0) {
-        struct wal_bytes message = wal_take(&messages, MESSAGE_BYTES);
+        struct span message = span_take(&messages, MESSAGE_BYTES);
         uint64_t cache = wal_number_at(message, 0, 1);
         uint32_t value = (uint32_t)wal_number_at(message, 8, 4);
 

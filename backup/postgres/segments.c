@@ -94,7 +94,7 @@ static enum error_code patch_record(struct pg_restore *restore, const struct wal
 static enum error_code divert_tablespace(struct pg_restore *restore, const struct wal_record *record,
                                          struct error *err)
 {
-    struct wal_bytes location = wal_record_parts(record).main;
+    struct span location = wal_record_parts(record).main;
     unsigned oid = (unsigned)wal_take_number(&location, 4);
     uint8_t wanted[PATH_MAX];
     uint32_t crc;
@@ -126,7 +126,7 @@ enum error_code pg_segments_unpatch(const struct pg_restore *restore, struct err
 
 /* ---- other records that matter ---- */
 
-static void take_parameters(struct pg_restore *restore, struct wal_bytes values)
+static void take_parameters(struct pg_restore *restore, struct span values)
 {
     for (unsigned i = 0; i < PG_PARAMETER_COUNT; i++) {
         unsigned value = (unsigned)wal_take_number(&values, i < PG_LOG_HINTS ? 4 : 1);
@@ -185,9 +185,9 @@ static enum error_code take_bytes(void *context, const void *data, size_t size, 
     struct segments *segments = context;
     unsigned segment_bytes = segments->restore->format.segment_bytes;
 
-    for (struct wal_bytes rest = {.data = data, .size = size}; rest.size > 0;) {
+    for (struct span rest = {.data = data, .size = size}; rest.size > 0;) {
         uint64_t offset = segments->walk.at % segment_bytes;
-        struct wal_bytes part = wal_take(&rest, segment_bytes - offset);
+        struct span part = span_take(&rest, segment_bytes - offset);
 
         if (offset == 0 && open_segment(segments, err) != ERR_OK)
             return err->code;

@@ -11,30 +11,16 @@ enum { PART_TOP_XID = 252, PART_ORIGIN, PART_MAIN_LONG, PART_MAIN_SHORT };
 enum { BLOCK_HAS_IMAGE = 0x10, BLOCK_SAME_RELATION = 0x80 };
 enum { IMAGE_HAS_HOLE = 0x01, IMAGE_COMPRESSED = 0x1c };
 
-struct wal_bytes wal_take(struct wal_bytes *bytes, uint64_t size)
+uint64_t wal_take_number(struct span *bytes, size_t size)
 {
-    struct wal_bytes front = {bytes->data, MIN(size, bytes->size), size > bytes->size};
+    uint64_t number = span_number(bytes, size);
 
-    if (front.size > 0)
-        bytes->data += front.size;
-    bytes->size -= front.size;
-    bytes->overrun |= front.overrun;
-    return front;
+    return BYTE_ORDER == BIG_ENDIAN ? __builtin_bswap64(number) >> (64 - 8 * size) : number;
 }
 
-uint64_t wal_take_number(struct wal_bytes *bytes, size_t size)
+uint64_t wal_number_at(struct span bytes, size_t offset, size_t size)
 {
-    struct wal_bytes front = wal_take(bytes, size);
-    uint64_t number = 0;
-
-    if (!front.overrun)
-        memcpy((uint8_t *)&number + (BYTE_ORDER == BIG_ENDIAN ? sizeof number - size : 0), front.data, size);
-    return number;
-}
-
-uint64_t wal_number_at(struct wal_bytes bytes, size_t offset, size_t size)
-{
-    wal_take(&bytes, offset);
+    span_take(&bytes, offset);
     return wal_take_number(&bytes, size);
 }
 
@@ -82,7 +68,7 @@ enum error_code wal_walk_begin(struct wal_walk *walk, const struct wal_format *f
 
 static enum error_code enter_page(struct wal_walk *walk, struct error *err)
 {
-    struct wal_bytes header = {.data = walk->page_header, .size = page_header_bytes(walk)};
+    struct span header = {.data = walk->page_header, .size = page_header_bytes(walk)};
     uint64_t page = walk->at - header.size, flags = wal_number_at(header, 2, 2);
     uint64_t left = flags & PAGE_CONTINUES ? wal_number_at(header, 16, 4) : 0;
     bool first = page % walk->format.segment_bytes == 0;
@@ -114,7 +100,7 @@ static enum error_code check_record(struct wal_walk *walk, struct error *err)
     record->end = roundup(walk->at, 8);
     if (walk->headless)
         return ERR_OK;
-    record->bytes = (struct wal_bytes){.data = walk->kept, .size = MIN(record->length, WAL_KEPT_BYTES)};
+    record->bytes = (struct span){.data = walk->kept, .size = MIN(record->length, WAL_KEPT_BYTES)};
     if (crc32c(walk->crc, walk->kept, WAL_CRC_OFFSET) != wal_number_at(record->bytes, WAL_CRC_OFFSET, 4))
         return damaged(record->begin, "wrong checksum", err);
     if (walk->previous && wal_number_at(record->bytes, 8, 8) != walk->previous)
@@ -132,7 +118,7 @@ static enum error_code check_record(struct wal_walk *walk, struct error *err)
 }
 
 /* `part` lies on one page, and either in the record's header or after it. */
-static enum error_code add_to_record(struct wal_walk *walk, struct wal_bytes part, struct error *err)
+static enum error_code add_to_record(struct wal_walk *walk, struct span part, struct error *err)
 {
     struct wal_record *record = &walk->record;
 
@@ -165,16 +151,16 @@ static void end_record(struct wal_walk *walk)
 
 enum error_code wal_walk_add(struct wal_walk *walk, const void *data, size_t size, struct error *err)
 {
-    struct wal_bytes rest = {.data = data, .size = size};
+    struct span rest = {.data = data, .size = size};
     enum error_code code = ERR_OK;
 
     while (code == ERR_OK && rest.size > 0 && !walk->stopped) {
         size_t offset = page_offset(walk), header = page_header_bytes(walk);
 
         if (walk->record.end) {
-            walk->at += wal_take(&rest, walk->record.end - walk->at).size;
+            walk->at += span_take(&rest, walk->record.end - walk->at).size;
         } else if (offset < header) {
-            struct wal_bytes part = wal_take(&rest, header - offset);
+            struct span part = span_take(&rest, header - offset);
 
             memcpy(walk->page_header + offset, part.data, part.size);
             walk->at += part.size;
@@ -184,7 +170,7 @@ enum error_code wal_walk_add(struct wal_walk *walk, const void *data, size_t siz
             size_t left =
                 (walk->have < WAL_HEADER_BYTES ? WAL_HEADER_BYTES : walk->record.length) - walk->have;
 
-            code = add_to_record(walk, wal_take(&rest, MIN(left, walk->format.page_bytes - offset)), err);
+            code = add_to_record(walk, span_take(&rest, MIN(left, walk->format.page_bytes - offset)), err);
         }
         if (code == ERR_OK && walk->at == walk->record.end)
             end_record(walk);
@@ -198,39 +184,39 @@ struct block {
     uint64_t data_bytes, image_bytes, image_flags, tablespace;
 };
 
-static struct block take_block_header(struct wal_bytes *rest)
+static struct block take_block_header(struct span *rest)
 {
     uint64_t flags = wal_take_number(rest, 1);
     struct block block = {.data_bytes = wal_take_number(rest, 2)};
 
     if (flags & BLOCK_HAS_IMAGE) {
-        block.image_bytes = wal_number_at(wal_take(rest, 4), 0, 2);
+        block.image_bytes = wal_number_at(span_take(rest, 4), 0, 2);
         block.image_flags = wal_take_number(rest, 1);
         if ((block.image_flags & IMAGE_HAS_HOLE) && (block.image_flags & IMAGE_COMPRESSED))
-            wal_take(rest, 2);
+            span_take(rest, 2);
     }
     if (!(flags & BLOCK_SAME_RELATION))
-        block.tablespace = wal_number_at(wal_take(rest, 12), 0, 4);
-    wal_take(rest, 4);
+        block.tablespace = wal_number_at(span_take(rest, 12), 0, 4);
+    span_take(rest, 4);
     return block;
 }
 
 /* The headers of all parts come first, then their contents in the same order. */
 struct wal_parts wal_record_parts(const struct wal_record *record)
 {
-    struct wal_bytes rest = record->bytes, blocks;
+    struct span rest = record->bytes, blocks;
     uint64_t not_kept = record->length - rest.size, block_bytes = 0, main_bytes = 0;
     struct wal_parts parts = {0};
     struct block first = {0};
 
-    wal_take(&rest, WAL_HEADER_BYTES);
+    span_take(&rest, WAL_HEADER_BYTES);
     while (!rest.overrun && rest.size + not_kept > block_bytes + main_bytes) {
         uint64_t id = wal_take_number(&rest, 1);
 
         if (id >= PART_MAIN_LONG) {
             main_bytes = wal_take_number(&rest, id == PART_MAIN_SHORT ? 1 : 4);
         } else if (id >= PART_TOP_XID) {
-            wal_take(&rest, id == PART_ORIGIN ? 2 : 4);
+            span_take(&rest, id == PART_ORIGIN ? 2 : 4);
         } else {
             struct block block = take_block_header(&rest);
 
@@ -239,10 +225,10 @@ struct wal_parts wal_record_parts(const struct wal_record *record)
                 first = block;
         }
     }
-    blocks = wal_take(&rest, block_bytes);
-    parts.main = wal_take(&rest, main_bytes);
-    parts.image = wal_take(&blocks, first.image_bytes);
-    parts.block = wal_take(&blocks, first.data_bytes);
+    blocks = span_take(&rest, block_bytes);
+    parts.main = span_take(&rest, main_bytes);
+    parts.image = span_take(&blocks, first.image_bytes);
+    parts.block = span_take(&blocks, first.data_bytes);
     parts.tablespace = (uint32_t)first.tablespace;
     parts.has_hole = first.image_flags & IMAGE_HAS_HOLE;
     if (first.image_flags & IMAGE_COMPRESSED)

@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "backup/base/span.h"
 #include "common/base/error.h"
 
 #define WAL_HEADER_BYTES 24
@@ -37,17 +38,9 @@ struct wal_format {
     unsigned major, page_bytes, segment_bytes;
 };
 
-/* Bytes that are read from the front. Reading past the end gives zeros, and sets `overrun`. */
-struct wal_bytes {
-    const uint8_t *data;
-    size_t size;
-    bool overrun;
-};
-
-struct wal_bytes wal_take(struct wal_bytes *bytes, uint64_t size);
-/* `size` is 1, 2, 4 or 8. */
-uint64_t wal_take_number(struct wal_bytes *bytes, size_t size);
-uint64_t wal_number_at(struct wal_bytes bytes, size_t offset, size_t size);
+/* As span_number, in this host's byte order. `size` is 1, 2, 4 or 8. */
+uint64_t wal_take_number(struct span *bytes, size_t size);
+uint64_t wal_number_at(struct span bytes, size_t offset, size_t size);
 
 struct wal_record {
     uint64_t before; /* where the previous one ends */
@@ -56,7 +49,7 @@ struct wal_record {
     uint32_t length, xid;
     unsigned type; /* enum wal_type, or another */
     uint8_t info;
-    struct wal_bytes bytes; /* from its header on, without page headers; at most WAL_KEPT_BYTES */
+    struct span bytes; /* from its header on, without page headers; at most WAL_KEPT_BYTES */
 };
 
 /* false stops the walk. */
@@ -87,12 +80,12 @@ enum error_code wal_walk_add(struct wal_walk *walk, const void *data, size_t siz
 
 /* What is absent, or was not kept, is empty. */
 struct wal_parts {
-    struct wal_bytes main;
+    struct span main;
     /* Of its first block. */
     uint32_t tablespace;
-    struct wal_bytes block;
-    struct wal_bytes image; /* only if it is not compressed */
-    bool has_hole;          /* the image lacks the page's free space */
+    struct span block;
+    struct span image; /* only if it is not compressed */
+    bool has_hole;     /* the image lacks the page's free space */
 };
 
 struct wal_parts wal_record_parts(const struct wal_record *record);

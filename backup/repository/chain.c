@@ -33,9 +33,9 @@ size_t chain_select(struct piece_name *pieces, size_t count)
     return count - first;
 }
 
-struct span chain_run(const struct piece_name *chain, size_t count, size_t index)
+struct piece_range chain_run(const struct piece_name *chain, size_t count, size_t index)
 {
-    struct span run = {index, index};
+    struct piece_range run = {index, index};
 
     while (run.first > 0 && chain[run.first - 1].number + 1 == chain[run.first].number)
         run.first--;

@@ -9,12 +9,12 @@
 size_t chain_select(struct piece_name *pieces, size_t count);
 
 /* Indices, both included. */
-struct span {
+struct piece_range {
     size_t first, last;
 };
 
 /* The part without a gap that has the piece `index`. */
-struct span chain_run(const struct piece_name *chain, size_t count, size_t index);
+struct piece_range chain_run(const struct piece_name *chain, size_t count, size_t index);
 /* The first piece that is not older than the second of `time_us`, or else the last. `count` is not 0. */
 size_t chain_at_time(const struct piece_name *chain, size_t count, uint64_t time_us);
 /* Its index; `count` if it is not on the chain. */

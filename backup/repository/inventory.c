@@ -40,11 +40,11 @@ static enum error_code widen(const struct search *search, bool back, size_t limi
     }
 }
 
-static enum error_code locate_near(const struct search *search, size_t index, struct span *out,
+static enum error_code locate_near(const struct search *search, size_t index, struct piece_range *out,
                                    struct error *err)
 {
     const struct line *line = search->line;
-    struct span run = chain_run(line->pieces, line->piece_count, index);
+    struct piece_range run = chain_run(line->pieces, line->piece_count, index);
     const struct piece_name *pieces = line->pieces + run.first;
     size_t count = run.last - run.first + 1;
 
@@ -60,11 +60,11 @@ static enum error_code locate_near(const struct search *search, size_t index, st
 
 /* Times only say where to look first: the replica may have lagged, and its clock may be wrong. */
 enum error_code inventory_locate(struct repository *repository, const struct line *line,
-                                 const struct manifest *manifest, struct span *out, struct error *err)
+                                 const struct manifest *manifest, struct piece_range *out, struct error *err)
 {
     const struct search search = {repository, line, manifest};
     enum error_code code;
-    struct span run;
+    struct piece_range run;
 
     if (line->piece_count == 0)
         return uncovered(&search, err);
@@ -81,7 +81,7 @@ enum error_code inventory_locate(struct repository *repository, const struct lin
 static enum error_code check_log(struct repository *repository, struct line_name name,
                                  const struct manifest *manifest, struct error *err)
 {
-    struct span needs = {0};
+    struct piece_range needs = {0};
     struct line line;
     enum error_code code = repository_read_line(repository, name, false, &line, err);
 

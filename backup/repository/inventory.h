@@ -18,7 +18,7 @@ struct listed_copy {
     enum copy_state state;
     uint64_t ended_us; /* without a manifest: when it began */
     uint64_t bytes, stored_bytes;
-    struct span needs; /* of a usable one: the pieces without which it cannot start */
+    struct piece_range needs; /* of a usable one: the pieces without which it cannot start */
 };
 
 /* Oldest first, by line. */
@@ -34,7 +34,7 @@ enum error_code inventory_read(struct repository *repository, struct inventory *
 void inventory_free(struct inventory *inventory);
 /* Finds pieces that cover the copy, and at least the time that it took. ERR_CORRUPT: there are none. */
 enum error_code inventory_locate(struct repository *repository, const struct line *line,
-                                 const struct manifest *manifest, struct span *out, struct error *err);
+                                 const struct manifest *manifest, struct piece_range *out, struct error *err);
 /* Whether the files are there to restore the end of the line from that copy. Lists the whole line, and reads the
  * manifest and a few heads. ERR_CORRUPT: they are not, and *verdict says which part is affected. */
 enum error_code inventory_check_latest(struct repository *repository, struct line_name name, const char *copy,

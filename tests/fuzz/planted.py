@@ -12,7 +12,7 @@ import sys
 # target: (file, what stands there, what is planted)
 PLANTED = {
     "agent": ("agent/cluster/follow.c", 'policy_shut(input, output, "this node is not the leader");', "policy_db_op(input, output, DB_OP_OPEN);"),
-    "binlog": ("backup/mysql/event.c", "span->overrun || size > span->left", "span->overrun"),
+    "binlog": ("backup/base/span.h", "bool overrun = size > span->size;", "bool overrun = false;"),
     "cluster": ("agent/cluster/codec_parts.c", "|| message->n_members > CLUSTER_SYNC_MAX", ""),
     "config": ("common/base/config.c", "if (strlen(text) >= size) {", "if (strlen(text) > size) {"),
     "dbworker": ("agent/dbworker.c", "    waiting->id = 0;\n", ""),

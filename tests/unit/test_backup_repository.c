@@ -154,7 +154,7 @@ static void test_copies(void)
 static void test_a_copy_is_found_by_position_whatever_its_clock(void)
 {
     struct manifest manifest = {.from = at(4), .to = at(6)};
-    struct span needs;
+    struct piece_range needs;
     struct line line;
 
     begin("clock");
