@@ -8,11 +8,10 @@
 
 #include "backup/base/moment.h"
 #include "backup/base/task.h"
+#include "backup/repository/chain.h"
 #include "backup/suspects.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
-
-#define SECOND_US 1000000u
 
 struct search {
     const struct command *command;
@@ -65,7 +64,7 @@ static enum error_code search_run(struct search *search, const struct line *line
     size_t end = *next + 1;
     enum error_code code = ERR_OK;
 
-    while (end < line->piece_count && line->pieces[end].number == line->pieces[end - 1].number + 1)
+    while (end < line->piece_count && !chain_follows_gap(line->pieces, end))
         end++;
     reader = piece_reader_new(search->repository, line, *next, end - *next);
     if (!reader)

@@ -51,7 +51,7 @@ static enum error_code read_beginning(struct copier *copier, struct error *err)
     return code;
 }
 
-/* A copy of a replica that has not reached the beginning of the line would be made in vain. */
+/* A copy of a replica that has not reached the beginning of the line could not be restored. */
 static enum error_code await_replica(struct copier *copier, struct error *err)
 {
     uint64_t until_us = clock_now_us() + SECONDS(copier->command->settings.timeout_s);
@@ -154,7 +154,7 @@ static enum error_code complete(struct copier *copier, struct error *err)
         if (code == ERR_OK)
             code = repository_put_manifest(copier->repository, copier->line, &copier->manifest, err);
         if (code == ERR_OK || copier->hopeless ||
-            waited_us > SECONDS(settings->interval_s) + COPIER_PATIENCE * SECONDS(settings->timeout_s))
+            waited_us > SECONDS(settings->interval_s) + COPIER_TIMEOUT_FACTOR * SECONDS(settings->timeout_s))
             return code;
         if (task_pause(MIN(PAUSE_US + waited_us / 4, SECONDS(5)), err) != ERR_OK)
             return err->code;

@@ -6,8 +6,8 @@
 #include "backup/base/command.h"
 #include "common/status/view.h"
 
-/* Servers and their tools are silent for long, for example during a checkpoint: so many times timeout_s. */
-#define COPIER_PATIENCE 10
+/* Multiplies timeout_s: a server can be silent for a long time, for example during a checkpoint. */
+#define COPIER_TIMEOUT_FACTOR 10
 
 /* Waits for another copy on this host, if any. The manifest is written once the chain covers the copy; after an
  * error the copy is removed, or else left for pruning. */

@@ -5,6 +5,7 @@
 #include <sys/param.h>
 #include <time.h>
 
+#include "backup/repository/chain.h"
 #include "common/base/digest.h"
 #include "common/status/status.h"
 
@@ -197,8 +198,7 @@ struct copy_entry *next_copy_to_count(const struct backup_settings *settings, co
                now_us >= survey->counted_us + SURVEYS_PER_COUNT * next_survey_period_us(settings);
 
     for (size_t i = 1; i < line->piece_count; i++)
-        due |= line->pieces[i - 1].number + 1 != line->pieces[i].number &&
-               line->pieces[i - 1].time_us >= survey->copied_us;
+        due |= chain_follows_gap(line->pieces, i) && line->pieces[i - 1].time_us >= survey->copied_us;
     for (size_t i = line->copy_count; due && !lacks_copy(survey) && i-- > 0;)
         if (line->copies[i].whole && line->copies[i].began_us == survey->copied_us)
             return &line->copies[i];

@@ -5,10 +5,11 @@
 #ifndef MHA_BACKUP_ARCHIVE_NEXT_H
 #define MHA_BACKUP_ARCHIVE_NEXT_H
 
+#include "backup/base/moment.h"
 #include "backup/repository/repository.h"
 #include "common/status/view.h"
 
-#define SECONDS(count) ((uint64_t)(count)*1000000u)
+#define SECONDS(count) ((uint64_t)(count)*SECOND_US)
 #define HOURS(count) (SECONDS(count) * 3600)
 
 enum job { JOB_ARCHIVE, JOB_SURVEY, JOB_COPY, JOB_VERIFY, JOB_PRUNE, JOB_COUNT };
@@ -21,7 +22,7 @@ struct survey {
     unsigned line;                  /* 0: there is none */
     uint64_t copied_us;             /* the newest that is not damaged */
     uint64_t verified_us;           /* the last success */
-    unsigned damaged;               /* so many, or the log after them, since the last that passed */
+    unsigned damaged;               /* copies with damaged files or log, since the last that passed */
     uint64_t damaged_us;            /* when the newest of those began */
     bool log_damaged;               /* after the newest copy */
     uint64_t counted_us;            /* when missing files were last looked for; not wall clock */

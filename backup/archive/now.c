@@ -93,7 +93,7 @@ enum error_code backup_now(struct command *command, struct error *err)
                                  .work = work,
                                  .done = on_done,
                                  .show = task_print_progress,
-                                 .patience_us = COPIER_PATIENCE * SECONDS(command->settings.timeout_s)};
+                                 .timeout_us = COPIER_TIMEOUT_FACTOR * SECONDS(command->settings.timeout_s)};
     now.watch = status_watch_new(base, command->settings.observe_socket);
     if (now.watch && program_watch_signals(&signals, base, on_signal, &now.worker)) {
         status_watch_on_news(now.watch, on_status, &now);

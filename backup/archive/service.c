@@ -92,11 +92,13 @@ static enum error_code prune(void *context, struct error *err)
 static const struct {
     const char *name;
     enum error_code (*work)(void *context, struct error *err);
-    unsigned patience; /* times timeout_s */
+    unsigned timeout_factor; /* times timeout_s */
 } jobs[JOB_COUNT] = {
-    [JOB_ARCHIVE] = {"archiving", archive, 1},         [JOB_SURVEY] = {"checking the repository", survey, 1},
-    [JOB_COPY] = {"copying", copy, COPIER_PATIENCE},   [JOB_VERIFY] = {"verifying", verify, COPIER_PATIENCE},
-    [JOB_PRUNE] = {"pruning", prune, COPIER_PATIENCE},
+    [JOB_ARCHIVE] = {"archiving", archive, 1},
+    [JOB_SURVEY] = {"checking the repository", survey, 1},
+    [JOB_COPY] = {"copying", copy, COPIER_TIMEOUT_FACTOR},
+    [JOB_VERIFY] = {"verifying", verify, COPIER_TIMEOUT_FACTOR},
+    [JOB_PRUNE] = {"pruning", prune, COPIER_TIMEOUT_FACTOR},
 };
 
 /* ---- the loop ---- */
@@ -150,8 +152,8 @@ static void start(struct service *service, enum job job, uint64_t now_us)
     }
     service->epochs[job] = service->next.epoch;
     /* Work that is slow, and not hung, gets through in the end. */
-    worker->patience_us = MARGIN_US + (SECONDS(service->command->settings.timeout_s) * jobs[job].patience
-                                       << MIN(service->timeouts[job], 3));
+    worker->timeout_us = MARGIN_US + (SECONDS(service->command->settings.timeout_s) * jobs[job].timeout_factor
+                                      << MIN(service->timeouts[job], 3));
     next_began(&service->next, job, now_us);
     worker_launch(worker);
 }

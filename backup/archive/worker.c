@@ -95,7 +95,7 @@ static bool take_news(struct worker *worker)
         finish(worker, &news.err);
     } else if (worker->running && !worker->leaving) {
         worker->progress = news.progress;
-        loop_add_after(worker->deadline, worker->patience_us);
+        loop_add_after(worker->deadline, worker->timeout_us);
         if (worker->show)
             worker->show(&worker->progress);
     }
@@ -150,7 +150,7 @@ static void on_deadline(evutil_socket_t fd, short what, void *context)
         child_terminate(&worker->child);
         await_end(worker);
     }
-    error_set(&err, ERR_TIMEOUT, "no progress for %u s while %s", (unsigned)(worker->patience_us / 1000000),
+    error_set(&err, ERR_TIMEOUT, "no progress for %u s while %s", (unsigned)(worker->timeout_us / 1000000),
               worker->progress.phase ? worker->progress.phase : "starting");
     finish(worker, &err);
 }
@@ -210,7 +210,7 @@ void worker_launch(struct worker *worker)
         finish(worker, &err);
         return;
     }
-    loop_add_after(worker->deadline, worker->patience_us);
+    loop_add_after(worker->deadline, worker->timeout_us);
 }
 
 void worker_cancel(struct worker *worker, const char *why)

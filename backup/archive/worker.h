@@ -17,8 +17,8 @@ struct worker {
     void (*show)(const struct progress *progress); /* may be NULL */
     void *result; /* copied back from the process when `work` returns; may be NULL */
     size_t result_size;
-    bool stays;           /* the process, with its memory, is kept for the next run */
-    uint64_t patience_us; /* without any progress (task.h); then the run fails with ERR_TIMEOUT */
+    bool stays;          /* the process, with its memory, is kept for the next run */
+    uint64_t timeout_us; /* without any progress (task.h); then the run fails with ERR_TIMEOUT */
 
     /* For the owner to read. */
     struct child child;

@@ -7,8 +7,6 @@
 
 #include "common/base/text.h"
 
-#define SECOND_US 1000000u
-
 struct moment_text moment_format(uint64_t wall_us)
 {
     struct moment_text out = {""};

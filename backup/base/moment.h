@@ -7,6 +7,9 @@
 
 #include "common/base/error.h"
 
+#define SECOND_US UINT64_C(1000000)
+#define DAY_US (86400 * SECOND_US)
+
 struct moment_text {
     char text[40];
 };

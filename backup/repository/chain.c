@@ -33,13 +33,18 @@ size_t chain_select(struct piece_name *pieces, size_t count)
     return count - first;
 }
 
+bool chain_follows_gap(const struct piece_name *chain, size_t index)
+{
+    return index == 0 || chain[index - 1].number + 1 != chain[index].number;
+}
+
 struct piece_range chain_run(const struct piece_name *chain, size_t count, size_t index)
 {
     struct piece_range run = {index, index};
 
-    while (run.first > 0 && chain[run.first - 1].number + 1 == chain[run.first].number)
+    while (!chain_follows_gap(chain, run.first))
         run.first--;
-    while (run.last + 1 < count && chain[run.last].number + 1 == chain[run.last + 1].number)
+    while (run.last + 1 < count && !chain_follows_gap(chain, run.last + 1))
         run.last++;
     return run;
 }

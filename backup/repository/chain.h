@@ -8,6 +8,9 @@
  * the highest epoch. Two neighbours have consecutive numbers only if the second follows the first. */
 size_t chain_select(struct piece_name *pieces, size_t count);
 
+/* Whether the piece `index` begins the chain, or the one before it is missing. */
+bool chain_follows_gap(const struct piece_name *chain, size_t index);
+
 /* Indices, both included. */
 struct piece_range {
     size_t first, last;

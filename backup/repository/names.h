@@ -2,10 +2,9 @@
 #ifndef MHA_BACKUP_REPOSITORY_NAMES_H
 #define MHA_BACKUP_REPOSITORY_NAMES_H
 
+#include "backup/base/moment.h"
 #include "backup/repository/repository.h"
 
-#define SECOND_US UINT64_C(1000000)
-#define DAY_US (86400 * SECOND_US)
 #define COMPARE(a, b) (((a) > (b)) - ((a) < (b)))
 #define MANIFEST_FILE "manifest.json"
 #define DRAFT_SUFFIX "~XXXXXX" /* while a file is being written */

@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "backup/repository/chain.h"
 #include "backup/repository/piece.h"
 #include "backup/repository/room.h"
 #include "common/base/io.h"
@@ -154,7 +155,7 @@ static enum error_code take_next(struct piece_reader *reader, struct piece_head 
                             reader->cache_lock < 0 ? storage : &reader->cache,
                             path_at(reader, reader->started).text, false, err))
             return err->code;
-    if (follows && name[-1].number + 1 != name->number)
+    if (follows && chain_follows_gap(reader->line->pieces, reader->next))
         return error_set(err, ERR_CORRUPT, "%s/%s: piece %" PRIu64 " is missing", storage->root.text,
                          path_in_line(reader->line->name, "log").text, name[-1].number + 1);
     if (unpacking_finish(&reader->ahead[reader->next % AHEAD], head, plain, err))

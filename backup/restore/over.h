@@ -17,7 +17,7 @@ struct over {
     struct repository *repository;
     struct restore_plan plan;
     struct swap swap;
-    bool without_primary;           /* as the operator was told */
+    bool without_primary;           /* there was none when the operator confirmed */
     uint64_t id;                    /* in the replicated state; 0: not yet */
     Mha__ControlReply *reply;       /* owns the next two */
     const Mha__StatusReply *status; /* the local agent's, with a state */

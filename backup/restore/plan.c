@@ -4,9 +4,8 @@
 #include <string.h>
 
 #include "backup/base/moment.h"
+#include "backup/repository/chain.h"
 #include "backup/restore/target.h"
-
-#define SECOND_US 1000000u
 
 /* Every suggestion is planned first, so it is known to be within reach. */
 struct nearest {
@@ -52,7 +51,7 @@ static void suggest_edges(struct nearest *nearest)
     for (size_t i = line->piece_count; i-- > 0;)
         if (i + 1 == line->piece_count)
             suggest(nearest, "latest", line->pieces[i].time_us);
-        else if (line->pieces[i].number + 1 != line->pieces[i + 1].number &&
+        else if (chain_follows_gap(line->pieces, i + 1) &&
                  repository_read_head(nearest->repository, line->name, &line->pieces[i], &head, &ignored) ==
                      ERR_OK)
             suggest_time(nearest, head.time_us);

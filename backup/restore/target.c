@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "backup/base/moment.h"
+#include "backup/repository/chain.h"
 #include "common/base/io.h"
 
 /* A transaction is settled within this time of its stamp, if it was acknowledged promptly. */
@@ -45,11 +46,6 @@ static enum error_code read_head(struct search *search, size_t index, struct err
     const struct line *line = &search->plan->line;
 
     return repository_read_head(search->repository, line->name, &line->pieces[index], &search->head, err);
-}
-
-static bool follows_gap(const struct line *line, size_t index)
-{
-    return index == 0 || line->pieces[index - 1].number + 1 != line->pieces[index].number;
 }
 
 /* The first piece before `end` whose head passes `test`, with that head read; or `end`. Damaged pieces are
@@ -123,7 +119,7 @@ static enum error_code refuse_gap(const struct line *line, size_t next, struct e
         return error_set(err, ERR_REFUSED, "the log of line %u begins later, at %s", line->name.number,
                          moment_format(line->pieces[0].time_us).text);
     return error_set(err, ERR_REFUSED, "piece %" PRIu64 " of line %u is %s", line->pieces[next].number - 1,
-                     line->name.number, follows_gap(line, next) ? "missing" : "damaged");
+                     line->name.number, chain_follows_gap(line->pieces, next) ? "missing" : "damaged");
 }
 
 static bool ends_after_target(const struct search *search)
@@ -177,14 +173,15 @@ static enum error_code find_time(struct search *search, size_t *last, struct err
 
     for (; code == ERR_OK && at < line->piece_count; at++) {
         code = read_head(search, at, err);
-        if (covered && (code == ERR_CORRUPT || follows_gap(line, at)))
+        if (covered && (code == ERR_CORRUPT || chain_follows_gap(line->pieces, at)))
             return ERR_OK;
         *last = at;
         search->plan->until = head->to;
         search->passed_any = head->latest_us && head->latest_us <= time_us;
         if (code == ERR_OK && head->latest_us > time_us)
             code = scan(search, at, err);
-        if (code == ERR_OK && follows_gap(line, at) && head->time_us > time_us && !search->passed_any)
+        if (code == ERR_OK && chain_follows_gap(line->pieces, at) && head->time_us > time_us &&
+            !search->passed_any)
             return refuse_gap(line, at, err);
         covered = search->found || head->time_us >= time_us;
         if (search->found || head->time_us >= time_us + SETTLES_WITHIN_US)
@@ -237,7 +234,7 @@ static enum error_code choose_pieces(struct search *search, size_t last, struct 
     if (!position_contains(&plan->manifest.from, &search->head.from))
         return refuse_gap(&plan->line, plan->first_piece, err);
     for (size_t i = plan->first_piece + 1; i <= last; i++)
-        if (follows_gap(&plan->line, i))
+        if (chain_follows_gap(plan->line.pieces, i))
             return refuse_gap(&plan->line, i, err);
     plan->piece_count = last + 1 - plan->first_piece;
     return estimate_log(search, err);

@@ -33,7 +33,7 @@ static enum error_code hang(void *context, struct error *err)
     return task_poll(NULL, 0, TASK_FOR_EVER, err);
 }
 
-static void begin(enum error_code (*work)(void *, struct error *), uint64_t patience_us)
+static void begin(enum error_code (*work)(void *, struct error *), uint64_t timeout_us)
 {
     worker = (struct worker){.base = event_base_new(),
                              .work = work,
@@ -41,7 +41,7 @@ static void begin(enum error_code (*work)(void *, struct error *), uint64_t pati
                              .stays = true,
                              .result = &runs,
                              .result_size = sizeof runs,
-                             .patience_us = patience_us};
+                             .timeout_us = timeout_us};
     outcomes = 0;
     worker_launch(&worker);
 }
