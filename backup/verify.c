@@ -103,23 +103,14 @@ static enum error_code read_pieces(struct verification *work, size_t first, stru
 /* From the last piece that begins by the copy's beginning: a new copy must get past earlier damage. */
 static enum error_code read_log(struct verification *work, struct error *err)
 {
-    struct piece_head head;
-    struct piece_range needs;
+    struct piece_range needs = {0};
+    struct found_piece first = {0};
     enum error_code code = inventory_locate(work->repository, &work->line, &work->manifest, &needs, err);
 
-    if (code)
-        return code;
-    for (size_t i = needs.first + 1; i <= needs.last; i++) {
-        code = repository_read_head(work->repository, work->line.name, &work->line.pieces[i], &head, err);
-        if (code == ERR_CORRUPT)
-            continue;
-        if (code)
-            return code;
-        if (!position_contains(&work->manifest.from, &head.from))
-            break;
-        needs.first = i;
-    }
-    return read_pieces(work, needs.first, err);
+    code =
+        code
+            ?: inventory_first_piece(work->repository, &work->line, &work->manifest, needs.last, &first, err);
+    return code ?: read_pieces(work, first.exists ? first.index : needs.first, err);
 }
 
 static enum error_code reach(void *directory, struct error *err)

@@ -6,7 +6,7 @@
 #include "backup/archive/state_dir.h"
 #include "backup/archive/survey.h"
 #include "backup/kind.h"
-#include "backup/repository/chain.h"
+#include "backup/repository/inventory.h"
 #include "common/base/clock.h"
 #include "common/net/control_client.h"
 
@@ -34,15 +34,22 @@ static enum error_code take_lock(const struct backup_settings *settings, struct 
     return code;
 }
 
+static enum error_code read_log(const struct copier *copier, struct line *line, struct error *err)
+{
+    enum error_code code = repository_read_line(copier->repository, copier->line, false, line, err);
+
+    if (code == ERR_OK && !line->piece_count)
+        code = error_set(err, ERR_REFUSED, "line %u has no log; see mhactl status", copier->line.number);
+    return code;
+}
+
 /* Reads the head of the first piece after the chain's last gap. */
 static enum error_code read_beginning(struct copier *copier, struct error *err)
 {
-    struct line line = {0};
-    enum error_code code = repository_read_line(copier->repository, copier->line, false, &line, err);
+    struct line line;
+    enum error_code code = read_log(copier, &line, err);
 
-    if (code == ERR_OK && !line.piece_count) {
-        code = error_set(err, ERR_REFUSED, "line %u has no log; see mhactl status", copier->line.number);
-    } else if (code == ERR_OK) {
+    if (code == ERR_OK) {
         size_t first = chain_run(line.pieces, line.piece_count, line.piece_count - 1).first;
 
         code = repository_read_head(copier->repository, line.name, &line.pieces[first], &copier->head, err);
@@ -60,6 +67,8 @@ static enum error_code await_replica(struct copier *copier, struct error *err)
     struct status_view view;
     struct position executed;
 
+    if (code == ERR_CORRUPT) /* the copy may not need that piece */
+        return ERR_OK;
     while (code == ERR_OK && (code = survey_agent(copier->command, &reply, &view, err)) == ERR_OK &&
            !(position_parse(status_view_self(&view)->database->executed, &executed) &&
              position_contains(&executed, &copier->head.from)))
@@ -111,6 +120,21 @@ static enum error_code give_up(struct copier *copier, const char *why, struct er
     return error_set(err, ERR_REFUSED, "line %u %s; see mhactl status", copier->line.number, why);
 }
 
+static enum error_code check_beginning(struct copier *copier, struct error *err)
+{
+    struct found_piece first = {0};
+    struct line line;
+    enum error_code code = read_log(copier, &line, err);
+
+    if (code == ERR_OK)
+        code = inventory_first_piece(copier->repository, &line, &copier->manifest, line.piece_count - 1,
+                                     &first, err);
+    if (code == ERR_OK && !first.exists)
+        code = give_up(copier, "lacks the log from the beginning of the copy", err);
+    line_free(&line);
+    return code;
+}
+
 static enum error_code check_covered(struct copier *copier, struct error *err)
 {
     const struct manifest *manifest = &copier->manifest;
@@ -132,11 +156,7 @@ static enum error_code check_covered(struct copier *copier, struct error *err)
     if (!position_contains(&copier->head.to, &manifest->to))
         return error_set(err, ERR_TIMEOUT,
                          "the archived log has not reached the end of the copy; see mhactl status");
-    if (read_beginning(copier, err) != ERR_OK)
-        return err->code;
-    if (!position_contains(&manifest->from, &copier->head.from))
-        return give_up(copier, "lacks the log from the beginning of the copy", err);
-    return ERR_OK;
+    return check_beginning(copier, err);
 }
 
 /* Hours of copying are not thrown away for a short outage of the primary or the repository. */

@@ -6,6 +6,49 @@
 
 #include "backup/repository/names.h"
 
+enum error_code inventory_search(struct repository *repository, const struct line *line,
+                                 struct piece_range range, piece_test *test, const void *context,
+                                 struct found_piece *out, struct error *err)
+{
+    struct error damage = {0};
+    struct piece_head head;
+
+    out->exists = false;
+    /* Backwards in growing steps until one passes, then by halves. */
+    for (size_t low = range.first, end = range.last + 1, step = 1; low < end; step *= 2) {
+        size_t probe = out->exists ? low + (end - low) / 2 : end - MIN(step, end - low), at = probe;
+        enum error_code code;
+
+        do {
+            code = repository_read_head(repository, line->name, &line->pieces[at], &head, err);
+            if (code && at == range.first)
+                damage = *err;
+        } while (code == ERR_CORRUPT && ++at < end);
+        if (code && code != ERR_CORRUPT)
+            return code;
+        if (!code && test(context, &head.from)) {
+            *out = (struct found_piece){true, at, head};
+            low = at + 1;
+        } else {
+            end = probe;
+        }
+    }
+    return out->exists || !damage.code ? ERR_OK : error_set(err, damage.code, "%s", damage.text);
+}
+
+static bool is_within(const void *position, const struct position *from)
+{
+    return position_contains(position, from);
+}
+
+enum error_code inventory_first_piece(struct repository *repository, const struct line *line,
+                                      const struct manifest *manifest, size_t last, struct found_piece *out,
+                                      struct error *err)
+{
+    return inventory_search(repository, line, chain_run(line->pieces, last + 1, last), is_within,
+                            &manifest->from, out, err);
+}
+
 struct search {
     struct repository *repository;
     const struct line *line;
@@ -18,11 +61,9 @@ static enum error_code uncovered(const struct search *search, struct error *err)
                      search->line->name.number, search->manifest->name);
 }
 
-/* Moves *at towards `limit`, in growing steps, until that piece reaches the copy's beginning or end. */
-static enum error_code widen(const struct search *search, bool back, size_t limit, size_t *at,
-                             struct error *err)
+/* Moves *at towards `limit`, in growing steps, until that piece reaches the copy's end. */
+static enum error_code reach_end(const struct search *search, size_t limit, size_t *at, struct error *err)
 {
-    const struct manifest *manifest = search->manifest;
     struct piece_head head;
 
     for (size_t step = 1;; step *= 2) {
@@ -31,12 +72,11 @@ static enum error_code widen(const struct search *search, bool back, size_t limi
 
         if (code && code != ERR_CORRUPT)
             return code;
-        if (!code && (back ? position_contains(&manifest->from, &head.from)
-                           : position_contains(&head.to, &manifest->to)))
+        if (!code && position_contains(&head.to, &search->manifest->to))
             return ERR_OK;
         if (*at == limit)
             return code ?: uncovered(search, err);
-        *at = back ? *at - MIN(step, *at - limit) : *at + MIN(step, limit - *at);
+        *at += MIN(step, limit - *at);
     }
 }
 
@@ -47,15 +87,18 @@ static enum error_code locate_near(const struct search *search, size_t index, st
     struct piece_range run = chain_run(line->pieces, line->piece_count, index);
     const struct piece_name *pieces = line->pieces + run.first;
     size_t count = run.last - run.first + 1;
+    struct found_piece first;
 
     /* The margins let the first whole second after the copy be a target. */
     out->first = run.first + chain_at_time(pieces, count, search->manifest->began_us);
     out->last = run.first + chain_at_time(pieces, count, search->manifest->ended_us + 2 * SECOND_US);
     out->last = MAX(out->first, out->last);
-    if (widen(search, true, run.first, &out->first, err))
+    if (inventory_first_piece(search->repository, line, search->manifest, out->first, &first, err))
         return err->code;
-    out->first -= out->first > run.first;
-    return widen(search, false, run.last, &out->last, err);
+    if (!first.exists)
+        return uncovered(search, err);
+    out->first = first.index - (first.index > run.first);
+    return reach_end(search, run.last, &out->last, err);
 }
 
 /* Times only say where to look first: the replica may have lagged, and its clock may be wrong. */

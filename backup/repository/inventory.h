@@ -32,6 +32,24 @@ struct inventory {
 /* Reads each manifest and a few heads. Free it in every case. */
 enum error_code inventory_read(struct repository *repository, struct inventory *out, struct error *err);
 void inventory_free(struct inventory *inventory);
+
+struct found_piece {
+    bool exists;
+    size_t index;
+    struct piece_head head;
+};
+
+/* Finds the last piece in `range` whose beginning passes `test`, which must pass up to some place in the log and
+ * fail after it. Quickest near range.last. Damaged pieces are skipped, so that they spoil only what needs them.
+ * ERR_CORRUPT: none passes, and the first is damaged. */
+typedef bool piece_test(const void *context, const struct position *from);
+enum error_code inventory_search(struct repository *repository, const struct line *line,
+                                 struct piece_range range, piece_test *test, const void *context,
+                                 struct found_piece *out, struct error *err);
+/* That search for the piece where the copy's log begins, back from the piece `last` to the nearest gap. */
+enum error_code inventory_first_piece(struct repository *repository, const struct line *line,
+                                      const struct manifest *manifest, size_t last, struct found_piece *out,
+                                      struct error *err);
 /* Finds pieces that cover the copy, and at least the time that it took. ERR_CORRUPT: there are none. */
 enum error_code inventory_locate(struct repository *repository, const struct line *line,
                                  const struct manifest *manifest, struct piece_range *out, struct error *err);

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "backup/base/moment.h"
-#include "backup/repository/chain.h"
+#include "backup/repository/inventory.h"
 #include "common/base/io.h"
 
 /* A transaction is settled within this time of its stamp, if it was acknowledged promptly. */
@@ -46,29 +46,6 @@ static enum error_code read_head(struct search *search, size_t index, struct err
     const struct line *line = &search->plan->line;
 
     return repository_read_head(search->repository, line->name, &line->pieces[index], &search->head, err);
-}
-
-/* The first piece before `end` whose head passes `test`, with that head read; or `end`. Damaged pieces are
- * passed over, so that they spoil only the targets that need them. */
-static enum error_code bisect(struct search *search, size_t end, bool (*test)(const struct search *),
-                              size_t *found, struct error *err)
-{
-    size_t low = 0;
-
-    for (*found = end; low < *found;) {
-        size_t middle = low + (*found - low) / 2, at = middle;
-        enum error_code code;
-
-        while ((code = read_head(search, at, err)) == ERR_CORRUPT && at > low)
-            at--;
-        if (code != ERR_OK && code != ERR_CORRUPT)
-            return code;
-        if (code == ERR_OK && test(search))
-            *found = at;
-        else
-            low = middle + 1;
-    }
-    return *found < end ? read_head(search, *found, err) : ERR_OK;
 }
 
 static bool holds_target(const struct search *search, const struct position *position)
@@ -113,36 +90,43 @@ static enum error_code scan(struct search *search, size_t index, struct error *e
     return code;
 }
 
+/* The piece `next` is needed, but cannot be read or follows a gap. */
 static enum error_code refuse_gap(const struct line *line, size_t next, struct error *err)
 {
+    bool missing = chain_follows_gap(line->pieces, next);
+
     if (next == 0)
         return error_set(err, ERR_REFUSED, "the log of line %u begins later, at %s", line->name.number,
                          moment_format(line->pieces[0].time_us).text);
-    return error_set(err, ERR_REFUSED, "piece %" PRIu64 " of line %u is %s", line->pieces[next].number - 1,
-                     line->name.number, chain_follows_gap(line->pieces, next) ? "missing" : "damaged");
+    return error_set(err, ERR_REFUSED, "piece %" PRIu64 " of line %u is %s",
+                     line->pieces[next].number - missing, line->name.number, missing ? "missing" : "damaged");
 }
 
-static bool ends_after_target(const struct search *search)
+static bool lacks_target(const void *search, const struct position *position)
 {
-    return holds_target(search, &search->head.to);
+    return !holds_target(search, position);
 }
 
 static enum error_code find_transaction(struct search *search, size_t *last, struct error *err)
 {
     const struct line *line = &search->plan->line;
-    enum error_code code = bisect(search, line->piece_count, ends_after_target, last, err);
+    struct piece_range all = {0, line->piece_count - 1};
+    struct found_piece piece;
+    enum error_code code = inventory_search(search->repository, line, all, lacks_target, search, &piece, err);
 
-    if (code == ERR_OK && *last < line->piece_count) {
-        search->plan->until_us = search->head.time_us;
-        if (holds_target(search, &search->head.from))
-            return refuse_gap(line, *last, err);
+    *last = piece.exists ? piece.index : 0;
+    search->plan->until_us = line->pieces[*last].time_us;
+    if (code != ERR_OK || !piece.exists)
+        return code ?: refuse_gap(line, 0, err);
+    if (holds_target(search, &piece.head.to)) {
         code = scan(search, *last, err);
-        if (search->exact || search->head.to.kind == POSITION_TIMELINE) /* any LSN is a place in the log */
+        /* Any LSN is a place in the log. */
+        if (code != ERR_OK || search->exact || piece.head.to.kind == POSITION_TIMELINE)
             return code;
+    } else if (*last < all.last) {
+        return refuse_gap(line, *last + 1, err);
     }
-    return code != ERR_OK ? code
-                          : error_set(err, ERR_REFUSED, "line %u does not have %s", line->name.number,
-                                      search->target->id);
+    return error_set(err, ERR_REFUSED, "line %u does not have %s", line->name.number, search->target->id);
 }
 
 /* Names give the time of archiving; stamps can be later than that after a backlog, or by another host's clock. */
@@ -193,11 +177,6 @@ static enum error_code find_time(struct search *search, size_t *last, struct err
                      moment_format(line->pieces[*last].time_us).text);
 }
 
-static bool adds_to_copy(const struct search *search)
-{
-    return !position_contains(&search->plan->manifest.from, &search->head.to);
-}
-
 /* Reading every head would take as long as the replay, so the largest piece of each stretch stands for it. */
 static enum error_code estimate_log(struct search *search, struct error *err)
 {
@@ -225,17 +204,17 @@ static enum error_code estimate_log(struct search *search, struct error *err)
 static enum error_code choose_pieces(struct search *search, size_t last, struct error *err)
 {
     struct restore_plan *plan = search->plan;
-    enum error_code code = bisect(search, last, adds_to_copy, &plan->first_piece, err);
+    const struct line *line = &plan->line;
+    struct found_piece first;
 
-    if (code == ERR_OK && plan->first_piece == last)
-        code = read_head(search, last, err);
-    if (code != ERR_OK)
-        return code;
-    if (!position_contains(&plan->manifest.from, &search->head.from))
-        return refuse_gap(&plan->line, plan->first_piece, err);
-    for (size_t i = plan->first_piece + 1; i <= last; i++)
-        if (chain_follows_gap(plan->line.pieces, i))
-            return refuse_gap(&plan->line, i, err);
+    if (inventory_first_piece(search->repository, line, &plan->manifest, last, &first, err) != ERR_OK)
+        return err->code;
+    if (!first.exists)
+        return refuse_gap(line, chain_run(line->pieces, line->piece_count, last).first, err);
+    if (first.index < last &&
+        position_contains(&plan->manifest.from, &first.head.to)) /* it skipped the next */
+        return refuse_gap(line, first.index + 1, err);
+    plan->first_piece = first.index;
     plan->piece_count = last + 1 - plan->first_piece;
     return estimate_log(search, err);
 }

@@ -151,6 +151,15 @@ static void test_copies(void)
     SHELL("test ! -e copies/line-*");
 }
 
+/* Its number; 0: there is none. */
+static uint64_t first_piece(const struct line *line, const struct manifest *manifest, size_t last)
+{
+    struct found_piece piece;
+
+    OK(inventory_first_piece(repository, line, manifest, last, &piece, &err));
+    return piece.exists ? line->pieces[piece.index].number : 0;
+}
+
 static void test_a_copy_is_found_by_position_whatever_its_clock(void)
 {
     struct manifest manifest = {.from = at(4), .to = at(6)};
@@ -166,8 +175,20 @@ static void test_a_copy_is_found_by_position_whatever_its_clock(void)
         OK(inventory_locate(repository, &line, &manifest, &needs, &err));
         CU_ASSERT(line.pieces[needs.first].number <= 4 && line.pieces[needs.last].number >= 5);
     }
+    for (size_t last = 2; last < line.piece_count; last++)
+        CU_ASSERT(first_piece(&line, &manifest, last) == 4);
     manifest.from = at(2);
+    CU_ASSERT(first_piece(&line, &manifest, line.piece_count - 1) == 0);
     FAILS(inventory_locate(repository, &line, &manifest, &needs, &err), ERR_CORRUPT, "missing");
+
+    SHELL("truncate -s -1 clock/*/log/*/*0[379].e*");
+    for (unsigned from = 4; from <= 8; from++) {
+        manifest.from = at(from);
+        CU_ASSERT(first_piece(&line, &manifest, line.piece_count - 1) == (from == 7 ? 6 : from));
+    }
+    manifest.from = at(3);
+    FAILS(inventory_first_piece(repository, &line, &manifest, 4, &(struct found_piece){0}, &err), ERR_CORRUPT,
+          "000000003");
     line_free(&line);
 }
 

@@ -108,6 +108,11 @@ def test_verify_finds_damage_and_records_it(make_cluster):
         backups.start(node)
     backups.wait("a new copy makes up for it", lambda: len(backups.copies()) == 2, 120)
     backups.mhactl("backup", "verify")
+
+    count = len(backups.pieces())
+    write_until(backups, "more pieces", lambda: len(backups.pieces()) > count + 3)
+    flip(min(path for path in backups.pieces() if path > piece))  # a new copy does not need it
+    assert "is complete in line 1" in backups.mhactl("backup", "now", timeout_s=90).stdout
     check_latest(backups)
 
 
