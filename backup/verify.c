@@ -12,7 +12,8 @@
 #include "backup/base/task.h"
 #include "backup/repository/inventory.h"
 #include "backup/repository/names.h"
-#include "backup/restore/restore.h"
+#include "backup/restore/target.h"
+#include "common/base/clock.h"
 #include "common/base/io.h"
 
 #define WORK_FOLDER "mha4rdb-verify"
@@ -41,8 +42,10 @@ static enum error_code choose_copy(struct verification *work, struct error *err)
     if (count > 0)
         code = repository_read_line(work->repository, names[count - 1], false, &work->line, err);
     free(names);
+    /* As in the service's schedule, a copy with a date from a wrong clock is not the newest. */
     for (size_t i = 0; i < work->line.copy_count; i++)
-        if (work->line.copies[i].whole)
+        if (work->line.copies[i].whole &&
+            (!work->copy || work->line.copies[i].began_us <= clock_wall_us() + DAY_US))
             work->copy = work->line.copies[i].name;
     if (code || work->copy)
         return code;
@@ -147,9 +150,8 @@ static enum error_code restore(const struct verification *work, struct error *er
     code = code
                ?: restore_make_plan(work->repository, command->kind->log, "latest",
                                     path_format("%u", work->line.name.number).text, &plan, err);
-    if (!code && strcmp(plan.manifest.name, work->copy) != 0)
-        code = error_set(err, ERR_BUSY, "the copy %s was made meanwhile; run `mhactl backup verify` again",
-                         plan.manifest.name);
+    while (!code && strcmp(plan.manifest.name, work->copy) != 0)
+        code = target_use_earlier_copy(work->repository, &plan, err);
     code = code
                ?: restore_build(command, work->repository, &plan,
                                 &(struct restore_place){.directory = directory.text, .this_copy_only = true},

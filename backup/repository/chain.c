@@ -2,8 +2,11 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "backup/repository/names.h"
+
+#define USUAL_STEP_US (600 * SECOND_US) /* even an idle archive stores pieces more often */
 
 static int by_epoch(const void *left, const void *right)
 {
@@ -51,10 +54,19 @@ struct piece_range chain_run(const struct piece_name *chain, size_t count, size_
 
 size_t chain_at_time(const struct piece_name *chain, size_t count, uint64_t time_us)
 {
+    uint64_t least_us = UINT64_MAX;
     size_t index = 0;
 
-    while (index + 1 < count && chain[index].time_us + SECOND_US <= time_us)
-        index++;
+    time_us -= time_us % SECOND_US;
+    for (size_t i = 0; i <= count && least_us > USUAL_STEP_US; i++) {
+        uint64_t from_us = i > 0 ? chain[i - 1].time_us : time_us;
+        uint64_t to_us = i < count ? chain[i].time_us : time_us;
+
+        if ((i == 0 || from_us < time_us) && time_us <= to_us && to_us - from_us < least_us) {
+            least_us = to_us - from_us;
+            index = MIN(i, count - 1);
+        }
+    }
     return index;
 }
 

@@ -18,7 +18,9 @@ struct piece_range {
 
 /* The part without a gap that has the piece `index`. */
 struct piece_range chain_run(const struct piece_name *chain, size_t count, size_t index);
-/* The first piece that is not older than the second of `time_us`, or else the last. `count` is not 0. */
+/* The first piece that is not older than the second of `time_us`, or else the last. `count` is not 0.
+ * A wrong clock can take the chain past that time more than once. Then the first pass without a jump counts, or
+ * else the one with the smallest. */
 size_t chain_at_time(const struct piece_name *chain, size_t count, uint64_t time_us);
 /* Its index; `count` if it is not on the chain. */
 size_t chain_find(const struct piece_name *chain, size_t count, const struct piece_name *piece);

@@ -135,8 +135,7 @@ static enum error_code first_candidate(struct search *search, size_t *at, struct
     const struct line *line = &search->plan->line;
     uint64_t time_us = search->target->time_us;
 
-    for (*at = 0; *at + 1 < line->piece_count && line->pieces[*at].time_us < time_us;)
-        ++*at;
+    *at = chain_at_time(line->pieces, line->piece_count, time_us + SECOND_US - 1);
     for (; *at > 0; --*at) {
         enum error_code code = read_head(search, *at - 1, err);
 

@@ -108,6 +108,8 @@ static void test_days_and_months(void)
     pieces[0][100].time_us = DAY(5000);
     expect(5000, 0, "80 90 100 | 80-100");
     pieces[0][100].time_us = DAY(100);
+    pieces[0][5].time_us = DAY(5000); /* a date that was corrected long ago */
+    expect(100, 0, "80 90 100 | 80-100");
     expect(100, 2, "40 60 80 90 100 | 40-40 60-60 80-100");
     CU_ASSERT(keep_piece(&retention, lines, &(struct piece_name){90, 1, 1, DAY(90), 0}));
     CU_ASSERT(!keep_piece(&retention, lines, &(struct piece_name){60, 1, 1, DAY(60), 0}));

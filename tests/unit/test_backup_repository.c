@@ -7,6 +7,7 @@
 #include "backup/base/task.h"
 #include "backup/repository/internal.h"
 #include "backup/repository/inventory.h"
+#include "backup/restore/target.h"
 #include "common/base/io.h"
 
 #define SHELL(...) CU_ASSERT(system(path_format(__VA_ARGS__).text) == 0)
@@ -41,11 +42,13 @@ static struct position at(uint64_t sequence)
     return (struct position){.count = 1, .items = {{0, 1, sequence}}};
 }
 
-/* Piece N leads from transaction N to N + 1, at second 10 N. */
-static enum error_code put(struct line_name line, uint64_t number, uint64_t epoch, const char *content)
+/* Piece N leads from transaction N to N + 1. */
+static enum error_code put_at(uint64_t second, struct line_name line, uint64_t number, uint64_t epoch,
+                              const char *content)
 {
-    struct piece_head head = {at(number), at(number + 1), .mark = UINT64_MAX, .detail = "a=\"b c\""};
-    struct piece_name name = {number, epoch, 5, number * 10 * SECOND_US, 0};
+    struct piece_head head = {at(number), at(number + 1), second * SECOND_US, .mark = UINT64_MAX,
+                              .detail = "a=\"b c\""};
+    struct piece_name name = {number, epoch, 5, head.time_us, 0};
     int plain = io_memory_file("plain", content), packed = io_memory_file("packed", "");
     enum error_code code = repository_pack_piece(repository, &head, plain, packed, &err);
 
@@ -53,6 +56,11 @@ static enum error_code put(struct line_name line, uint64_t number, uint64_t epoc
     close(plain);
     close(packed);
     return code;
+}
+
+static enum error_code put(struct line_name line, uint64_t number, uint64_t epoch, const char *content)
+{
+    return put_at(10 * number, line, number, epoch, content);
 }
 
 /* `expected` is what comes before the end or the error. */
@@ -192,6 +200,26 @@ static void test_a_copy_is_found_by_position_whatever_its_clock(void)
     line_free(&line);
 }
 
+static void test_a_time_is_found_after_a_wrong_date(void)
+{
+    static const uint64_t seconds[] = {5010, 5020, 900000, 900010, 5050, 5060, 7, 5080, 5090};
+    static struct restore_plan plan;
+    struct target target = {.kind = TARGET_TIME};
+
+    begin("date");
+    for (unsigned i = 0; i < 9; i++)
+        OK(put_at(seconds[i], first, i + 1, 5, ""));
+    OK(repository_read_line(repository, first, false, &plan.line, &err));
+    for (const unsigned *number = (const unsigned[]){2, 6, 9, 0}; *number; number++) {
+        target.time_us = (seconds[*number - 1] - 5) * SECOND_US;
+        FAILS(target_reach(repository, NULL, &target, &plan, &err), ERR_REFUSED, "no full copy");
+        CU_ASSERT_EQUAL(plan.until.items[0].sequence, *number + 1);
+    }
+    target.time_us = 5100 * SECOND_US;
+    FAILS(target_reach(repository, NULL, &target, &plan, &err), ERR_REFUSED, "ends earlier");
+    line_free(&plan.line);
+}
+
 static unsigned current_line(void)
 {
     struct line_name *names;
@@ -269,6 +297,7 @@ int main(void)
     CU_ADD_TEST(suite, test_pieces);
     CU_ADD_TEST(suite, test_copies);
     CU_ADD_TEST(suite, test_a_copy_is_found_by_position_whatever_its_clock);
+    CU_ADD_TEST(suite, test_a_time_is_found_after_a_wrong_date);
     CU_ADD_TEST(suite, test_lines_and_owners);
     CU_ADD_TEST(suite, test_keys);
     CU_basic_set_mode(CU_BRM_VERBOSE);

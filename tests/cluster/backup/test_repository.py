@@ -4,6 +4,7 @@ import datetime
 import json
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import time
@@ -95,7 +96,10 @@ def test_verify_finds_damage_and_records_it(make_cluster):
 
     scratch = cluster.client.directory("scratch", 0)
     cluster.client.file("scratch/mine", "")
-    assert "Restored" in backups.mhactl("backup", "verify", "--into", scratch).stdout
+    real = pathlib.Path(*backups.copies())
+    misdated = shutil.copytree(real, real.with_name("20990101T000000Z-db2"))
+    assert "Restored the copy " + real.name in backups.mhactl("backup", "verify", "--into", scratch).stdout
+    shutil.rmtree(misdated)
     assert os.listdir(scratch) == ["mine"]
 
     os.unlink(piece)
