@@ -3,6 +3,7 @@
 #include <signal.h>
 
 #include "backup/archive/worker.h"
+#include "common/base/clock.h"
 
 static struct worker worker;
 static struct error outcome;
@@ -94,6 +95,30 @@ static void test_it_can_be_cancelled_at_once(void)
     end(1);
 }
 
+static enum error_code do_a_tenth(void *context, struct error *err)
+{
+    (void)context;
+    task_phase("copying", 1000);
+    task_pause(1000000, err); /* progress is reported once a second */
+    task_advance(100);
+    return task_poll(NULL, 0, TASK_FOR_EVER, err);
+}
+
+static void test_it_reports_progress_and_the_time_left(void)
+{
+    uint64_t began_us = clock_now_us();
+
+    begin(do_a_tenth, 60000000);
+    while (worker.running && !worker.progress.done_bytes)
+        event_base_loop(worker.base, EVLOOP_ONCE);
+    CU_ASSERT(worker.progress.done_bytes == 100 && worker.progress.total_bytes == 1000);
+    CU_ASSERT(worker.progress.left_s >= 9 &&
+              worker.progress.left_s <= 1 + 9 * (clock_now_us() - began_us) / 1000000);
+    worker_cancel(&worker, "enough");
+    await();
+    end(1);
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -102,6 +127,7 @@ int main(void)
     if (CU_initialize_registry() != CUE_SUCCESS || !(suite = CU_add_suite("backup worker", NULL, NULL)) ||
         !CU_ADD_TEST(suite, test_it_remembers_until_it_dies) ||
         !CU_ADD_TEST(suite, test_a_hang_is_reported_before_the_process_has_gone) ||
+        !CU_ADD_TEST(suite, test_it_reports_progress_and_the_time_left) ||
         !CU_ADD_TEST(suite, test_it_can_be_cancelled_at_once))
         return 2;
     CU_basic_set_mode(CU_BRM_VERBOSE);

@@ -197,7 +197,7 @@ def test_the_last_piece_is_not_stored(make_cluster, kind):
 
 
 def test_a_host_returns_with_the_old_data(make_cluster, kind):
-    story = Story(make_cluster, kind, data=("db1", "db2", "db3"), arbiter=None)
+    story = Story(make_cluster, kind, data=("db1", "db2", "db3"), arbiter=None, clocks=True)
     cluster, old = story.cluster, story.cluster.primary()
     node, away = cluster.others(old)
     away.power_off()
@@ -206,6 +206,9 @@ def test_a_host_returns_with_the_old_data(make_cluster, kind):
     story.over(node, story.target, story.kept)
     cluster.wait_in_sync(120, least=2)
     story.wait("the new line has a copy", lambda: story.files("line-0002-*/copy/*/manifest.json"), 120)
+    for each in cluster.data:
+        each.clock.jump(86400)
+    story.wait("the next day's copy is made", lambda: len(story.files("line-0002-*/copy/*/manifest.json")) > 1, 120)
     story.mhactl("switchover", "--to", old.name, node=node)
     away.power_on()
     story.judge()

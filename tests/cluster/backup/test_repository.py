@@ -120,7 +120,7 @@ def test_verify_finds_damage_and_records_it(make_cluster):
     check_latest(backups)
 
 
-@pytest.mark.parametrize("kind, lost", [("mariadb", "piece"), ("postgresql", "piece"), ("postgresql", "part")])
+@pytest.mark.parametrize("kind, lost", [("mariadb", "piece"), ("mysql", "piece"), ("postgresql", "piece"), ("postgresql", "part")])
 def test_the_service_notices_a_lost_file_and_makes_a_new_copy(make_cluster, kind, lost):
     cluster = make_cluster(kind=kind)
     backups = Backups(cluster)

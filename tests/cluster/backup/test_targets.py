@@ -5,6 +5,7 @@ import os
 import pathlib
 import re
 import subprocess
+import time
 
 import pytest
 
@@ -78,13 +79,16 @@ def test_back_to_just_before_a_drop_across_a_failover(make_cluster, kind):
 def test_times_gaps_and_the_nearest_target(make_cluster, kind):
     cluster, backups, primary = begin(make_cluster, kind)
     sleep_ms(2000)  # the nearest target is a whole second after the copy
+    began = time.monotonic()
     insert(backups, primary, 2)
+    taken_ms = (time.monotonic() - began) * 1000
     earlier = backups.pieces()
     third = insert(backups, primary, 3)
     lost = set(backups.pieces()) - set(earlier)
     if kind == "postgresql":  # a standby's copy needs the log from the segment of the last checkpoint on
         primary.server.query("SELECT pg_switch_wal()", "CHECKPOINT", timeout_s=60)
     insert(backups, primary, 4)
+    sleep_ms(taken_ms)  # so the third row is nearer to the second than to the next copy
     backups.mhactl("backup", "now", node=cluster.other(primary))
     insert(backups, primary, 5)
 
@@ -94,6 +98,10 @@ def test_times_gaps_and_the_nearest_target(make_cluster, kind):
     future = {"mariadb": "0-11-99999999", "mysql": "3e11fa47-71ca-11e1-9e33-c80aa9429562:7", "postgresql": "FF/0"}[kind]
     assert nearest(backups, "before:" + future, "does not have") == ["latest"]
 
+    other = cluster.client.file("other.key", subprocess.check_output(["age-keygen"], text=True))
+    assert "wrong key" in refused(backups, "restore", "--to", "latest", "--into", backups.new_directory(),
+                                  "--from", backups.repository, "--key", other)
+
     part = max(pathlib.Path(backups.copies()[-1]).iterdir(), key=lambda path: path.stat().st_size)
     whole = part.read_bytes()
     part.write_bytes(whole[:-100] + bytes(100))
@@ -101,8 +109,11 @@ def test_times_gaps_and_the_nearest_target(make_cluster, kind):
     part.write_bytes(whole)
 
     for path in lost:
+        os.truncate(path, os.path.getsize(path) - 1)
+    assert "damaged" in refused(backups, "restore", "--to", third, "--into", backups.new_directory())
+    for path in lost:
         os.unlink(path)
-    assert restored_items(backups, *nearest(backups, third, r"piece \d+ of line 1 is missing")) in ([1, 2], [1, 2, 3, 4], [1, 2, 3, 4, 5])
+    assert restored_items(backups, *nearest(backups, third, r"piece \d+ of line 1 is missing")) == [1, 2]
     assert restored_items(backups, "latest") == [1, 2, 3, 4, 5]
 
 
