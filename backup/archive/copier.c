@@ -93,6 +93,8 @@ static enum error_code choose_name(struct copier *copier, const struct line *lin
             return err->code;
     snprintf(manifest->node, sizeof manifest->node, "%s", copier->command->settings.database.node);
     manifest->began_us = clock_wall_us();
+    manifest->keep_days = copier->command->settings.keep_days;
+    manifest->keep_monthly = copier->command->settings.keep_monthly;
     manifest_set_name(manifest);
     return ERR_OK;
 }

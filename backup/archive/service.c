@@ -186,6 +186,8 @@ static void tell_agent(struct service *service, uint64_t now_us)
     state.identity = settings->identity;
     state.interval_s = settings->interval_s;
     state.verify_days = settings->verify_days;
+    state.keep_days = settings->keep_days;
+    state.keep_monthly = settings->keep_monthly;
     state.archiving = next->epoch != 0;
     state.line = next->survey.line;
     if (next->epoch && next->epoch == service->epochs[JOB_ARCHIVE] && service->archived.line &&

@@ -149,11 +149,12 @@ char *codec_format_manifest(const struct manifest *manifest)
         }
     }
     /* The mark may need all 64 bits, which JSON's numbers lack. */
-    return dump(json_pack("{si ss ss sI sI ss ss ss ss so}", "format", REPOSITORY_FORMAT, "node",
+    return dump(json_pack("{si ss ss sI sI ss ss ss ss si si so}", "format", REPOSITORY_FORMAT, "node",
                           manifest->node, "server_version", manifest->server_version, "began_us",
                           (json_int_t)manifest->began_us, "ended_us", (json_int_t)manifest->ended_us, "from",
                           from, "to", to, "mark", path_format("%" PRIu64, manifest->mark).text, "detail",
-                          manifest->detail, "streams", streams));
+                          manifest->detail, "keep_days", (int)manifest->keep_days, "keep_monthly",
+                          (int)manifest->keep_monthly, "streams", streams));
 }
 
 static bool get_streams(const json_t *streams, struct manifest *out)
@@ -190,6 +191,8 @@ enum error_code codec_parse_manifest(const char *text, struct manifest *out, str
           get_text(object, "detail", out->detail, sizeof out->detail) &&
           get_streams(json_object_get(object, "streams"), out)))
         code = damaged(err);
+    out->keep_days = (unsigned)json_integer_value(json_object_get(object, "keep_days"));
+    out->keep_monthly = (unsigned)json_integer_value(json_object_get(object, "keep_monthly"));
     json_decref(object);
     return code;
 }

@@ -45,6 +45,7 @@ struct manifest {
     struct position from; /* a restore needs the log from here on */
     struct position to;   /* the earliest target */
     uint64_t mark;
+    unsigned keep_days, keep_monthly; /* its host's settings, for `backup init` on new hosts */
     struct copy_stream streams[COPY_STREAMS_MAX];
     unsigned stream_count;
     char detail[RECORD_DETAIL_BYTES]; /* the kind's own, as words; not encrypted */

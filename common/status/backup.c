@@ -228,6 +228,14 @@ static void judge_host(struct search *search, const Mha__NodeStatus *node)
         report(search, "backup-differs", node->name, remedy,
                "the identity in backup.conf differs from that on %s, and the repository accepts only one",
                reference->name);
+    else if (state->keep_days && (state->keep_days != reference->backup->keep_days ||
+                                  state->keep_monthly != reference->backup->keep_monthly))
+        report(search, "backup-differs", node->name,
+               "systemctl restart mha4rdb-backup   (once backup.conf is the same on all hosts)",
+               "keep_days and keep_monthly are %u and %u here, but %u and %u on %s; whichever host is the "
+               "primary removes backups by its own settings",
+               state->keep_days, state->keep_monthly, reference->backup->keep_days,
+               reference->backup->keep_monthly, reference->name);
     judge_errors(search, node);
 }
 

@@ -25,6 +25,7 @@ static void begin(void)
     db1.identity = s("abc");
     db1.interval_s = 10;
     db1.verify_days = 7;
+    db1.keep_days = 14;
     db1.line = 3;
     db1.now_us = ago(0);
     db1.copied_us = ago(5 * HOUR);
@@ -59,6 +60,13 @@ static void test_hosts(void)
 {
     begin();
     db2.repository = s("/mnt/backups/");
+    FAULTS("");
+    db1.keep_days = 90;
+    FAULTS("differs@db2");
+    db2.keep_days = 90;
+    db2.keep_monthly = 12;
+    expect_text("/status", 200, "are 90 and 12 here, but 90 and 0 on db1");
+    db1.keep_monthly = 12;
     FAULTS("");
     db2.identity = s("other");
     FAULTS("differs@db2");
