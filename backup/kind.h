@@ -19,6 +19,7 @@ struct log_entry {
     /* Where the log has no names, else NULL: whether it may create, alter, truncate or drop `table`, as typed. */
     bool (*may_redefine)(const struct log_entry *entry, const char *table);
     const char *rewritten; /* those of them whose existing rows it changes; NULL: not known */
+    uint64_t unnamed_rows; /* updated or deleted, where the log has no names */
 };
 
 /* false ends the scan. */

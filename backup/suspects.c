@@ -66,7 +66,7 @@ static bool is_wanted(struct suspects *suspects, const struct log_entry *entry)
     if (entry->time_us < suspects->since_us)
         return false;
     if (!suspects->table)
-        return striking;
+        return striking || entry->unnamed_rows >= SUSPECT_MANY_ROWS;
     if (entry->may_redefine) {
         suspects->unnamed = true;
         return entry->may_redefine(entry, suspects->table);

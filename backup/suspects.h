@@ -5,6 +5,7 @@
 #include "backup/kind.h"
 
 #define SUSPECT_LARGE_BYTES 1000000
+#define SUSPECT_MANY_ROWS 100   /* where --table cannot find them; a deleted row takes only 54 bytes of WAL */
 #define SUSPECT_DROPS_MAX 5000  /* the earliest are kept */
 #define SUSPECT_CHANGES_MAX 100 /* the largest are kept; of equals, the latest */
 

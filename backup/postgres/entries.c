@@ -209,4 +209,6 @@ void wal_entry_describe(const struct wal_entry *entry, char *text, size_t size)
     else if (entry->work.updates || entry->work.deletes)
         text_append(text, size, ": %" PRIu64 " updated, %" PRIu64 " deleted", entry->work.updates,
                     entry->work.deletes);
+    else if (entry->invalidations.size)
+        text_append(text, size, ": changes definitions or statistics");
 }

@@ -70,6 +70,7 @@ static bool show_entry(void *context, const struct wal_entry *entry)
                                      .destroys = wal_entry_destroys(entry),
                                      .summary = scan->summary,
                                      .tables = "",
+                                     .unnamed_rows = entry->work.updates + entry->work.deletes,
                                      .may_redefine = may_redefine};
     return scan->visit(scan->context, &scan->shown);
 }

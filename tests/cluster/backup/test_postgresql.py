@@ -136,6 +136,7 @@ def test_find_knows_tables_and_dropped_databases(make_cluster):
     _, backups, primary = begin(make_cluster, *('CREATE TABLE shop."%s" (i int)' % name for name in names),
                                 "INSERT INTO shop.item SELECT generate_series(1, 30000)", "CREATE DATABASE one", "CREATE DATABASE two",
                                 server_class=postgresql.LargeSegments)
+    primary.server.query("INSERT INTO shop.a SELECT generate_series(1, 100)", "DELETE FROM shop.a")
     primary.server.query("DELETE FROM shop.item", "TRUNCATE shop.item", *('DROP TABLE shop."%s"' % name for name in names), "VACUUM FREEZE",
                          "CHECKPOINT", timeout_s=60)
     intact = now()
@@ -144,7 +145,7 @@ def test_find_knows_tables_and_dropped_databases(make_cluster):
     backups.wait_archived()
 
     found = find(backups)
-    assert "COMMIT: 0 updated, 30000 deleted" in [each["summary"] for each in found]
+    assert {"COMMIT: 0 updated, %d deleted" % count for count in (100, 30000)} <= {each["summary"] for each in found}
     *tables, one, two = [each for each in found if each["destroys"]]
     assert (one["summary"], two["summary"]) == ("DROP DATABASE one", "DROP DATABASE two")
     for name, expected in zip(["ITEM"] + names, tables, strict=True):
