@@ -40,6 +40,20 @@ static const char *read_clock(const char *text, struct tm *parts, unsigned *frac
     return NULL;
 }
 
+/* A fixed example would be copied, and the restore would end hours away from the target. */
+static enum error_code ask_for_zone(const char *text, struct tm parts, struct error *err)
+{
+    char offset[8] = "";
+
+    parts.tm_isdst = -1;
+    mktime(&parts);
+    strftime(offset, sizeof offset, "%z", &parts);
+    return error_set(
+        err, ERR_INVALID,
+        "\"%s\" needs a time zone; end it with Z for UTC, or with an offset (this host's is %.3s:%s)", text,
+        offset, offset + 3);
+}
+
 enum error_code moment_parse(const char *text, uint64_t *wall_us, struct error *err)
 {
     struct tm parts, zone = {0};
@@ -54,9 +68,7 @@ enum error_code moment_parse(const char *text, uint64_t *wall_us, struct error *
     rest = strncasecmp(rest, "UTC", 3) == 0 || strncasecmp(rest, "GMT", 3) == 0 ? rest + 3
                                                                                 : strptime(rest, "%z", &zone);
     if (!rest || rest[strspn(rest, " \r\n")])
-        return error_set(err, ERR_INVALID,
-                         "\"%s\" needs a time zone; end it with Z for UTC, or an offset such as +01:00",
-                         text);
+        return ask_for_zone(text, parts, err);
     *wall_us = (uint64_t)(seconds - zone.tm_gmtoff) * SECOND_US + fraction_us;
     return ERR_OK;
 }

@@ -1,5 +1,6 @@
 /* Times as people type them. */
 #include <CUnit/Basic.h>
+#include <stdlib.h>
 
 #include "backup/base/moment.h"
 
@@ -42,6 +43,16 @@ static void test_nothing_is_guessed(void)
         CU_ASSERT_EQUAL(parsed(wrong[i]), 0);
 }
 
+static void test_the_local_offset_is_suggested(void)
+{
+    struct error err;
+    uint64_t us;
+
+    setenv("TZ", "NST3:30NDT,M3.2.0,M11.1.0", 1);
+    CU_ASSERT(moment_parse("2026-12-26 13:15", &us, &err) && strstr(err.text, "-03:30"));
+    CU_ASSERT(moment_parse("2026-07-26 13:15", &us, &err) && strstr(err.text, "-02:30"));
+}
+
 static void test_spans(void)
 {
     uint64_t us = 0;
@@ -59,7 +70,7 @@ int main(void)
 
     if (CU_initialize_registry() != CUE_SUCCESS || !(suite = CU_add_suite("moment", NULL, NULL)) ||
         !CU_ADD_TEST(suite, test_forms_of_one_moment) || !CU_ADD_TEST(suite, test_nothing_is_guessed) ||
-        !CU_ADD_TEST(suite, test_spans))
+        !CU_ADD_TEST(suite, test_spans) || !CU_ADD_TEST(suite, test_the_local_offset_is_suggested))
         return 2;
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
