@@ -99,6 +99,13 @@ static bool was_given_up(const struct over *over)
     return !under_way(over) && state->restored_id != over->id && state->next_id > over->id;
 }
 
+static bool is_primary_lost(const struct over *over)
+{
+    const Mha__NodeStatus *primary = status_primary(over->status);
+
+    return primary && !primary->self && !primary->reachable;
+}
+
 static enum error_code explain_giving_up(const struct over *over, struct error *err)
 {
     const Mha__ClusterState *state = over->status->state;
@@ -247,6 +254,11 @@ enum error_code over_switch(struct over *over, struct error *err)
         fprintf(stderr, "The agents carry on with the restore; mhactl status shows its outcome.\n");
     else if (stopped_first)
         fprintf(stderr, "%s may have no usable data now. Correct the cause, and run this command again.\n",
+                over->self->name);
+    else if (placed && is_primary_lost(over))
+        fprintf(stderr,
+                "The cluster keeps its data, but the primary is unreachable and %s can no longer take over. "
+                "If no other node does, bring the primary back or run this command again.\n",
                 over->self->name);
     else
         fprintf(stderr, "The cluster keeps its data, and %s becomes a replica again automatically.\n",
