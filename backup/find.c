@@ -51,6 +51,8 @@ static bool visit(void *context, const struct log_entry *entry)
 {
     struct search *search = context;
 
+    if (entry->time_us && entry->time_us >= search->suspects.since_us) /* a line's first piece reaches back */
+        search->from_us = MIN(search->from_us, entry->time_us - entry->time_us % SECOND_US);
     suspects_consider(&search->suspects, search->line, entry);
     return true;
 }
@@ -128,10 +130,9 @@ static bool is_chosen(const char *typed, unsigned number)
 static enum error_code search_lines(struct search *search, struct error *err)
 {
     const char *typed = search->command->options.line;
-    struct repository_owner owner;
     struct line_name *names = NULL;
     size_t count = 0;
-    enum error_code code = repository_read_owner(search->repository, &owner, err);
+    enum error_code code = repository_check_present(search->repository, err);
 
     if (code == ERR_OK)
         code = repository_list_lines(search->repository, &names, &count, err);

@@ -9,15 +9,17 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "backup/adopt.h"
 #include "backup/base/moment.h"
 #include "backup/base/task.h"
 #include "backup/base/tool.h"
+#include "backup/host.h"
 #include "backup/kind.h"
 #include "common/base/clock.h"
-#include "common/base/edit.h"
 #include "common/base/io.h"
 #include "common/base/note.h"
 #include "common/base/program_path.h"
+#include "common/base/shell.h"
 #include "common/net/control_client.h"
 
 #define FILE_BYTES_MAX 65536
@@ -27,6 +29,12 @@
 struct secret {
     char place[BACKUP_PATH_BYTES];
     char *in_use; /* in the settings: `place`, or the new one */
+    const char *source;
+};
+
+struct found {
+    struct repository_owner owner;
+    struct keeping keeping;
 };
 
 struct init {
@@ -35,8 +43,9 @@ struct init {
     struct command_user service;
     struct secret key, remotes;
     bool made_key;
-    Mha__ControlReply *reply;       /* the status */
-    struct repository_owner *owner; /* shared with the child that asks the repository */
+    char earlier[BACKUP_PATH_BYTES + 8]; /* the file that the settings came from */
+    Mha__ControlReply *reply;            /* the status */
+    struct found *found;                 /* shared with the child that asks the repository */
 };
 
 static enum error_code read_file(const char *path, struct text *out, struct error *err)
@@ -62,6 +71,7 @@ static enum error_code stage(const struct init *init, struct secret *secret, con
     enum error_code code = source ? read_file(source, &content, err) : ERR_OK;
     int fd;
 
+    secret->source = source;
     snprintf(secret->in_use, BACKUP_PATH_BYTES, "%s.staged", secret->place);
     unlink(secret->in_use);
     fd = open(secret->in_use, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -80,6 +90,19 @@ static enum error_code stage(const struct init *init, struct secret *secret, con
 static bool is_staged(const struct secret *secret)
 {
     return strcmp(secret->in_use, secret->place) != 0;
+}
+
+/* An error names the user's file instead of the one that is removed here. */
+static void unstage(const struct secret *secret, struct error *err)
+{
+    const struct error said = *err;
+    const char *at = strstr(said.text, secret->in_use);
+
+    if (!is_staged(secret))
+        return;
+    if (unlink(secret->in_use) == 0 && at && secret->source && !strstr(said.text, "cannot write"))
+        error_set(err, said.code, "%.*s%s%s", (int)(at - said.text), said.text, secret->source,
+                  at + strlen(secret->in_use));
 }
 
 /* A different old one is kept: earlier backups may need it. */
@@ -114,15 +137,9 @@ static bool is_remote(const struct init *init)
 
 static enum error_code check_host(const struct init *init, struct error *err)
 {
-    const char *const tools[] = {"zstd", "age", is_remote(init) ? "rclone" : NULL, NULL};
-    char missing[64] = "";
-
-    for (unsigned i = 0; tools[i]; i++)
-        if (!program_path_find(PROGRAM_PATH_SERVICES, tools[i], NULL))
-            text_append(missing, sizeof missing, " %s", tools[i]);
-    if (missing[0])
-        return error_set(err, ERR_REFUSED, "backups need programs that this host lacks; run `%s install%s`",
-                         program_path_find(NULL, "dnf", NULL) ? "dnf" : "apt", missing);
+    if (host_check_tools(init->settings, PROGRAM_PATH_SERVICES, err) != ERR_OK ||
+        host_check_mounted(init->settings, err) != ERR_OK)
+        return err->code;
     if (!is_remote(init) && access(init->settings->repository, F_OK) != 0 && errno == ENOENT)
         return error_set(err, ERR_REFUSED, "%s does not exist; mount or create it first",
                          init->settings->repository);
@@ -148,14 +165,16 @@ static enum error_code stage_secrets(struct init *init, struct error *err)
     return code;
 }
 
-static enum error_code read_owner(void *context, struct error *err)
+static enum error_code read_repository(void *context, struct error *err)
 {
     struct init *init = context;
     struct repository *repository = NULL;
     enum error_code code = repository_open(init->settings, &repository, err);
 
     if (code == ERR_OK)
-        code = repository_read_owner(repository, init->owner, err);
+        code = repository_read_owner(repository, &init->found->owner, err);
+    if (code == ERR_OK && init->found->owner.identity[0])
+        code = adopt_from_repository(repository, &init->found->keeping, err);
     repository_close(repository);
     if (code == ERR_REFUSED && init->made_key)
         return error_set(err, code,
@@ -174,7 +193,7 @@ static enum error_code claim(void *context, struct error *err)
 
     snprintf(owner.identity, sizeof owner.identity, "%s", init->settings->identity);
     snprintf(owner.kind, sizeof owner.kind, "%s", init->command->kind->name);
-    if (code == ERR_OK && strcmp(owner.identity, init->owner->identity) != 0)
+    if (code == ERR_OK && strcmp(owner.identity, init->found->owner.identity) != 0)
         code = repository_claim(repository, &owner, err);
     if (code == ERR_OK)
         code = repository_check_owner(repository, err);
@@ -187,21 +206,22 @@ static enum error_code choose_identity(struct init *init, struct error *err)
 {
     struct backup_settings *settings = init->settings;
     const Mha__StatusReply *status = init->reply->status;
-    const char *owner = init->owner->identity, *user = NULL;
+    const char *owner = init->found->owner.identity, *user = NULL;
     bool take_over = init->command->options.take_over, shared = false;
     uint64_t random[2];
 
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__BackupState *state = status->nodes[i]->backup;
 
-        if (state && strcmp(state->repository, settings->repository) == 0)
+        if (state && strcmp(state->repository, settings->repository) == 0 &&
+            !(user && status->nodes[i]->self))
             user = status->nodes[i]->name;
         shared |= state && strcmp(state->identity, owner) == 0;
     }
-    if (owner[0] && strcmp(init->owner->kind, init->command->kind->name) != 0)
+    if (owner[0] && strcmp(init->found->owner.kind, init->command->kind->name) != 0)
         return error_set(err, ERR_REFUSED,
                          "%s has backups of a %s cluster with the same name; use another repository",
-                         settings->repository, init->owner->kind);
+                         settings->repository, init->found->owner.kind);
     if (owner[0] && (strcmp(owner, settings->identity) == 0 ? !take_over : shared)) {
         snprintf(settings->identity, sizeof settings->identity, "%s", owner);
         return ERR_OK;
@@ -211,11 +231,17 @@ static enum error_code choose_identity(struct init *init, struct error *err)
                          "%s has backups of a cluster named %s, but no running host of this cluster makes "
                          "them; to continue them here, and lock that cluster out, add --take-over",
                          settings->repository, settings->cluster);
-    if (user && !take_over)
+    if (user && !take_over && strcmp(user, settings->database.node) == 0)
         return error_set(err, ERR_REFUSED,
-                         "%s backs up to %s, but this host sees no backups there; all hosts need the same "
-                         "storage, so mount it here. If the backups are really gone, add --take-over",
-                         user, settings->repository);
+                         "this host's backups are no longer in %s; mount their storage, or add --take-over "
+                         "to start new ones there",
+                         settings->repository);
+    if (user && !take_over)
+        return error_set(
+            err, ERR_REFUSED,
+            "%s backs up to %s, but this host sees no backups there; all hosts need the same "
+            "storage, so mount it here and on %s. If the backups are really gone, add --take-over",
+            user, settings->repository, user);
     if (getrandom(random, sizeof random, 0) != sizeof random)
         return error_set(err, ERR_IO, "getrandom: %s", strerror(errno));
     snprintf(settings->identity, sizeof settings->identity, "%016" PRIx64 "%016" PRIx64, random[0],
@@ -250,25 +276,39 @@ static enum error_code insist_on_copy(const struct init *init, struct error *err
                      "backups were not switched on; save the key, then run this command again");
 }
 
-static enum error_code write_settings(const struct backup_settings *settings, struct error *err)
+/* `backup off` and `leave` set the file aside. */
+static enum error_code read_earlier_settings(struct init *init, struct error *err)
 {
-    struct text text = {0};
-    enum error_code code = ERR_OK;
+    char path[BACKUP_PATH_BYTES];
+    bool aside = access(init->settings->path, F_OK) != 0;
+    enum error_code code;
 
-    if (access(settings->path, F_OK) == 0)
-        code = read_file(settings->path, &text, err);
-    else
-        text_add(&text,
-                 "# See mha4rdb.conf(5). Keep this file the same on all database hosts.\n"
-                 "# After a change: systemctl restart mha4rdb-backup\n"
-                 "copy_at = \"02:00\";\nkeep_days = %u;\n",
-                 settings->keep_days);
-    conf_set_string(&text, "repository", settings->repository);
-    conf_set_string(&text, "identity", settings->identity);
+    strcpy(path, init->settings->path);
+    snprintf(init->earlier, sizeof init->earlier, "%s%s", path, aside ? ".off" : "");
+    code = aside ? backup_settings_read(init->earlier, init->settings, err) : ERR_OK;
+    strcpy(init->settings->path, path);
+    return code;
+}
+
+static enum error_code write_settings(const struct init *init, struct error *err)
+{
+    struct backup_settings *settings = init->settings;
+    struct text text = {0};
+    enum error_code code = access(init->earlier, F_OK) == 0 ? read_file(init->earlier, &text, err) : ERR_OK;
+
+    adopt_from_cluster(init->reply->status, &init->found->keeping);
+    adopt_settings(&text, settings, init->found->keeping);
     if (code == ERR_OK && (text.failed || !note_write_public(settings->path, text.data)))
         code = error_set(err, ERR_IO, "cannot write %s: %s", settings->path, strerror(errno));
     text_free(&text);
-    return code;
+    if (code != ERR_OK)
+        return code;
+    if (strcmp(init->earlier, settings->path) != 0)
+        unlink(init->earlier);
+    printf("Settings in %s: copy_at %02u:%02u, keep_days %u, keep_monthly %u.\n", settings->path,
+           settings->copy_at_minute / 60, settings->copy_at_minute % 60, settings->keep_days,
+           settings->keep_monthly);
+    return ERR_OK;
 }
 
 static enum error_code ask_status(struct init *init, struct error *err)
@@ -323,7 +363,7 @@ static void tell_other_hosts(const struct init *init)
         if (!node->self && node->kind != MHA__MEMBER_KIND__MEMBER_ARBITER && !backs_up(init, node))
             text_add(&names, "%s%s", names.size ? ", " : "", node->name);
     }
-    text_add_value(&repository, init->settings->repository);
+    shell_add_word(&repository, "", init->settings->repository);
     if (names.size)
         printf("Copy %s%s%s to %s, and run there:\n  mhactl backup init %s --key %s%s%s\n", init->key.place,
                is_remote(init) ? " and " : "", is_remote(init) ? init->remotes.place : "", names.data,
@@ -338,15 +378,18 @@ static enum error_code run_steps(struct init *init, struct error *err)
     if (backup_settings_set_repository(init->settings, init->command->options.argument, err) != ERR_OK ||
         check_host(init, err) != ERR_OK || ask_status(init, err) != ERR_OK ||
         stage_secrets(init, err) != ERR_OK ||
-        command_work_as(init->service, read_owner, init, err) != ERR_OK ||
+        command_work_as(init->service, read_repository, init, err) != ERR_OK ||
         choose_identity(init, err) != ERR_OK)
         return err->code;
-    if (!init->owner->identity[0] && !init->command->options.key &&
+    if (host_holds_repository(init->settings))
+        printf("Warning: %s is on this host's own disk, so the backups would be lost with the host.\n",
+               init->settings->repository);
+    if (!init->found->owner.identity[0] && !init->command->options.key &&
         (install(&init->key, err) != ERR_OK || insist_on_copy(init, err) != ERR_OK))
         return err->code;
     make_folder(init);
     if (command_work_as(init->service, claim, init, err) != ERR_OK || install(&init->key, err) != ERR_OK ||
-        install(&init->remotes, err) != ERR_OK || write_settings(init->settings, err) != ERR_OK ||
+        install(&init->remotes, err) != ERR_OK || write_settings(init, err) != ERR_OK ||
         start_service(init, err) != ERR_OK)
         return err->code;
     tell_other_hosts(init);
@@ -366,17 +409,17 @@ enum error_code backup_init(struct command *command, struct error *err)
     if (!command->options.argument)
         return error_set(err, ERR_INVALID,
                          "a repository is needed: mhactl backup init /mnt/backups, or rclone:REMOTE:BUCKET");
-    init.owner = mmap(NULL, sizeof *init.owner, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    if (init.owner == MAP_FAILED)
+    if (read_earlier_settings(&init, err) != ERR_OK)
+        return err->code;
+    init.found = mmap(NULL, sizeof *init.found, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (init.found == MAP_FAILED)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
     strcpy(init.key.place, settings->key_file);
     strcpy(init.remotes.place, settings->rclone_config);
     code = run_steps(&init, err);
-    if (is_staged(&init.key))
-        unlink(init.key.in_use);
-    if (is_staged(&init.remotes))
-        unlink(init.remotes.in_use);
+    unstage(&init.key, err);
+    unstage(&init.remotes, err);
     control_client_reply_free(init.reply);
-    munmap(init.owner, sizeof *init.owner);
+    munmap(init.found, sizeof *init.found);
     return code;
 }

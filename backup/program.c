@@ -1,5 +1,6 @@
 #include "backup/program.h"
 
+#include <errno.h>
 #include <getopt.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 #include "backup/base/command.h"
 #include "backup/base/task.h"
 #include "backup/find.h"
+#include "backup/host.h"
 #include "backup/init.h"
 #include "backup/list.h"
 #include "backup/prune.h"
@@ -75,8 +77,9 @@ static void print_usage(FILE *out, const struct verb *only)
 {
     for (const struct verb *verb = verbs; verb->name; verb++)
         if (only ? verb == only : strncmp(verb->name, "for-", 4) != 0)
-            fprintf(out, "%s mhactl %s%s %s\n", only || verb == verbs ? "usage:" : "      ",
-                    verb->run == restore ? "" : "backup ", verb->name, verb->usage);
+            fprintf(out, "%s mhactl %s%s%s%s\n", only || verb == verbs ? "usage:" : "      ",
+                    verb->run == restore ? "" : "backup ", verb->name, verb->usage[0] ? " " : "",
+                    verb->usage);
 }
 
 static bool takes(const struct verb *verb, const char *option)
@@ -158,6 +161,36 @@ static enum error_code apply_options(struct command *command, struct error *err)
     return code;
 }
 
+static bool is_missing(const char *path)
+{
+    return access(path, F_OK) != 0 && errno == ENOENT;
+}
+
+static enum error_code check_source(const struct command *command, struct error *err)
+{
+    const struct backup_settings *settings = &command->settings;
+
+    if (!command->options.key && is_missing(settings->key_file))
+        return error_set(err, ERR_INVALID,
+                         "--from needs the key that `mhactl backup init` created: --key FILE");
+    if (settings->repository[0] != '/' && !command->options.rclone_config &&
+        is_missing(settings->rclone_config))
+        return error_set(err, ERR_INVALID, "--from needs the remote's configuration: --rclone-config FILE");
+    return host_check_tools(settings, NULL, err);
+}
+
+/* Says what is there instead. */
+static enum error_code refuse_cluster(const struct backup_settings *settings, struct error *err)
+{
+    struct backup_settings any = *settings;
+
+    any.cluster[0] = '\0';
+    if (repository_find_cluster(&any, err) == ERR_OK)
+        error_set(err, ERR_REFUSED, "%s holds those of %s; give --cluster %s", any.repository, any.cluster,
+                  any.cluster);
+    return error_prefix(err, "found no backups of a cluster named %s", settings->cluster);
+}
+
 /* A host without an agent learns the kind of server from the repository. */
 static enum error_code ask_repository(struct backup_settings *settings, struct error *err)
 {
@@ -173,9 +206,7 @@ static enum error_code ask_repository(struct backup_settings *settings, struct e
     if (code != ERR_OK)
         return code;
     if (!owner.identity[0])
-        return error_set(err, ERR_REFUSED,
-                         "%s has no backups of a cluster named %s; check the path, or give --cluster NAME",
-                         settings->repository, settings->cluster);
+        return refuse_cluster(settings, err);
     if (settings->member && strcmp(owner.kind, settings->database.kind->name) != 0)
         return error_set(err, ERR_REFUSED, "these are backups of %s, but this host runs %s", owner.kind,
                          settings->database.kind->name);
@@ -216,7 +247,7 @@ static enum error_code prepare(struct command *command, const char *path, bool w
         return code;
     log_open("mha4rdb-backup", settings->log_level);
     if (command->options.from)
-        return ask_repository(settings, err);
+        return check_source(command, err) ?: ask_repository(settings, err);
     if (!settings->member)
         return error_set(err, ERR_REFUSED,
                          "%s does not exist; run this on a database host of the cluster, or read backups "
@@ -228,10 +259,22 @@ static enum error_code prepare(struct command *command, const char *path, bool w
     return ERR_OK;
 }
 
+/* In the place of any remedy that is meant for the service. */
+static void advise_root(struct error *err)
+{
+    char *at = strstr(err->text, strerror(EACCES));
+
+    if (!at)
+        return;
+    at[strcspn(at, ";")] = '\0';
+    text_append(err->text, sizeof err->text, "; run this as root");
+}
+
 static int run_verb(struct command *command, const char *path, int first, int argc, char **argv,
                     const struct backup_kind *const *kinds)
 {
     const struct verb *verb = verbs;
+    bool is_root = geteuid() == 0; /* some commands become another user */
     struct error err = {0};
     enum error_code code;
 
@@ -258,6 +301,8 @@ static int run_verb(struct command *command, const char *path, int first, int ar
         code = verb->run(command, &err);
     if (code == ERR_OK)
         return 0;
+    if (!is_root)
+        advise_root(&err);
     fprintf(stderr, "mhactl: %s\n", err.text);
     return code == ERR_INVALID ? PROGRAM_EXIT_USAGE : PROGRAM_EXIT_FATAL;
 }

@@ -129,7 +129,10 @@ static enum error_code take_directory(const struct verification *work, int *lock
     if (mkdir(work->directory, 0755) == 0)
         chmod(work->directory, 0755);
     else if (errno != EEXIST)
-        return error_set(err, ERR_IO, "cannot create %s: %s", work->directory, strerror(errno));
+        return error_set(err, ERR_IO, "cannot create %s: %s%s", work->directory, strerror(errno),
+                         work->command->options.into
+                             ? ""
+                             : "; verify_dir must be a directory that the service's user owns");
     if ((*lock = open(work->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
         return error_set(err, ERR_IO, "cannot open %s: %s", work->directory, strerror(errno));
     if (flock(*lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)

@@ -165,6 +165,7 @@ enum error_code backup_settings_read(const char *path, struct backup_settings *o
 
     *out = (struct backup_settings){
         .interval_s = 10,
+        .copy_at_minute = 2 * 60,
         .keep_days = 14,
         .verify_days = 7,
         .timeout_s = 60,

@@ -120,14 +120,13 @@ enum error_code restore_make_plan(struct repository *repository, const struct lo
                                   const char *line, struct restore_plan *out, struct error *err)
 {
     struct line_name *names = NULL;
-    struct repository_owner owner;
     size_t count = 0, chosen = 0;
     struct target target;
     enum error_code code;
 
     memset(out, 0, sizeof *out);
     if (target_parse(log, text, &target, err) != ERR_OK ||
-        repository_read_owner(repository, &owner, err) != ERR_OK ||
+        repository_check_present(repository, err) != ERR_OK ||
         repository_list_lines(repository, &names, &count, err) != ERR_OK)
         return err->code;
     code = choose_line(names, count, line, &chosen, err);

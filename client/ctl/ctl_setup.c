@@ -8,6 +8,7 @@
 #include "client/setup/notice.h"
 #include "client/setup/setup.h"
 #include "common/base/clock.h"
+#include "common/base/shell.h"
 
 #define SERVES_US (60 * 1000000ull)
 #define ASK_INTERVAL_US 50000
@@ -144,13 +145,19 @@ static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, const stru
 
 static void print_after_restore(const struct backup_source *source, FILE *out)
 {
+    struct text options = {0};
+
+    shell_add_word(&options, "", source->from);
+    shell_add_word(&options, " --key ", source->key);
+    if (source->rclone_config)
+        shell_add_word(&options, " --rclone-config ", source->rclone_config);
     fprintf(out,
             "\nThe server's configuration files are not in the backup: this host keeps its own.\n"
             "Backups are off, and the repository was only read. If the old cluster is gone for good, and "
-            "this is no rehearsal, run:\n"
-            "    mhactl backup init %s --key %s%s%s --take-over\n",
-            source->from, source->key, source->rclone_config ? " --rclone-config " : "",
-            source->rclone_config ? source->rclone_config : "");
+            "this is not a rehearsal, run:\n"
+            "    mhactl backup init %s --take-over\n",
+            options.failed ? "..." : options.data);
+    text_free(&options);
 }
 
 enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv)

@@ -54,13 +54,18 @@ static void forget_group(struct setup_plan *plan)
 static void forget_repository(struct setup_plan *plan)
 {
     static const char path[] = FILES_CONFIGURATION "/backup.conf";
+    static const char aside[] = FILES_CONFIGURATION "/backup.conf.off";
     struct text text = {0};
+    bool on = file_read(path, &text, NULL) == ERR_OK;
 
-    if (file_read(path, &text, NULL) == ERR_OK) {
+    if (on || file_read(aside, &text, NULL) == ERR_OK) {
         conf_set_string(&text, "repository", "");
         conf_set_string(&text, "identity", "");
-        plan_add(plan, STEP_FILE, "switch backups off on this host; their key stays", path, &text);
+        plan_add(plan, STEP_FILE, "keep the backup settings, without the repository", aside, &text);
     }
+    if (on) /* an agent that finds the file expects backups */
+        plan_add(plan, STEP_REMOVE, "switch backups off on this host; their key stays", path,
+                 &(struct text){0});
     text_free(&text);
 }
 

@@ -32,11 +32,14 @@ def wait_archived(hosts):
 def test_backups(hosts, server, tmp_path, monkeypatch):
     tmp_path.chmod(0o755)
     monkeypatch.setattr(Host, "nspawn_options", "--bind=%s:/srv/share" % tmp_path)
-    mount = "mkdir -p {0}; mount --bind /srv/share {0}".format(REPOSITORY)
+    mount = "mount " + REPOSITORY
     db1, db2, _arb = hosts.cluster(server)
     assert re.search("apt install.* age", db1.try_("mhactl", "backup", "init", REPOSITORY).stdout)
     for host in (db1, db2):
-        host.shell("apt-get install -q -y zstd age; install -d -o mha4rdb /srv/verify; " + mount)
+        host.shell("apt-get install -q -y zstd age; install -d -o mha4rdb /srv/verify; mkdir " + REPOSITORY)
+        host.write("/etc/fstab", "/srv/share %s/ none bind,noauto\n" % REPOSITORY, "a")
+        assert "is not mounted" in host.try_("mhactl", "backup", "init", REPOSITORY).stdout
+        host.shell(mount)
         host.write("/etc/mha4rdb/backup.conf", 'interval_s = 2;\nverify_dir = "/srv/verify";\n')
     said = db1.shell("mhactl backup init " + REPOSITORY)
     key = db1.read(KEY)
@@ -44,6 +47,7 @@ def test_backups(hosts, server, tmp_path, monkeypatch):
     db2.shell("cd; " + re.search("mhactl backup init .*", said)[0])
     wait_backup(hosts, "copied")
     wait_backup(hosts, "verified")
+    assert "denied; run this as root" in db1.try_("runuser", "-u", "nobody", "mhactl", "backup", "list").stdout
 
     # A share that is mounted after the service has started.
     db1.shell("systemctl stop mha4rdb-backup; umount %s; systemctl start mha4rdb-backup" % REPOSITORY)
@@ -70,7 +74,7 @@ def test_backups(hosts, server, tmp_path, monkeypatch):
     wait_archived(hosts)
 
     db1.shell("mhactl leave")
-    assert 'identity = ""' in db1.read("/etc/mha4rdb/backup.conf")
+    assert 'identity = ""' in db1.shell("cd /etc/mha4rdb; test ! -e backup.conf; cat backup.conf.off")
     db2.shell("apt-get purge -q -y mha4rdb")
     for host in (db1, db2):
         assert not host.try_("pgrep", "mha4rdb-backup").stdout and host.read(KEY) == key

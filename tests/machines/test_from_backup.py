@@ -1,6 +1,7 @@
 """mhactl setup --from and mhactl join --from. Each host gets a copy of the repository, in the place of a shared mount."""
 
 import datetime
+import shutil
 import time
 
 import pytest
@@ -48,10 +49,20 @@ def backed_up(hosts, server):
         old.sql("ALTER TABLE writes SET TABLESPACE space", "shop")
     hosts.set_up(old)
     old.shell(TOOLS)
-    old.shell("mkdir {0}; mhactl backup init {0}".format(REPOSITORY))
+    old.write("/etc/mha4rdb/backup.conf", "keep_days = 90;\nkeep_monthly = 12;\n")
+    assert "own disk" in old.shell("mkdir {0}; mhactl backup init {0}".format(REPOSITORY))
     hosts.start_application()
     wait_archived(old)
     return old
+
+
+def serve_backups(host):
+    """Its own copy, by WebDAV. Returns the options that name the remote."""
+    shutil.copy(shutil.which("rclone"), host.outside("/usr/bin"))
+    host.shell("systemd-run rclone serve webdav --addr 127.0.0.1:8080 " + REPOSITORY)
+    wait_for("rclone listens", lambda: host.shell("ss -Hltn sport 8080"), 30)
+    host.write("/root/my remotes", "\ufeff[old]\r\ntype = webdav\r\nurl = http://127.0.0.1:8080")
+    return " --from rclone:old: --key backup.key --rclone-config 'my remotes'"
 
 
 def refused(host, command):
@@ -88,7 +99,7 @@ def test_all_hosts_are_lost(hosts, server):
     hosts.start_application()
     hosts.assert_nothing_lost()
     assert "--over" in refused(db1, setup + FROM)
-    db1.shell(output.splitlines()[-1])
+    assert "copy_at 02:00, keep_days 90, keep_monthly 12" in db1.shell(output.splitlines()[-1])
 
     db2, arb = hosts.add("db2", server), hosts.add("arb")
     hand_backups(db1, db2)
@@ -107,7 +118,9 @@ def test_all_hosts_are_lost(hosts, server):
 def test_a_rehearsal_beside_the_cluster(hosts, server):
     old = backed_up(hosts, server)
     rows = set(old.sql("SELECT k FROM writes", "shop").split())
+    target = datetime.datetime.now(datetime.timezone(datetime.timedelta(hours=5.5)))
     db1 = hosts.add("db1", server)
+    old.sql("INSERT INTO writes VALUES (-1)", "shop")
     hand_backups(old, db1)
     checksums, history = db1.shell(CHECKSUMS), old.status()["history"]
     setup = "mhactl setup --cluster shop --vip 192.0.2.50" + FROM
@@ -117,6 +130,7 @@ def test_a_rehearsal_beside_the_cluster(hosts, server):
     db1.sql("DROP DATABASE mine")
     assert VIP in refused(db1, setup.replace("192.0.2.50", VIP))
     assert "no backups of a cluster named other" in refused(db1, setup.replace("shop", "other"))
+    assert "the folder above" in refused(db1, setup.replace(REPOSITORY, REPOSITORY + "/shop"))
     assert "nearest" in refused(db1, setup + " --to 2001-01-01T00:00:00Z")
     assert "replace the server's files" in db1.shell(setup + " --dry-run")
     part = db1.shell("ls -S %s/shop/line-*/copy/*/*.0000*" % REPOSITORY).split()[0]
@@ -125,7 +139,10 @@ def test_a_rehearsal_beside_the_cluster(hosts, server):
     db1.shell("cp /root/part %s; test ! -e /etc/mha4rdb/agent.conf" % part)
     assert "shop" not in db1.sql("SELECT datname FROM pg_database" if server == "postgresql" else "SHOW DATABASES")
 
-    db1.shell(setup)
+    output = db1.shell("cd; %s --to '%s'" % (setup.replace(FROM, serve_backups(db1)), target))
+    print(output)
+    assert output.endswith("--rclone-config 'my remotes' --take-over\n")
+    assert not db1.sql("SELECT k FROM writes WHERE k = -1", "shop")
     assert rows <= set(db1.sql("SELECT k FROM writes", "shop").split())
     db1.sql("DELETE FROM writes", "shop")
     assert db1.read("/etc/mha4rdb/replication.password") != old.read("/etc/mha4rdb/replication.password")

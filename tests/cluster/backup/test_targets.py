@@ -151,7 +151,12 @@ def test_mistakes_with_init_and_restore(make_cluster):
     untouched = sorted(etc.iterdir())
     assert "add --key FILE" in refused(backups, "backup", "init", backups.repository, node=second)
     assert "key" in refused(backups, "backup", "init", backups.repository, "--key", str(etc / "nothing.key"), node=second)
+    wrong = cluster.client.file("wrong.key", subprocess.check_output("age-keygen", text=True))
+    assert wrong + " is the wrong key" in refused(backups, "backup", "init", backups.repository, "--key", wrong, node=second)
     os.rename(backups.folder, backups.folder + ".away")
+    assert "mounted" in refused(backups, "backup", "find", "--since", "1h")
+    assert "mounted" in refused(backups, "restore", "--to", "latest", "--into", backups.new_directory())
+    assert "no longer in" in refused(backups, "backup", "init", backups.repository)
     assert "mount it here" in refused(backups, "backup", "init", backups.repository, "--key", backups.key, node=second)
     os.rename(backups.folder + ".away", backups.folder)
     assert sorted(etc.iterdir()) == untouched
@@ -170,3 +175,28 @@ def test_mistakes_with_init_and_restore(make_cluster):
     private = cluster.client.directory("private", 0, 0o700)
     assert "cannot reach" in refused(backups, "restore", "--to", "latest", "--into", private + "/restore")
     assert not cluster.harm()
+
+
+@pytest.mark.full
+def test_init_keeps_the_retention(make_cluster):
+    """With the default, a new host would prune the cluster's older copies."""
+    cluster = make_cluster(kind="postgresql")
+    backups = Backups(cluster)
+    cluster.begin(writer=False)
+    first, second = cluster.data
+    backups.configure(first, keep_days=90, keep_monthly=12)
+    backups.begin()
+    conf = pathlib.Path(backups.conf(second))
+    before = conf.read_text()
+    assert "keep_days = 90;\nkeep_monthly = 12;" in before
+
+    for node in cluster.data:
+        backups.mhactl("backup", "off", node=node)
+    backups.wait("no host reports backups", lambda: not cluster.status(second).get("backup"))
+    backups.mhactl("backup", "init", backups.repository, node=second)
+    assert conf.read_text() == before
+
+    conf.write_text("\ufeffkeep_days = 30;\r\n# saved on Windows")
+    backups.mhactl("backup", "init", backups.repository, "--take-over", node=second)
+    assert re.findall(r"keep_\w+ = \d+", conf.read_text()) == ["keep_days = 30", "keep_monthly = 12"]
+    assert "restorable" in backups.mhactl("backup", "list", node=second).stdout
