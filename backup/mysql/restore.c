@@ -21,6 +21,7 @@
 #include "backup/mysql/replay.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
+#include "common/base/shell.h"
 #include "db/mysql/connection.h"
 
 #define STATE_FILE "mysql-bin.state" /* for the sample's log_bin */
@@ -244,13 +245,8 @@ static enum error_code advise_on_xa(struct scratch *scratch, struct text *advice
 /* `word` is quoted for a shell. */
 static void add_word(struct text *text, const char *before, const char *word, const char *after)
 {
-    const char *quote =
-        word[strspn(word, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:")] ? "'" : "";
-
-    text_add(text, "%s%s", before, quote);
-    for (; *word; word++)
-        text_add(text, "%c%s", *word, *word == '\'' ? "\\''" : "");
-    text_add(text, "%s%s", quote, after);
+    shell_add_word(text, before, word);
+    text_add(text, "%s", after);
 }
 
 static enum error_code advise_on_start(struct scratch *scratch, struct text *advice, struct error *err)

@@ -14,6 +14,7 @@
 #include "backup/postgres/server.h"
 #include "backup/restore/local.h"
 #include "common/base/io.h"
+#include "common/base/shell.h"
 #include "db/postgres/timeline.h"
 
 #define TIMELINES_SKIPPED 100 /* the old cluster may have used some that we have not heard of */
@@ -122,16 +123,6 @@ static enum error_code set_configuration_aside(struct error *err)
 
 /* ---- advice ---- */
 
-static void add_word(struct text *text, const char *before, const char *word)
-{
-    const char *quote = word[strspn(word, "abcdefghijklmnopqrstuvwxyz0123456789/._-")] ? "'" : "";
-
-    text_add(text, "%s%s", before, quote);
-    for (; *word; word++)
-        text_add(text, "%s%c", *word == '\'' ? "'\\'" : "", *word);
-    text_add(text, "%s", quote);
-}
-
 /* Unless the operator, whose process is our parent, is the server's user already. */
 static void add_change_of_user(struct text *text)
 {
@@ -149,15 +140,15 @@ static void add_commands(const struct pg_restore *restore, struct text *advice)
 
     text_add(&start, " ");
     add_change_of_user(&start);
-    add_word(&start, " env -C ", directory);
-    add_word(&start, " ", restore->programs);
+    shell_add_word(&start, " env -C ", directory);
+    shell_add_word(&start, " ", restore->programs);
     if (!start.failed) {
         text_add(advice, "To start a server on it, without network access, connect to it and stop it:\n");
         text_add(advice, "%s/pg_ctl -D . -l server.log start\n%s/psql", start.data, start.data);
-        add_word(advice, " -h ",
-                 strlen(directory) > SOCKET_FOLDER_BYTES || strchr(directory, ',') ? "/proc/self/cwd"
-                                                                                   : directory);
-        add_word(advice, " -U ", restore->superuser);
+        shell_add_word(advice, " -h ",
+                       strlen(directory) > SOCKET_FOLDER_BYTES || strchr(directory, ',') ? "/proc/self/cwd"
+                                                                                         : directory);
+        shell_add_word(advice, " -U ", restore->superuser);
         text_add(advice, " postgres\n%s/pg_ctl -D . stop\n", start.data);
     }
     text_free(&start);
