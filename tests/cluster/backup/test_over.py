@@ -196,6 +196,16 @@ def test_the_last_piece_is_not_stored(make_cluster, kind):
     story.wait("it is refused before the question", lambda: "is not reporting on the primary" in story.refused(node))
 
 
+def test_the_primary_is_lost_while_the_files_are_replaced(make_cluster, kind):
+    story = Story(make_cluster, kind)
+    node, primary = story.replica(), story.cluster.primary()
+    with story.at(node, STOPPING) as process:
+        primary.power_off()
+    assert process.returncode == 1 and "bring the primary back" in story.said, story.said
+    primary.power_on()
+    story.judge()
+
+
 def test_a_host_returns_with_the_old_data(make_cluster, kind):
     story = Story(make_cluster, kind, data=("db1", "db2", "db3"), arbiter=None, clocks=True)
     cluster, old = story.cluster, story.cluster.primary()
