@@ -61,6 +61,7 @@ ARBITER_LIB := $(BUILD)/libarbiter.a
 CLIENT_LIB := $(BUILD)/libclient.a
 GATE_LIB := $(BUILD)/libgate.a
 HOOKS_LIB := $(BUILD)/libhooks.a
+KUBE_LIB := $(BUILD)/libkube.a
 # libmha4rdb, for applications: here for its tests, in $(BUILD)/library as it is installed
 LIBRARY_LIB := $(BUILD)/liblibrary.a
 SIM_LIB := $(BUILD)/libsim.a
@@ -102,7 +103,7 @@ $(BUILD)/vipd/%.o: ALL_CFLAGS += $(NL_CFLAGS)
 $(BUILD)/tests/unit/%.o: ALL_CFLAGS += $(NL_CFLAGS) $(MYSQL_CFLAGS)
 
 # What says the version is compiled again once that is another one.
-SAY_VERSION := $(shell grep -rl --include=*.c MHA_VERSION common agent arbiter vipd client gate hooks db dbworker rebuild backup)
+SAY_VERSION := $(shell grep -rl --include=*.c MHA_VERSION common agent arbiter vipd client gate hooks db dbworker rebuild backup kube)
 $(SAY_VERSION:%.c=$(BUILD)/%.o): $(BUILD)/version
 $(BUILD)/version: FORCE
 	@mkdir -p $(@D)
@@ -129,6 +130,11 @@ $(BUILD)/backup/repository/texts.h: backup/repository/README.in $(wildcard backu
 	$(Q){ $(call c_string,readme_text,$<); $(foreach server,mysql postgres, \
 		$(call c_string,$(server)_text,backup/repository/by-hand.sh $(wildcard backup/$(server)/by-hand.sh));) } >$@
 
+$(BUILD)/kube/operator/render.o: $(BUILD)/kube/operator/objects.h
+$(BUILD)/kube/operator/objects.h: kube/operator/objects.json
+	@mkdir -p $(@D)
+	$(Q){ $(call c_string,objects_text,$<); } >$@
+
 $(COMMON_LIB): $(call objects,common/*) $(PROTO_O)
 $(DB_LIB): $(call objects,db db/position db/mysql)
 $(POSTGRES_LIB): $(call library_of,db/postgres db/opengauss rebuild/postgres backup/postgres)
@@ -141,6 +147,7 @@ $(ARBITER_LIB): $(call library_of,arbiter)
 $(CLIENT_LIB): $(BUILD)/db/postgres/rule.o $(call library_of,client/ctl client/setup)
 $(GATE_LIB): $(call library_of,gate)
 $(HOOKS_LIB): $(call library_of,hooks)
+$(KUBE_LIB): $(call library_of,kube kube/*)
 $(LIBRARY_LIB): $(call objects,client/lib)
 $(SIM_LIB): $(patsubst %.c,$(BUILD)/%.o,$(filter-out tests/sim/test_%,$(wildcard tests/sim/*.c)) tests/unit/memory_files.c tests/unit/memory_crash.c)
 $(BUILD)/lib%.a:
@@ -174,6 +181,9 @@ $(BUILD)/mha4rdb-gate: $(BUILD)/gate/main.o $(GATE_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson
 $(BUILD)/mha4rdb-hooks: $(BUILD)/hooks/main.o $(HOOKS_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) -ljansson
+# Not among the PROGRAMS: it goes into the image alone, so the packages build without libcurl.
+$(BUILD)/mha4rdb-kube: $(BUILD)/kube/main.o $(KUBE_LIB) $(DB_LIB) $(COMMON_LIB)
+	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) -lcurl -ljansson -pthread
 $(BUILD)/mhactl: $(BUILD)/client/ctl/main.o $(CLIENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson
 
@@ -222,6 +232,8 @@ $(LIBRARY_A): $(LIBRARY_O) $(BUILD)/libproto-pic.a
 # A unit test links the part that it names and what lies below; the archives give each what it uses.
 $(BUILD)/tests/unit/test_%: $(BUILD)/tests/unit/test_%.o $(BACKUP_LIB) $(REBUILD_LIB) $(DBWORKER_LIB) $(ARBITER_LIB) $(LIBRARY_LIB) $(HOOKS_LIB) $(GATE_LIB) $(CLIENT_LIB) $(VIPD_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(NL_LIBS) $(MYSQL_LIBS) -lcap-ng -ljansson -lz -lzstd -pthread
+$(filter $(BUILD)/tests/unit/test_kube_%,$(UNIT_TESTS)): %: %.o $(KUBE_LIB) $(DB_LIB) $(COMMON_LIB)
+	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lcurl -ljansson -pthread
 # These need common/ alone.
 COMMON_TESTS := $(patsubst tests/unit/%.c,%,$(wildcard tests/unit/test_net*.c tests/unit/test_group*.c))
 $(COMMON_TESTS:%=$(BUILD)/tests/unit/%): %: %.o $(COMMON_LIB)

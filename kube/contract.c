@@ -1,0 +1,74 @@
+#include "kube/contract.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/log.h"
+#include "common/base/note.h"
+#include "common/status/json.h"
+
+#define NOTE_PATH KUBE_RUN "/%s.note"
+#define NOTE_BYTES 1024
+
+static const char *const note_names[KUBE_NOTES] = {"start", "application", "backup", "order", "service"};
+
+void kube_note_write(enum kube_note note, const char *text)
+{
+    char path[64], old[NOTE_BYTES];
+
+    snprintf(path, sizeof path, NOTE_PATH, note_names[note]);
+    note_read(path, old, sizeof old);
+    if (strncmp(old, text, sizeof old - 1) == 0)
+        return;
+    if (text[0])
+        log_notice("%s", text);
+    if (!note_write(path, text))
+        log_error("cannot write %s: %s", path, strerror(errno));
+}
+
+json_t *kube_notes_read(void)
+{
+    json_t *notes = json_object();
+
+    for (unsigned i = 0; i < KUBE_NOTES; i++) {
+        char path[64], text[NOTE_BYTES];
+
+        snprintf(path, sizeof path, NOTE_PATH, note_names[i]);
+        note_read(path, text, sizeof text);
+        if (text[0])
+            json_object_set_new(notes, note_names[i], text_to_json(text));
+    }
+    return notes;
+}
+
+enum error_code kube_pod_read(struct kube_pod *out, struct error *err)
+{
+    const struct {
+        const char *name, **value;
+    } variables[] = {{"MHA4RDB_CLUSTER", &out->cluster}, {"MHA4RDB_NAMESPACE", &out->namespace},
+                     {"MHA4RDB_POD", &out->name},        {"MHA4RDB_POD_UID", &out->uid},
+                     {"MHA4RDB_POD_IP", &out->address},  {"MHA4RDB_NODE", &out->node}};
+    json_error_t why;
+    const char *suffix;
+
+    *out = (struct kube_pod){0};
+    for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
+        if (!(*variables[i].value = getenv(variables[i].name)))
+            return error_set(err, ERR_INVALID, "%s is not set: this command runs only in the operator's pods",
+                             variables[i].name);
+    suffix = out->name + strnlen(out->name, strlen(out->cluster));
+    out->arbiter = strcmp(suffix, KUBE_ARBITER_SUFFIX) == 0;
+    out->ordinal = (unsigned)abs(atoi(suffix));
+    if (!(out->spec = json_load_file(KUBE_SPEC_FILE, 0, &why)) ||
+        !(out->plan = json_load_file(KUBE_PLAN_FILE, 0, &why)))
+        return error_set(err, ERR_INVALID, "%s: %s", why.source, why.text);
+    return ERR_OK;
+}
+
+void kube_pod_free(struct kube_pod *pod)
+{
+    json_decref(pod->spec);
+    json_decref(pod->plan);
+    *pod = (struct kube_pod){0};
+}

@@ -1,0 +1,86 @@
+/* contract.h - what the operator and its pods agree on. A cluster keeps its programs when the operator is
+ * upgraded, so all of this may be added to but never changed.
+ *
+ * They never connect to each other. Three JSON documents pass through the API server:
+ *
+ * The spec (KUBE_SPEC_FILE) is fixed for a pod's life. It has these fields of the resource's spec, as the API
+ * server defaulted them: engine, raftConfig, settings, application, backup and, until the cluster has served
+ * once, restore. An arbiter's has only raftConfig.
+ *
+ * The plan (KUBE_PLAN_FILE, from the ConfigMap NAME-plan) changes while pods run:
+ *   formation  1, and one more each time the user has the group formed again. A volume whose Raft state is
+ *              of a lower one gives that state up, and keeps its database.
+ *   formed     false: the pods form the group. true: an empty volume may only join it.
+ *   size       the number of database pods, NAME-0 and so on; any number up to 7 while it is scaled
+ *   arbiter    whether NAME-arbiter-0 exists
+ *   order      {verb: add|remove|replace|switchover, node, id, term}, for the leader of that term. `id` is
+ *              the identity to admit; a switchover's `node` may be "".
+ *
+ * Each pod writes its report (reporter/report.h) under its own name into the ConfigMap NAME-reports. */
+#ifndef MHA_KUBE_CONTRACT_H
+#define MHA_KUBE_CONTRACT_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "common/base/error.h"
+
+#define KUBE_GROUP "mha4rdb.io"
+#define KUBE_CLUSTER_LABEL KUBE_GROUP "/cluster"
+#define KUBE_FORMATION KUBE_GROUP "/formation" /* an annotation of slices and claims */
+#define KUBE_EPOCH KUBE_GROUP "/epoch"         /* ... of slices */
+
+#define KUBE_PODS_MAX 7
+#define KUBE_ARBITER_SUFFIX "-arbiter-0"
+#define KUBE_MEMBER_HOST "%s.%s-members.%s.svc" /* pod, cluster, namespace */
+#define KUBE_NAME_BYTES 64
+
+/* Writable, as is /tmp. Only KUBE_DATA outlives the pod; the others outlive its container. */
+#define KUBE_DATA "/data"
+#define KUBE_RUN "/run/mha4rdb"
+#define KUBE_ETC "/etc/mha4rdb"
+#define KUBE_HOSTS_FILE "/etc/hosts" /* a mount point, so it is written in place */
+#define KUBE_BACKUP_CLAIM "/backups"
+#define KUBE_OBSERVE_SOCKET KUBE_RUN "/observe.sock"
+
+/* Read-only. Secrets have mode 0440, and belong to root and the pod's group. */
+#define KUBE_PROGRAMS "/mha4rdb"
+#define KUBE_INPUT "/mha4rdb-input"
+#define KUBE_SPEC_FILE KUBE_INPUT "/spec.json"
+#define KUBE_PLAN_FILE KUBE_INPUT "/plan.json"
+/* cluster.key; in database pods also db.password, replication.password, root.password and backup.key */
+#define KUBE_SECRETS KUBE_INPUT "/secret"
+#define KUBE_APPLICATION_PASSWORD KUBE_INPUT "/application/password"
+#define KUBE_BACKUP_INPUT KUBE_INPUT "/backup"   /* for a bucket: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY */
+#define KUBE_RESTORE_INPUT KUBE_INPUT "/restore" /* the same, and backup.key */
+#define KUBE_RESTORE_CLAIM "/restore"
+
+/* What the agent cannot know. Each is a sentence for the user, which appears in the resource's conditions. */
+enum kube_note {
+    KUBE_NOTE_START,       /* why the agent or the server is not running: "restoring: 1.2 GB of 3.4 GB" */
+    KUBE_NOTE_APPLICATION, /* why the application cannot log in; on the primary it makes Ready false */
+    KUBE_NOTE_BACKUP,      /* why the backup service is not running */
+    KUBE_NOTE_ORDER,       /* why the operator's order failed */
+    KUBE_NOTE_SERVICE,     /* why the Services could not be updated */
+    KUBE_NOTES,
+};
+
+/* "" withdraws it. A change is logged. One process or thread writes each note. */
+void kube_note_write(enum kube_note note, const char *text);
+/* {"start": "...", ...} without the withdrawn ones; a new reference. */
+json_t *kube_notes_read(void);
+
+/* This pod. The strings are those of the environment: MHA4RDB_CLUSTER, _NAMESPACE, _POD, _POD_UID, _POD_IP
+ * and _NODE. */
+struct kube_pod {
+    const char *cluster, *namespace, *name, *uid, *address, *node;
+    bool arbiter;
+    unsigned ordinal;
+    json_t *spec, *plan; /* as they were when read */
+};
+
+/* ERR_INVALID: this is not one of the operator's pods. Call kube_pod_free in either case. */
+enum error_code kube_pod_read(struct kube_pod *out, struct error *err);
+void kube_pod_free(struct kube_pod *pod);
+
+#endif

@@ -1,0 +1,50 @@
+/* mha4rdb-kube - the operator, and process 1 of its pods. */
+#include <jansson.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/log.h"
+#include "common/base/program.h"
+#include "kube/operator/operator.h"
+#include "kube/reporter/reporter.h"
+
+static const struct {
+    const char *name, *summary;
+    int (*run)(int argc, char **argv); /* argv[0] is the command; returns the exit status */
+} commands[] = {
+    {"operator", "manage MysqlCluster and DatabaseCluster resources", operator_main},
+    {"reporter", "connect this pod's agent with the Kubernetes API", reporter_main},
+};
+#define COMMANDS (sizeof commands / sizeof commands[0])
+
+/* An object that silently lacks a field must never be sent, nor decided on. */
+static void *allocate_or_exit(size_t size)
+{
+    void *memory = malloc(size);
+
+    if (!memory) {
+        log_error("out of memory");
+        _Exit(PROGRAM_EXIT_FATAL);
+    }
+    return memory;
+}
+
+int main(int argc, char **argv)
+{
+    const char *command = argc > 1 ? argv[1] : "";
+    bool help = strcmp(command, "-h") == 0 || strcmp(command, "--help") == 0;
+
+    log_open("mha4rdb-kube", LOG_LEVEL_INFO);
+    json_set_alloc_funcs(allocate_or_exit, free);
+    signal(SIGPIPE, SIG_IGN);
+    if (strcmp(command, "-V") == 0 || strcmp(command, "--version") == 0)
+        return puts("mha4rdb-kube " MHA_VERSION) < 0;
+    for (size_t i = 0; i < COMMANDS; i++)
+        if (strcmp(command, commands[i].name) == 0)
+            return commands[i].run(argc - 1, argv + 1);
+    fputs("usage: mha4rdb-kube COMMAND\n\n", help ? stdout : stderr);
+    for (size_t i = 0; i < COMMANDS; i++)
+        fprintf(help ? stdout : stderr, "  %-12s %s\n", commands[i].name, commands[i].summary);
+    return help ? 0 : PROGRAM_EXIT_USAGE;
+}
