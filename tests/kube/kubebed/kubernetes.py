@@ -1,0 +1,325 @@
+"""The control plane `cp`, which also serves DNS, and four nodes. Databases run on n1 to n3; operators and clients on n4, which no test disturbs.
+
+All state is in one folder, so any number of processes can use the same Kubernetes. Network policies are stored but not enforced.
+"""
+
+import contextlib
+import ctypes
+import hashlib
+import json
+import os
+import shutil
+import signal
+import subprocess
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import yaml
+
+from . import HERE, REPOSITORY, BedError, images, module, run, tools, wait_for
+from .api import Api, Refused, holds
+
+WORKERS, CLIENT = ("n1", "n2", "n3"), "n4"
+NODES = (*WORKERS, CLIENT)
+CHART = os.path.join(REPOSITORY, "chart")
+OUR_IMAGE = os.path.join(REPOSITORY, "build/image/mha4rdb.tar")
+PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
+_libc = ctypes.CDLL(None, use_errno=True)
+
+
+def check_machine():
+    if os.geteuid() != 0:
+        raise BedError("the test Kubernetes needs root: use sudo")
+    if not os.path.exists("/sys/fs/cgroup/memory/tasks"):
+        raise BedError("the test Kubernetes needs control groups v1, and this machine has only v2: "
+                       "use a machine booted with systemd.unified_cgroup_hierarchy=0")
+
+
+@contextlib.contextmanager
+def running():
+    """The Kubernetes that MHA_KUBE names, or else a new one that ends with the block."""
+    if os.environ.get("MHA_KUBE"):
+        yield Kubernetes(os.environ["MHA_KUBE"]).attach()
+        return
+    with tempfile.TemporaryDirectory(prefix="mha4rdb-kube-", dir="/var/tmp") as folder:
+        kube = Kubernetes(folder + "/run")
+        kube.up()
+        try:
+            yield kube
+        finally:
+            kube.down()
+
+
+class Kubernetes(Api):
+    def __init__(self, folder):
+        super().__init__(self)
+        self.dir = Path(folder).resolve()
+        self.name = "kube-" + hashlib.sha256(bytes(self.dir)).hexdigest()[:6]  # begins the names of namespaces and control groups
+        self.tools = self.dir / "tools"
+
+    # -- commands and connections --
+
+    def address(self, host):
+        return "10.90.0.1" + ("" if host == "cp" else host[1:])
+
+    def _namespace(self, host):
+        return "/run/netns/%s-%s" % (self.name, host)
+
+    @contextlib.contextmanager
+    def network(self, host=CLIENT):
+        """Sockets that this thread opens in the block belong to that host."""
+        with open("/proc/thread-self/ns/net") as home, open(self._namespace(host)) as there:
+            if _libc.setns(there.fileno(), 0):
+                raise OSError(ctypes.get_errno(), "setns")
+            try:
+                yield
+            finally:
+                if _libc.setns(home.fileno(), 0):
+                    os._exit(70)
+
+    def enter(self, *command, host=CLIENT):
+        """The command line that runs `command` in that host's network, with kubectl, helm and a kubeconfig, and none of our environment."""
+        return ["nsenter", "--net=" + self._namespace(host), "env", "-i", "PATH=%s/conda/bin:%s" % (self.tools, PATH),
+                "HOME=%s" % self.dir, "KUBECONFIG=%s/admin.conf" % self.dir, "GOGC=400", *command]
+
+    def run(self, *command, host=CLIENT, **options):
+        return run(*self.enter(*command, host=host), **options)
+
+    def kubectl(self, *arguments, **options):
+        return self.run("kubectl", *arguments, **options)
+
+    def helm(self, *arguments, **options):
+        return self.run("helm", *arguments, **options)
+
+    def on_node(self, node, *command, **options):
+        """Runs it among that node's mounts."""
+        pid = self._pid(node)
+        if not pid:
+            raise BedError("%s is off" % node)
+        return run("nsenter", "--mount", "--net", "--target", pid, *command, **options)
+
+    def _ip(self, host, *commands, **options):
+        run("ip", "-n", "%s-%s" % (self.name, host), "-batch", "-", input="\n".join(commands) + "\n", **options)
+
+    def processes(self, pod):
+        """{this machine's process number: name} for a pod object's containers."""
+        found = {}
+        for path in self._group(pod["spec"]["nodeName"]).glob("kubepods/**/pod%s/*/cgroup.procs" % pod["metadata"]["uid"]):
+            for pid in _words(path):
+                found.update({int(pid): name for name in _words(Path("/proc", pid, "comm"))[:1] if name != "catatonit"})
+        return found
+
+    # -- images and definitions --
+
+    def load(self, archive, name, nodes=NODES):
+        """Puts an OCI archive on the nodes that lack it. Returns `name`."""
+        content = images.fingerprint(archive)
+
+        def on(node):
+            with tools.once(self.dir / node / "images" / name.replace("/", "_"), content) as needed:
+                if needed:
+                    self.on_node(node, self.tools / "debian/usr/bin/ctr", "-n", "k8s.io", "images", "import", "--index-name", name,
+                                 os.path.abspath(archive))
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(on, nodes))
+        return name
+
+    def server_image(self, engine):
+        return self.load(images.server(engine), images.NAMES[engine], WORKERS)
+
+    def our_image(self):
+        if not os.path.exists(OUR_IMAGE):
+            raise BedError("%s is missing: run `make image`" % OUR_IMAGE)
+        return self.load(OUR_IMAGE, "localhost/mha4rdb:t" + images.fingerprint(OUR_IMAGE))
+
+    def alias(self, image, name):
+        """Gives a loaded image a second name, which stands in for another version. Returns `name`."""
+        for node in NODES:
+            if (self.dir / node / "images" / image.replace("/", "_")).exists():
+                self.on_node(node, self.tools / "debian/usr/bin/ctr", "-n", "k8s.io", "images", "tag", "--force", image, name)
+        return name
+
+    def define_resources(self):
+        """Applies the chart's CustomResourceDefinitions, which all namespaces share."""
+        chart = hashlib.sha256(b"".join(path.read_bytes() for path in sorted(Path(CHART).rglob("*")) if path.is_file())).hexdigest()
+        with tools.once(self.dir / "definitions", chart) as needed:
+            for thing in yaml.safe_load_all(self.helm("template", "--include-crds", CHART) if needed else ""):
+                if thing and thing["kind"] == "CustomResourceDefinition":
+                    name = self.apply("customresourcedefinitions", thing)["metadata"]["name"]
+                    wait_for(name + " is established", lambda: holds(self.get("customresourcedefinitions", name), "Established"), 60, 0.2)
+
+    # -- faults: each lasts for its block --
+
+    @contextlib.contextmanager
+    def cut_off(self, host):
+        """All its packets are lost silently."""
+        self._ip("lan", "link set %s nomaster" % host)
+        try:
+            yield
+        finally:
+            self._ip("lan", "link set %s master lan" % host)
+
+    @contextlib.contextmanager
+    def without_peers(self, node):
+        """Its pods reach the API server and the clients, but no pod on another node."""
+        self._ip(node, *("route replace blackhole 10.244.%s.0/24" % other[1:] for other in NODES if other != node))
+        try:
+            yield
+        finally:
+            self._ip(node, *self._routes(node))
+
+    @contextlib.contextmanager
+    def powered_off(self, host):
+        """The page cache survives; volumes with a size limit do not."""
+        self._off(host)
+        try:
+            yield
+        finally:
+            self._on(host)
+            self._wait_ready()
+
+    @contextlib.contextmanager
+    def cordoned(self, *nodes):
+        try:
+            for node in nodes:
+                self.patch("nodes", node, {"spec": {"unschedulable": True}})
+            yield
+        finally:
+            for node in nodes:
+                self.patch("nodes", node, {"spec": {"unschedulable": None}})
+
+    def next_pod_address(self, node, address):
+        """The next pod on that node gets this address if it is free."""
+        network, last = address.rsplit(".", 1)
+        (self.dir / node / "lib/cni/networks/pods/last_reserved_ip.0").write_text("%s.%d" % (network, int(last) - 1))
+
+    # -- start and end --
+
+    def attach(self):
+        if not self._pid("cp"):
+            raise BedError("no Kubernetes is running in %s: start one with `tests/kube/kube.py up`" % self.dir)
+        return self
+
+    def up(self):
+        """It outlives this process."""
+        check_machine()
+        if self.dir.exists():
+            raise BedError("%s exists: run `tests/kube/kube.py down`, or name a new folder in MHA_KUBE" % self.dir)
+        tools.conda()
+        tools.debian()
+        images.pause()
+        self.dir.mkdir(0o700, parents=True)
+        shutil.copy(os.path.join(HERE, "host.sh"), self.dir)
+        try:
+            self.tools.symlink_to(tools.TOOLS)
+            self._certify()
+            run("ip", "netns", "add", self.name + "-lan")
+            self._ip("lan", "link add lan up type bridge")
+            for host in ("cp", *NODES):
+                self._on(host)
+            self._spawn("storage", [*module("storage"), self.dir])
+            self._wait_ready()
+        except BaseException as e:
+            for log in sorted(self.dir.glob("*/*.log")):
+                e.add_note("%s: %s" % (log.relative_to(self.dir), log.read_text(errors="replace")[-400:]))
+            self.down()
+            raise
+
+    def down(self):
+        if not (self.dir / "host.sh").exists():
+            raise BedError("%s is not the folder of a test Kubernetes" % self.dir)
+        for host in ("storage", *NODES, "cp", "lan"):
+            self._off(host)
+        shutil.rmtree(self.dir)
+
+    def _certify(self):
+        pki = self.dir / "pki"
+        pki.mkdir()
+
+        def certificate(name, subject, extension=None):
+            signed = ["-CA", "ca.crt", "-CAkey", "ca.key", "-addext", "basicConstraints=CA:FALSE", "-addext", extension] if extension else []
+            run("openssl", "ecparam", "-genkey", "-name", "prime256v1", "-noout", "-out", name + ".key", cwd=pki)
+            run("openssl", "req", "-x509", "-new", "-key", name + ".key", "-subj", subject, "-days", 365, "-out", name + ".crt", *signed, cwd=pki)
+
+        certificate("ca", "/CN=test-ca")
+        certificate("sa", "/CN=service-accounts")
+        certificate("apiserver", "/CN=kube-apiserver", "subjectAltName=DNS:kubernetes.default.svc,IP:10.90.0.1,IP:10.96.0.1")
+        for name, subject in {"admin": "/O=system:masters/CN=admin", **{n: "/O=system:nodes/CN=system:node:" + n for n in NODES}}.items():
+            certificate(name, subject, "extendedKeyUsage=clientAuth")
+            (self.dir / (name + ".conf")).touch(0o600)
+            (self.dir / (name + ".conf")).write_text(json.dumps({
+                "apiVersion": "v1", "kind": "Config", "current-context": "test",
+                "clusters": [{"name": "test", "cluster": {"server": "https://10.90.0.1:6443", "certificate-authority": "%s/ca.crt" % pki}}],
+                "users": [{"name": name, "user": {"client-certificate": "%s/%s.crt" % (pki, name), "client-key": "%s/%s.key" % (pki, name)}}],
+                "contexts": [{"name": "test", "context": {"cluster": "test", "user": name}}]}))
+
+    def _answers(self):
+        with contextlib.suppress(OSError, Refused):
+            return self.request("GET", "/readyz")
+
+    def _wait_ready(self):
+        wait_for("the nodes are ready", lambda: sum(holds(node, "Ready") for node in self.list("nodes").values()) == len(NODES), 180, 0.5)
+        wait_for("the controllers are running", lambda: self.list("serviceaccounts") and self.list("storageclasses"), 120, 0.5)
+
+    def _routes(self, host):
+        return ["route replace 10.244.%s.0/24 via %s" % (node[1:], self.address(node)) for node in NODES if node != host]
+
+    def _on(self, host):
+        namespace, address = "%s-%s" % (self.name, host), self.address(host)
+        run("ip", "netns", "add", namespace)
+        self._ip("lan", "link add %s master lan up type veth peer eth0 netns %s address 02:00:00:00:00:%02d"
+                 % (host, namespace, int(address.split(".")[-1])))
+        self._ip(host, "link set lo up", "address add %s/24 dev eth0" % address, "link set eth0 up", "route add 10.96.0.0/16 dev eth0",
+                 "route add 10.244.0.0/16 dev eth0", *self._routes(host))
+        self._spawn(host, ["nsenter", "--net=" + self._namespace(host), *"unshare --mount --uts --ipc --cgroup --pid --fork".split(), "--kill-child",
+                           "--mount-proc", self.tools / "debian/usr/bin/catatonit", "--", "bash", self.dir / "host.sh", host, self._namespace(host)])
+        if host == "cp":
+            wait_for("the API server answers", self._answers, 180, 0.5)
+
+    def _spawn(self, host, command):
+        """Its control groups lie below those of whoever first starts it, and so within their limits."""
+        state = self.dir / host
+        state.mkdir(exist_ok=True)
+        if not self._groups(host):
+            ours = (line.split(":", 2) for line in _words(Path("/proc/self/cgroup")))
+            (state / "cgroups").write_text("".join("/sys/fs/cgroup/%s%s/%s-%s\n" % (kind.removeprefix("name="), path, self.name, host)
+                                                   for _, kind, path in ours if kind))
+        for group in self._groups(host):
+            group.mkdir(exist_ok=True)
+            for name in ("cpuset.cpus", "cpuset.mems"):
+                if (group / name).exists():
+                    (group / name).write_text((group.parent / name).read_text())
+        join = 'while read -r group; do echo $$ >"$group/cgroup.procs"; done <cgroups; exec "$@"'
+        with open(state / "host.log", "a") as log:
+            child = subprocess.Popen(["sh", "-ec", join, "sh", *command], cwd=state, env={"PATH": PATH}, stdin=subprocess.DEVNULL, stdout=log,
+                                     stderr=log, start_new_session=True)
+        (state / "pid").write_text(str(child.pid))
+        wait_for("%s has started" % host, lambda: self._pid(host))
+
+    def _groups(self, host):
+        return [Path(word) for word in _words(self.dir / host / "cgroups")]
+
+    def _group(self, host):
+        return next(group for group in self._groups(host) if group.is_relative_to("/sys/fs/cgroup/pids"))
+
+    def _pid(self, host):
+        """None unless the recorded process is still that host's."""
+        return next((int(pid) for pid in _words(self.dir / host / "pid") if pid in _words(self._group(host) / "cgroup.procs")), None)
+
+    def _off(self, host):
+        self._ip("lan", "link delete " + host, check=False)  # first, so that no connection is closed properly
+        if pid := self._pid(host):
+            os.kill(pid, signal.SIGKILL)
+        for group in filter(Path.exists, self._groups(host)):
+            wait_for("%s is empty" % group, lambda: run("find", group, "-depth", "-type", "d", "-delete", check=False).returncode == 0, 120, 0.2)
+        if os.path.exists(self._namespace(host)):
+            run("ip", "netns", "delete", "%s-%s" % (self.name, host))
+
+
+def _words(path):
+    """Of a file that may vanish at any moment."""
+    try:
+        return path.read_text().split()
+    except OSError:
+        return []
