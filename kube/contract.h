@@ -4,8 +4,8 @@
  * They never connect to each other. Three JSON documents pass through the API server:
  *
  * The spec (KUBE_SPEC_FILE) is fixed for a pod's life. It has these fields of the resource's spec, as the API
- * server defaulted them: engine, raftConfig, settings, application, backup and, until the cluster has served
- * once, restore. An arbiter's has only raftConfig.
+ * server defaulted them: engine, raftConfig, settings, application, backup and, if the plan says so,
+ * restore. An arbiter's has only raftConfig.
  *
  * The plan (KUBE_PLAN_FILE, from the ConfigMap NAME-plan) changes while pods run:
  *   formation  1, and one more each time the user has the group formed again. A volume whose Raft state is
@@ -13,6 +13,7 @@
  *   formed     false: the pods form the group. true: an empty volume may only join it.
  *   size       the number of database pods, NAME-0 and so on; any number up to 7 while it is scaled
  *   arbiter    whether NAME-arbiter-0 exists
+ *   restore    no volume has data, and NAME-0 is to restore the backup
  *   order      {verb: add|remove|replace|switchover, node, id, term}, for the leader of that term. `id` is
  *              the identity to admit; a switchover's `node` may be "".
  *

@@ -1,0 +1,209 @@
+#include "kube/operator/changes.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/status/json.h"
+#include "kube/api/client.h"
+#include "kube/operator/plan.h"
+#include "kube/operator/render.h"
+
+json_t *changes_event(bool warning, const char *reason, const char *message)
+{
+    return json_pack("{s:s s:s s:o}", "type", warning ? "Warning" : "Normal", "reason", reason, "message",
+                     text_to_json(message));
+}
+
+/* Takes `body`, and returns the change. */
+static json_t *add(json_t *changes, enum api_verb verb, const json_t *object, json_t *body)
+{
+    json_t *change = json_pack("{s:i s:s s:s s:o}", "verb", (int)verb, "kind", object_text(object, "kind"),
+                               "name", object_name(object), "body", body);
+
+    json_array_append_new(changes, change);
+    return change;
+}
+
+static json_t *add_patch(json_t *changes, const json_t *object, const char *path, json_t *value)
+{
+    json_t *patch = object_pick(object, "metadata.resourceVersion");
+
+    object_put(patch, path, value);
+    return add(changes, API_MERGE, object, patch);
+}
+
+static json_t *delete_options(const json_t *object, const char *propagation)
+{
+    return json_pack("{s:{s:s} s:s}", "preconditions", "uid", object_text(object, "metadata.uid"),
+                     "propagationPolicy", propagation);
+}
+
+/* It goes before anything is done, and also if it is refused: it must not lie in wait for a later accident. */
+static void consume_reform(const struct cluster *cluster, json_t *changes)
+{
+    const char *obstacle = plan_reform_obstacle(cluster);
+    char text[SENTENCE_BYTES] = "forming the cluster again from the volumes that are left";
+
+    if (!object_annotation(cluster->resource, KUBE_REFORM)[0] || cluster->warming)
+        return;
+    if (obstacle)
+        snprintf(text, sizeof text, "the annotation " KUBE_REFORM " was ignored: %s", obstacle);
+    object_put(add_patch(changes, cluster->resource, "metadata.annotations", json_pack("{s:n}", KUBE_REFORM)),
+               "event", changes_event(true, obstacle ? "ReformRefused" : "Reforming", text));
+}
+
+static void mark_claim(const struct cluster *cluster, const struct seat *seat, json_t *changes)
+{
+    long long formation = object_number(cluster->plan, "formation");
+    bool marked = seat_has_joined(seat) && atoll(object_annotation(seat->claim, KUBE_FORMATION)) == formation;
+    bool joined = seat->member && !seat->joiner && !object_is_terminating(seat->pod) &&
+                  (seat->arbiter ? seat_is_well(seat) : object_flag(seat->report, "member"));
+    bool left = cluster->led && !seat->member && !object_text(cluster->report, "changing")[0];
+
+    if (seat->claim && !object_is_terminating(seat->claim) &&
+        (joined ? !marked : left && seat_has_joined(seat)))
+        add_patch(changes, seat->claim, "metadata.annotations",
+                  json_pack("{s:o s:s}", KUBE_FORMATION, json_sprintf("%lld", formation), KUBE_JOINED,
+                            joined ? "true" : "false"));
+}
+
+static bool has_address(const struct cluster *cluster, const char *address)
+{
+    FOR_SEATS (seat, cluster)
+        if (object_is(seat->pod, "status.podIP", address))
+            return true;
+    return false;
+}
+
+/* Without a primary nobody else takes a deleted pod's address out, and Kubernetes will give it to another pod.
+ * This waits until no pod is ready, so that it never gets in the way of a failover. */
+static void clear_slice(const struct cluster *cluster, const char *suffix, json_t *changes)
+{
+    const json_t *slice = cluster_object(cluster, "EndpointSlice", suffix);
+    json_auto_t *kept = json_array();
+    json_t *endpoint;
+    size_t i;
+
+    FOR_SEATS (seat, cluster)
+        if (!seat->arbiter && seat_is_ready(seat))
+            return;
+    json_array_foreach (object_at(slice, "endpoints"), i, endpoint)
+        if (has_address(cluster, object_text(endpoint, "addresses.0")))
+            json_array_append(kept, endpoint);
+    if (!cluster_primary(cluster) && cluster_owns(cluster, slice) &&
+        json_array_size(kept) < json_array_size(object_at(slice, "endpoints")))
+        add_patch(changes, slice, "endpoints", json_incref(kept));
+}
+
+static json_t *find_existing(const struct cluster *cluster, const json_t *object)
+{
+    return json_object_get(object_at(cluster->objects, object_text(object, "kind")), object_name(object));
+}
+
+static bool differs(const json_t *existing, const json_t *wanted)
+{
+    return strcmp(object_annotation(existing, KUBE_DIGEST), object_annotation(wanted, KUBE_DIGEST)) != 0 ||
+           object_number(existing, "spec.replicas") != object_number(wanted, "spec.replicas");
+}
+
+static void write_objects(const struct cluster *cluster, const json_t *wanted, json_t *event, bool refresh,
+                          json_t *changes)
+{
+    json_t *object;
+    size_t i;
+
+    json_array_foreach (wanted, i, object) {
+        const json_t *existing = find_existing(cluster, object);
+        json_t *change;
+
+        if (object_is_terminating(existing) || (!refresh && !differs(existing, object)))
+            continue;
+        change = add(changes, API_APPLY, object, json_incref(object));
+        if (object_at(object, "data.plan")) {
+            object_put(object, "metadata.resourceVersion",
+                       json_incref(object_at(existing, "metadata.resourceVersion")));
+            object_put(change, "event", json_incref(event));
+        }
+    }
+}
+
+static bool is_wanted(const struct cluster *cluster, const json_t *wanted, const json_t *existing)
+{
+    for (size_t i = 0; i < json_array_size(wanted); i++)
+        if (find_existing(cluster, json_array_get(wanted, i)) == existing)
+            return true;
+    return false;
+}
+
+static void delete_objects(const struct cluster *cluster, const json_t *wanted, json_t *changes)
+{
+    const char *kind, *name;
+    json_t *objects, *object;
+
+    json_object_foreach (cluster->objects, kind, objects)
+        json_object_foreach (objects, name, object)
+            if (cluster_owns(cluster, object) && object_annotation(object, KUBE_DIGEST)[0] &&
+                !object_is_terminating(object) && !is_wanted(cluster, wanted, object))
+                add(changes, API_DELETE, object, delete_options(object, "Background"));
+}
+
+static bool is_settled(const json_t *set)
+{
+    return set && !object_is_terminating(set) &&
+           object_number(set, "status.observedGeneration") == object_number(set, "metadata.generation");
+}
+
+/* An eviction respects the disruption budget, so it never coincides with a drain. */
+static void restart(const struct cluster *cluster, const struct next *next, json_t *changes)
+{
+    const struct seat *seat = next->seat;
+    json_t *change;
+
+    if (!is_settled(cluster_object(cluster, "StatefulSet", seat->arbiter ? "-arbiter" : "")))
+        return;
+    change = add(changes, API_CREATE, seat->pod,
+                 json_pack("{s:s s:s s:{s:s} s:o}", "apiVersion", "policy/v1", "kind", "Eviction", "metadata",
+                           "name", seat->name, "deleteOptions", delete_options(seat->pod, "Background")));
+    object_put(change, "name", json_sprintf("%s/eviction", seat->name));
+    object_put(change, "event", changes_event(false, next->reason, next->message));
+}
+
+static void grow_volumes(const struct cluster *cluster, json_t *changes)
+{
+    static const char request[] = "spec.resources.requests.storage";
+    const json_t *set = cluster_object(cluster, "StatefulSet", "");
+    double size = object_quantity(cluster->spec, "storage.size") - 1; /* the API server rounds fractions */
+
+    /* Its template for claims cannot be changed, so it is made again around its running pods. */
+    if (json_array_size(changes) == 0 && is_settled(set) && object_quantity(set, SET_VOLUME_SIZE) < size)
+        object_put(add(changes, API_DELETE, set, delete_options(set, "Orphan")), "event",
+                   changes_event(false, "GrowingVolumes", "asking for larger volumes"));
+    FOR_SEATS (seat, cluster)
+        if (!seat->arbiter && seat_is_wanted(seat, cluster) &&
+            object_is(seat->claim, "status.phase", "Bound") && object_quantity(seat->claim, request) < size &&
+            object_quantity(seat->claim, "status.capacity.storage") < size)
+            add_patch(changes, seat->claim, request, json_incref(object_at(cluster->spec, "storage.size")));
+}
+
+json_t *changes_list(const struct cluster *cluster, json_t *plan, const struct next *next, bool refresh)
+{
+    const json_t *order = object_at(plan, "order");
+    json_auto_t *wanted = render_objects(cluster, plan);
+    json_auto_t *event = NULL;
+    json_t *changes = json_array();
+
+    if (order && !json_equal(order, object_at(cluster->plan, "order")))
+        event = changes_event(false, next->reason, next->message);
+    consume_reform(cluster, changes);
+    FOR_SEATS (seat, cluster)
+        mark_claim(cluster, seat, changes);
+    write_objects(cluster, wanted, event, refresh, changes);
+    delete_objects(cluster, wanted, changes);
+    clear_slice(cluster, "-primary", changes);
+    clear_slice(cluster, "-replicas", changes);
+    /* Only once all that the new pod needs is in place. */
+    if (next->verb == NEXT_RESTART && json_array_size(changes) == 0)
+        restart(cluster, next, changes);
+    grow_volumes(cluster, changes);
+    return changes;
+}

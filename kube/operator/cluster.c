@@ -1,0 +1,208 @@
+#include "kube/operator/cluster.h"
+
+#include <string.h>
+
+#include "common/base/text.h"
+
+#define US_PER_S 1000000ll
+
+json_t *cluster_object(const struct cluster *cluster, const char *kind, const char *suffix)
+{
+    char name[2 * KUBE_NAME_BYTES];
+
+    snprintf(name, sizeof name, "%s%s", cluster->name, suffix);
+    return json_object_get(object_at(cluster->objects, kind), name);
+}
+
+bool cluster_owns(const struct cluster *cluster, const json_t *object)
+{
+    return object_find(object_at(object, "metadata.ownerReferences"), "uid",
+                       object_text(cluster->resource, "metadata.uid")) != NULL;
+}
+
+/* Another resource of this name may own it: one of the other kind, or one that was just deleted. */
+static json_t *read_document(const struct cluster *cluster, const char *suffix, const char *key)
+{
+    const json_t *map = cluster_object(cluster, "ConfigMap", suffix);
+
+    if (object_at(map, "metadata.ownerReferences") && !cluster_owns(cluster, map))
+        return NULL;
+    return json_loads(object_text(object_at(map, "data"), key), 0, NULL);
+}
+
+static bool is_before(const struct cluster *cluster, const json_t *memory, const char *deadline)
+{
+    return (long long)cluster->now_us < object_number(memory, deadline);
+}
+
+static json_t *deadline_in(const struct cluster *cluster, unsigned seconds)
+{
+    return json_integer((long long)cluster->now_us + seconds * US_PER_S);
+}
+
+/* By when this program saw it change, since the nodes' clocks may differ. */
+static bool is_fresh(const struct cluster *cluster, const struct seat *seat)
+{
+    json_t *seen = json_object_get(cluster->memory, seat->name);
+    long long sequence = object_number(seat->report, "sequence");
+
+    if (!seen)
+        json_object_set_new(cluster->memory, seat->name, seen = json_object());
+    else if (object_number(seen, "sequence") != sequence)
+        object_put(seen, "until", deadline_in(cluster, REPORT_FRESH_S));
+    object_put(seen, "sequence", json_integer(sequence));
+    return is_before(cluster, seen, "until");
+}
+
+static long long rank(const json_t *report)
+{
+    if (!object_at(report, "summary"))
+        return -1;
+    return object_number(report, "term") * 2 + object_flag(report, "leads");
+}
+
+static void read_seat(struct cluster *cluster, struct seat *seat)
+{
+    char claim[2 * KUBE_NAME_BYTES];
+
+    if (seat->arbiter)
+        snprintf(seat->name, sizeof seat->name, "%s" KUBE_ARBITER_SUFFIX, cluster->name);
+    else
+        snprintf(seat->name, sizeof seat->name, "%s-%u", cluster->name, seat->ordinal);
+    snprintf(claim, sizeof claim, "data-%s", seat->name);
+    seat->pod = json_object_get(object_at(cluster->objects, "Pod"), seat->name);
+    seat->claim = json_object_get(object_at(cluster->objects, "PersistentVolumeClaim"), claim);
+    seat->report = read_document(cluster, "-reports", seat->name);
+    if (!seat->pod || !object_is(seat->report, "uid", object_text(seat->pod, "metadata.uid")))
+        json_decrefp(&seat->report);
+    if (is_fresh(cluster, seat) && rank(seat->report) > rank(cluster->report) &&
+        object_number(seat->report, "formation") == object_number(cluster->plan, "formation"))
+        cluster->report = seat->report;
+}
+
+void cluster_read(struct cluster *cluster)
+{
+    cluster->name = object_name(cluster->resource);
+    cluster->namespace = object_text(cluster->resource, "metadata.namespace");
+    cluster->spec = object_at(cluster->resource, "spec");
+    cluster->plan = read_document(cluster, "-plan", "plan");
+    cluster->report = NULL;
+    for (unsigned i = 0; i < SEATS; i++) {
+        cluster->seats[i] = (struct seat){.arbiter = i == KUBE_PODS_MAX, .ordinal = i % KUBE_PODS_MAX};
+        read_seat(cluster, &cluster->seats[i]);
+    }
+    cluster->led = object_flag(cluster->report, "leads");
+    for (struct seat *seat = cluster->seats; cluster->led && seat < cluster->seats + SEATS; seat++) {
+        seat->member = object_find(object_at(cluster->report, "members"), "name", seat->name);
+        seat->joiner = object_find(object_at(cluster->report, "joiners"), "name", seat->name);
+    }
+    if (!object_at(cluster->memory, "warm")) {
+        object_put(cluster->memory, "warm", deadline_in(cluster, cluster->plan ? REPORT_FRESH_S : 0));
+        object_put(cluster->memory, "figures",
+                   json_incref(object_at(cluster_object(cluster, "ConfigMap", "-raft-metrics"), "data")));
+    }
+    cluster->warming = !cluster->led && is_before(cluster, cluster->memory, "warm");
+    if (!cluster->warming && !is_before(cluster, cluster->memory, "figuresUntil")) {
+        json_object_del(cluster->memory, "figures");
+        object_put(cluster->memory, "figures", json_incref(object_at(cluster->report, "figures")));
+        object_put(cluster->memory, "figuresUntil", deadline_in(cluster, FIGURES_PACE_S));
+    }
+}
+
+void cluster_free(struct cluster *cluster)
+{
+    json_decrefp(&cluster->plan);
+    for (unsigned i = 0; i < SEATS; i++)
+        json_decrefp(&cluster->seats[i].report);
+}
+
+const struct seat *cluster_primary(const struct cluster *cluster)
+{
+    FOR_SEATS (seat, cluster)
+        if (seat->report == cluster->report && object_flag(seat->report, "serving"))
+            return seat;
+    return NULL;
+}
+
+bool seat_is_wanted(const struct seat *seat, const struct cluster *cluster)
+{
+    long long replicas = object_number(cluster->spec, "replicas");
+
+    return seat->arbiter ? replicas == 2 : seat->ordinal < replicas;
+}
+
+bool seat_is_planned(const struct seat *seat, const json_t *plan)
+{
+    return seat->arbiter ? object_flag(plan, "arbiter") : seat->ordinal < object_number(plan, "size");
+}
+
+bool seat_has_joined(const struct seat *seat)
+{
+    return strcmp(object_annotation(seat->claim, KUBE_JOINED), "true") == 0 &&
+           !object_is_terminating(seat->claim);
+}
+
+static const json_t *container_of(const struct seat *seat)
+{
+    return object_find(object_at(seat->pod, "status.containerStatuses"), "name", "database");
+}
+
+bool seat_is_running(const struct seat *seat)
+{
+    return object_at(container_of(seat), "state.running") != NULL;
+}
+
+bool seat_is_ready(const struct seat *seat)
+{
+    return object_is(object_condition(seat->pod, "Ready"), "status", "True") &&
+           !object_is_terminating(seat->pod);
+}
+
+bool seat_is_well(const struct seat *seat)
+{
+    return seat_is_ready(seat) && object_flag(seat->member, "well");
+}
+
+static const char *first_text(const json_t *container)
+{
+    static const char *const paths[] = {"state.terminated.message",     "state.terminated.reason",
+                                        "lastState.terminated.message", "lastState.terminated.reason",
+                                        "state.waiting.message",        "state.waiting.reason"};
+
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
+        if (object_text(container, paths[i])[0])
+            return object_text(container, paths[i]);
+    return "the pod is starting";
+}
+
+static const char *find_trouble(const struct seat *seat)
+{
+    const json_t *scheduled = object_condition(seat->pod, "PodScheduled");
+    const json_t *init =
+        object_find(object_at(seat->pod, "status.initContainerStatuses"), "name", "programs");
+
+    if (!seat->pod)
+        return "the pod does not exist; if that lasts, run kubectl describe statefulset";
+    if (object_is_terminating(seat->pod))
+        return "the pod is terminating";
+    if (object_is(scheduled, "status", "False"))
+        return object_text(scheduled, "message");
+    if (!seat_is_running(seat))
+        return first_text(object_flag(init, "ready") ? container_of(seat) : init);
+    if (object_at(seat->report, "notes.start"))
+        return object_text(seat->report, "notes.start");
+    if (object_is_terminating(seat->claim))
+        return "its claim was deleted, so its data is lost when the pod ends";
+    if (seat->member && seat->joiner && seat_has_joined(seat))
+        return "its volume has lost the member's identity; to replace it, delete its claim and its pod";
+    return "";
+}
+
+bool seat_append_trouble(const struct seat *seat, char text[SENTENCE_BYTES])
+{
+    const char *trouble = find_trouble(seat);
+
+    if (trouble[0] && !strstr(text, trouble))
+        text_append(text, SENTENCE_BYTES, "%s%s: %s", text[0] ? "; " : "", seat->name, trouble);
+    return trouble[0];
+}

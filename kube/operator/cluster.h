@@ -1,0 +1,74 @@
+/* cluster.h - all that the operator knows of one cluster at one moment. Pure, as are the plan, the objects,
+ * the next step and the status that follow from it. No step is remembered, so the operator may stop anywhere. */
+#ifndef MHA_KUBE_OPERATOR_CLUSTER_H
+#define MHA_KUBE_OPERATOR_CLUSTER_H
+
+#include <stdint.h>
+
+#include "kube/api/object.h"
+#include "kube/contract.h"
+
+#define REPORT_FRESH_S 15
+#define FIGURES_PACE_S 10
+#define SEATS (KUBE_PODS_MAX + 1) /* the last is the arbiter's */
+#define SENTENCE_BYTES 1024
+
+/* Annotations */
+#define KUBE_DIGEST KUBE_GROUP "/digest"     /* of an object as it was rendered */
+#define KUBE_REVISION KUBE_GROUP "/revision" /* of the user's choices that a pod was started with */
+#define KUBE_FOUNDING KUBE_GROUP "/founding" /* of the plan by which a pod would form the group */
+#define KUBE_PINNED KUBE_GROUP "/programs"   /* a pod's programs' image, before any webhook rewrote it */
+#define KUBE_JOINED KUBE_GROUP "/joined"     /* a claim is a member's ("true") or was one's ("false") */
+#define KUBE_REFORM KUBE_GROUP "/reform"     /* on the resource: the user's word */
+
+/* A place that a member could have. Any of the objects may be NULL. */
+struct seat {
+    char name[KUBE_NAME_BYTES];
+    bool arbiter;
+    unsigned ordinal;
+    json_t *pod, *claim;
+    json_t *report;          /* this very pod's, of any age */
+    json_t *member, *joiner; /* its entries in the leader's report */
+};
+
+struct cluster {
+    /* The caller fills these in, and keeps owning them. */
+    json_t *resource;
+    json_t *objects; /* {KIND: {NAME: object}} */
+    json_t *memory;  /* kept from call to call, {} at first; it holds only the ages of reports and figures */
+    const char *programs_image, *family;
+    uint64_t now_us;
+    const char *wall_time; /* RFC 3339 */
+
+    const char *name, *namespace;
+    json_t *spec;
+    json_t *plan;   /* as stored; NULL: none yet */
+    json_t *report; /* the best-informed fresh one; NULL: none */
+    bool led;       /* it is a leader's */
+    bool warming;   /* there is none, but the operator has only just begun to look */
+    struct seat seats[SEATS];
+};
+
+#define FOR_SEATS(seat, cluster) \
+    for (const struct seat *seat = (cluster)->seats; seat < (cluster)->seats + SEATS; seat++)
+
+void cluster_read(struct cluster *cluster);
+void cluster_free(struct cluster *cluster);
+/* The object of that kind whose name is the cluster's plus `suffix`; NULL: none. */
+json_t *cluster_object(const struct cluster *cluster, const char *kind, const char *suffix);
+bool cluster_owns(const struct cluster *cluster, const json_t *object);
+/* The one that clients can write to; NULL: none is known. */
+const struct seat *cluster_primary(const struct cluster *cluster);
+
+bool seat_is_wanted(const struct seat *seat, const struct cluster *cluster);
+bool seat_is_planned(const struct seat *seat, const json_t *plan);
+/* Its volume has been a member's, and has not been removed from the group or deleted. */
+bool seat_has_joined(const struct seat *seat);
+bool seat_is_running(const struct seat *seat);
+bool seat_is_ready(const struct seat *seat);
+/* Ready, and in the leader's eyes too. */
+bool seat_is_well(const struct seat *seat);
+/* What Kubernetes or the pod itself says is wrong, appended to the sentence. false: nothing. */
+bool seat_append_trouble(const struct seat *seat, char text[SENTENCE_BYTES]);
+
+#endif

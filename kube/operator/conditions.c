@@ -1,0 +1,195 @@
+#include "kube/operator/conditions.h"
+
+#include <string.h>
+
+#include "common/base/text.h"
+#include "common/status/json.h"
+#include "kube/operator/changes.h"
+#include "kube/operator/plan.h"
+
+struct verdict {
+    const char *status, *reason;
+    char message[SENTENCE_BYTES];
+};
+
+static struct verdict verdict_of(const char *status, const char *reason, const char *message)
+{
+    struct verdict verdict = {.status = status, .reason = reason};
+
+    snprintf(verdict.message, sizeof verdict.message, "%s", message);
+    return verdict;
+}
+
+static void append(struct verdict *verdict, const char *more)
+{
+    if (more[0])
+        text_append(verdict->message, SENTENCE_BYTES, "%s%s", verdict->message[0] ? "; " : "", more);
+}
+
+static struct verdict with_troubles(const struct cluster *cluster, struct verdict verdict)
+{
+    FOR_SEATS (seat, cluster)
+        if (seat_is_planned(seat, cluster->plan))
+            seat_append_trouble(seat, verdict.message);
+    return verdict;
+}
+
+static struct verdict unknown(void)
+{
+    return verdict_of("Unknown", "NoReport", "there is no current report from a leader");
+}
+
+static struct verdict judge_ready(const struct cluster *cluster, const json_t *plan, const char *failure)
+{
+    const struct seat *primary = cluster_primary(cluster);
+    const json_t *report = cluster->report, *slice = cluster_object(cluster, "EndpointSlice", "-primary");
+    struct verdict verdict = verdict_of("False", "MajorityLost", "");
+
+    if (!cluster->plan || !object_flag(plan, "formed"))
+        return failure[0] ? verdict_of("False", "Refused", failure)
+                          : with_troubles(cluster,
+                                          verdict_of("False", "Starting", "the cluster has not formed yet"));
+    if (plan_majority_is_lost(cluster)) {
+        snprintf(
+            verdict.message, sizeof verdict.message,
+            "too few of the members' volumes are left for a quorum. To go on with the data that is left, if "
+            "any: kubectl annotate -n %s %s %s " KUBE_REFORM "=" PLAN_REFORM_WORD,
+            cluster->namespace, object_text(cluster->resource, "kind"), cluster->name);
+        return with_troubles(cluster, verdict);
+    }
+    if (!primary)
+        return with_troubles(
+            cluster, report ? verdict_of("False", "NoPrimary", object_text(report, "summary")) : unknown());
+    if (!object_is(slice, "endpoints.0.addresses.0", object_text(primary->pod, "status.podIP")) ||
+        !object_at(slice, "endpoints.0")) {
+        verdict = verdict_of("False", "ServiceBehind", "the Service does not lead to the primary");
+        append(&verdict, object_text(report, "notes.service"));
+        return verdict;
+    }
+    if (object_at(report, "notes.application"))
+        return verdict_of("False", "NoApplicationAccount", object_text(report, "notes.application"));
+    return verdict_of("True", "Serving", object_text(report, "summary"));
+}
+
+static struct verdict judge_redundant(const struct cluster *cluster)
+{
+    struct verdict verdict = with_troubles(
+        cluster, verdict_of("False", "NotRedundant", object_text(cluster->report, "redundancyLost")));
+    int spare = -1;
+
+    if (!cluster->report)
+        return unknown();
+    /* Kubernetes may know of a loss before the leader has reported it. */
+    FOR_SEATS (seat, cluster)
+        if (seat->member)
+            spare += seat_is_ready(seat) && !object_is_terminating(seat->claim) ? 1 : -1;
+    if (object_flag(cluster->report, "redundant") && cluster_primary(cluster) && spare >= 2)
+        return verdict_of("True", "Redundant", "any one pod can fail");
+    append(&verdict, verdict.message[0] ? "" : "not all pods are ready");
+    return verdict;
+}
+
+static struct verdict judge_up_to_date(const struct cluster *cluster, const struct next *next,
+                                       const char *failure)
+{
+    struct verdict verdict = verdict_of("False", next->reason, next->message);
+
+    if (failure[0])
+        return verdict_of("False", "Refused", failure);
+    if (!next->reason && object_at(cluster->report, "notes.service"))
+        return verdict_of("False", "ServiceBehind", object_text(cluster->report, "notes.service"));
+    if (!next->reason)
+        return verdict_of("True", "UpToDate", "all pods run as the spec says");
+    append(&verdict, object_text(cluster->report, "notes.order"));
+    return with_troubles(cluster, verdict);
+}
+
+static struct verdict judge_backups(const struct cluster *cluster)
+{
+    const json_t *backup = object_at(cluster->report, "backup");
+
+    if (!object_at(cluster->spec, "backup"))
+        return verdict_of("False", "NotConfigured", "there are no backups; set spec.backup");
+    FOR_SEATS (seat, cluster)
+        if (object_at(seat->report, "notes.backup"))
+            return verdict_of("False", "NotRunning", object_text(seat->report, "notes.backup"));
+    if (!cluster->report)
+        return unknown();
+    if (!backup)
+        return with_troubles(cluster, verdict_of("False", "NotRunning", "no pod makes backups yet"));
+    return object_flag(backup, "ok") ? verdict_of("True", "BackedUp", object_text(backup, "message"))
+                                     : verdict_of("False", "NotBackedUp", object_text(backup, "message"));
+}
+
+static json_t *make_condition(const struct cluster *cluster, const char *type, struct verdict verdict)
+{
+    const json_t *old = object_condition(cluster->resource, type);
+
+    return json_pack("{s:s s:s s:s s:o s:s s:I}", "type", type, "status", verdict.status, "reason",
+                     verdict.reason, "message", text_to_json(verdict.message), "lastTransitionTime",
+                     object_is(old, "status", verdict.status) ? object_text(old, "lastTransitionTime")
+                                                              : cluster->wall_time,
+                     "observedGeneration", object_number(cluster->resource, "metadata.generation"));
+}
+
+json_t *conditions_status(const struct cluster *cluster, const json_t *plan, const struct next *next,
+                          const char *failure)
+{
+    const struct seat *primary = cluster_primary(cluster);
+    json_t *status = object_pick(plan, "programsImage"), *readers = json_array(), *members = json_array();
+    int pods = 0, ready = 0;
+
+    FOR_SEATS (seat, cluster) {
+        pods += cluster->plan && !seat->arbiter && seat->pod;
+        ready += cluster->plan && !seat->arbiter && seat_is_ready(seat);
+        if (object_find(object_at(cluster->report, "members"), "name", seat->name))
+            json_array_append_new(members, json_string(seat->name));
+        if (object_flag(seat->member, "reader"))
+            json_array_append_new(readers, json_string(seat->name));
+    }
+    object_put(status, "observedGeneration",
+               json_incref(object_at(cluster->resource, "metadata.generation")));
+    object_put(status, "master", primary ? json_string(primary->name) : NULL);
+    object_put(status, "slaves", readers);
+    object_put(status, "raftLeader", cluster->led ? json_incref(object_at(cluster->report, "leader")) : NULL);
+    object_put(status, "raftNodes", members);
+    object_put(status, "epoch",
+               json_incref(primary ? object_at(cluster->report, "epoch")
+                                   : object_at(cluster->resource, "status.epoch")));
+    object_put(status, "replicas", json_integer(pods));
+    object_put(status, "readyReplicas", json_integer(ready));
+    object_put(status, "selector",
+               json_sprintf(KUBE_CLUSTER_LABEL "=%s," KUBE_GROUP "/member=database", cluster->name));
+    object_put(status, "conditions",
+               json_pack("[o o o o]", make_condition(cluster, "Ready", judge_ready(cluster, plan, failure)),
+                         make_condition(cluster, "Redundant", judge_redundant(cluster)),
+                         make_condition(cluster, "UpToDate", judge_up_to_date(cluster, next, failure)),
+                         make_condition(cluster, "BackedUp", judge_backups(cluster))));
+    return status;
+}
+
+json_t *conditions_events(const struct cluster *cluster, const json_t *status)
+{
+    json_t *events = json_array(), *condition;
+    char text[SENTENCE_BYTES];
+    size_t i;
+
+    if (object_number(status, "epoch") != object_number(cluster->resource, "status.epoch")) {
+        snprintf(text, sizeof text, "%s is the primary, in epoch %lld", object_text(status, "master"),
+                 object_number(status, "epoch"));
+        json_array_append_new(events, changes_event(false, "NewPrimary", text));
+    }
+    json_array_foreach (object_at(status, "conditions"), i, condition) {
+        const json_t *old = object_condition(cluster->resource, object_text(condition, "type"));
+        bool good = object_is(condition, "status", "True"),
+             routine = object_is(condition, "type", "UpToDate");
+        bool refused =
+            routine && object_is(condition, "reason", "Refused") && !object_is(old, "reason", "Refused");
+
+        /* The steps of an update have Events of their own. */
+        if (refused || (good != object_is(old, "status", "True") && (good || !routine)))
+            json_array_append_new(events, changes_event(!good, object_text(condition, "reason"),
+                                                        object_text(condition, "message")));
+    }
+    return events;
+}

@@ -1,0 +1,23 @@
+/* next.h - the one thing that brings the members closer to the spec. Pure.
+ *
+ * Members are admitted before any is removed, and pods are updated after that: one at a time, the primary
+ * last. The agents check every order themselves, and none can force a failover. */
+#ifndef MHA_KUBE_OPERATOR_NEXT_H
+#define MHA_KUBE_OPERATOR_NEXT_H
+
+#include "kube/operator/cluster.h"
+
+enum next_verb { NEXT_WAIT, NEXT_RESTART, NEXT_ADD, NEXT_REPLACE, NEXT_REMOVE, NEXT_SWITCHOVER };
+
+struct next {
+    enum next_verb verb;
+    const struct seat *seat; /* of a switchover its target, or NULL for the best one */
+    const char *reason;      /* for the condition UpToDate and the Event; NULL: nothing is left to do */
+    char message[SENTENCE_BYTES];
+};
+
+void next_choose(const struct cluster *cluster, const json_t *plan, struct next *out);
+/* The plan's order, new. NULL: the leader has nothing to do. */
+json_t *next_order(const struct cluster *cluster, const struct next *next);
+
+#endif

@@ -1,0 +1,87 @@
+#include "kube/operator/plan.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+bool plan_majority_is_lost(const struct cluster *cluster)
+{
+    int balance = 0;
+
+    FOR_SEATS (seat, cluster)
+        if (seat_is_planned(seat, cluster->plan))
+            balance += seat_has_joined(seat) || object_flag(seat->report, "member") ? 1 : -1;
+    return object_flag(cluster->plan, "formed") && !cluster->led && balance <= 0;
+}
+
+const char *plan_reform_obstacle(const struct cluster *cluster)
+{
+    if (strcmp(object_annotation(cluster->resource, KUBE_REFORM), PLAN_REFORM_WORD) != 0)
+        return "its value must be " PLAN_REFORM_WORD;
+    if (cluster->warming || !plan_majority_is_lost(cluster))
+        return "most members still have their volumes; first delete the claims and pods of those that are "
+               "lost";
+    FOR_SEATS (seat, cluster)
+        if (!seat->arbiter && seat_has_joined(seat) && !seat_is_wanted(seat, cluster))
+            return "a surviving volume would be left out; raise spec.replicas first";
+    return NULL;
+}
+
+/* A cluster keeps its programs when the operator is upgraded. */
+static const char *choose_programs(const struct cluster *cluster)
+{
+    const char *const choices[] = {
+        object_text(cluster->spec, "programsImage"), object_text(cluster->plan, "programsImage"),
+        object_annotation(object_at(cluster_object(cluster, "StatefulSet", ""), "spec.template"),
+                          KUBE_PINNED)};
+
+    for (size_t i = 0; i < sizeof choices / sizeof choices[0]; i++)
+        if (choices[i][0])
+            return choices[i];
+    return cluster->programs_image;
+}
+
+/* The last formation that is known to have succeeded; 0: none. */
+static long long last_formed(const struct cluster *cluster)
+{
+    long long formation =
+        object_flag(cluster->plan, "formed") ? object_number(cluster->plan, "formation") : 0;
+
+    FOR_SEATS (seat, cluster) {
+        if (!object_is_terminating(seat->claim))
+            formation = MAX(formation, atoll(object_annotation(seat->claim, KUBE_FORMATION)));
+        if (object_flag(seat->report, "member") && !object_is_terminating(seat->pod))
+            formation = MAX(formation, object_number(seat->report, "formation"));
+    }
+    return formation;
+}
+
+/* A pod goes only after the leader has said that it is no member. */
+static bool needs_pod(const struct cluster *cluster, const struct seat *seat, bool formed)
+{
+    if (seat_is_wanted(seat, cluster) || !formed)
+        return seat_is_wanted(seat, cluster);
+    if (cluster->led && !object_text(cluster->report, "changing")[0])
+        return seat->member != NULL;
+    return seat->member || seat_is_planned(seat, cluster->plan) || seat_has_joined(seat);
+}
+
+json_t *plan_make(const struct cluster *cluster)
+{
+    long long succeeded = last_formed(cluster);
+    long long formation =
+        MAX(MAX(succeeded, 1), object_number(cluster->plan, "formation")) + !plan_reform_obstacle(cluster);
+    bool formed = formation == succeeded, arbiter = false, has_data = formed;
+    unsigned size = 0;
+
+    FOR_SEATS (seat, cluster) {
+        has_data = has_data || (!seat->arbiter && seat_has_joined(seat));
+        if (seat->arbiter)
+            arbiter = needs_pod(cluster, seat, formed);
+        else if (needs_pod(cluster, seat, formed))
+            size = seat->ordinal + 1;
+    }
+    return json_pack("{s:I s:b s:i s:b s:b s:s}", "formation", formation, "formed", formed, "size", (int)size,
+                     "arbiter", arbiter, "restore", !has_data && object_at(cluster->spec, "restore"),
+                     "programsImage", choose_programs(cluster));
+}

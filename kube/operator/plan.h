@@ -1,0 +1,18 @@
+/* plan.h - which pods there should be, and whether they may form a group (contract.h). Pure.
+ *
+ * The claims outlive the resource, and their annotations say enough to make the plan again. */
+#ifndef MHA_KUBE_OPERATOR_PLAN_H
+#define MHA_KUBE_OPERATOR_PLAN_H
+
+#include "kube/operator/cluster.h"
+
+#define PLAN_REFORM_WORD "accept-data-loss"
+
+/* New, without an order. It begins a new formation if the user asks for one and nothing speaks against it. */
+json_t *plan_make(const struct cluster *cluster);
+/* The volumes that are left cannot make a quorum. */
+bool plan_majority_is_lost(const struct cluster *cluster);
+/* Why the group is not formed again now; NULL: it is. */
+const char *plan_reform_obstacle(const struct cluster *cluster);
+
+#endif

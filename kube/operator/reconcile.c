@@ -1,0 +1,139 @@
+#include "kube/operator/reconcile.h"
+
+#include "common/base/log.h"
+#include "common/base/text.h"
+#include "kube/operator/changes.h"
+#include "kube/operator/conditions.h"
+#include "kube/operator/plan.h"
+#include "kube/operator/secrets.h"
+
+#define SETTLE_MS 200 /* for the cache to hear of what was written */
+#define RETRY_MS 2000
+
+static void send_event(struct api_client *api, const struct cluster *cluster, json_t *event)
+{
+    json_t *about = object_pick(object_at(cluster->resource, "metadata"), "name namespace uid");
+    char path[API_PATH_BYTES];
+    struct error err;
+
+    log_info("%s/%s: %s", cluster->namespace, cluster->name, object_text(event, "message"));
+    object_put(about, "apiVersion", json_string(KUBE_GROUP "/v1"));
+    object_put(about, "kind", json_incref(object_at(cluster->resource, "kind")));
+    object_put(event, "involvedObject", about);
+    object_put(event, "metadata.generateName", json_sprintf("%s-", cluster->name));
+    object_put(event, "source.component", json_string("mha4rdb"));
+    object_put(event, "firstTimestamp", json_string(cluster->wall_time));
+    object_put(event, "lastTimestamp", json_string(cluster->wall_time));
+    api_path("Event", cluster->namespace, "", path);
+    if (api_call(api, API_CREATE, path, event, NULL, &err) != ERR_OK)
+        log_warning("%s/%s: cannot write an Event: %s", cluster->namespace, cluster->name, err.text);
+}
+
+static enum error_code write_secret(struct api_client *api, const struct cluster *cluster, json_t *secret,
+                                    const json_t *existing, struct error *err)
+{
+    char path[API_PATH_BYTES];
+    bool in_use = false;
+
+    FOR_SEATS (seat, cluster)
+        in_use = in_use || seat_has_joined(seat) || seat->report;
+    if (secrets_complete(secret, existing, in_use, err) != ERR_OK)
+        return err->code;
+    object_put(secret, "metadata.resourceVersion",
+               json_incref(object_at(existing, "metadata.resourceVersion")));
+    api_path("Secret", cluster->namespace, existing ? object_name(secret) : "", path);
+    return api_call(api, existing ? API_MERGE : API_CREATE, path, secret, NULL, err);
+}
+
+/* Looks first, because the cache has only objects with our label. */
+static enum error_code apply(struct api_client *api, const struct cluster *cluster, const char *path,
+                             json_t *object, struct error *err)
+{
+    json_auto_t *existing = NULL;
+    const json_t *owner;
+
+    if (api_call(api, API_GET, path, NULL, &existing, err) != ERR_OK && api->status != 404)
+        return err->code;
+    if (object_is(object, "kind", "Secret"))
+        return write_secret(api, cluster, object, existing, err);
+    owner = object_at(existing, "metadata.ownerReferences.0");
+    if (owner && !cluster_owns(cluster, existing))
+        return error_set(err, ERR_REFUSED, "it belongs to another resource, the %s %s; choose another name",
+                         object_text(owner, "kind"), object_text(owner, "name"));
+    if (existing && !owner &&
+        !object_is(cluster->resource, "metadata.name", object_label(existing, KUBE_CLUSTER_LABEL)))
+        return error_set(err, ERR_REFUSED,
+                         "it exists and is not this cluster's; delete it, or choose another name");
+    return api_call(api, API_APPLY, path, object, NULL, err);
+}
+
+static enum error_code send_changes(struct api_client *api, const struct cluster *cluster,
+                                    const json_t *changes, struct error *err)
+{
+    json_t *change;
+    size_t i;
+
+    json_array_foreach (changes, i, change) {
+        enum api_verb verb = (enum api_verb)object_number(change, "verb");
+        const char *kind = object_text(change, "kind"), *name = object_text(change, "name");
+        json_t *body = object_at(change, "body");
+        char path[API_PATH_BYTES];
+
+        api_path(kind, cluster->namespace, name, path);
+        if ((verb == API_APPLY ? apply(api, cluster, path, body, err)
+                               : api_call(api, verb, path, body, NULL, err)) != ERR_OK) {
+            if (verb != API_APPLY && api->status == 404) /* the cache lags */
+                err->code = ERR_BUSY;
+            return error_prefix(err, "%s %s", kind, name);
+        }
+        if (object_at(change, "event"))
+            send_event(api, cluster, object_at(change, "event"));
+    }
+    return ERR_OK;
+}
+
+static enum error_code write_status(struct api_client *api, const struct cluster *cluster, json_t *status,
+                                    struct error *err)
+{
+    json_auto_t *events = conditions_events(cluster, status);
+    json_auto_t *body = json_copy(cluster->resource);
+    char path[API_PATH_BYTES];
+
+    if (cluster->warming || json_equal(status, object_at(cluster->resource, "status")))
+        return ERR_OK;
+    object_put(body, "apiVersion", json_string(KUBE_GROUP "/v1"));
+    object_put(body, "status", json_incref(status));
+    api_path(object_text(body, "kind"), cluster->namespace, cluster->name, path);
+    text_append(path, sizeof path, "/status");
+    if (api_call(api, API_REPLACE, path, body, NULL, err) != ERR_OK)
+        return err->code;
+    for (size_t i = 0; i < json_array_size(events); i++)
+        send_event(api, cluster, json_array_get(events, i));
+    return ERR_OK;
+}
+
+unsigned reconcile(struct api_client *api, const struct cluster *cluster, bool refresh)
+{
+    json_auto_t *plan = plan_make(cluster);
+    json_auto_t *changes = NULL;
+    json_auto_t *status = NULL;
+    enum error_code code;
+    struct error err;
+    struct next next;
+
+    next_choose(cluster, plan, &next);
+    object_put(plan, "order", next_order(cluster, &next));
+    changes = changes_list(cluster, plan, &next, refresh);
+    code = send_changes(api, cluster, changes, &err);
+    if (code == ERR_BUSY && api->status != 429)
+        return SETTLE_MS;
+    if (code == ERR_BUSY && next.reason)
+        text_append(next.message, sizeof next.message, "; %s", err.text);
+    status = conditions_status(cluster, plan, &next,
+                               code == ERR_OK || (code == ERR_BUSY && next.reason) ? "" : err.text);
+    if (write_status(api, cluster, status, &err) != ERR_OK && err.code != ERR_BUSY) {
+        log_warning("%s/%s: cannot write the status: %s", cluster->namespace, cluster->name, err.text);
+        return RETRY_MS;
+    }
+    return code == ERR_OK ? SETTLE_MS : RETRY_MS;
+}

@@ -1,0 +1,149 @@
+#include "kube/operator/render.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "kube/api/client.h"
+#include "kube/operator/objects.h"
+#include "kube/operator/template.h"
+
+/* The fields of the spec that restart pods. One that is added here must have no default in the schema. */
+#define TIMING "electionTimeout heartbeatInterval"
+#define RESTART_ALL                                                                                      \
+    "raftConfig.electionTimeout raftConfig.heartbeatInterval imagePullSecrets nodeSelector tolerations " \
+    "affinity antiAffinity priorityClassName podLabels podAnnotations podSecurityContext"
+#define RESTART_DATABASES RESTART_ALL " image resources settings backup"
+
+static json_t *fill(const char *name, const json_t *values)
+{
+    static json_t *templates;
+
+    if (!templates)
+        templates = json_loads(objects_text, 0, NULL);
+    assert(templates);
+    return template_fill(object_at(templates, name), values);
+}
+
+static json_t *make_revision(const struct cluster *cluster, const json_t *plan, bool arbiter)
+{
+    json_auto_t *choices = object_pick(cluster->spec, arbiter ? RESTART_ALL : RESTART_DATABASES);
+
+    object_put(choices, "programsImage", json_incref(object_at(plan, "programsImage")));
+    return object_digest(choices);
+}
+
+static json_t *make_founding(const struct cluster *cluster, const json_t *plan)
+{
+    json_auto_t *choices = object_pick(plan, "formation size arbiter");
+
+    if (object_flag(plan, "restore"))
+        object_put(choices, "restore", json_incref(object_at(cluster->spec, "restore")));
+    return object_flag(plan, "formed") ? NULL : object_digest(choices);
+}
+
+bool render_is_outdated(const struct cluster *cluster, const json_t *plan, const struct seat *seat)
+{
+    json_auto_t *revision = make_revision(cluster, plan, seat->arbiter);
+    json_auto_t *founding = make_founding(cluster, plan);
+
+    if (!seat->pod || !seat_is_planned(seat, plan))
+        return false;
+    if (seat->report && object_number(seat->report, "formation") < object_number(plan, "formation"))
+        return true;
+    return !object_is(revision, "", object_annotation(seat->pod, KUBE_REVISION)) ||
+           (founding && !object_is(founding, "", object_annotation(seat->pod, KUBE_FOUNDING)));
+}
+
+/* Later pods must start though the source's claim is gone, so only the first ones know of it. */
+static void add_restore(json_t *values, const json_t *spec)
+{
+    json_t *restore = json_copy(object_at(spec, "restore"));
+    /* A pod with two volumes of one claim never starts. */
+    bool shared = object_is(restore, "claimName", object_text(spec, "backup.claimName"));
+
+    if (!object_at(restore, "keySecretName"))
+        object_put(restore, "keySecretName", json_sprintf("%s-mha4rdb", object_text(restore, "cluster")));
+    object_put(values, "restore", restore);
+    object_put(values, "restoreVolume", json_string(shared ? "backups" : "restore"));
+}
+
+static json_t *make_values(const struct cluster *cluster, json_t *plan)
+{
+    json_t *spec = json_copy(cluster->spec), *clients = object_at(spec, "networkPolicy.clients");
+    json_t *values = json_pack("{s:s s:s s:s s:o s:O s:{s:{s:s}}}", "name", cluster->name, "namespace",
+                               cluster->namespace, "family", cluster->family, "spec", spec, "plan", plan,
+                               "selector", "matchLabels", KUBE_CLUSTER_LABEL, cluster->name);
+    json_auto_t *engines = fill("engines", values);
+
+    object_put(values, "engine", json_incref(object_at(engines, object_text(spec, "engine"))));
+    object_put(values, "planText", object_dump(plan));
+    object_put(values, "founding", make_founding(cluster, plan));
+    object_put(values, "figures", json_incref(object_at(cluster->memory, "figures")));
+    object_put(values, "restricted", fill("restricted", values));
+    object_put(values, "timing", object_pick(object_at(spec, "raftConfig"), TIMING));
+    object_put(values, "apart", json_boolean(object_is(spec, "antiAffinity", "required")));
+    object_put(values, "several", json_boolean(object_number(plan, "size") > 1));
+    /* To Kubernetes an empty list means everybody. */
+    object_put(values, "clients",
+               json_array_size(clients) ? json_incref(clients) : json_pack("[{s:{}}]", "podSelector"));
+    object_put(values, "storageClass", json_incref(object_at(spec, "storage.storageClass")));
+    object_put(values, "storageClass", json_incref(object_at(spec, "storage.storageClassName")));
+    if (object_flag(plan, "restore"))
+        add_restore(values, spec);
+    json_object_update_missing_new(spec, fill("defaults", values));
+    return values;
+}
+
+static json_t *render_set(const struct cluster *cluster, json_t *values, bool arbiter)
+{
+    const json_t *existing = cluster_object(cluster, "StatefulSet", arbiter ? "-arbiter" : "");
+    json_t *set = fill(arbiter ? "arbiter" : "database", values), *annotations;
+
+    if (!set)
+        return NULL;
+    annotations = json_object();
+    json_object_update(annotations, object_at(set, "annotations"));
+    json_object_update(annotations, object_at(cluster->spec, "podAnnotations"));
+    object_put(set, "annotations", annotations);
+    object_put(set, "size", json_incref(object_at(existing, SET_VOLUME_SIZE)));
+    object_put(set, "specText", object_dump(object_at(set, "spec")));
+    object_put(set, "revision", make_revision(cluster, object_at(values, "plan"), arbiter));
+    object_put(set, "restoreClaim",
+               json_boolean(object_at(set, "spec.restore.claimName") &&
+                            object_is(values, "restoreVolume", "restore")));
+    if (object_at(set, "spec.backup.bucket") || object_at(set, "spec.restore.bucket"))
+        object_put(set, "rclone", json_string("--rclone"));
+    if (!arbiter && object_is(cluster->resource, "kind", "MysqlCluster"))
+        object_put(set, "app", json_string("mysql-cluster"));
+    object_put(values, "set", set);
+    return fill("set", values);
+}
+
+static void add_metadata(const struct cluster *cluster, json_t *object)
+{
+    json_t *labels =
+        json_pack("{s:s s:s}", KUBE_CLUSTER_LABEL, cluster->name, "app.kubernetes.io/managed-by", "mha4rdb");
+
+    json_object_update(labels, object_at(object, "metadata.labels"));
+    object_put(object, "metadata.labels", labels);
+    object_put(object, "apiVersion", json_string(api_version_of(object_text(object, "kind"))));
+    if (!object_is(object, "kind", "Secret")) /* the claims outlive the resource, and need their passwords */
+        object_put(object, "metadata.ownerReferences",
+                   json_pack("[{s:s s:s s:s s:s s:b}]", "apiVersion", KUBE_GROUP "/v1", "kind",
+                             object_text(cluster->resource, "kind"), "name", cluster->name, "uid",
+                             object_text(cluster->resource, "metadata.uid"), "controller", true));
+    object_put(object, "metadata.annotations", json_pack("{s:o}", KUBE_DIGEST, object_digest(object)));
+}
+
+json_t *render_objects(const struct cluster *cluster, json_t *plan)
+{
+    json_auto_t *values = make_values(cluster, plan);
+    json_t *objects = fill("objects", values), *object;
+    size_t i;
+
+    json_array_append_new(objects, render_set(cluster, values, false));
+    json_array_append_new(objects, render_set(cluster, values, true));
+    json_array_foreach (objects, i, object)
+        add_metadata(cluster, object);
+    return objects;
+}

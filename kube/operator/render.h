@@ -1,0 +1,15 @@
+/* render.h - the objects that a cluster should have, from objects.json. Pure. */
+#ifndef MHA_KUBE_OPERATOR_RENDER_H
+#define MHA_KUBE_OPERATOR_RENDER_H
+
+#include "kube/operator/cluster.h"
+
+#define SET_VOLUME_SIZE "spec.volumeClaimTemplates.0.spec.resources.requests.storage"
+
+/* A new array, in the order of writing. A StatefulSet that exists keeps its volume size, which cannot change. */
+json_t *render_objects(const struct cluster *cluster, json_t *plan);
+/* Whether that seat's pod was started with other choices than it would be now. The templates play no part in
+ * this, so a new operator restarts nothing. */
+bool render_is_outdated(const struct cluster *cluster, const json_t *plan, const struct seat *seat);
+
+#endif

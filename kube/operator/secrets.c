@@ -1,0 +1,78 @@
+#include "kube/operator/secrets.h"
+
+#include <poll.h>
+#include <string.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "common/base/child.h"
+#include "common/base/io.h"
+#include "common/base/text.h"
+#include "kube/api/object.h"
+
+#define KEY_BYTES 32
+#define PASSWORD_BYTES 16 /* MySQL takes 32 characters for replication */
+
+static json_t *make_random(size_t size)
+{
+    uint8_t bytes[KEY_BYTES];
+    char text[2 * KEY_BYTES + 1] = "";
+
+    if (getrandom(bytes, size, 0) != (ssize_t)size)
+        return NULL;
+    for (size_t i = 0; i < size; i++)
+        text_append(text, sizeof text, "%02x", bytes[i]);
+    return json_string(text);
+}
+
+static json_t *make_age_identity(void)
+{
+    static const char *const argv[] = {KUBE_PROGRAMS "/bin/age-keygen", NULL};
+    struct child_order order = {.argv = argv,
+                                .in = -1,
+                                .out = io_memory_file("key", ""),
+                                .err = io_memory_file("remarks", ""),
+                                .third = -1};
+    char text[512] = "";
+    struct child child;
+    struct error err;
+    bool made = false;
+
+    if (order.out >= 0 && child_start(&child, &order, &err) == ERR_OK) {
+        poll(&(struct pollfd){.fd = child.pidfd, .events = POLLIN}, 1, 30000);
+        made = child_exit_status(&child) == 0 && pread(order.out, text, sizeof text - 1, 0) > 0;
+        child_discard(&child);
+    }
+    io_close(&order.out);
+    io_close(&order.err);
+    return made ? json_string(text) : NULL;
+}
+
+static json_t *generate(const char *key)
+{
+    if (strcmp(key, "backup.key") == 0)
+        return make_age_identity();
+    return make_random(strcmp(key, "cluster.key") == 0 ? KEY_BYTES : PASSWORD_BYTES);
+}
+
+enum error_code secrets_complete(json_t *secret, const json_t *existing, bool in_use, struct error *err)
+{
+    json_t *data = object_at(secret, "stringData"), *value;
+    const char *key;
+    void *next;
+
+    json_object_foreach_safe (data, next, key, value) {
+        if (json_string_length(value) > 0)
+            continue;
+        if (json_string_length(json_object_get(object_at(existing, "data"), key)) > 0)
+            json_object_del(data, key);
+        else if (in_use && strcmp(key, "password") != 0) /* the primary sets the application's again */
+            return error_set(err, ERR_REFUSED,
+                             "%s is missing, and the volumes need the old one; restore the Secret, or copy "
+                             "its files from " KUBE_SECRETS " in a running pod",
+                             key);
+        else if (json_object_set_new(data, key, generate(key)) != 0)
+            return error_set(err, ERR_IO, "cannot generate %s", key);
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,175 @@
+#include "kube/reporter/publisher.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/net/control_client.h"
+#include "common/status/status.h"
+#include "kube/api/client.h"
+#include "kube/api/object.h"
+#include "kube/reporter/report.h"
+#include "kube/reporter/slice.h"
+
+#define REQUEST_MS 5000
+#define AGENT_MS 3000 /* it answers a watch within a second */
+#define RETRY_MS 100
+#define SLICE_CHECK_MS 10000 /* somebody may have deleted or edited it */
+#define REPORT_DELAY_MS 700  /* longer than a failover, whose slice must not wait behind a report */
+#define LEADER_REPORT_MS 4000
+#define FOLLOWER_REPORT_MS 30000 /* which also keeps the connection ready for a failover */
+
+/* A value that is kept in the API server. */
+struct published {
+    json_t *value;
+    uint64_t epoch, written_us;
+    uint64_t differs_us; /* since when another value is wanted; 0: none is */
+};
+
+struct publisher {
+    const struct kube_pod *pod;
+    struct api_client api;
+    struct control_client *agent;
+    Mha__ControlReply *reply;
+    struct published writers, readers, report;
+    uint64_t quiet_us; /* from when the last change of a slice has been applied */
+    bool failing;
+};
+
+static bool is_due(struct published *published, const json_t *value, unsigned delay_ms, unsigned repeat_ms)
+{
+    uint64_t now_us = clock_now_us();
+
+    if (json_equal(published->value, value)) {
+        published->differs_us = 0;
+        return now_us >= published->written_us + MS_TO_US(repeat_ms);
+    }
+    if (!published->differs_us)
+        published->differs_us = now_us;
+    return now_us >= published->differs_us + MS_TO_US(delay_ms);
+}
+
+static void remember(struct published *published, json_t *value, uint64_t epoch)
+{
+    json_decref(published->value);
+    *published = (struct published){json_incref(value), epoch, clock_now_us(), 0};
+}
+
+static void path_of(const struct kube_pod *pod, const char *kind, const char *suffix,
+                    char out[API_PATH_BYTES])
+{
+    api_path(kind, pod->namespace, pod->cluster, out);
+    text_append(out, API_PATH_BYTES, "-%s", suffix);
+}
+
+static enum error_code write_slice(struct publisher *publisher, const char *suffix,
+                                   struct published *published, json_t *endpoints, unsigned delay_ms,
+                                   struct error *err)
+{
+    uint64_t epoch = status_epoch(publisher->reply->status);
+    json_auto_t *slice = NULL;
+    json_auto_t *patch = NULL;
+    char path[API_PATH_BYTES];
+
+    if (!is_due(published, endpoints, delay_ms, SLICE_CHECK_MS) && published->epoch == epoch)
+        return ERR_OK;
+    path_of(publisher->pod, "EndpointSlice", suffix, path);
+    if (api_call(&publisher->api, API_GET, path, NULL, &slice, err) != ERR_OK)
+        return err->code;
+    patch = slice_patch(slice, endpoints, object_number(publisher->pod->plan, "formation"), (long long)epoch);
+    if (patch) {
+        if (api_call(&publisher->api, API_MERGE, path, patch, NULL, err) != ERR_OK)
+            return err->code;
+        publisher->quiet_us = clock_now_us() + MS_TO_US(SLICE_QUIET_MS);
+        log_info("updated the EndpointSlice %s", object_name(slice));
+    }
+    remember(published, endpoints, epoch);
+    return ERR_OK;
+}
+
+static enum error_code write_slices(struct publisher *publisher, struct error *err)
+{
+    const Mha__StatusReply *status = publisher->reply->status;
+    json_auto_t *writers = slice_writers(publisher->pod);
+    json_auto_t *readers = slice_readers(publisher->pod, status);
+
+    if (write_slice(publisher, "primary", &publisher->writers, writers, 0, err) != ERR_OK)
+        return err->code;
+    if (status_switchover(status))
+        return ERR_OK;
+    return write_slice(publisher, "replicas", &publisher->readers, readers, SLICE_QUIET_MS, err);
+}
+
+static void write_report(struct publisher *publisher, const struct status_view *view)
+{
+    json_auto_t *report = report_make(view);
+    json_auto_t *sent = NULL;
+    json_auto_t *patch = NULL;
+    bool whole = object_at(report, "summary") != NULL, failed;
+    char path[API_PATH_BYTES];
+    struct error err;
+
+    object_put(report, "uid", json_string(publisher->pod->uid));
+    object_put(report, "formation", json_integer(object_number(publisher->pod->plan, "formation")));
+    object_put(report, "notes", kube_notes_read());
+    if (whole)
+        object_put(report, "quiet",
+                   json_boolean(view->now_us >= publisher->quiet_us && !publisher->readers.differs_us));
+    if (!is_due(&publisher->report, report, REPORT_DELAY_MS, whole ? LEADER_REPORT_MS : FOLLOWER_REPORT_MS))
+        return;
+    sent = json_copy(report);
+    object_put(sent, "sequence", json_integer((json_int_t)view->now_us));
+    object_put(sent, "figures", whole ? report_figures(view->status) : NULL);
+    patch = json_pack("{s:{s:o}}", "data", publisher->pod->name, object_dump(sent));
+    path_of(publisher->pod, "ConfigMap", "reports", path);
+    failed = api_call(&publisher->api, API_MERGE, path, patch, NULL, &err) != ERR_OK;
+    if (failed && !publisher->failing)
+        log_warning("cannot report to the operator: %s", err.text);
+    publisher->failing = failed;
+    remember(&publisher->report, failed ? NULL : report, 0);
+}
+
+/* Returns with the agent's next status, or without one. */
+static void wait_for_agent(struct publisher *publisher)
+{
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+    Mha__WatchRequest watch = MHA__WATCH_REQUEST__INIT;
+    struct error ignored; /* process 1 says why there is no agent */
+
+    watch.after = publisher->reply ? publisher->reply->status->snapshot : 0;
+    request.body_case = MHA__CONTROL_REQUEST__BODY_WATCH;
+    request.watch = &watch;
+    control_client_reply_free(publisher->reply);
+    publisher->reply = NULL;
+    if ((publisher->agent ||
+         control_client_connect(KUBE_OBSERVE_SOCKET, AGENT_MS, &publisher->agent, &ignored) == ERR_OK) &&
+        control_client_ask(publisher->agent, &request, AGENT_MS, &publisher->reply, &ignored) == ERR_OK &&
+        publisher->reply->status)
+        return;
+    control_client_reply_free(publisher->reply);
+    control_client_close(publisher->agent);
+    publisher->reply = NULL;
+    publisher->agent = NULL;
+    usleep(MS_TO_US(RETRY_MS));
+}
+
+void *publisher_run(void *pod)
+{
+    struct publisher publisher = {.pod = pod, .api.timeout_ms = REQUEST_MS};
+
+    for (;;) {
+        struct status_view view = {0};
+        struct error err = {0};
+
+        wait_for_agent(&publisher);
+        view.status = publisher.reply ? publisher.reply->status : NULL;
+        view.now_us = view.heard_us = clock_now_us();
+        if (!status_view_not_primary(&view) && write_slices(&publisher, &err) != ERR_OK)
+            error_prefix(&err, "cannot update the Services");
+        kube_note_write(KUBE_NOTE_SERVICE, err.text);
+        if (err.code != ERR_IO)
+            write_report(&publisher, &view);
+    }
+    return NULL;
+}

@@ -1,0 +1,150 @@
+#include "kube/reporter/report.h"
+
+#include <inttypes.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "common/base/text.h"
+#include "common/status/backup.h"
+#include "common/status/drained.h"
+#include "common/status/json.h"
+#include "kube/api/object.h"
+
+bool report_is_reader(const Mha__StatusReply *status, const Mha__NodeStatus *node)
+{
+    const Mha__DbObservation *database = node->database;
+
+    return (node->self || node->reachable) && strcmp(node->role, "replica") == 0 && database &&
+           database->state == MHA__DB_STATE__DB_UP && database->receiving && database->applying &&
+           !node_is_drained(status, node);
+}
+
+static bool leads(const Mha__StatusReply *status)
+{
+    return status->has_quorum && strcmp(status->leader, status->self) == 0;
+}
+
+static json_t *list_members(const Mha__StatusReply *status)
+{
+    json_t *members = json_array();
+
+    for (size_t i = 0; status->formed && i < status->n_nodes; i++) {
+        const Mha__NodeStatus *node = status->nodes[i];
+        bool reader = report_is_reader(status, node);
+        bool works =
+            reader || node == status_primary(status) || node->kind == MHA__MEMBER_KIND__MEMBER_ARBITER;
+
+        json_array_append_new(members,
+                              json_pack("{s:o s:o s:b s:b}", "name", text_to_json(node->name), "health",
+                                        text_to_json(node->health), "reader", reader, "well",
+                                        works && node->voter && (node->self || node->reachable)));
+    }
+    return members;
+}
+
+static json_t *list_joiners(const Mha__StatusReply *status)
+{
+    json_t *joiners = json_array();
+
+    for (size_t i = 0; i < status->n_strangers; i++)
+        json_array_append_new(joiners,
+                              json_pack("{s:o s:o}", "name", text_to_json(status->strangers[i]->name), "id",
+                                        json_sprintf("%016" PRIx64, status->strangers[i]->id)));
+    return joiners;
+}
+
+static void append_fault(void *context, const struct backup_fault *fault)
+{
+    char *text = context;
+
+    text_append(text, STATUS_WHY_BYTES, "%s%s%s%s", text[0] ? "; " : "", fault->node,
+                fault->node[0] ? ": " : "", fault->problem);
+}
+
+static json_t *judge_backups(const Mha__StatusReply *status)
+{
+    char text[STATUS_WHY_BYTES] = "", copied[STATUS_TIME_BYTES];
+    struct backup_summary summary;
+    bool ok;
+
+    if (!backup_summarise(status, &summary))
+        return NULL;
+    ok = backup_find_faults(status, append_fault, text) == 0 && summary.copied.at_us;
+    status_wall_time(summary.copied.at_us, copied);
+    if (ok)
+        snprintf(text, sizeof text, "the log is being archived, and the last full copy is from %s", copied);
+    return json_pack("{s:b s:o}", "ok", ok, "message",
+                     text_to_json(text[0] ? text : "there is no full copy yet"));
+}
+
+json_t *report_make(const struct status_view *view)
+{
+    const Mha__StatusReply *status = view->status;
+    char lost[STATUS_WHY_BYTES];
+    json_t *report = json_object();
+
+    if (!status || status->removed[0])
+        return report;
+    object_put(report, "member", json_boolean(status->formed));
+    object_put(report, "redundant", json_boolean(status_is_redundant(status, lost, sizeof lost)));
+    if (status->has_quorum && status->leader[0] && !leads(status) && status_view_not_primary(view))
+        return report;
+    object_put(report, "term", json_integer((json_int_t)status->term));
+    object_put(report, "leader", text_to_json(status->leader));
+    object_put(report, "leads", json_boolean(leads(status)));
+    object_put(report, "epoch", json_integer((json_int_t)status_epoch(status)));
+    object_put(report, "primary", text_to_json(status_primary(status) ? status_primary(status)->name : ""));
+    object_put(report, "serving", json_boolean(!status_view_not_primary(view) && status_is_serving(status)));
+    object_put(report, "summary", text_to_json(status->summary));
+    object_put(report, "redundancyLost", text_to_json(lost));
+    object_put(report, "changing", text_to_json(status->changing));
+    object_put(report, "members", list_members(status));
+    object_put(report, "joiners", list_joiners(status));
+    object_put(report, "backup", judge_backups(status));
+    return report;
+}
+
+json_t *report_figures(const Mha__StatusReply *status)
+{
+    const Mha__NodeStatus *primary = status_primary(status);
+    json_t *figures = json_object();
+    char readers[STATUS_WHY_BYTES] = "";
+    uint64_t lag_ms = 0;
+    unsigned active = 0;
+
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        const Mha__NodeStatus *node = status->nodes[i];
+
+        active += node->self || node->reachable;
+        if (!report_is_reader(status, node))
+            continue;
+        text_append(readers, sizeof readers, "%s%s", readers[0] ? "," : "", node->name);
+        lag_ms = MAX(lag_ms, node->database->lag_ms);
+    }
+    object_put(figures, "current_term", json_sprintf("%" PRIu64, status->term));
+    object_put(figures, "current_state", json_string(leads(status) ? "Leader" : "Follower"));
+    object_put(figures, "leader_node_id", text_to_json(status->leader));
+    object_put(figures, "election_count", json_sprintf("%" PRIu64, status->term)); /* each begins a term */
+    object_put(figures, "log_index", json_sprintf("%" PRIu64, status->applied_index));
+    object_put(figures, "active_nodes", json_sprintf("%u", active));
+    object_put(figures, "master_node", text_to_json(status_has_open_primary(status) ? primary->name : ""));
+    object_put(figures, "slave_nodes", text_to_json(readers));
+    object_put(figures, "semi_sync_enabled",
+               json_string(primary && primary->database && primary->database->acks ? "true" : "false"));
+    object_put(figures, "replication_lag", json_sprintf("%" PRIu64, lag_ms / 1000));
+    return figures;
+}
+
+bool report_order_is_due(const Mha__StatusReply *status, const json_t *order)
+{
+    json_auto_t *joiners = list_joiners(status);
+    const char *node = object_text(order, "node");
+
+    if (!leads(status) || (uint64_t)object_number(order, "term") != status->term)
+        return false;
+    if (object_is(order, "verb", "add") || object_is(order, "verb", "replace"))
+        return node[0] && object_is(object_find(joiners, "id", object_text(order, "id")), "name", node);
+    if (object_is(order, "verb", "remove"))
+        return status_find_name(status, node) != NULL;
+    return object_is(order, "verb", "switchover") && status_is_serving(status) && !status_switchover(status);
+}

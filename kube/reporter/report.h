@@ -1,0 +1,32 @@
+/* report.h - what a database pod tells the operator. Pure.
+ *
+ * Every report has:
+ *   uid, formation   the pod's, and the plan's when it started
+ *   sequence         differs in each write, which shows that the pod is alive
+ *   notes            contract.h
+ *   member           its agent is in a formed group
+ *   redundant        as its own agent sees it
+ * The leader's, and that of a pod which knows no leader, also has:
+ *   term, leader, leads, epoch, primary, summary, redundancyLost, changing    as in `mhactl status`
+ *   serving          this pod is the primary, under a lease, and clients can write
+ *   quiet            no Service is changing; see SLICE_QUIET_MS
+ *   members          [{name, health, well, reader}]; well: it votes, and replicates if it should
+ *   joiners          [{name, id}], which ask to be admitted
+ *   backup           {ok, message}; missing if no pod makes backups
+ *   figures          the data of the ConfigMap NAME-raft-metrics */
+#ifndef MHA_KUBE_REPORTER_REPORT_H
+#define MHA_KUBE_REPORTER_REPORT_H
+
+#include <jansson.h>
+
+#include "common/status/view.h"
+
+/* New: the fields that follow from the agent's status, but for `figures`. */
+json_t *report_make(const struct status_view *view);
+json_t *report_figures(const Mha__StatusReply *status);
+/* Reads may be sent to it. */
+bool report_is_reader(const Mha__StatusReply *status, const Mha__NodeStatus *node);
+/* Whether the plan's order (contract.h) is for this node now, and is not carried out yet. */
+bool report_order_is_due(const Mha__StatusReply *status, const json_t *order);
+
+#endif

@@ -1,0 +1,162 @@
+#include "kube/reporter/reporter.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "common/base/child.h"
+#include "common/base/clock.h"
+#include "common/base/io.h"
+#include "common/base/log.h"
+#include "common/base/program.h"
+#include "common/net/control_client.h"
+#include "kube/api/cache.h"
+#include "kube/api/object.h"
+#include "kube/reporter/publisher.h"
+#include "kube/reporter/report.h"
+#include "kube/reporter/slice.h"
+
+#define MHACTL KUBE_PROGRAMS "/bin/mhactl"
+#define ORDER_RETRY_MS 2000u
+
+struct orders {
+    json_t *order; /* the plan's; NULL: none */
+    struct child mhactl;
+    int output;
+    unsigned failures;
+    uint64_t retry_us;
+};
+
+/* A reader must never find it empty, so it is overwritten first and cut afterwards. */
+static void write_hosts(const struct kube_pod *pod, json_t *slices)
+{
+    int fd = open(KUBE_HOSTS_FILE, O_WRONLY | O_CLOEXEC);
+    struct text text = {0};
+
+    slice_hosts(pod, slices, &text);
+    if (fd < 0 || write(fd, text.data, text.size) != (ssize_t)text.size ||
+        ftruncate(fd, (off_t)text.size) != 0)
+        log_warning("cannot write " KUBE_HOSTS_FILE ": %s", strerror(errno));
+    text_free(&text);
+    io_close(&fd);
+}
+
+static bool is_due(const json_t *order)
+{
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+    Mha__StatusRequest status = MHA__STATUS_REQUEST__INIT;
+    Mha__ControlReply *reply = NULL;
+    struct error ignored;
+    bool due;
+
+    request.body_case = MHA__CONTROL_REQUEST__BODY_STATUS;
+    request.status = &status;
+    due = control_client_ask_once(KUBE_OBSERVE_SOCKET, &request, 1000, &reply, &ignored) == ERR_OK &&
+          reply->status && report_order_is_due(reply->status, order);
+    control_client_reply_free(reply);
+    return due;
+}
+
+/* A switchover that fails may have stopped writes for seconds, so it is tried ever more rarely. */
+static void end_order(struct orders *orders, const char *failure)
+{
+    unsigned doublings = object_is(orders->order, "verb", "switchover") ? 8 : 2;
+
+    child_leave(&orders->mhactl);
+    io_close(&orders->output);
+    kube_note_write(KUBE_NOTE_ORDER, orders->order ? failure : "");
+    orders->retry_us = clock_now_us() + MS_TO_US(ORDER_RETRY_MS << MIN(orders->failures, doublings));
+    orders->failures += failure[0] != '\0';
+}
+
+static void begin_order(struct orders *orders)
+{
+    const char *verb = object_text(orders->order, "verb"), *node = object_text(orders->order, "node");
+    const char *switchover[] = {MHACTL, verb, node[0] ? "--to" : NULL, node, NULL};
+    const char *member[] = {MHACTL, "member", verb, node, strcmp(verb, "add") != 0 ? "--drain" : NULL, NULL};
+    struct child_order start = {
+        .argv = strcmp(verb, "switchover") == 0 ? switchover : member, .in = -1, .out = -1, .third = -1};
+    struct error err;
+
+    log_info("the operator asks for: %s %s", verb, node);
+    start.err = orders->output = io_memory_file("mhactl", "");
+    if (child_start(&orders->mhactl, &start, &err) != ERR_OK)
+        end_order(orders, err.text);
+}
+
+static void follow_order(struct orders *orders, bool current)
+{
+    char how[ERROR_TEXT_BYTES], words[ERROR_TEXT_BYTES];
+    bool well;
+
+    if (orders->mhactl.pid && child_reap(&orders->mhactl, how, sizeof how, &well)) {
+        child_last_words(orders->output, words, sizeof words);
+        end_order(orders, well ? "" : words[0] ? words : how);
+    }
+    if (current && orders->order && !orders->mhactl.pid && clock_now_us() >= orders->retry_us &&
+        is_due(orders->order))
+        begin_order(orders);
+}
+
+static void take_plan(struct orders *orders, json_t *config_maps)
+{
+    const json_t *config_map = json_object_iter_value(json_object_iter(config_maps));
+    json_auto_t *plan = json_loads(object_text(config_map, "data.plan"), 0, NULL);
+
+    if (json_equal(object_at(plan, "order"), orders->order))
+        return;
+    json_decref(orders->order);
+    orders->order = json_incref(object_at(plan, "order"));
+    orders->retry_us = orders->failures = 0;
+    kube_note_write(KUBE_NOTE_ORDER, "");
+}
+
+static _Noreturn void follow_cluster(const struct kube_pod *pod)
+{
+    char members[128], plan[128], group[2 * KUBE_NAME_BYTES];
+    struct cache_kind kinds[] = {{.kind = "EndpointSlice", .selector = members, .fields = "endpoints"},
+                                 {.kind = "ConfigMap", .selector = plan, .fields = "data"}};
+    struct api_client api = {.timeout_ms = 10000};
+    struct cache cache = {
+        .client = &api, .namespace = pod->namespace, .kinds = kinds, .count = pod->arbiter ? 1 : 2};
+    struct orders orders = {.mhactl = CHILD_NONE, .output = -1};
+
+    snprintf(members, sizeof members, "labelSelector=kubernetes.io/service-name%%3D%s-members", pod->cluster);
+    snprintf(plan, sizeof plan, "fieldSelector=metadata.name%%3D%s-plan", pod->cluster);
+    snprintf(group, sizeof group, "%s/%s", pod->namespace, pod->cluster);
+    for (;;) {
+        bool current = cache_wait(&cache, 1000);
+
+        /* Until the first list, the addresses that an earlier container wrote are the best there are. */
+        if (kinds[0].groups && json_object_del(cache.changed, group) == 0) {
+            json_auto_t *objects = cache_group(&cache, group);
+
+            write_hosts(pod, object_at(objects, "EndpointSlice"));
+            take_plan(&orders, object_at(objects, "ConfigMap"));
+        }
+        follow_order(&orders, current);
+    }
+}
+
+int reporter_main(int argc, char **argv)
+{
+    static struct kube_pod pod;
+    pthread_t publisher;
+    struct error err;
+
+    (void)argc;
+    (void)argv;
+    if (kube_pod_read(&pod, &err) != ERR_OK) {
+        log_error("%s", err.text);
+        return PROGRAM_EXIT_USAGE;
+    }
+    if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK ||
+        (!pod.arbiter && pthread_create(&publisher, NULL, publisher_run, &pod) != 0)) {
+        log_error("cannot start libcurl or a thread");
+        return PROGRAM_EXIT_FATAL;
+    }
+    follow_cluster(&pod);
+}

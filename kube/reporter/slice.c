@@ -1,0 +1,70 @@
+#include "kube/reporter/slice.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "kube/api/object.h"
+#include "kube/reporter/report.h"
+
+static json_t *make_endpoint(const struct kube_pod *pod, const char *name, const char *address)
+{
+    return json_pack("{s:[s] s:{s:b} s:{s:s s:s s:s}}", "addresses", address, "conditions", "ready", true,
+                     "targetRef", "kind", "Pod", "namespace", pod->namespace, "name", name);
+}
+
+json_t *slice_writers(const struct kube_pod *pod)
+{
+    json_t *endpoint = make_endpoint(pod, pod->name, pod->address);
+
+    object_put(endpoint, "nodeName", json_string(pod->node));
+    return json_pack("[o]", endpoint);
+}
+
+json_t *slice_readers(const struct kube_pod *pod, const Mha__StatusReply *status)
+{
+    json_auto_t *endpoints = json_array();
+
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        const Mha__NodeStatus *node = status->nodes[i];
+
+        if (report_is_reader(status, node) && node->database_host[0])
+            json_array_append_new(endpoints, make_endpoint(pod, node->name, node->database_host));
+    }
+    return json_array_size(endpoints) ? json_incref(endpoints) : slice_writers(pod);
+}
+
+json_t *slice_patch(const json_t *slice, json_t *endpoints, long long formation, long long epoch)
+{
+    long long ahead = formation - atoll(object_annotation(slice, KUBE_FORMATION));
+    json_t *patch;
+
+    if (ahead == 0)
+        ahead = epoch - atoll(object_annotation(slice, KUBE_EPOCH));
+    if (ahead < 0 || (ahead == 0 && json_equal(object_at(slice, "endpoints"), endpoints)))
+        return NULL;
+    patch = object_pick(slice, "metadata.resourceVersion");
+    object_put(patch, "metadata.annotations",
+               json_pack("{s:o s:o}", KUBE_FORMATION, json_sprintf("%lld", formation), KUBE_EPOCH,
+                         json_sprintf("%lld", epoch)));
+    object_put(patch, "endpoints", json_incref(endpoints));
+    return patch;
+}
+
+static void add_host(const struct kube_pod *pod, const char *name, const char *address, struct text *out)
+{
+    text_add(out, "%s " KUBE_MEMBER_HOST " %s\n", address, name, pod->cluster, pod->namespace, name);
+}
+
+void slice_hosts(const struct kube_pod *pod, json_t *slices, struct text *out)
+{
+    json_t *slice, *endpoint;
+    const char *key;
+    size_t i;
+
+    text_add(out, "127.0.0.1 localhost\n::1 localhost\n");
+    add_host(pod, pod->name, pod->address, out);
+    json_object_foreach (slices, key, slice)
+        json_array_foreach (object_at(slice, "endpoints"), i, endpoint)
+            if (object_at(endpoint, "hostname") && !object_is(endpoint, "hostname", pod->name))
+                add_host(pod, object_text(endpoint, "hostname"), object_text(endpoint, "addresses.0"), out);
+}

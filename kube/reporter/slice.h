@@ -1,0 +1,26 @@
+/* slice.h - the EndpointSlices that the primary writes, and the members' that every pod reads. Pure.
+ *
+ * A slice only directs clients. If it is late or wrong they reach a closed server, never a second writer. */
+#ifndef MHA_KUBE_REPORTER_SLICE_H
+#define MHA_KUBE_REPORTER_SLICE_H
+
+#include "common/base/text.h"
+#include "control.pb-c.h"
+#include "kube/contract.h"
+
+/* kube-proxy applies changes once a second at most, so one for readers must not come just before one for
+ * writers. */
+#define SLICE_QUIET_MS 1200
+
+/* New arrays of endpoints. Without a replica, readers go to the primary. */
+json_t *slice_writers(const struct kube_pod *pod);
+json_t *slice_readers(const struct kube_pod *pod, const Mha__StatusReply *status);
+
+/* A new merge patch, which succeeds only on this version of `slice`. NULL: it has these endpoints already, or
+ * a later primary wrote it. */
+json_t *slice_patch(const json_t *slice, json_t *endpoints, long long formation, long long epoch);
+
+/* /etc/hosts from the members' slices, {NAME: slice}. DNS would keep old addresses for 30 seconds. */
+void slice_hosts(const struct kube_pod *pod, json_t *slices, struct text *out);
+
+#endif
