@@ -1,0 +1,398 @@
+/* The operator's decisions, on a cluster that is written down as the cache would hold it. */
+#include <CUnit/Basic.h>
+
+#include "common/base/text.h"
+#include "kube/api/client.h"
+#include "kube/operator/changes.h"
+#include "kube/operator/conditions.h"
+#include "kube/operator/plan.h"
+#include "kube/operator/render.h"
+#include "kube/operator/secrets.h"
+
+#define ARBITER KUBE_PODS_MAX
+#define EXPECT(text) expect(text, __LINE__)
+
+static const char *const names[SEATS] = {"shop-0", "shop-1", "shop-2", "shop-3",
+                                         "shop-4", "shop-5", "shop-6", "shop-arbiter-0"};
+static struct cluster cluster;
+static json_t *reports, *leader, *plan, *changes; /* `leader`: what the primary adds to its report */
+static int primary;                               /* -1: no pod writes any more */
+
+/* JSON with single quotes. */
+static json_t *parse(const char *text)
+{
+    char copy[1024];
+
+    snprintf(copy, sizeof copy, "%s", text);
+    for (char *quote; (quote = strchr(copy, '\''));)
+        *quote = '"';
+    return json_loads(copy, JSON_DECODE_ANY, NULL);
+}
+
+static void set(json_t *object, const char *path, const char *text)
+{
+    json_t *value = parse(text);
+
+    CU_ASSERT_FATAL(object && value);
+    object_put(object, path, value);
+}
+
+static json_t *stored(const char *kind, const char *name)
+{
+    return object_at(object_at(cluster.objects, kind), name);
+}
+
+static void store(const char *kind, const char *name, json_t *object)
+{
+    char path[128];
+
+    snprintf(path, sizeof path, "%s.%s", kind, name);
+    object_put(object, "kind", json_string(kind));
+    object_put(object, "metadata.name", json_string(name));
+    object_put(cluster.objects, path, object);
+}
+
+static void forget(const char *kind, const char *name)
+{
+    CU_ASSERT(json_object_del(object_at(cluster.objects, kind), name) == 0);
+}
+
+static void write_reports(void)
+{
+    json_t *data = json_object(), *own;
+    const char *name;
+
+    json_object_foreach (reports, name, own) {
+        json_auto_t *report = json_copy(own);
+
+        object_put(report, "sequence", json_integer((json_int_t)cluster.now_us));
+        if (strcmp(name, names[primary]) == 0)
+            json_object_update(report, leader);
+        object_put(data, name, object_dump(report));
+    }
+    object_put(stored("ConfigMap", "shop-reports"), "data", data);
+}
+
+static void carry_out(const json_t *change)
+{
+    const char *kind = object_text(change, "kind"), *name = object_text(change, "name");
+    json_t *body = object_at(change, "body");
+
+    if (object_number(change, "verb") == API_APPLY)
+        store(kind, name, json_deep_copy(body));
+    else if (object_number(change, "verb") == API_MERGE)
+        json_object_update_recursive(strstr(kind, "Cluster") ? cluster.resource : stored(kind, name), body);
+    else if (object_number(change, "verb") == API_DELETE)
+        forget(kind, name);
+}
+
+static void turn(void)
+{
+    struct next next;
+
+    cluster.now_us += 1000000;
+    if (primary >= 0 && stored("ConfigMap", "shop-reports"))
+        write_reports();
+    json_decref(plan);
+    json_decref(changes);
+    cluster_read(&cluster);
+    plan = plan_make(&cluster);
+    next_choose(&cluster, plan, &next);
+    object_put(plan, "order", next_order(&cluster, &next));
+    changes = changes_list(&cluster, plan, &next, false);
+    object_put(cluster.resource, "status", conditions_status(&cluster, plan, &next, ""));
+    cluster_free(&cluster);
+    for (size_t i = 0; i < json_array_size(changes); i++)
+        carry_out(json_array_get(changes, i));
+}
+
+/* The order, and the requests that are left once the objects are written. */
+static void expect(const char *wanted, int line)
+{
+    char text[512] = "";
+
+    for (int i = 0; i < 3; i++)
+        turn();
+    if (object_at(plan, "order"))
+        text_append(text, sizeof text, "%s %s", object_text(plan, "order.verb"),
+                    object_text(plan, "order.node"));
+    for (size_t i = 0; i < json_array_size(changes); i++)
+        text_append(text, sizeof text, "%s", object_text(json_array_get(changes, i), "name"));
+    CU_assertImplementation(strcmp(text, wanted) == 0, (unsigned)line, text, __FILE__, "", CU_FALSE);
+}
+
+static bool says(const char *type, const char *reason, const char *words)
+{
+    const json_t *condition = object_condition(cluster.resource, type);
+
+    return object_is(condition, "reason", reason) && strstr(object_text(condition, "message"), words);
+}
+
+static void start_pod(int seat)
+{
+    json_t *pod = json_deep_copy(
+        object_at(stored("StatefulSet", seat == ARBITER ? "shop-arbiter" : "shop"), "spec.template"));
+    char claim[64];
+
+    set(pod, "metadata.uid", "'p'");
+    set(pod, "status",
+        "{'podIP': '10.0.0.1', 'conditions': [{'type': 'Ready', 'status': 'True'}],"
+        " 'containerStatuses': [{'name': 'database', 'state': {'running': {}}}]}");
+    store("Pod", names[seat], pod);
+    snprintf(claim, sizeof claim, "data-%s", names[seat]);
+    if (!stored("PersistentVolumeClaim", claim))
+        store("PersistentVolumeClaim", claim,
+              parse("{'status': {'phase': 'Bound', 'capacity': {'storage': '1Gi'}}}"));
+}
+
+static void join(int seat)
+{
+    start_pod(seat);
+    set(reports, names[seat], "{'uid': 'p', 'formation': 1, 'member': true, 'redundant': true}");
+    json_array_append_new(object_at(leader, "members"),
+                          json_pack("{s:s s:s s:b}", "name", names[seat], "health", "ok", "well", true));
+    set(leader, "joiners", "[]");
+}
+
+static void lose_volume(int seat)
+{
+    char claim[64];
+
+    snprintf(claim, sizeof claim, "data-%s", names[seat]);
+    forget("PersistentVolumeClaim", claim);
+    set(object_at(reports, names[seat]), "member", "false");
+    start_pod(seat);
+}
+
+static void end(void)
+{
+    json_t **all[] = {&cluster.resource, &cluster.objects, &cluster.memory, &reports, &leader, &plan,
+                      &changes};
+
+    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
+        json_decrefp(all[i]);
+}
+
+static void begin(int replicas)
+{
+    cluster = (struct cluster){.objects = json_object(),
+                               .memory = json_object(),
+                               .programs_image = "mha4rdb:1",
+                               .family = "IPv4",
+                               .wall_time = "now"};
+    cluster.resource =
+        parse("{'kind': 'MysqlCluster', 'metadata': {'name': 'shop', 'namespace': 'db', 'uid': 'r'},"
+              " 'spec': {'engine': 'mysql', 'storage': {'size': '1Gi'}}}");
+    object_put(cluster.resource, "spec.replicas", json_integer(replicas));
+    leader = parse(
+        "{'term': 2, 'leads': true, 'serving': true, 'quiet': true, 'summary': 'it serves', 'members': []}");
+    reports = json_object();
+    primary = 0;
+    EXPECT("");
+    CU_ASSERT(!object_flag(plan, "formed") && says("Ready", "Starting", "shop-0: the pod does not exist"));
+    for (int i = 0; i < replicas; i++)
+        join(i);
+    if (replicas == 2)
+        join(ARBITER);
+    set(stored("EndpointSlice", "shop-primary"), "endpoints", "[{'addresses': ['10.0.0.1']}]");
+    EXPECT("");
+    CU_ASSERT(object_flag(plan, "formed") && says("Ready", "Serving", "") &&
+              says("UpToDate", "UpToDate", ""));
+}
+
+static void test_objects(void)
+{
+    const json_t *pod;
+
+    begin(1);
+    CU_ASSERT(!stored("PodDisruptionBudget", "shop-mha4rdb") && says("Redundant", "NotRedundant", ""));
+    CU_ASSERT(stored("Secret", "shop-app") && !stored("Secret", "shop-app.metadata.ownerReferences"));
+    set(cluster.resource, "spec.masterService", "'mysql-master'");
+    EXPECT("");
+    CU_ASSERT(stored("Service", "mysql-master") && !stored("Service", "shop-primary"));
+    set(cluster.resource, "spec.podLabels", "{'team': '${name}', 'mha4rdb.io/cluster': 'other'}");
+    EXPECT("shop-0/eviction");
+    pod = stored("StatefulSet", "shop.spec.template");
+    CU_ASSERT_STRING_EQUAL(object_label(pod, "team"), "${name}");
+    CU_ASSERT_STRING_EQUAL(object_label(pod, KUBE_CLUSTER_LABEL), "shop");
+    CU_ASSERT_STRING_EQUAL(object_label(pod, "app"), "mysql-cluster");
+    CU_ASSERT(object_is(pod, "spec.containers.0.image", "mysql:8.4"));
+}
+
+static void test_update_takes_the_primary_last(void)
+{
+    begin(3);
+    cluster.programs_image = "mha4rdb:2";
+    EXPECT("");
+    set(cluster.resource, "spec.image", "'mysql:9'");
+    EXPECT("shop-1/eviction");
+    forget("Pod", "shop-1");
+    EXPECT("");
+    CU_ASSERT(says("Redundant", "NotRedundant", "shop-1"));
+    start_pod(1);
+    set(reports, "shop-1.uid", "'the pod before'");
+    EXPECT("");
+    set(reports, "shop-1.uid", "'p'");
+    EXPECT("shop-2/eviction");
+    start_pod(2);
+    set(leader, "quiet", "false");
+    EXPECT("");
+    set(leader, "quiet", "true");
+    EXPECT("switchover ");
+    primary = 1;
+    EXPECT("shop-0/eviction");
+    start_pod(0);
+    EXPECT("");
+    CU_ASSERT(says("UpToDate", "UpToDate", "") && object_is(plan, "programsImage", "mha4rdb:1"));
+}
+
+static void test_image_that_does_not_start(void)
+{
+    begin(3);
+    set(cluster.resource, "spec.image", "'mysql:typo'");
+    EXPECT("shop-1/eviction");
+    start_pod(1);
+    set(stored("Pod", "shop-1"), "status",
+        "{'initContainerStatuses': [{'name': 'programs', 'ready': true}],"
+        " 'containerStatuses': [{'name': 'database', 'state': {'waiting': {'message': 'no such image'}}}]}");
+    EXPECT("");
+    CU_ASSERT(says("UpToDate", "Updating", "shop-1: no such image"));
+    set(cluster.resource, "spec.image", "'mysql:9'");
+    EXPECT("shop-1/eviction");
+}
+
+static void test_scaling_adds_before_it_removes(void)
+{
+    begin(3);
+    primary = 2;
+    set(cluster.resource, "spec.replicas", "2");
+    EXPECT("");
+    set(leader, "joiners", "[{'name': 'shop-5', 'id': '5'}, {'name': 'shop-arbiter-0', 'id': 'a'}]");
+    EXPECT("add shop-arbiter-0");
+    join(ARBITER);
+    EXPECT("switchover shop-0");
+    primary = 0;
+    EXPECT("remove shop-2");
+    CU_ASSERT(object_number(stored("StatefulSet", "shop"), "spec.replicas") == 3);
+    json_array_remove(object_at(leader, "members"), 2);
+    EXPECT("");
+    CU_ASSERT(object_number(stored("StatefulSet", "shop"), "spec.replicas") == 2);
+    CU_ASSERT_STRING_EQUAL(object_annotation(stored("PersistentVolumeClaim", "data-shop-2"), KUBE_JOINED),
+                           "false");
+}
+
+static void test_only_a_new_claim_replaces_a_member(void)
+{
+    begin(3);
+    set(leader, "joiners", "[{'name': 'shop-1', 'id': 'new'}]");
+    set(object_at(leader, "members.1"), "well", "false");
+    EXPECT("");
+    CU_ASSERT(says("UpToDate", "PodNotReady", "delete its claim"));
+    lose_volume(1);
+    EXPECT("replace shop-1");
+}
+
+static void test_forming_again_takes_the_users_word(void)
+{
+    static const char word[] = "{'mha4rdb.io/reform': 'accept-data-loss'}";
+
+    begin(3);
+    set(cluster.resource, "spec.restore", "{'cluster': 'old', 'claimName': 'backups'}");
+    set(leader, "leads", "false");
+    set(leader, "serving", "false");
+    lose_volume(1);
+    set(cluster.resource, "metadata.annotations", word);
+    EXPECT("");
+    lose_volume(2);
+    EXPECT("");
+    CU_ASSERT(object_flag(plan, "formed") && says("Ready", "MajorityLost", "kubectl annotate"));
+    set(cluster.resource, "metadata.annotations", word);
+    EXPECT("shop-0/eviction");
+    CU_ASSERT(object_number(plan, "formation") == 2 && !object_flag(plan, "formed") &&
+              !object_flag(plan, "restore"));
+}
+
+static void test_made_again_on_its_claims(void)
+{
+    json_t *claims;
+
+    begin(5);
+    claims = object_pick(cluster.objects, "PersistentVolumeClaim");
+    json_decref(cluster.objects);
+    cluster.objects = claims;
+    set(cluster.resource, "spec.replicas", "1");
+    EXPECT("");
+    CU_ASSERT(object_flag(plan, "formed") && object_number(plan, "size") == 5);
+}
+
+static void test_ready_needs_the_service_and_a_fresh_report(void)
+{
+    begin(2);
+    CU_ASSERT(says("Redundant", "Redundant", ""));
+    set(stored("EndpointSlice", "shop-primary"), "endpoints", "[{'addresses': ['10.0.0.9']}]");
+    EXPECT("");
+    CU_ASSERT(says("Ready", "ServiceBehind", ""));
+    primary = -1;
+    cluster.now_us += REPORT_FRESH_S * 1000000;
+    set(cluster.resource, "spec.image", "'mysql:9'");
+    EXPECT("");
+    CU_ASSERT(says("Ready", "NoReport", ""));
+    json_object_clear(cluster.memory); /* a new operator cannot know the report's age */
+    EXPECT("");
+    forget("Pod", "shop-0");
+    forget("Pod", "shop-1");
+    EXPECT("");
+    CU_ASSERT(!stored("EndpointSlice", "shop-primary.endpoints.0"));
+}
+
+static void test_volumes_grow(void)
+{
+    begin(3);
+    set(cluster.resource, "spec.storage.size", "'1024Mi'");
+    turn();
+    CU_ASSERT(json_array_size(changes) == 0);
+    set(cluster.resource, "spec.storage.size", "'1.5G'");
+    turn();
+    CU_ASSERT(object_is(changes, "0.body.propagationPolicy", "Orphan"));
+    EXPECT("");
+    CU_ASSERT(object_is(stored("StatefulSet", "shop"), SET_VOLUME_SIZE, "1.5G"));
+    CU_ASSERT(
+        object_is(stored("PersistentVolumeClaim", "data-shop-2"), "spec.resources.requests.storage", "1.5G"));
+    CU_ASSERT(says("UpToDate", "GrowingVolumes", "shop-0"));
+}
+
+static void test_secrets_are_generated_once(void)
+{
+    json_auto_t *secret = parse("{'stringData': {'db.password': '', 'cluster.key': ''}}");
+    json_auto_t *existing = parse("{'data': {'db.password': 'b3du'}}");
+    json_t *data = object_at(secret, "stringData");
+    struct error err;
+
+    CU_ASSERT(secrets_complete(secret, existing, true, &err) == ERR_REFUSED);
+    CU_ASSERT(secrets_complete(secret, existing, false, &err) == ERR_OK);
+    CU_ASSERT(json_object_size(data) == 1 && json_string_length(json_object_get(data, "cluster.key")) == 64);
+}
+
+int main(void)
+{
+    CU_pSuite suite;
+    unsigned failures;
+
+    CU_initialize_registry();
+    suite = CU_add_suite_with_setup_and_teardown("kube: the operator", NULL, NULL, NULL, end);
+    CU_ADD_TEST(suite, test_objects);
+    CU_ADD_TEST(suite, test_update_takes_the_primary_last);
+    CU_ADD_TEST(suite, test_image_that_does_not_start);
+    CU_ADD_TEST(suite, test_scaling_adds_before_it_removes);
+    CU_ADD_TEST(suite, test_only_a_new_claim_replaces_a_member);
+    CU_ADD_TEST(suite, test_forming_again_takes_the_users_word);
+    CU_ADD_TEST(suite, test_made_again_on_its_claims);
+    CU_ADD_TEST(suite, test_ready_needs_the_service_and_a_fresh_report);
+    CU_ADD_TEST(suite, test_volumes_grow);
+    CU_ADD_TEST(suite, test_secrets_are_generated_once);
+    CU_basic_set_mode(CU_BRM_VERBOSE);
+    CU_basic_run_tests();
+    failures = CU_get_number_of_failures();
+    CU_cleanup_registry();
+    return failures != 0;
+}

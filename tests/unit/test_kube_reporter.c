@@ -1,0 +1,108 @@
+/* What a pod publishes, and which orders it obeys. */
+#include <CUnit/Basic.h>
+
+#include "kube/api/object.h"
+#include "kube/reporter/report.h"
+#include "kube/reporter/slice.h"
+
+static const struct kube_pod pod = {
+    .cluster = "shop", .namespace = "db", .name = "shop-0", .address = "10.0.0.1", .node = "n1"};
+
+static bool overwrites(json_t *slice, long long formation, long long epoch)
+{
+    json_auto_t *endpoints = slice_writers(&pod);
+    json_auto_t *patch = slice_patch(slice, endpoints, formation, epoch);
+
+    CU_ASSERT(!patch || object_is(patch, "metadata.resourceVersion", "7"));
+    json_object_update_recursive(slice, patch);
+    return patch != NULL;
+}
+
+static void test_a_lower_epoch_never_wins(void)
+{
+    json_auto_t *slice = json_pack("{s:{s:s}}", "metadata", "resourceVersion", "7");
+
+    CU_ASSERT(overwrites(slice, 1, 10));
+    CU_ASSERT(!overwrites(slice, 1, 10));
+    json_object_del(slice, "endpoints");
+    CU_ASSERT(!overwrites(slice, 1, 9));
+    CU_ASSERT(overwrites(slice, 1, 10));
+    CU_ASSERT(overwrites(slice, 2, 1));
+    CU_ASSERT(!overwrites(slice, 1, 11));
+}
+
+static bool reads_at(const Mha__StatusReply *status, const char *address)
+{
+    json_auto_t *endpoints = slice_readers(&pod, status);
+
+    return json_array_size(endpoints) == 1 && object_is(endpoints, "0.addresses.0", address);
+}
+
+static void test_readers_fall_back_to_the_primary(void)
+{
+    Mha__DbObservation database = {.state = MHA__DB_STATE__DB_UP, .receiving = true, .applying = true};
+    Mha__NodeStatus node = {.name = (char *)"shop-1",
+                            .role = (char *)"replica",
+                            .database_host = (char *)"10.0.0.2",
+                            .reachable = true,
+                            .database = &database};
+    Mha__StatusReply status = {.n_nodes = 1, .nodes = (Mha__NodeStatus *[]){&node}};
+
+    CU_ASSERT(reads_at(&status, "10.0.0.2"));
+    status.nodes[0]->database->applying = false;
+    CU_ASSERT(reads_at(&status, "10.0.0.1"));
+}
+
+static void test_hosts_never_have_the_own_old_address(void)
+{
+    json_auto_t *slices =
+        json_pack("{s:{s:[{s:s s:[s]} {s:s s:[s]}]}}", "shop-members-x", "endpoints", "hostname", "shop-0",
+                  "addresses", "10.0.0.9", "hostname", "shop-1", "addresses", "10.0.0.2");
+    struct text text = {0};
+
+    slice_hosts(&pod, slices, &text);
+    CU_ASSERT(strstr(text.data, "\n10.0.0.1 shop-0.shop-members.db.svc shop-0\n10.0.0.2 shop-1.") != NULL);
+    CU_ASSERT(!strstr(text.data, "10.0.0.9"));
+    text_free(&text);
+}
+
+static bool obeys(const char *leader, int term, const char *id)
+{
+    Mha__Stranger joiner = {.id = 0xab, .name = (char *)"shop-1"};
+    Mha__StatusReply status = {.self = (char *)"shop-0",
+                               .leader = (char *)leader,
+                               .has_quorum = true,
+                               .term = 4,
+                               .n_strangers = 1,
+                               .strangers = (Mha__Stranger *[]){&joiner}};
+    json_auto_t *order =
+        json_pack("{s:s s:s s:s s:i}", "verb", "replace", "node", "shop-1", "id", id, "term", term);
+
+    return report_order_is_due(&status, order);
+}
+
+static void test_an_order_is_for_one_term_and_identity(void)
+{
+    CU_ASSERT(obeys("shop-0", 4, "00000000000000ab"));
+    CU_ASSERT(!obeys("shop-2", 4, "00000000000000ab"));
+    CU_ASSERT(!obeys("shop-0", 3, "00000000000000ab"));
+    CU_ASSERT(!obeys("shop-0", 4, "00000000000000ac"));
+}
+
+int main(void)
+{
+    CU_pSuite suite;
+    unsigned failures;
+
+    CU_initialize_registry();
+    suite = CU_add_suite("kube: the reporter", NULL, NULL);
+    CU_ADD_TEST(suite, test_a_lower_epoch_never_wins);
+    CU_ADD_TEST(suite, test_readers_fall_back_to_the_primary);
+    CU_ADD_TEST(suite, test_hosts_never_have_the_own_old_address);
+    CU_ADD_TEST(suite, test_an_order_is_for_one_term_and_identity);
+    CU_basic_set_mode(CU_BRM_VERBOSE);
+    CU_basic_run_tests();
+    failures = CU_get_number_of_failures();
+    CU_cleanup_registry();
+    return failures != 0;
+}
