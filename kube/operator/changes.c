@@ -42,14 +42,16 @@ static json_t *delete_options(const json_t *object, const char *propagation)
 static void consume_reform(const struct cluster *cluster, json_t *changes)
 {
     const char *obstacle = plan_reform_obstacle(cluster);
-    char text[SENTENCE_BYTES] = "forming the cluster again from the volumes that are left";
+    char text[SENTENCE_BYTES];
+    json_t *change;
 
     if (!object_annotation(cluster->resource, KUBE_REFORM)[0] || cluster->warming)
         return;
-    if (obstacle)
-        snprintf(text, sizeof text, "the annotation " KUBE_REFORM " was ignored: %s", obstacle);
-    object_put(add_patch(changes, cluster->resource, "metadata.annotations", json_pack("{s:n}", KUBE_REFORM)),
-               "event", changes_event(true, obstacle ? "ReformRefused" : "Reforming", text));
+    change = add_patch(changes, cluster->resource, "metadata.annotations", json_pack("{s:n}", KUBE_REFORM));
+    if (!obstacle)
+        return;
+    snprintf(text, sizeof text, "the annotation " KUBE_REFORM " was ignored: %s", obstacle);
+    object_put(change, "event", changes_event(true, "ReformRefused", text));
 }
 
 static void mark_claim(const struct cluster *cluster, const struct seat *seat, json_t *changes)
@@ -65,6 +67,18 @@ static void mark_claim(const struct cluster *cluster, const struct seat *seat, j
         add_patch(changes, seat->claim, "metadata.annotations",
                   json_pack("{s:o s:s}", KUBE_FORMATION, json_sprintf("%lld", formation), KUBE_JOINED,
                             joined ? "true" : "false"));
+}
+
+/* One that the user made beforehand lacks the label by which it is watched. */
+static void label_claim(const struct cluster *cluster, const struct seat *seat, json_t *changes)
+{
+    json_auto_t *claim = NULL;
+
+    if (seat->claim || !seat->report || object_is_terminating(seat->pod))
+        return;
+    claim =
+        json_pack("{s:s s:{s:s+}}", "kind", "PersistentVolumeClaim", "metadata", "name", "data-", seat->name);
+    add_patch(changes, claim, "metadata.labels", json_pack("{s:s}", KUBE_CLUSTER_LABEL, cluster->name));
 }
 
 static bool has_address(const struct cluster *cluster, const char *address)
@@ -194,6 +208,8 @@ json_t *changes_list(const struct cluster *cluster, json_t *plan, const struct n
 
     if (order && !json_equal(order, object_at(cluster->plan, "order")))
         event = changes_event(false, next->reason, next->message);
+    else if (!plan_reform_obstacle(cluster))
+        event = changes_event(true, "Reforming", "forming the cluster again from the volumes that are left");
     consume_reform(cluster, changes);
     FOR_SEATS (seat, cluster)
         mark_claim(cluster, seat, changes);
@@ -205,5 +221,7 @@ json_t *changes_list(const struct cluster *cluster, json_t *plan, const struct n
     if (next->verb == NEXT_RESTART && json_array_size(changes) == 0)
         restart(cluster, next, changes);
     grow_volumes(cluster, changes);
+    FOR_SEATS (seat, cluster)
+        label_claim(cluster, seat, changes);
     return changes;
 }

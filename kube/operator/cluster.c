@@ -58,7 +58,7 @@ static long long rank(const json_t *report)
 {
     if (!object_at(report, "summary"))
         return -1;
-    return object_number(report, "term") * 2 + object_flag(report, "leads");
+    return object_number(report, "term") * 4 + object_flag(report, "leads") + object_flag(report, "member");
 }
 
 static void read_seat(struct cluster *cluster, struct seat *seat)
@@ -92,9 +92,14 @@ void cluster_read(struct cluster *cluster)
         read_seat(cluster, &cluster->seats[i]);
     }
     cluster->led = object_flag(cluster->report, "leads");
-    for (struct seat *seat = cluster->seats; cluster->led && seat < cluster->seats + SEATS; seat++) {
-        seat->member = object_find(object_at(cluster->report, "members"), "name", seat->name);
-        seat->joiner = object_find(object_at(cluster->report, "joiners"), "name", seat->name);
+    for (struct seat *seat = cluster->seats; seat < cluster->seats + SEATS; seat++) {
+        json_t *member = object_find(object_at(cluster->report, "members"), "name", seat->name);
+
+        seat->listed = member != NULL;
+        if (cluster->led) {
+            seat->member = member;
+            seat->joiner = object_find(object_at(cluster->report, "joiners"), "name", seat->name);
+        }
     }
     if (!object_at(cluster->memory, "warm")) {
         object_put(cluster->memory, "warm", deadline_in(cluster, cluster->plan ? REPORT_FRESH_S : 0));
@@ -119,7 +124,7 @@ void cluster_free(struct cluster *cluster)
 const struct seat *cluster_primary(const struct cluster *cluster)
 {
     FOR_SEATS (seat, cluster)
-        if (seat->report == cluster->report && object_flag(seat->report, "serving"))
+        if (seat->report == cluster->report && object_flag(seat->report, "serving") && seat_is_running(seat))
             return seat;
     return NULL;
 }
@@ -165,14 +170,14 @@ bool seat_is_well(const struct seat *seat)
 
 static const char *first_text(const json_t *container)
 {
-    static const char *const paths[] = {"state.terminated.message",     "state.terminated.reason",
+    static const char *const paths[] = {"state.terminated.message", "state.terminated.reason",
                                         "lastState.terminated.message", "lastState.terminated.reason",
-                                        "state.waiting.message",        "state.waiting.reason"};
+                                        "state.waiting.message"};
 
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
         if (object_text(container, paths[i])[0])
             return object_text(container, paths[i]);
-    return "the pod is starting";
+    return "the pod is starting; if that lasts, run kubectl describe pod";
 }
 
 static const char *find_trouble(const struct seat *seat)

@@ -13,6 +13,8 @@
 #define SEATS (KUBE_PODS_MAX + 1) /* the last is the arbiter's */
 #define SENTENCE_BYTES 1024
 
+#define KUBE_MANAGER_LABEL "app.kubernetes.io/managed-by"
+
 /* Annotations */
 #define KUBE_DIGEST KUBE_GROUP "/digest"     /* of an object as it was rendered */
 #define KUBE_REVISION KUBE_GROUP "/revision" /* of the user's choices that a pod was started with */
@@ -29,6 +31,7 @@ struct seat {
     json_t *pod, *claim;
     json_t *report;          /* this very pod's, of any age */
     json_t *member, *joiner; /* its entries in the leader's report */
+    bool listed;             /* as a member in the cluster's report, even if that is no leader's */
 };
 
 struct cluster {

@@ -142,7 +142,7 @@ json_t *conditions_status(const struct cluster *cluster, const json_t *plan, con
     FOR_SEATS (seat, cluster) {
         pods += cluster->plan && !seat->arbiter && seat->pod;
         ready += cluster->plan && !seat->arbiter && seat_is_ready(seat);
-        if (object_find(object_at(cluster->report, "members"), "name", seat->name))
+        if (seat->listed)
             json_array_append_new(members, json_string(seat->name));
         if (object_flag(seat->member, "reader"))
             json_array_append_new(readers, json_string(seat->name));

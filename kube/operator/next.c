@@ -22,8 +22,11 @@ static bool is_idle(const struct cluster *cluster, const json_t *plan, const str
 {
     if (!object_flag(plan, "formed") || !seat_is_running(seat))
         return true;
+    if (cluster->led && object_number(cluster->report, "epoch") == 0) /* it has never served */
+        return true;
     if (cluster->led && !seat->member)
         return !object_text(cluster->report, "changing")[0];
+    /* Without a primary, a running server may hold the only copy of acknowledged writes in its relay log. */
     return !cluster->warming && !cluster_primary(cluster) && !seat_is_ready(seat) &&
            object_at(seat->report, "notes.start");
 }
@@ -71,6 +74,8 @@ static bool wait_for_others(const struct cluster *cluster, const char *reason, s
 {
     const struct seat *unwell = find_unwell(cluster, NULL);
 
+    if (!cluster_primary(cluster))
+        return choose(out, NEXT_WAIT, NULL, reason, "waiting for a primary");
     if (unwell)
         return choose(out, NEXT_WAIT, NULL, reason, "waiting for %s to be ready", unwell->name);
     return choose(out, NEXT_WAIT, NULL, reason, "waiting for the cluster to be redundant and settled");
@@ -108,11 +113,24 @@ static bool is_redundant(const struct cluster *cluster)
     return true;
 }
 
+static bool all_others_vote(const struct cluster *cluster, const struct seat *except)
+{
+    FOR_SEATS (seat, cluster) {
+        bool runs = seat_is_running(seat) && !object_is_terminating(seat->pod) &&
+                    (seat->arbiter || object_flag(seat->report, "member"));
+
+        if (seat != except && seat->member && !(runs && object_flag(seat->member, "votes")))
+            return false;
+    }
+    return true;
+}
+
 /* The update may be the cure for what keeps the cluster from being redundant. */
 static bool may_update(const struct cluster *cluster, const struct seat *seat)
 {
-    return may_act(cluster, seat) &&
-           (is_redundant(cluster) || !seat_is_well(seat) || !object_is(seat->member, "health", "ok"));
+    if (!seat_is_ready(seat) && !object_flag(seat->member, "well"))
+        return cluster_primary(cluster) && all_others_vote(cluster, seat);
+    return may_act(cluster, seat) && (is_redundant(cluster) || !object_is(seat->member, "health", "ok"));
 }
 
 static bool update(const struct cluster *cluster, const json_t *plan, struct next *out)
@@ -139,7 +157,7 @@ static bool wait_for_rest(const struct cluster *cluster, struct next *out)
         if (!seat_is_wanted(seat, cluster)) {
             if (seat->pod)
                 return choose(out, NEXT_WAIT, NULL, "Scaling", "waiting for %s to end", seat->name);
-        } else if (!seat_is_well(seat)) {
+        } else if (!seat_is_well(seat) || object_is_terminating(seat->claim)) {
             return wait_for_others(cluster, "PodNotReady", out);
         } else if (!seat->arbiter && object_quantity(seat->claim, "status.capacity.storage") < size) {
             return choose(out, NEXT_WAIT, NULL, "GrowingVolumes",

@@ -6,12 +6,20 @@
 
 bool plan_majority_is_lost(const struct cluster *cluster)
 {
+    bool survivor = false;
     int balance = 0;
 
-    FOR_SEATS (seat, cluster)
-        if (seat_is_planned(seat, cluster->plan))
-            balance += seat_has_joined(seat) || object_flag(seat->report, "member") ? 1 : -1;
-    return object_flag(cluster->plan, "formed") && !cluster->led && balance <= 0;
+    FOR_SEATS (seat, cluster) {
+        if (object_flag(seat->report, "member") && !seat_has_joined(seat))
+            return false; /* the claims' marks are not current */
+        survivor = survivor || (!seat->arbiter && seat_has_joined(seat));
+        if (seat->listed)
+            balance += seat_has_joined(seat) ? 1 : -1;
+    }
+    if (!object_flag(cluster->plan, "formed") || cluster->led)
+        return false;
+    /* Only a survivor knows who the members were. */
+    return !survivor || (object_flag(cluster->report, "member") && balance <= 0);
 }
 
 const char *plan_reform_obstacle(const struct cluster *cluster)
@@ -21,9 +29,14 @@ const char *plan_reform_obstacle(const struct cluster *cluster)
     if (cluster->warming || !plan_majority_is_lost(cluster))
         return "most members still have their volumes; first delete the claims and pods of those that are "
                "lost";
-    FOR_SEATS (seat, cluster)
+    FOR_SEATS (seat, cluster) {
         if (!seat->arbiter && seat_has_joined(seat) && !seat_is_wanted(seat, cluster))
             return "a surviving volume would be left out; raise spec.replicas first";
+        if (!seat->arbiter && seat_is_wanted(seat, cluster) &&
+            strcmp(object_annotation(seat->claim, KUBE_JOINED), "false") == 0)
+            return "a volume that was scaled away has old data; delete the claims annotated " KUBE_JOINED
+                   "=false and their pods first";
+    }
     return NULL;
 }
 
@@ -63,7 +76,7 @@ static bool needs_pod(const struct cluster *cluster, const struct seat *seat, bo
         return seat_is_wanted(seat, cluster);
     if (cluster->led && !object_text(cluster->report, "changing")[0])
         return seat->member != NULL;
-    return seat->member || seat_is_planned(seat, cluster->plan) || seat_has_joined(seat);
+    return seat->listed || seat_is_planned(seat, cluster->plan) || seat_has_joined(seat);
 }
 
 json_t *plan_make(const struct cluster *cluster)

@@ -121,8 +121,7 @@ static json_t *render_set(const struct cluster *cluster, json_t *values, bool ar
 
 static void add_metadata(const struct cluster *cluster, json_t *object)
 {
-    json_t *labels =
-        json_pack("{s:s s:s}", KUBE_CLUSTER_LABEL, cluster->name, "app.kubernetes.io/managed-by", "mha4rdb");
+    json_t *labels = json_pack("{s:s s:s}", KUBE_CLUSTER_LABEL, cluster->name, KUBE_MANAGER_LABEL, "mha4rdb");
 
     json_object_update(labels, object_at(object, "metadata.labels"));
     object_put(object, "metadata.labels", labels);

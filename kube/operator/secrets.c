@@ -8,7 +8,7 @@
 #include "common/base/child.h"
 #include "common/base/io.h"
 #include "common/base/text.h"
-#include "kube/api/object.h"
+#include "kube/operator/cluster.h"
 
 #define KEY_BYTES 32
 #define PASSWORD_BYTES 16 /* MySQL takes 32 characters for replication */
@@ -60,11 +60,17 @@ enum error_code secrets_complete(json_t *secret, const json_t *existing, bool in
     json_t *data = object_at(secret, "stringData"), *value;
     const char *key;
     void *next;
+    bool foreign = existing && strcmp(object_label(existing, KUBE_MANAGER_LABEL), "mha4rdb") != 0;
+
+    if (foreign)
+        json_object_del(object_at(secret, "metadata.labels"), KUBE_MANAGER_LABEL);
 
     json_object_foreach_safe (data, next, key, value) {
-        if (json_string_length(value) > 0)
+        bool exists = json_string_length(json_object_get(object_at(existing, "data"), key)) > 0;
+
+        if (json_string_length(value) > 0 && !(foreign && exists))
             continue;
-        if (json_string_length(json_object_get(object_at(existing, "data"), key)) > 0)
+        if (exists)
             json_object_del(data, key);
         else if (in_use && strcmp(key, "password") != 0) /* the primary sets the application's again */
             return error_set(err, ERR_REFUSED,

@@ -30,14 +30,15 @@ static json_t *list_members(const Mha__StatusReply *status)
 
     for (size_t i = 0; status->formed && i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
+        bool votes = node->voter && (node->self || node->reachable);
         bool reader = report_is_reader(status, node);
         bool works =
             reader || node == status_primary(status) || node->kind == MHA__MEMBER_KIND__MEMBER_ARBITER;
 
         json_array_append_new(members,
-                              json_pack("{s:o s:o s:b s:b}", "name", text_to_json(node->name), "health",
-                                        text_to_json(node->health), "reader", reader, "well",
-                                        works && node->voter && (node->self || node->reachable)));
+                              json_pack("{s:b s:o s:o s:b s:b}", "votes", votes, "name",
+                                        text_to_json(node->name), "health", text_to_json(node->health),
+                                        "reader", reader, "well", works && votes));
     }
     return members;
 }

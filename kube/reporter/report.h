@@ -10,7 +10,7 @@
  *   term, leader, leads, epoch, primary, summary, redundancyLost, changing    as in `mhactl status`
  *   serving          this pod is the primary, under a lease, and clients can write
  *   quiet            no Service is changing; see SLICE_QUIET_MS
- *   members          [{name, health, well, reader}]; well: it votes, and replicates if it should
+ *   members          [{name, health, votes, well, reader}]; well: it votes, and replicates if it should
  *   joiners          [{name, id}], which ask to be admitted
  *   backup           {ok, message}; missing if no pod makes backups
  *   figures          the data of the ConfigMap NAME-raft-metrics */

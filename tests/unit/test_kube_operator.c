@@ -149,8 +149,8 @@ static void join(int seat)
 {
     start_pod(seat);
     set(reports, names[seat], "{'uid': 'p', 'formation': 1, 'member': true, 'redundant': true}");
-    json_array_append_new(object_at(leader, "members"),
-                          json_pack("{s:s s:s s:b}", "name", names[seat], "health", "ok", "well", true));
+    json_array_append_new(object_at(leader, "members"), json_pack("{s:b s:s s:s s:b}", "votes", true, "name",
+                                                                  names[seat], "health", "ok", "well", true));
     set(leader, "joiners", "[]");
 }
 
@@ -184,8 +184,8 @@ static void begin(int replicas)
         parse("{'kind': 'MysqlCluster', 'metadata': {'name': 'shop', 'namespace': 'db', 'uid': 'r'},"
               " 'spec': {'engine': 'mysql', 'storage': {'size': '1Gi'}}}");
     object_put(cluster.resource, "spec.replicas", json_integer(replicas));
-    leader = parse(
-        "{'term': 2, 'leads': true, 'serving': true, 'quiet': true, 'summary': 'it serves', 'members': []}");
+    leader = parse("{'term': 2, 'epoch': 2, 'leads': true, 'serving': true, 'quiet': true, 'summary': 'it "
+                   "serves', 'members': []}");
     reports = json_object();
     primary = 0;
     EXPECT("");
@@ -259,6 +259,34 @@ static void test_image_that_does_not_start(void)
     CU_ASSERT(says("UpToDate", "Updating", "shop-1: no such image"));
     set(cluster.resource, "spec.image", "'mysql:9'");
     EXPECT("shop-1/eviction");
+}
+
+static void test_two_broken_replicas_do_not_wait_for_each_other(void)
+{
+    begin(3);
+    for (int i = 1; i <= 2; i++) {
+        set(stored("Pod", names[i]), "status.conditions", "[]");
+        set(json_array_get(object_at(leader, "members"), (size_t)i), "well", "false");
+    }
+    set(cluster.resource, "spec.resources.limits.memory", "'2Gi'");
+    EXPECT("shop-1/eviction");
+    forget("Pod", "shop-1");
+    EXPECT("");
+}
+
+static void test_scaling_without_a_leader(void)
+{
+    begin(1);
+    set(leader, "leads", "false");
+    set(leader, "serving", "false");
+    set(leader, "members",
+        "[{'name': 'shop-0'}, {'name': 'shop-1'}]"); /* added just as its pod was taken away */
+    EXPECT("");
+    CU_ASSERT(object_number(plan, "size") == 2);
+    set(leader, "members", "[{'name': 'shop-0'}]");
+    set(cluster.resource, "spec.replicas", "3");
+    EXPECT("");
+    CU_ASSERT(says("Ready", "NoPrimary", ""));
 }
 
 static void test_scaling_adds_before_it_removes(void)
@@ -389,6 +417,8 @@ int main(void)
     CU_ADD_TEST(suite, test_made_again_on_its_claims);
     CU_ADD_TEST(suite, test_ready_needs_the_service_and_a_fresh_report);
     CU_ADD_TEST(suite, test_volumes_grow);
+    CU_ADD_TEST(suite, test_two_broken_replicas_do_not_wait_for_each_other);
+    CU_ADD_TEST(suite, test_scaling_without_a_leader);
     CU_ADD_TEST(suite, test_secrets_are_generated_once);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
