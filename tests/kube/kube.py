@@ -40,4 +40,4 @@ if __name__ == "__main__":
     try:
         main(*sys.argv[1:])
     except BedError as e:
-        sys.exit("\n".join([*getattr(e, "__notes__", []), "kube: %s" % e]))
+        sys.exit("kube: %s" % e)

@@ -14,6 +14,7 @@
 import os
 import subprocess
 import sys
+import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path += [os.path.normpath(os.path.join(HERE, "../..", folder)) for folder in ("cluster", "machines")]
@@ -34,3 +35,11 @@ def run(*command, check=True, input="", **options):
 def module(name):
     """The command that runs one of these modules as a program."""
     return ["env", "PYTHONPATH=" + os.path.dirname(HERE), sys.executable, "-B", "-m", "kubebed." + name]
+
+
+def stays(what, condition, seconds):
+    """For what must not happen, there is no event to wait for."""
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        assert condition(), "no longer true: " + what
+        time.sleep(0.5)

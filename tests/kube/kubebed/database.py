@@ -9,7 +9,7 @@ from pathlib import Path
 import psycopg2
 import pymysql
 
-from . import BedError, wait_for
+from . import BedError, run, wait_for
 from .api import condition, holds
 from .client import Client
 
@@ -93,14 +93,18 @@ class Database:
             for name, pod in self.pods().items():
                 status = name != but and self.gate(pod["status"].get("podIP"))
                 if status and status["serving"] and status["primary"]["node"] == name:
-                    return status["primary"]
+                    return status
         return wait_for("a primary serves" + (" other than " + but if but else ""), ask, timeout_s, PACE_S)
 
     def primary(self, but=None, timeout_s=90):
-        return self._serving(but, timeout_s)["node"]
+        return self._serving(but, timeout_s)["self"]
 
     def epoch(self):
-        return self._serving()["epoch"]
+        return self._serving()["primary"]["epoch"]
+
+    def changes_since(self, epoch):
+        """The kinds of the later changes of primary, such as ["failover", "switchover"]."""
+        return [change["kind"] for change in self._serving()["history"] if change["epoch"] > epoch]
 
     def replicas(self):
         return sorted(set(self.pods()) - {self.primary()})
@@ -151,6 +155,9 @@ class Database:
         running = self.kube.processes(found) if found and found["spec"].get("nodeName") else {}
         return [pid for pid, name in running.items() if name.startswith(names or "")]
 
+    def reporter(self, pod):
+        return [pid for pid in self.processes(pod, "mha4rdb-kube") if "reporter" in run("cat", "/proc/%d/cmdline" % pid, check=False).stdout]
+
     def path(self, pod, path):
         """Where this machine sees a file of the running container."""
         return Path("/proc/%d/root%s" % (min(self.processes(pod, "mha4rdb-kube")), path))
@@ -166,6 +173,14 @@ class Database:
             with contextlib.suppress(OSError):
                 first += [pid] * (int(Path("/proc/%d/stat" % pid).read_text().split()[3]) not in pids)
         assert self.space.send(signal.SIGKILL, first), "%s runs no server" % pod
+
+    @contextlib.contextmanager
+    def frozen(self, pids):
+        assert self.space.send(signal.SIGSTOP, pids), "there is no process to freeze"
+        try:
+            yield
+        finally:
+            self.space.send(signal.SIGCONT, pids)
 
     def delete_pods(self, *pods, force=False):
         for pod in pods:
@@ -226,6 +241,14 @@ class Database:
             return wait_for(statement, attempt, timeout_s, pace_s)[0]
         except BedError as e:
             raise BedError("%s: %s" % (e, errors[-1:])) from None
+
+    def setting(self, name, address=None):
+        return str(self.wait_sql(("SHOW %s" if self.engine == "postgresql" else "SELECT @@%s") % name, address)[0][0])
+
+    def add_ballast(self, megabytes):
+        self.sql("CREATE TABLE IF NOT EXISTS ballast (filler TEXT)")
+        for _ in range(megabytes):
+            self.sql("INSERT INTO ballast VALUES " + ",".join(["(REPEAT('x', 1024))"] * 1024))
 
     def write(self, measuring=False):
         """Starts `client`, which writes through the Service."""

@@ -11,6 +11,7 @@ import os
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -221,8 +222,8 @@ class Kubernetes(Api):
             self._spawn("storage", [*module("storage"), self.dir])
             self._wait_ready()
         except BaseException as e:
-            for log in sorted(self.dir.glob("*/*.log")):
-                e.add_note("%s: %s" % (log.relative_to(self.dir), log.read_text(errors="replace")[-400:]))
+            for log in sorted(self.dir.glob("*/*.log")) if isinstance(e, BedError) else ():
+                print("%s: %s" % (log.relative_to(self.dir), log.read_text(errors="replace")[-400:]), file=sys.stderr)
             self.down()
             raise
 

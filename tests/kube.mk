@@ -1,0 +1,13 @@
+# The operator on a real Kubernetes: see tests/kube/conftest.py.
+
+.PHONY: kube kube-ready demo-kubernetes
+
+kube-ready: test-deps
+	@$(PYTHON) -B tests/kube/kube.py check
+	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=release image
+
+kube: kube-ready ## the operator's scenarios on a real Kubernetes (as root; TESTS= picks some, as pytest's -k does; needs micromamba)
+	$(PYTEST) -v --timeout 1800 $(if $(TESTS),-k "$(TESTS)") tests/kube
+
+demo-kubernetes: kube-ready ## show the operator and a failover on a real Kubernetes (as root; SERVER=mariadb|mysql|postgresql; needs micromamba)
+	@exec $(PYTHON) -Bu tests/kube/demo.py --server $(or $(SERVER),mariadb)

@@ -1,0 +1,124 @@
+"""Volumes that are lost, full, left half made, or used again."""
+
+import errno
+
+import pytest
+
+from kubebed import stays, wait_for
+from kubebed.database import SERVERS, SQL_ERRORS
+
+pytestmark = pytest.mark.full
+
+
+def reform(db):
+    db.space.kubectl("annotate", db.kind, db.name, "mha4rdb.io/reform=accept-data-loss")
+    wait_for("the annotation is consumed", lambda: "mha4rdb.io/reform" not in db.resource()["metadata"].get("annotations", {}), 60, 0.5)
+
+
+def stays_closed(db):
+    db.wait_condition("Ready", "False", "mha4rdb.io/reform=accept-data-loss")
+    wait_for("every agent is running", lambda: all(db.processes("shop-%d" % i, "mha4rdb-agent") for i in range(3)), 180, 0.5)
+    stays("there is no primary", lambda: not any(db.gate(db.address(pod), "/primary") for pod in db.pods()), 15)
+
+
+def test_the_primarys_volume_is_lost(space, engine):
+    db = space.start(engine)
+    db.add_ballast(20)
+    old, epoch = db.primary(), db.epoch()
+    db.lose_volumes(old)
+    db.verify()
+    assert db.changes_since(epoch) == ["failover"]
+
+    # Once more, and the new pod is killed while it is being copied to.
+    db.lose_volumes(old)
+    address = db.address(db.primary())
+
+    def copying():
+        return any(node["name"] == old and node["rebuild"] and "copy" in node["rebuild"]["phase"]
+                   for node in (db.gate(address) or {}).get("nodes", []))
+    wait_for("the copy has begun", copying, 180, 0.05)
+    db.kill(old)
+    db.verify()
+    db.mhactl("switchover", "--to", old)
+    db.verify()
+    assert db.sql("SELECT COUNT(*) FROM ballast") == [(20 * 1024,)]
+
+
+def test_two_volumes_are_lost_and_then_all(space, engine):
+    db = space.start(engine)
+    before = db.incarnations()
+    reform(db)  # by mistake
+    db.verify()
+    assert db.incarnations() == before
+    assert "ReformRefused" in [event["reason"] for event in db.events()]
+
+    db.mhactl("switchover", "--to", db.replicas()[-1])  # the survivor must not win by its name
+    db.verify()
+    db.lose_volumes(*db.replicas())
+    stays_closed(db)
+    reform(db)
+    db.verify()
+
+    db.clients.pop().stop()
+    db.lose_volumes(*db.pods())
+    stays_closed(db)
+    reform(db)
+    db.wait_healthy()
+    db.wait_sql("SELECT 1")
+    with pytest.raises(SQL_ERRORS, match="exist"):
+        db.sql("SELECT * FROM writes")
+    db.write()
+    db.verify()
+
+
+def test_a_full_volume_is_made_larger(space, engine):
+    db = space.start(engine, storage={"storageClassName": "expandable", "size": "1Gi"})
+    old = db.primary()
+    with open(db.path(old, "/data/filler"), "wb", buffering=0) as filler, pytest.raises(OSError) as full:
+        for _ in range(1025):
+            filler.write(bytes(1 << 20))
+    assert full.value.errno == errno.ENOSPC
+    with pytest.raises(SQL_ERRORS):
+        db.add_ballast(200)
+    db.primary(but=old)
+    db.check_rows()
+    db.wait_condition("Redundant", "False", old)
+
+    db.change(storage={"size": "2Gi"})
+    db.verify()
+
+
+def test_pods_are_killed_during_their_first_start(space, engine):
+    db = space.database(engine)
+    moments = {"shop-0": SERVERS, "shop-1": ("mha4rdb-agent",)}
+
+    def kill_those_that_are_there():
+        for pod, programs in list(moments.items()):
+            if db.processes(pod, *programs):
+                db.kill(pod)
+                del moments[pod]
+        return not moments
+    wait_for("one pod initialises its volume, and another starts its agent", kill_those_that_are_there, 180, 0.1)
+    db.wait_healthy()
+    db.write()
+    db.verify()
+
+
+def test_the_resource_is_deleted_and_made_again(space, engine):
+    db = space.start(engine)
+    claims, secret = db.claims(), space.secret("shop-mha4rdb")
+
+    twin = space.database("mariadb", kind="MysqlCluster", image="localhost/none:11.4", replicas=1)
+    before = db.incarnations()
+    twin.wait_condition("Ready", "False", "DatabaseCluster")
+    space.delete(twin.kind, "shop")
+    db.verify()
+    assert db.incarnations() == before
+
+    space.delete(db.kind, "shop")
+    wait_for("its pods and Services are gone", lambda: not db.pods() and not space.list("services"), 180, 0.5)
+    db.client.stop()
+    space.database(engine).wait_healthy()
+    db.write()
+    db.verify()
+    assert (db.claims(), space.secret("shop-mha4rdb")) == (claims, secret)
