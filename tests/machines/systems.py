@@ -117,7 +117,7 @@ def build_packages():
     if RELEASE == OWN_RELEASE:
         return
     with open(os.path.join(ROOT, "packaging", "build-packages.txt")) as f:
-        needed = [line for line in f.read().split("# ---- tests")[0].splitlines() if not line.startswith("#")]
+        needed = [line for line in f.read().split("# ---- image")[0].splitlines() if not line.startswith("#")]
     builder = system("builder", " ".join(needed))
     print("machines: building the packages on Debian %s" % RELEASE, flush=True)
     os.makedirs(BUILD, exist_ok=True)
