@@ -1,0 +1,12 @@
+# Two MariaDB pods and an arbiter, on three nodes. Create the ReadWriteMany claim `backups` first.
+apiVersion: mha4rdb.io/v1
+kind: DatabaseCluster
+metadata: {name: wiki}
+spec:
+  engine: mariadb
+  image: mariadb:11.4
+  replicas: 2
+  antiAffinity: required
+  storage: {size: 10Gi}
+  application: {database: wiki, user: wiki}
+  backup: {schedule: "0 3 * * *", keep: 7, claimName: backups}

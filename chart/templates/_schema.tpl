@@ -1,0 +1,302 @@
+{{- /* The schema of both kinds; takes the kind. The API server needs the length limits to bound the cost of the rules. */ -}}
+{{- define "mha4rdb.schema" -}}
+{{- $mysql := eq . "MysqlCluster" -}}
+{{- $duration := "'^([0-9]+([.][0-9]+)?(ms|s|m))+$'" -}}
+{{- $writers := "(has(self.spec.masterService) ? self.spec.masterService : self.metadata.name + '-primary')" -}}
+{{- $readers := "(has(self.spec.slaveService) ? self.spec.slaveService : self.metadata.name + '-replicas')" -}}
+description: A {{ ternary "MySQL or MariaDB" "MySQL, MariaDB or PostgreSQL" $mysql }} cluster with automatic failover. Deleting it keeps its volumes and Secrets.
+type: object
+required: [spec]
+x-kubernetes-validations:
+  - rule: self.metadata.name.matches('^[a-z][-a-z0-9]{0,39}$')
+    message: the name becomes part of Service names; use at most 40 lower-case letters, digits and hyphens, starting with a letter
+  - rule: self.spec.engine != 'mysql' || size(self.metadata.name) <= 22
+    message: the name becomes part of MySQL's account names; shorten it to 22 characters
+  - rule: "!self.metadata.name.endsWith('-arbiter')"
+    message: names that end in -arbiter are reserved for arbiters; choose another
+  - rule: "{{ $writers }} != {{ $readers }}"
+    message: writers and readers need separate Services; change masterService or slaveService
+  - rule: "!(self.metadata.name + '-members' in [{{ $writers }}, {{ $readers }}])"
+    message: the pods use the Service NAME-members; change masterService or slaveService
+properties:
+  apiVersion: {type: string}
+  kind: {type: string}
+  metadata:
+    type: object
+    properties:
+      name: {type: string, maxLength: 253}
+  spec:
+    description: The desired cluster. A change that affects the pods restarts them one at a time, the primary last.
+    type: object
+    required: [{{ if not $mysql }}engine, {{ end }}storage]
+    x-kubernetes-validations:
+      - rule: >-
+          !has(self.image) || !self.image.matches('(^|/)(mysql|mariadb|postgres)([:@][^/]*)?$') ||
+          self.engine.startsWith(self.image.find('(mysql|mariadb|postgres)([:@][^/]*)?$').find('[a-z]+'))
+        fieldPath: .image
+        message: this image is for another server; set engine to match it (mysql, mariadb or postgresql)
+      - rule: >-
+          self.engine != 'postgresql' ||
+          size({{ include "mha4rdb.major" "oldSelf" }}) == 0 ||
+          {{ include "mha4rdb.major" "self" }} in
+          ['', {{ include "mha4rdb.major" "oldSelf" }}]
+        fieldPath: .image
+        message: PostgreSQL's major version cannot be changed; create a new cluster and copy the data with pg_dump or logical replication
+    properties:
+      engine:
+        description: The database server. It cannot be changed.
+        type: string
+        {{- if $mysql }}
+        default: mysql
+        maxLength: 20
+        {{- else }}
+        enum: [mysql, mariadb, postgresql]
+        {{- end }}
+        x-kubernetes-validations:
+          - rule: self == oldSelf
+            message: the engine cannot be changed; create a new cluster
+          {{- if $mysql }}
+          - rule: self in ['mysql', 'mariadb']
+            message: choose mysql or mariadb; for postgresql use the kind DatabaseCluster
+          {{- end }}
+      image:
+        description: The server's image, which needs nothing from mha4rdb. The default is mysql:8.4, mariadb:11.4 or postgres:17.
+        type: string
+        maxLength: 512
+        pattern: '^\S+$'
+        x-kubernetes-validations:
+          - rule: "!self.matches('(^|/)mysql:(5|8[.]0[.](1?[0-9]|2[0-6]))([.@-][^/]*)?$')"
+            message: MySQL 8.0.27 or later is needed; use mysql:8.4
+          - rule: "!self.matches('(^|/)mariadb:(5|10[.][0-5])([.@-][^/]*)?$')"
+            message: MariaDB 10.6 or later is needed; use mariadb:11.4
+          - rule: "!self.matches('(^|/)postgres:(9|1[0-4]|15[.]([0-9]|1[0-2])|16[.][0-8]|17[.][0-4])([.@-][^/]*)?$')"
+            message: PostgreSQL 15.13, 16.9, 17.5 or later is needed; use postgres:17
+      programsImage:
+        description: The image with mha4rdb's programs. The default is the operator's image when the cluster was created. Set it to upgrade them.
+        type: string
+        pattern: '^\S+$'
+      imagePullSecrets:
+        description: Secrets for pulling both images.
+        type: array
+        items: {type: object, required: [name], properties: {name: {type: string}}}
+      replicas:
+        description: The number of database pods, including the primary. Choose 1, 2 (which adds a small arbiter pod), 3, 5 or 7.
+        type: integer
+        default: 3
+        x-kubernetes-validations:
+          - rule: self in [1, 2, 3, 5, 7]
+            message: choose 1, 2, 3, 5 or 7
+      masterService:
+        description: The name of the Service for writers. The default is NAME-primary.
+        {{- include "mha4rdb.serviceName" . | nindent 8 }}
+      slaveService:
+        description: The name of the Service for readers. The default is NAME-replicas.
+        {{- include "mha4rdb.serviceName" . | nindent 8 }}
+      serviceType:
+        description: The type of both Services. Clients outside the namespace must also be in networkPolicy.clients.
+        type: string
+        default: ClusterIP
+        enum: [ClusterIP, NodePort, LoadBalancer]
+      storage:
+        description: Each database pod's volume.
+        type: object
+        required: [size]
+        x-kubernetes-validations:
+          - rule: "!has(self.storageClass) || !has(self.storageClassName)"
+            message: storageClass and storageClassName mean the same; remove one
+          - rule: >-
+              {{ include "mha4rdb.class" "self" }} ==
+              {{ include "mha4rdb.class" "oldSelf" }}
+            message: the storage class cannot be changed; create a new cluster with new claims, from a backup if there is data
+        properties:
+          size:
+            description: The size, such as 10Gi. It can be increased if the storage class allows expansion.
+            type: string
+            maxLength: 20
+            x-kubernetes-validations:
+              - rule: isQuantity(self) && quantity(self).isGreaterThan(quantity('1Mi'))
+                message: write it like 10Gi
+              - rule: "!isQuantity(self) || !quantity(self).isLessThan(quantity(oldSelf))"
+                message: a volume cannot shrink; restore a backup into a new cluster
+          storageClassName: {description: The StorageClass. It cannot be changed., type: string, maxLength: 253}
+          storageClass: {description: Another name for storageClassName., type: string, maxLength: 253}
+      resources:
+        description: The resources of the database container, which the server and the agent share.
+        type: object
+        properties:
+          {{- range list "requests" "limits" }}
+          {{ . }}:
+            description: The container's {{ . }}, as in a pod.
+            type: object
+            {{- /* A typed quantity would refuse `cpu: 0.5`, which pods accept. */}}
+            x-kubernetes-preserve-unknown-fields: true
+          {{- end }}
+      raftConfig:
+        description: How quickly the pods notice that one of them is unreachable.
+        type: object
+        default: {electionTimeout: 1s, heartbeatInterval: 100ms}
+        x-kubernetes-validations:
+          - rule: >-
+              !self.electionTimeout.matches({{ $duration }}) || !self.heartbeatInterval.matches({{ $duration }}) ||
+              duration(self.heartbeatInterval) + duration(self.heartbeatInterval) + duration(self.heartbeatInterval) <= duration(self.electionTimeout)
+            message: heartbeatInterval (100ms by default) is more than a third of electionTimeout; shorten the first or lengthen the second
+        properties:
+          electionTimeout:
+            description: How long the leader may be silent before it is replaced, from 30ms to 60s.
+            type: string
+            default: 1s
+            maxLength: 12
+            x-kubernetes-validations:
+              - rule: self.matches({{ $duration }}) && duration(self) >= duration('30ms') && duration(self) <= duration('60s')
+                message: give a time from 30ms to 60s, with its unit
+          heartbeatInterval:
+            description: How often the leader contacts the others. At most a third of electionTimeout.
+            type: string
+            default: 100ms
+            maxLength: 12
+            x-kubernetes-validations:
+              - rule: self.matches({{ $duration }}) && duration(self) >= duration('1ms')
+                message: give a time of at least 1ms, with its unit
+          enableMonitoring: {description: Whether to keep the ConfigMap NAME-raft-metrics and annotate new pods for Prometheus., type: boolean, default: true}
+          logBatchSize: {description: Accepted for compatibility. It has no effect., type: integer}
+      settings:
+        description: The server's settings, as strings or integers. Quote "ON", "OFF" and fractions. Settings that failover depends on are refused.
+        type: object
+        maxProperties: 200
+        additionalProperties: {x-kubernetes-int-or-string: true, pattern: '^[^[:cntrl:]]*$'}
+        x-kubernetes-validations: {{- include "mha4rdb.settingsRules" . | nindent 10 }}
+      application:
+        description: The database and account to create. The password is in the Secret NAME-app. They cannot be changed.
+        type: object
+        default: {}
+        x-kubernetes-validations:
+          - rule: self == oldSelf
+            message: the application cannot be changed; create further databases and accounts with `kubectl mha4rdb sql`
+        properties:
+          {{- range $field, $reserved := dict
+            "database" "mysql|sys|information_schema|performance_schema|postgres|template[01]|mha4rdb"
+            "user" "root|mysql|postgres|public|none|pg_.*|mha4rdb.*" }}
+          {{ $field }}:
+            description: The {{ $field }}'s name.
+            type: string
+            default: app
+            maxLength: {{ ternary 32 63 (eq $field "user") }}
+            x-kubernetes-validations:
+              - rule: self.matches('^[A-Za-z_][-A-Za-z0-9_]*$')
+                message: use letters, digits, underscores and hyphens, starting with a letter
+              - rule: "!self.matches('(?i)^({{ $reserved }})$')"
+                message: this name is reserved for the server or mha4rdb; choose another
+          {{- end }}
+      networkPolicy:
+        description: Who may connect. The members' ports are open only to each other, and health checks and metrics (8008) to all pods.
+        type: object
+        default: {}
+        properties:
+          enabled: {description: Whether to create a NetworkPolicy., type: boolean, default: true}
+          clients:
+            description: Who may reach the database, as in a NetworkPolicy's `from`. The default is all pods in this namespace.
+            type: array
+            {{- /* An empty list could be read as nobody or as everybody. */}}
+            minItems: 1
+            items:
+              type: object
+              minProperties: 1
+              properties:
+                {{- range list "podSelector" "namespaceSelector" "ipBlock" }}
+                {{ . }}: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                {{- end }}
+      antiAffinity:
+        description: Whether separate nodes for the pods are preferred or required.
+        type: string
+        default: preferred
+        enum: [preferred, required]
+      affinity: {description: The pods' affinity. It replaces antiAffinity., type: object, x-kubernetes-preserve-unknown-fields: true}
+      nodeSelector: {description: The labels that the pods' nodes must have., type: object, additionalProperties: {type: string}}
+      tolerations:
+        description: The pods' tolerations.
+        type: array
+        items: {type: object, x-kubernetes-preserve-unknown-fields: true}
+      priorityClassName: {description: The pods' PriorityClass., type: string}
+      {{- range list "Labels" "Annotations" }}
+      pod{{ . }}:
+        description: Extra {{ lower . }} for the pods. A change restarts them.
+        type: object
+        maxProperties: 100
+        additionalProperties: {type: string}
+        x-kubernetes-validations:
+          - rule: "!self.exists(key, key.startsWith('mha4rdb.io/'))"
+            message: the prefix mha4rdb.io/ is reserved for the operator; choose another
+      {{- end }}
+      podSecurityContext:
+        description: Replaces the default runAsUser, runAsGroup and fsGroup of 999. Use {} where the platform assigns them, as OpenShift does.
+        type: object
+        x-kubernetes-preserve-unknown-fields: true
+      backup:
+        description: Scheduled full copies and a continuous log archive, encrypted with backup.key from the Secret NAME-mha4rdb.
+        type: object
+        x-kubernetes-validations:
+          - rule: has(self.claimName) != has(self.bucket)
+            message: set exactly one of claimName and bucket
+        properties:
+          schedule:
+            description: When to make a full copy, in cron's format and in UTC.
+            type: string
+            default: 0 2 * * *
+            maxLength: 100
+            x-kubernetes-validations:
+              - rule: self.matches('^(@(hourly|daily|midnight|weekly|monthly|yearly|annually)|[-0-9*,/]+( +[-0-9A-Za-z*?,/]+){4})$')
+                message: give minute, hour, day, month and weekday, like "0 2 * * *"
+          keep: {description: How many days back a restore can go., type: integer, default: 14, minimum: 1, maximum: 3660}
+          {{- include "mha4rdb.repository" . | nindent 10 }}
+      restore:
+        description: The backup that a new cluster starts from. It never replaces existing data.
+        type: object
+        required: [cluster]
+        x-kubernetes-validations:
+          - rule: has(self.claimName) != has(self.bucket)
+            message: set exactly one of claimName and bucket
+        properties:
+          cluster: {description: The name of the cluster that made the backup., type: string, maxLength: 63, pattern: '^[A-Za-z0-9][-A-Za-z0-9_.]*$'}
+          keySecretName:
+            description: A Secret with that cluster's backup.key. The default is CLUSTER-mha4rdb.
+            {{- include "mha4rdb.reference" . | nindent 12 }}
+          to:
+            description: The target, which is latest, a time such as "2026-12-26T14:15:00Z", before:TRANSACTION or after:TRANSACTION.
+            type: string
+            default: latest
+            maxLength: 200
+            x-kubernetes-validations:
+              - rule: self.matches('(?i)^(latest|(before|after):.+|[0-9]{4}-[0-9]{2}-[0-9]{2}.+(Z|UTC|[-+][0-9:]+))$')
+                message: give latest, a time with its zone like "2026-12-26T14:15:00Z", before:TRANSACTION or after:TRANSACTION
+          line: {description: "The line of history, as `backup list` numbers them.", type: integer, minimum: 1}
+          {{- include "mha4rdb.repository" . | nindent 10 }}
+  status:
+    description: What the operator last saw. It is not updated while the operator is down.
+    type: object
+    properties:
+      master: {description: The primary's pod., type: string}
+      slaves: {description: The replicas' pods., type: array, items: {type: string}}
+      raftLeader: {description: The Raft leader's pod., type: string}
+      raftNodes: {description: "The Raft members, including an arbiter.", type: array, items: {type: string}}
+      epoch: {description: Increases with each change of primary., type: integer}
+      replicas: {description: The number of database pods., type: integer}
+      readyReplicas: {description: The number of ready database pods., type: integer}
+      selector: {description: The label selector of the database pods., type: string}
+      programsImage: {description: The image that the pods take mha4rdb's programs from., type: string}
+      observedGeneration: {description: The generation of the spec that this status describes., type: integer}
+      conditions:
+        description: Ready (clients can write), Redundant (any one pod may fail), UpToDate (the whole spec is in effect) and BackedUp.
+        type: array
+        x-kubernetes-list-type: map
+        x-kubernetes-list-map-keys: [type]
+        items:
+          type: object
+          required: [type, status]
+          properties:
+            type: {type: string}
+            status: {type: string, enum: ["True", "False", Unknown]}
+            reason: {type: string}
+            message: {type: string}
+            lastTransitionTime: {type: string, format: date-time}
+            observedGeneration: {type: integer}
+{{- end }}

@@ -1,0 +1,927 @@
+# The mha4rdb operator, without Helm. `make manifest` generates mha4rdb.yaml from chart/.
+# No image is published: docs/kubernetes.md says how to build it, push it and set its name here.
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: mha4rdb-system
+  labels:
+    pod-security.kubernetes.io/enforce: restricted
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: mha4rdb-operator
+  namespace: "mha4rdb-system"
+  labels:
+    app.kubernetes.io/name: mha4rdb-operator
+    app.kubernetes.io/instance: "mha4rdb"
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: databaseclusters.mha4rdb.io
+  annotations:
+    # Deleting this definition stops every cluster of its kind.
+    helm.sh/resource-policy: keep
+spec:
+  group: mha4rdb.io
+  scope: Namespaced
+  names:
+    kind: DatabaseCluster
+    plural: databaseclusters
+    categories: [mha4rdb]
+  versions:
+    - name: v1
+      served: true
+      storage: true
+      subresources:
+        status: {}
+        scale: {specReplicasPath: .spec.replicas, statusReplicasPath: .status.replicas, labelSelectorPath: .status.selector}
+      additionalPrinterColumns:
+        - {name: Engine, type: string, jsonPath: .spec.engine}
+        - {name: Replicas, type: integer, jsonPath: .spec.replicas}
+        - {name: Primary, type: string, jsonPath: .status.master}
+        - {name: Ready, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].status'}
+        - {name: Redundant, type: string, jsonPath: '.status.conditions[?(@.type=="Redundant")].status'}
+        - {name: Up-to-date, type: string, jsonPath: '.status.conditions[?(@.type=="UpToDate")].status'}
+        - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
+        - {name: Backed-up, priority: 1, type: string, jsonPath: '.status.conditions[?(@.type=="BackedUp")].status'}
+        - {name: Leader, priority: 1, type: string, jsonPath: .status.raftLeader}
+        - {name: Epoch, priority: 1, type: integer, jsonPath: .status.epoch}
+        - {name: Message, priority: 1, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].message'}
+      schema:
+        openAPIV3Schema:
+          description: A MySQL, MariaDB or PostgreSQL cluster with automatic failover. Deleting it keeps its volumes and Secrets.
+          type: object
+          required: [spec]
+          x-kubernetes-validations:
+            - rule: self.metadata.name.matches('^[a-z][-a-z0-9]{0,39}$')
+              message: the name becomes part of Service names; use at most 40 lower-case letters, digits and hyphens, starting with a letter
+            - rule: self.spec.engine != 'mysql' || size(self.metadata.name) <= 22
+              message: the name becomes part of MySQL's account names; shorten it to 22 characters
+            - rule: "!self.metadata.name.endsWith('-arbiter')"
+              message: names that end in -arbiter are reserved for arbiters; choose another
+            - rule: "(has(self.spec.masterService) ? self.spec.masterService : self.metadata.name + '-primary') != (has(self.spec.slaveService) ? self.spec.slaveService : self.metadata.name + '-replicas')"
+              message: writers and readers need separate Services; change masterService or slaveService
+            - rule: "!(self.metadata.name + '-members' in [(has(self.spec.masterService) ? self.spec.masterService : self.metadata.name + '-primary'), (has(self.spec.slaveService) ? self.spec.slaveService : self.metadata.name + '-replicas')])"
+              message: the pods use the Service NAME-members; change masterService or slaveService
+          properties:
+            apiVersion: {type: string}
+            kind: {type: string}
+            metadata:
+              type: object
+              properties:
+                name: {type: string, maxLength: 253}
+            spec:
+              description: The desired cluster. A change that affects the pods restarts them one at a time, the primary last.
+              type: object
+              required: [engine, storage]
+              x-kubernetes-validations:
+                - rule: >-
+                    !has(self.image) || !self.image.matches('(^|/)(mysql|mariadb|postgres)([:@][^/]*)?$') ||
+                    self.engine.startsWith(self.image.find('(mysql|mariadb|postgres)([:@][^/]*)?$').find('[a-z]+'))
+                  fieldPath: .image
+                  message: this image is for another server; set engine to match it (mysql, mariadb or postgresql)
+                - rule: >-
+                    self.engine != 'postgresql' ||
+                    size((has(oldSelf.image) ? oldSelf.image.find('postg[a-z]*:[12][0-9]([.@-][^/]*)?$').find('[0-9]+') : '17')) == 0 ||
+                    (has(self.image) ? self.image.find('postg[a-z]*:[12][0-9]([.@-][^/]*)?$').find('[0-9]+') : '17') in
+                    ['', (has(oldSelf.image) ? oldSelf.image.find('postg[a-z]*:[12][0-9]([.@-][^/]*)?$').find('[0-9]+') : '17')]
+                  fieldPath: .image
+                  message: PostgreSQL's major version cannot be changed; create a new cluster and copy the data with pg_dump or logical replication
+              properties:
+                engine:
+                  description: The database server. It cannot be changed.
+                  type: string
+                  enum: [mysql, mariadb, postgresql]
+                  x-kubernetes-validations:
+                    - rule: self == oldSelf
+                      message: the engine cannot be changed; create a new cluster
+                image:
+                  description: The server's image, which needs nothing from mha4rdb. The default is mysql:8.4, mariadb:11.4 or postgres:17.
+                  type: string
+                  maxLength: 512
+                  pattern: '^\S+$'
+                  x-kubernetes-validations:
+                    - rule: "!self.matches('(^|/)mysql:(5|8[.]0[.](1?[0-9]|2[0-6]))([.@-][^/]*)?$')"
+                      message: MySQL 8.0.27 or later is needed; use mysql:8.4
+                    - rule: "!self.matches('(^|/)mariadb:(5|10[.][0-5])([.@-][^/]*)?$')"
+                      message: MariaDB 10.6 or later is needed; use mariadb:11.4
+                    - rule: "!self.matches('(^|/)postgres:(9|1[0-4]|15[.]([0-9]|1[0-2])|16[.][0-8]|17[.][0-4])([.@-][^/]*)?$')"
+                      message: PostgreSQL 15.13, 16.9, 17.5 or later is needed; use postgres:17
+                programsImage:
+                  description: The image with mha4rdb's programs. The default is the operator's image when the cluster was created. Set it to upgrade them.
+                  type: string
+                  pattern: '^\S+$'
+                imagePullSecrets:
+                  description: Secrets for pulling both images.
+                  type: array
+                  items: {type: object, required: [name], properties: {name: {type: string}}}
+                replicas:
+                  description: The number of database pods, including the primary. Choose 1, 2 (which adds a small arbiter pod), 3, 5 or 7.
+                  type: integer
+                  default: 3
+                  x-kubernetes-validations:
+                    - rule: self in [1, 2, 3, 5, 7]
+                      message: choose 1, 2, 3, 5 or 7
+                masterService:
+                  description: The name of the Service for writers. The default is NAME-primary.
+                  type: string
+                  maxLength: 63
+                  x-kubernetes-validations:
+                    - rule: self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
+                      message: use lower-case letters, digits and inner hyphens, starting with a letter
+                slaveService:
+                  description: The name of the Service for readers. The default is NAME-replicas.
+                  type: string
+                  maxLength: 63
+                  x-kubernetes-validations:
+                    - rule: self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
+                      message: use lower-case letters, digits and inner hyphens, starting with a letter
+                serviceType:
+                  description: The type of both Services. Clients outside the namespace must also be in networkPolicy.clients.
+                  type: string
+                  default: ClusterIP
+                  enum: [ClusterIP, NodePort, LoadBalancer]
+                storage:
+                  description: Each database pod's volume.
+                  type: object
+                  required: [size]
+                  x-kubernetes-validations:
+                    - rule: "!has(self.storageClass) || !has(self.storageClassName)"
+                      message: storageClass and storageClassName mean the same; remove one
+                    - rule: >-
+                        (has(self.storageClassName) ? self.storageClassName : has(self.storageClass) ? self.storageClass : '(default)') ==
+                        (has(oldSelf.storageClassName) ? oldSelf.storageClassName : has(oldSelf.storageClass) ? oldSelf.storageClass : '(default)')
+                      message: the storage class cannot be changed; create a new cluster with new claims, from a backup if there is data
+                  properties:
+                    size:
+                      description: The size, such as 10Gi. It can be increased if the storage class allows expansion.
+                      type: string
+                      maxLength: 20
+                      x-kubernetes-validations:
+                        - rule: isQuantity(self) && quantity(self).isGreaterThan(quantity('1Mi'))
+                          message: write it like 10Gi
+                        - rule: "!isQuantity(self) || !quantity(self).isLessThan(quantity(oldSelf))"
+                          message: a volume cannot shrink; restore a backup into a new cluster
+                    storageClassName: {description: The StorageClass. It cannot be changed., type: string, maxLength: 253}
+                    storageClass: {description: Another name for storageClassName., type: string, maxLength: 253}
+                resources:
+                  description: The resources of the database container, which the server and the agent share.
+                  type: object
+                  properties:
+                    requests:
+                      description: The container's requests, as in a pod.
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    limits:
+                      description: The container's limits, as in a pod.
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                raftConfig:
+                  description: How quickly the pods notice that one of them is unreachable.
+                  type: object
+                  default: {electionTimeout: 1s, heartbeatInterval: 100ms}
+                  x-kubernetes-validations:
+                    - rule: >-
+                        !self.electionTimeout.matches('^([0-9]+([.][0-9]+)?(ms|s|m))+$') || !self.heartbeatInterval.matches('^([0-9]+([.][0-9]+)?(ms|s|m))+$') ||
+                        duration(self.heartbeatInterval) + duration(self.heartbeatInterval) + duration(self.heartbeatInterval) <= duration(self.electionTimeout)
+                      message: heartbeatInterval (100ms by default) is more than a third of electionTimeout; shorten the first or lengthen the second
+                  properties:
+                    electionTimeout:
+                      description: How long the leader may be silent before it is replaced, from 30ms to 60s.
+                      type: string
+                      default: 1s
+                      maxLength: 12
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m))+$') && duration(self) >= duration('30ms') && duration(self) <= duration('60s')
+                          message: give a time from 30ms to 60s, with its unit
+                    heartbeatInterval:
+                      description: How often the leader contacts the others. At most a third of electionTimeout.
+                      type: string
+                      default: 100ms
+                      maxLength: 12
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m))+$') && duration(self) >= duration('1ms')
+                          message: give a time of at least 1ms, with its unit
+                    enableMonitoring: {description: Whether to keep the ConfigMap NAME-raft-metrics and annotate new pods for Prometheus., type: boolean, default: true}
+                    logBatchSize: {description: Accepted for compatibility. It has no effect., type: integer}
+                settings:
+                  description: The server's settings, as strings or integers. Quote "ON", "OFF" and fractions. Settings that failover depends on are refused.
+                  type: object
+                  maxProperties: 200
+                  additionalProperties: {x-kubernetes-int-or-string: true, pattern: '^[^[:cntrl:]]*$'}
+                  x-kubernetes-validations:
+                    - rule: self.all(name, name.matches('^[A-Za-z][-A-Za-z0-9_.]{0,99}$'))
+                      message: a setting's name has only letters, digits, underscores, hyphens and dots; write it like max_connections
+                    - rule: "!self.exists(name, name.matches('(?i)^((loose|skip|enable|disable|maximum)[-_])*(rpl[-_]semi[-_]sync[-_].*|semisync.*|init[-_]rpl[-_]role|sync[-_]binlog|sync[-_]relay[-_]log|innodb[-_]flush[-_]log[-_]at[-_]trx[-_]commit|relay[-_]log[-_]recovery|(super[-_])?read[-_]only|offline[-_]mode|(slave|replica)[-_]start|log[-_]bin|log[-_](slave|replica)[-_]updates|binlog[-_]format|binlog[-_]error[-_]action|gtid[-_](strict[-_])?mode|enforce[-_]gtid[-_]consistency|binlog[-_](do|ignore)[-_]db|replicate[-_](wild[-_])?(do|ignore|rewrite)[-_].*|replicate[-_]same[-_]server[-_]id|(slave|replica)[-_](skip[-_]errors|preserve[-_]commit[-_]order)|grant[-_]tables|wsrep[-_]on|synchronous[-_]commit|synchronous[-_]standby[-_]names|fsync|full[-_]page[-_]writes|restart[-_]after[-_]crash|hot[-_]standby|wal[-_]log[-_]hints|primary[-_]conninfo|primary[-_]slot[-_]name|recovery[-_]target.*|recovery[-_]min[-_]apply[-_]delay|promote[-_]trigger[-_]file)$'))"
+                      messageExpression: "'remove %s: failover without data loss depends on it'.format([self.filter(name, name.matches('(?i)^((loose|skip|enable|disable|maximum)[-_])*(rpl[-_]semi[-_]sync[-_].*|semisync.*|init[-_]rpl[-_]role|sync[-_]binlog|sync[-_]relay[-_]log|innodb[-_]flush[-_]log[-_]at[-_]trx[-_]commit|relay[-_]log[-_]recovery|(super[-_])?read[-_]only|offline[-_]mode|(slave|replica)[-_]start|log[-_]bin|log[-_](slave|replica)[-_]updates|binlog[-_]format|binlog[-_]error[-_]action|gtid[-_](strict[-_])?mode|enforce[-_]gtid[-_]consistency|binlog[-_](do|ignore)[-_]db|replicate[-_](wild[-_])?(do|ignore|rewrite)[-_].*|replicate[-_]same[-_]server[-_]id|(slave|replica)[-_](skip[-_]errors|preserve[-_]commit[-_]order)|grant[-_]tables|wsrep[-_]on|synchronous[-_]commit|synchronous[-_]standby[-_]names|fsync|full[-_]page[-_]writes|restart[-_]after[-_]crash|hot[-_]standby|wal[-_]log[-_]hints|primary[-_]conninfo|primary[-_]slot[-_]name|recovery[-_]target.*|recovery[-_]min[-_]apply[-_]delay|promote[-_]trigger[-_]file)$'))[0]])"
+                    - rule: "!self.exists(name, name.matches('(?i)^((loose|skip|enable|disable|maximum)[-_])*(server[-_]id|port|bind[-_]address|networking|socket|datadir|pid[-_]file|user|log[-_]basename|log[-_]bin[-_]index|relay[-_]log([-_]index)?|listen[-_]addresses|unix[-_]socket[-_]directories|data[-_]directory|(config|hba|ident)[-_]file|include([-_]dir|[-_]if[-_]exists)?)$'))"
+                      messageExpression: "'remove %s: the operator sets the paths, addresses and identity of each server'.format([self.filter(name, name.matches('(?i)^((loose|skip|enable|disable|maximum)[-_])*(server[-_]id|port|bind[-_]address|networking|socket|datadir|pid[-_]file|user|log[-_]basename|log[-_]bin[-_]index|relay[-_]log([-_]index)?|listen[-_]addresses|unix[-_]socket[-_]directories|data[-_]directory|(config|hba|ident)[-_]file|include([-_]dir|[-_]if[-_]exists)?)$'))[0]])"
+                application:
+                  description: The database and account to create. The password is in the Secret NAME-app. They cannot be changed.
+                  type: object
+                  default: {}
+                  x-kubernetes-validations:
+                    - rule: self == oldSelf
+                      message: the application cannot be changed; create further databases and accounts with `kubectl mha4rdb sql`
+                  properties:
+                    database:
+                      description: The database's name.
+                      type: string
+                      default: app
+                      maxLength: 63
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[A-Za-z_][-A-Za-z0-9_]*$')
+                          message: use letters, digits, underscores and hyphens, starting with a letter
+                        - rule: "!self.matches('(?i)^(mysql|sys|information_schema|performance_schema|postgres|template[01]|mha4rdb)$')"
+                          message: this name is reserved for the server or mha4rdb; choose another
+                    user:
+                      description: The user's name.
+                      type: string
+                      default: app
+                      maxLength: 32
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[A-Za-z_][-A-Za-z0-9_]*$')
+                          message: use letters, digits, underscores and hyphens, starting with a letter
+                        - rule: "!self.matches('(?i)^(root|mysql|postgres|public|none|pg_.*|mha4rdb.*)$')"
+                          message: this name is reserved for the server or mha4rdb; choose another
+                networkPolicy:
+                  description: Who may connect. The members' ports are open only to each other, and health checks and metrics (8008) to all pods.
+                  type: object
+                  default: {}
+                  properties:
+                    enabled: {description: Whether to create a NetworkPolicy., type: boolean, default: true}
+                    clients:
+                      description: Who may reach the database, as in a NetworkPolicy's `from`. The default is all pods in this namespace.
+                      type: array
+                      minItems: 1
+                      items:
+                        type: object
+                        minProperties: 1
+                        properties:
+                          podSelector: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                          namespaceSelector: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                          ipBlock: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                antiAffinity:
+                  description: Whether separate nodes for the pods are preferred or required.
+                  type: string
+                  default: preferred
+                  enum: [preferred, required]
+                affinity: {description: The pods' affinity. It replaces antiAffinity., type: object, x-kubernetes-preserve-unknown-fields: true}
+                nodeSelector: {description: The labels that the pods' nodes must have., type: object, additionalProperties: {type: string}}
+                tolerations:
+                  description: The pods' tolerations.
+                  type: array
+                  items: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                priorityClassName: {description: The pods' PriorityClass., type: string}
+                podLabels:
+                  description: Extra labels for the pods. A change restarts them.
+                  type: object
+                  maxProperties: 100
+                  additionalProperties: {type: string}
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(key, key.startsWith('mha4rdb.io/'))"
+                      message: the prefix mha4rdb.io/ is reserved for the operator; choose another
+                podAnnotations:
+                  description: Extra annotations for the pods. A change restarts them.
+                  type: object
+                  maxProperties: 100
+                  additionalProperties: {type: string}
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(key, key.startsWith('mha4rdb.io/'))"
+                      message: the prefix mha4rdb.io/ is reserved for the operator; choose another
+                podSecurityContext:
+                  description: Replaces the default runAsUser, runAsGroup and fsGroup of 999. Use {} where the platform assigns them, as OpenShift does.
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                backup:
+                  description: Scheduled full copies and a continuous log archive, encrypted with backup.key from the Secret NAME-mha4rdb.
+                  type: object
+                  x-kubernetes-validations:
+                    - rule: has(self.claimName) != has(self.bucket)
+                      message: set exactly one of claimName and bucket
+                  properties:
+                    schedule:
+                      description: When to make a full copy, in cron's format and in UTC.
+                      type: string
+                      default: 0 2 * * *
+                      maxLength: 100
+                      x-kubernetes-validations:
+                        - rule: self.matches('^(@(hourly|daily|midnight|weekly|monthly|yearly|annually)|[-0-9*,/]+( +[-0-9A-Za-z*?,/]+){4})$')
+                          message: give minute, hour, day, month and weekday, like "0 2 * * *"
+                    keep: {description: How many days back a restore can go., type: integer, default: 14, minimum: 1, maximum: 3660}
+                    claimName:
+                      description: A PersistentVolumeClaim in this namespace. Every database pod mounts it, so it must be ReadWriteMany.
+                      type: string
+                      maxLength: 253
+                      pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
+                    bucket:
+                      description: An S3 bucket.
+                      type: object
+                      required: [name, secretName]
+                      properties:
+                        name:
+                          description: The bucket's name.
+                          type: string
+                          maxLength: 63
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[A-Za-z0-9][-A-Za-z0-9._]*$')
+                              message: give only the bucket's name, without s3://; a folder goes in path
+                        endpoint:
+                          description: The server's URL. The default is Amazon S3.
+                          type: string
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: self.matches('^https?://[[:graph:]]+$')
+                              message: write it like https://s3.example.com
+                        region: {description: The bucket's region., type: string, maxLength: 63, pattern: '^[-A-Za-z0-9_.]*$'}
+                        path: {description: A folder in the bucket. Each cluster has its own folder below it., type: string, maxLength: 200, pattern: '^[^[:cntrl:]]*$'}
+                        secretName:
+                          description: A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and ca.crt if the endpoint has a private CA.
+                          type: string
+                          maxLength: 253
+                          pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
+                restore:
+                  description: The backup that a new cluster starts from. It never replaces existing data.
+                  type: object
+                  required: [cluster]
+                  x-kubernetes-validations:
+                    - rule: has(self.claimName) != has(self.bucket)
+                      message: set exactly one of claimName and bucket
+                  properties:
+                    cluster: {description: The name of the cluster that made the backup., type: string, maxLength: 63, pattern: '^[A-Za-z0-9][-A-Za-z0-9_.]*$'}
+                    keySecretName:
+                      description: A Secret with that cluster's backup.key. The default is CLUSTER-mha4rdb.
+                      type: string
+                      maxLength: 253
+                      pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
+                    to:
+                      description: The target, which is latest, a time such as "2026-12-26T14:15:00Z", before:TRANSACTION or after:TRANSACTION.
+                      type: string
+                      default: latest
+                      maxLength: 200
+                      x-kubernetes-validations:
+                        - rule: self.matches('(?i)^(latest|(before|after):.+|[0-9]{4}-[0-9]{2}-[0-9]{2}.+(Z|UTC|[-+][0-9:]+))$')
+                          message: give latest, a time with its zone like "2026-12-26T14:15:00Z", before:TRANSACTION or after:TRANSACTION
+                    line: {description: "The line of history, as `backup list` numbers them.", type: integer, minimum: 1}
+                    claimName:
+                      description: A PersistentVolumeClaim in this namespace. Every database pod mounts it, so it must be ReadWriteMany.
+                      type: string
+                      maxLength: 253
+                      pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
+                    bucket:
+                      description: An S3 bucket.
+                      type: object
+                      required: [name, secretName]
+                      properties:
+                        name:
+                          description: The bucket's name.
+                          type: string
+                          maxLength: 63
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[A-Za-z0-9][-A-Za-z0-9._]*$')
+                              message: give only the bucket's name, without s3://; a folder goes in path
+                        endpoint:
+                          description: The server's URL. The default is Amazon S3.
+                          type: string
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: self.matches('^https?://[[:graph:]]+$')
+                              message: write it like https://s3.example.com
+                        region: {description: The bucket's region., type: string, maxLength: 63, pattern: '^[-A-Za-z0-9_.]*$'}
+                        path: {description: A folder in the bucket. Each cluster has its own folder below it., type: string, maxLength: 200, pattern: '^[^[:cntrl:]]*$'}
+                        secretName:
+                          description: A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and ca.crt if the endpoint has a private CA.
+                          type: string
+                          maxLength: 253
+                          pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
+            status:
+              description: What the operator last saw. It is not updated while the operator is down.
+              type: object
+              properties:
+                master: {description: The primary's pod., type: string}
+                slaves: {description: The replicas' pods., type: array, items: {type: string}}
+                raftLeader: {description: The Raft leader's pod., type: string}
+                raftNodes: {description: "The Raft members, including an arbiter.", type: array, items: {type: string}}
+                epoch: {description: Increases with each change of primary., type: integer}
+                replicas: {description: The number of database pods., type: integer}
+                readyReplicas: {description: The number of ready database pods., type: integer}
+                selector: {description: The label selector of the database pods., type: string}
+                programsImage: {description: The image that the pods take mha4rdb's programs from., type: string}
+                observedGeneration: {description: The generation of the spec that this status describes., type: integer}
+                conditions:
+                  description: Ready (clients can write), Redundant (any one pod may fail), UpToDate (the whole spec is in effect) and BackedUp.
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [type]
+                  items:
+                    type: object
+                    required: [type, status]
+                    properties:
+                      type: {type: string}
+                      status: {type: string, enum: ["True", "False", Unknown]}
+                      reason: {type: string}
+                      message: {type: string}
+                      lastTransitionTime: {type: string, format: date-time}
+                      observedGeneration: {type: integer}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: mysqlclusters.mha4rdb.io
+  annotations:
+    # Deleting this definition stops every cluster of its kind.
+    helm.sh/resource-policy: keep
+spec:
+  group: mha4rdb.io
+  scope: Namespaced
+  names:
+    kind: MysqlCluster
+    plural: mysqlclusters
+    categories: [mha4rdb]
+  versions:
+    - name: v1
+      served: true
+      storage: true
+      subresources:
+        status: {}
+        scale: {specReplicasPath: .spec.replicas, statusReplicasPath: .status.replicas, labelSelectorPath: .status.selector}
+      additionalPrinterColumns:
+        - {name: Engine, type: string, jsonPath: .spec.engine}
+        - {name: Replicas, type: integer, jsonPath: .spec.replicas}
+        - {name: Primary, type: string, jsonPath: .status.master}
+        - {name: Ready, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].status'}
+        - {name: Redundant, type: string, jsonPath: '.status.conditions[?(@.type=="Redundant")].status'}
+        - {name: Up-to-date, type: string, jsonPath: '.status.conditions[?(@.type=="UpToDate")].status'}
+        - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
+        - {name: Backed-up, priority: 1, type: string, jsonPath: '.status.conditions[?(@.type=="BackedUp")].status'}
+        - {name: Leader, priority: 1, type: string, jsonPath: .status.raftLeader}
+        - {name: Epoch, priority: 1, type: integer, jsonPath: .status.epoch}
+        - {name: Message, priority: 1, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].message'}
+      schema:
+        openAPIV3Schema:
+          description: A MySQL or MariaDB cluster with automatic failover. Deleting it keeps its volumes and Secrets.
+          type: object
+          required: [spec]
+          x-kubernetes-validations:
+            - rule: self.metadata.name.matches('^[a-z][-a-z0-9]{0,39}$')
+              message: the name becomes part of Service names; use at most 40 lower-case letters, digits and hyphens, starting with a letter
+            - rule: self.spec.engine != 'mysql' || size(self.metadata.name) <= 22
+              message: the name becomes part of MySQL's account names; shorten it to 22 characters
+            - rule: "!self.metadata.name.endsWith('-arbiter')"
+              message: names that end in -arbiter are reserved for arbiters; choose another
+            - rule: "(has(self.spec.masterService) ? self.spec.masterService : self.metadata.name + '-primary') != (has(self.spec.slaveService) ? self.spec.slaveService : self.metadata.name + '-replicas')"
+              message: writers and readers need separate Services; change masterService or slaveService
+            - rule: "!(self.metadata.name + '-members' in [(has(self.spec.masterService) ? self.spec.masterService : self.metadata.name + '-primary'), (has(self.spec.slaveService) ? self.spec.slaveService : self.metadata.name + '-replicas')])"
+              message: the pods use the Service NAME-members; change masterService or slaveService
+          properties:
+            apiVersion: {type: string}
+            kind: {type: string}
+            metadata:
+              type: object
+              properties:
+                name: {type: string, maxLength: 253}
+            spec:
+              description: The desired cluster. A change that affects the pods restarts them one at a time, the primary last.
+              type: object
+              required: [storage]
+              x-kubernetes-validations:
+                - rule: >-
+                    !has(self.image) || !self.image.matches('(^|/)(mysql|mariadb|postgres)([:@][^/]*)?$') ||
+                    self.engine.startsWith(self.image.find('(mysql|mariadb|postgres)([:@][^/]*)?$').find('[a-z]+'))
+                  fieldPath: .image
+                  message: this image is for another server; set engine to match it (mysql, mariadb or postgresql)
+                - rule: >-
+                    self.engine != 'postgresql' ||
+                    size((has(oldSelf.image) ? oldSelf.image.find('postg[a-z]*:[12][0-9]([.@-][^/]*)?$').find('[0-9]+') : '17')) == 0 ||
+                    (has(self.image) ? self.image.find('postg[a-z]*:[12][0-9]([.@-][^/]*)?$').find('[0-9]+') : '17') in
+                    ['', (has(oldSelf.image) ? oldSelf.image.find('postg[a-z]*:[12][0-9]([.@-][^/]*)?$').find('[0-9]+') : '17')]
+                  fieldPath: .image
+                  message: PostgreSQL's major version cannot be changed; create a new cluster and copy the data with pg_dump or logical replication
+              properties:
+                engine:
+                  description: The database server. It cannot be changed.
+                  type: string
+                  default: mysql
+                  maxLength: 20
+                  x-kubernetes-validations:
+                    - rule: self == oldSelf
+                      message: the engine cannot be changed; create a new cluster
+                    - rule: self in ['mysql', 'mariadb']
+                      message: choose mysql or mariadb; for postgresql use the kind DatabaseCluster
+                image:
+                  description: The server's image, which needs nothing from mha4rdb. The default is mysql:8.4, mariadb:11.4 or postgres:17.
+                  type: string
+                  maxLength: 512
+                  pattern: '^\S+$'
+                  x-kubernetes-validations:
+                    - rule: "!self.matches('(^|/)mysql:(5|8[.]0[.](1?[0-9]|2[0-6]))([.@-][^/]*)?$')"
+                      message: MySQL 8.0.27 or later is needed; use mysql:8.4
+                    - rule: "!self.matches('(^|/)mariadb:(5|10[.][0-5])([.@-][^/]*)?$')"
+                      message: MariaDB 10.6 or later is needed; use mariadb:11.4
+                    - rule: "!self.matches('(^|/)postgres:(9|1[0-4]|15[.]([0-9]|1[0-2])|16[.][0-8]|17[.][0-4])([.@-][^/]*)?$')"
+                      message: PostgreSQL 15.13, 16.9, 17.5 or later is needed; use postgres:17
+                programsImage:
+                  description: The image with mha4rdb's programs. The default is the operator's image when the cluster was created. Set it to upgrade them.
+                  type: string
+                  pattern: '^\S+$'
+                imagePullSecrets:
+                  description: Secrets for pulling both images.
+                  type: array
+                  items: {type: object, required: [name], properties: {name: {type: string}}}
+                replicas:
+                  description: The number of database pods, including the primary. Choose 1, 2 (which adds a small arbiter pod), 3, 5 or 7.
+                  type: integer
+                  default: 3
+                  x-kubernetes-validations:
+                    - rule: self in [1, 2, 3, 5, 7]
+                      message: choose 1, 2, 3, 5 or 7
+                masterService:
+                  description: The name of the Service for writers. The default is NAME-primary.
+                  type: string
+                  maxLength: 63
+                  x-kubernetes-validations:
+                    - rule: self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
+                      message: use lower-case letters, digits and inner hyphens, starting with a letter
+                slaveService:
+                  description: The name of the Service for readers. The default is NAME-replicas.
+                  type: string
+                  maxLength: 63
+                  x-kubernetes-validations:
+                    - rule: self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
+                      message: use lower-case letters, digits and inner hyphens, starting with a letter
+                serviceType:
+                  description: The type of both Services. Clients outside the namespace must also be in networkPolicy.clients.
+                  type: string
+                  default: ClusterIP
+                  enum: [ClusterIP, NodePort, LoadBalancer]
+                storage:
+                  description: Each database pod's volume.
+                  type: object
+                  required: [size]
+                  x-kubernetes-validations:
+                    - rule: "!has(self.storageClass) || !has(self.storageClassName)"
+                      message: storageClass and storageClassName mean the same; remove one
+                    - rule: >-
+                        (has(self.storageClassName) ? self.storageClassName : has(self.storageClass) ? self.storageClass : '(default)') ==
+                        (has(oldSelf.storageClassName) ? oldSelf.storageClassName : has(oldSelf.storageClass) ? oldSelf.storageClass : '(default)')
+                      message: the storage class cannot be changed; create a new cluster with new claims, from a backup if there is data
+                  properties:
+                    size:
+                      description: The size, such as 10Gi. It can be increased if the storage class allows expansion.
+                      type: string
+                      maxLength: 20
+                      x-kubernetes-validations:
+                        - rule: isQuantity(self) && quantity(self).isGreaterThan(quantity('1Mi'))
+                          message: write it like 10Gi
+                        - rule: "!isQuantity(self) || !quantity(self).isLessThan(quantity(oldSelf))"
+                          message: a volume cannot shrink; restore a backup into a new cluster
+                    storageClassName: {description: The StorageClass. It cannot be changed., type: string, maxLength: 253}
+                    storageClass: {description: Another name for storageClassName., type: string, maxLength: 253}
+                resources:
+                  description: The resources of the database container, which the server and the agent share.
+                  type: object
+                  properties:
+                    requests:
+                      description: The container's requests, as in a pod.
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    limits:
+                      description: The container's limits, as in a pod.
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                raftConfig:
+                  description: How quickly the pods notice that one of them is unreachable.
+                  type: object
+                  default: {electionTimeout: 1s, heartbeatInterval: 100ms}
+                  x-kubernetes-validations:
+                    - rule: >-
+                        !self.electionTimeout.matches('^([0-9]+([.][0-9]+)?(ms|s|m))+$') || !self.heartbeatInterval.matches('^([0-9]+([.][0-9]+)?(ms|s|m))+$') ||
+                        duration(self.heartbeatInterval) + duration(self.heartbeatInterval) + duration(self.heartbeatInterval) <= duration(self.electionTimeout)
+                      message: heartbeatInterval (100ms by default) is more than a third of electionTimeout; shorten the first or lengthen the second
+                  properties:
+                    electionTimeout:
+                      description: How long the leader may be silent before it is replaced, from 30ms to 60s.
+                      type: string
+                      default: 1s
+                      maxLength: 12
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m))+$') && duration(self) >= duration('30ms') && duration(self) <= duration('60s')
+                          message: give a time from 30ms to 60s, with its unit
+                    heartbeatInterval:
+                      description: How often the leader contacts the others. At most a third of electionTimeout.
+                      type: string
+                      default: 100ms
+                      maxLength: 12
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m))+$') && duration(self) >= duration('1ms')
+                          message: give a time of at least 1ms, with its unit
+                    enableMonitoring: {description: Whether to keep the ConfigMap NAME-raft-metrics and annotate new pods for Prometheus., type: boolean, default: true}
+                    logBatchSize: {description: Accepted for compatibility. It has no effect., type: integer}
+                settings:
+                  description: The server's settings, as strings or integers. Quote "ON", "OFF" and fractions. Settings that failover depends on are refused.
+                  type: object
+                  maxProperties: 200
+                  additionalProperties: {x-kubernetes-int-or-string: true, pattern: '^[^[:cntrl:]]*$'}
+                  x-kubernetes-validations:
+                    - rule: self.all(name, name.matches('^[A-Za-z][-A-Za-z0-9_.]{0,99}$'))
+                      message: a setting's name has only letters, digits, underscores, hyphens and dots; write it like max_connections
+                    - rule: "!self.exists(name, name.matches('(?i)^((loose|skip|enable|disable|maximum)[-_])*(rpl[-_]semi[-_]sync[-_].*|semisync.*|init[-_]rpl[-_]role|sync[-_]binlog|sync[-_]relay[-_]log|innodb[-_]flush[-_]log[-_]at[-_]trx[-_]commit|relay[-_]log[-_]recovery|(super[-_])?read[-_]only|offline[-_]mode|(slave|replica)[-_]start|log[-_]bin|log[-_](slave|replica)[-_]updates|binlog[-_]format|binlog[-_]error[-_]action|gtid[-_](strict[-_])?mode|enforce[-_]gtid[-_]consistency|binlog[-_](do|ignore)[-_]db|replicate[-_](wild[-_])?(do|ignore|rewrite)[-_].*|replicate[-_]same[-_]server[-_]id|(slave|replica)[-_](skip[-_]errors|preserve[-_]commit[-_]order)|grant[-_]tables|wsrep[-_]on|synchronous[-_]commit|synchronous[-_]standby[-_]names|fsync|full[-_]page[-_]writes|restart[-_]after[-_]crash|hot[-_]standby|wal[-_]log[-_]hints|primary[-_]conninfo|primary[-_]slot[-_]name|recovery[-_]target.*|recovery[-_]min[-_]apply[-_]delay|promote[-_]trigger[-_]file)$'))"
+                      messageExpression: "'remove %s: failover without data loss depends on it'.format([self.filter(name, name.matches('(?i)^((loose|skip|enable|disable|maximum)[-_])*(rpl[-_]semi[-_]sync[-_].*|semisync.*|init[-_]rpl[-_]role|sync[-_]binlog|sync[-_]relay[-_]log|innodb[-_]flush[-_]log[-_]at[-_]trx[-_]commit|relay[-_]log[-_]recovery|(super[-_])?read[-_]only|offline[-_]mode|(slave|replica)[-_]start|log[-_]bin|log[-_](slave|replica)[-_]updates|binlog[-_]format|binlog[-_]error[-_]action|gtid[-_](strict[-_])?mode|enforce[-_]gtid[-_]consistency|binlog[-_](do|ignore)[-_]db|replicate[-_](wild[-_])?(do|ignore|rewrite)[-_].*|replicate[-_]same[-_]server[-_]id|(slave|replica)[-_](skip[-_]errors|preserve[-_]commit[-_]order)|grant[-_]tables|wsrep[-_]on|synchronous[-_]commit|synchronous[-_]standby[-_]names|fsync|full[-_]page[-_]writes|restart[-_]after[-_]crash|hot[-_]standby|wal[-_]log[-_]hints|primary[-_]conninfo|primary[-_]slot[-_]name|recovery[-_]target.*|recovery[-_]min[-_]apply[-_]delay|promote[-_]trigger[-_]file)$'))[0]])"
+                    - rule: "!self.exists(name, name.matches('(?i)^((loose|skip|enable|disable|maximum)[-_])*(server[-_]id|port|bind[-_]address|networking|socket|datadir|pid[-_]file|user|log[-_]basename|log[-_]bin[-_]index|relay[-_]log([-_]index)?|listen[-_]addresses|unix[-_]socket[-_]directories|data[-_]directory|(config|hba|ident)[-_]file|include([-_]dir|[-_]if[-_]exists)?)$'))"
+                      messageExpression: "'remove %s: the operator sets the paths, addresses and identity of each server'.format([self.filter(name, name.matches('(?i)^((loose|skip|enable|disable|maximum)[-_])*(server[-_]id|port|bind[-_]address|networking|socket|datadir|pid[-_]file|user|log[-_]basename|log[-_]bin[-_]index|relay[-_]log([-_]index)?|listen[-_]addresses|unix[-_]socket[-_]directories|data[-_]directory|(config|hba|ident)[-_]file|include([-_]dir|[-_]if[-_]exists)?)$'))[0]])"
+                application:
+                  description: The database and account to create. The password is in the Secret NAME-app. They cannot be changed.
+                  type: object
+                  default: {}
+                  x-kubernetes-validations:
+                    - rule: self == oldSelf
+                      message: the application cannot be changed; create further databases and accounts with `kubectl mha4rdb sql`
+                  properties:
+                    database:
+                      description: The database's name.
+                      type: string
+                      default: app
+                      maxLength: 63
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[A-Za-z_][-A-Za-z0-9_]*$')
+                          message: use letters, digits, underscores and hyphens, starting with a letter
+                        - rule: "!self.matches('(?i)^(mysql|sys|information_schema|performance_schema|postgres|template[01]|mha4rdb)$')"
+                          message: this name is reserved for the server or mha4rdb; choose another
+                    user:
+                      description: The user's name.
+                      type: string
+                      default: app
+                      maxLength: 32
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[A-Za-z_][-A-Za-z0-9_]*$')
+                          message: use letters, digits, underscores and hyphens, starting with a letter
+                        - rule: "!self.matches('(?i)^(root|mysql|postgres|public|none|pg_.*|mha4rdb.*)$')"
+                          message: this name is reserved for the server or mha4rdb; choose another
+                networkPolicy:
+                  description: Who may connect. The members' ports are open only to each other, and health checks and metrics (8008) to all pods.
+                  type: object
+                  default: {}
+                  properties:
+                    enabled: {description: Whether to create a NetworkPolicy., type: boolean, default: true}
+                    clients:
+                      description: Who may reach the database, as in a NetworkPolicy's `from`. The default is all pods in this namespace.
+                      type: array
+                      minItems: 1
+                      items:
+                        type: object
+                        minProperties: 1
+                        properties:
+                          podSelector: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                          namespaceSelector: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                          ipBlock: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                antiAffinity:
+                  description: Whether separate nodes for the pods are preferred or required.
+                  type: string
+                  default: preferred
+                  enum: [preferred, required]
+                affinity: {description: The pods' affinity. It replaces antiAffinity., type: object, x-kubernetes-preserve-unknown-fields: true}
+                nodeSelector: {description: The labels that the pods' nodes must have., type: object, additionalProperties: {type: string}}
+                tolerations:
+                  description: The pods' tolerations.
+                  type: array
+                  items: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                priorityClassName: {description: The pods' PriorityClass., type: string}
+                podLabels:
+                  description: Extra labels for the pods. A change restarts them.
+                  type: object
+                  maxProperties: 100
+                  additionalProperties: {type: string}
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(key, key.startsWith('mha4rdb.io/'))"
+                      message: the prefix mha4rdb.io/ is reserved for the operator; choose another
+                podAnnotations:
+                  description: Extra annotations for the pods. A change restarts them.
+                  type: object
+                  maxProperties: 100
+                  additionalProperties: {type: string}
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(key, key.startsWith('mha4rdb.io/'))"
+                      message: the prefix mha4rdb.io/ is reserved for the operator; choose another
+                podSecurityContext:
+                  description: Replaces the default runAsUser, runAsGroup and fsGroup of 999. Use {} where the platform assigns them, as OpenShift does.
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                backup:
+                  description: Scheduled full copies and a continuous log archive, encrypted with backup.key from the Secret NAME-mha4rdb.
+                  type: object
+                  x-kubernetes-validations:
+                    - rule: has(self.claimName) != has(self.bucket)
+                      message: set exactly one of claimName and bucket
+                  properties:
+                    schedule:
+                      description: When to make a full copy, in cron's format and in UTC.
+                      type: string
+                      default: 0 2 * * *
+                      maxLength: 100
+                      x-kubernetes-validations:
+                        - rule: self.matches('^(@(hourly|daily|midnight|weekly|monthly|yearly|annually)|[-0-9*,/]+( +[-0-9A-Za-z*?,/]+){4})$')
+                          message: give minute, hour, day, month and weekday, like "0 2 * * *"
+                    keep: {description: How many days back a restore can go., type: integer, default: 14, minimum: 1, maximum: 3660}
+                    claimName:
+                      description: A PersistentVolumeClaim in this namespace. Every database pod mounts it, so it must be ReadWriteMany.
+                      type: string
+                      maxLength: 253
+                      pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
+                    bucket:
+                      description: An S3 bucket.
+                      type: object
+                      required: [name, secretName]
+                      properties:
+                        name:
+                          description: The bucket's name.
+                          type: string
+                          maxLength: 63
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[A-Za-z0-9][-A-Za-z0-9._]*$')
+                              message: give only the bucket's name, without s3://; a folder goes in path
+                        endpoint:
+                          description: The server's URL. The default is Amazon S3.
+                          type: string
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: self.matches('^https?://[[:graph:]]+$')
+                              message: write it like https://s3.example.com
+                        region: {description: The bucket's region., type: string, maxLength: 63, pattern: '^[-A-Za-z0-9_.]*$'}
+                        path: {description: A folder in the bucket. Each cluster has its own folder below it., type: string, maxLength: 200, pattern: '^[^[:cntrl:]]*$'}
+                        secretName:
+                          description: A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and ca.crt if the endpoint has a private CA.
+                          type: string
+                          maxLength: 253
+                          pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
+                restore:
+                  description: The backup that a new cluster starts from. It never replaces existing data.
+                  type: object
+                  required: [cluster]
+                  x-kubernetes-validations:
+                    - rule: has(self.claimName) != has(self.bucket)
+                      message: set exactly one of claimName and bucket
+                  properties:
+                    cluster: {description: The name of the cluster that made the backup., type: string, maxLength: 63, pattern: '^[A-Za-z0-9][-A-Za-z0-9_.]*$'}
+                    keySecretName:
+                      description: A Secret with that cluster's backup.key. The default is CLUSTER-mha4rdb.
+                      type: string
+                      maxLength: 253
+                      pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
+                    to:
+                      description: The target, which is latest, a time such as "2026-12-26T14:15:00Z", before:TRANSACTION or after:TRANSACTION.
+                      type: string
+                      default: latest
+                      maxLength: 200
+                      x-kubernetes-validations:
+                        - rule: self.matches('(?i)^(latest|(before|after):.+|[0-9]{4}-[0-9]{2}-[0-9]{2}.+(Z|UTC|[-+][0-9:]+))$')
+                          message: give latest, a time with its zone like "2026-12-26T14:15:00Z", before:TRANSACTION or after:TRANSACTION
+                    line: {description: "The line of history, as `backup list` numbers them.", type: integer, minimum: 1}
+                    claimName:
+                      description: A PersistentVolumeClaim in this namespace. Every database pod mounts it, so it must be ReadWriteMany.
+                      type: string
+                      maxLength: 253
+                      pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
+                    bucket:
+                      description: An S3 bucket.
+                      type: object
+                      required: [name, secretName]
+                      properties:
+                        name:
+                          description: The bucket's name.
+                          type: string
+                          maxLength: 63
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[A-Za-z0-9][-A-Za-z0-9._]*$')
+                              message: give only the bucket's name, without s3://; a folder goes in path
+                        endpoint:
+                          description: The server's URL. The default is Amazon S3.
+                          type: string
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: self.matches('^https?://[[:graph:]]+$')
+                              message: write it like https://s3.example.com
+                        region: {description: The bucket's region., type: string, maxLength: 63, pattern: '^[-A-Za-z0-9_.]*$'}
+                        path: {description: A folder in the bucket. Each cluster has its own folder below it., type: string, maxLength: 200, pattern: '^[^[:cntrl:]]*$'}
+                        secretName:
+                          description: A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and ca.crt if the endpoint has a private CA.
+                          type: string
+                          maxLength: 253
+                          pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
+            status:
+              description: What the operator last saw. It is not updated while the operator is down.
+              type: object
+              properties:
+                master: {description: The primary's pod., type: string}
+                slaves: {description: The replicas' pods., type: array, items: {type: string}}
+                raftLeader: {description: The Raft leader's pod., type: string}
+                raftNodes: {description: "The Raft members, including an arbiter.", type: array, items: {type: string}}
+                epoch: {description: Increases with each change of primary., type: integer}
+                replicas: {description: The number of database pods., type: integer}
+                readyReplicas: {description: The number of ready database pods., type: integer}
+                selector: {description: The label selector of the database pods., type: string}
+                programsImage: {description: The image that the pods take mha4rdb's programs from., type: string}
+                observedGeneration: {description: The generation of the spec that this status describes., type: integer}
+                conditions:
+                  description: Ready (clients can write), Redundant (any one pod may fail), UpToDate (the whole spec is in effect) and BackedUp.
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [type]
+                  items:
+                    type: object
+                    required: [type, status]
+                    properties:
+                      type: {type: string}
+                      status: {type: string, enum: ["True", "False", Unknown]}
+                      reason: {type: string}
+                      message: {type: string}
+                      lastTransitionTime: {type: string, format: date-time}
+                      observedGeneration: {type: integer}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: mha4rdb-operator
+  labels:
+    app.kubernetes.io/name: mha4rdb-operator
+    app.kubernetes.io/instance: "mha4rdb"
+# The operator cannot delete a claim or a Secret, or run a command in a pod.
+rules:
+  - {apiGroups: [mha4rdb.io], resources: [mysqlclusters, databaseclusters], verbs: [get, list, watch, patch]}
+  - {apiGroups: [mha4rdb.io], resources: [mysqlclusters/status, databaseclusters/status], verbs: [update]}
+  - {apiGroups: [""], resources: [configmaps, services, serviceaccounts], verbs: [get, list, watch, create, patch, delete]}
+  - {apiGroups: [""], resources: [secrets], verbs: [get, list, watch, create, patch]}
+  - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, list, watch, patch]}
+  - {apiGroups: [""], resources: [pods], verbs: [get, list, watch]}
+  - {apiGroups: [""], resources: [pods/eviction, events], verbs: [create]}
+  - {apiGroups: [apps], resources: [statefulsets], verbs: [get, list, watch, create, patch, delete]}
+  - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [get, list, watch, create, patch, delete]}
+  - {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [get, list, watch, create, patch, delete]}
+  - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, list, watch, create, patch, delete]}
+  - {apiGroups: [rbac.authorization.k8s.io], resources: [roles, rolebindings], verbs: [get, list, watch, create, patch, delete]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: mha4rdb-operator
+  labels:
+    app.kubernetes.io/name: mha4rdb-operator
+    app.kubernetes.io/instance: "mha4rdb"
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: mha4rdb-operator
+subjects:
+  - kind: ServiceAccount
+    name: mha4rdb-operator
+    namespace: "mha4rdb-system"
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: mha4rdb-operator
+  namespace: "mha4rdb-system"
+  labels:
+    app.kubernetes.io/name: mha4rdb-operator
+    app.kubernetes.io/instance: "mha4rdb"
+spec:
+  # One is enough: failovers do not need the operator.
+  replicas: 1
+  strategy: {type: Recreate}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: mha4rdb-operator
+      app.kubernetes.io/instance: "mha4rdb"
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/instance: mha4rdb
+        app.kubernetes.io/name: mha4rdb-operator
+    spec:
+      serviceAccountName: mha4rdb-operator
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: operator
+          image: "localhost/mha4rdb:0.3.0"
+          imagePullPolicy: IfNotPresent
+          command: [/mha4rdb/bin/mha4rdb-kube, operator]
+          env:
+            - name: MHA4RDB_IMAGE
+              value: "localhost/mha4rdb:0.3.0"
+            - name: MHA4RDB_WATCH_NAMESPACE
+              value: ""
+          resources:
+            limits:
+              memory: 256Mi
+            requests:
+              cpu: 10m
+              memory: 32Mi
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
