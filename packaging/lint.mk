@@ -5,7 +5,7 @@ tracked = $(shell git -c safe.directory='*' ls-files $(foreach p,$(1),'$(p)') 2>
 	find * -path build -prune -o -type f \( -false $(foreach p,$(1),-o -path '$(p)') \) -print)
 C_TRACKED = $(call tracked,*.c *.h)
 C_SOURCES = $(call tracked,*.c)
-SHELL_TRACKED = $(call tracked,*.sh packaging/systemd/mariadb-follow packaging/systemd/postgresql-generator packaging/libexec/* packaging/deb/*inst packaging/deb/*rm)
+SHELL_TRACKED = $(call tracked,*.sh client/kubectl-mha4rdb packaging/systemd/mariadb-follow packaging/systemd/postgresql-generator packaging/libexec/* packaging/deb/*inst packaging/deb/*rm)
 PYTHON_TRACKED = $(call tracked,*.py)
 MAN_PAGES = $(wildcard man/*.[1-8])
 

@@ -137,6 +137,7 @@ install-arbiter: programs
 # Any host: mhactl, and the manual pages that all others name.
 install-client: programs
 	$(call put_program,mhactl,$(BINDIR))
+	$(call put,755,client/kubectl-mha4rdb,$(BINDIR)/kubectl-mha4rdb)
 	$(call put_completion,bash,$(BASHDIR),mhactl)
 	$(call put_completion,zsh,$(ZSHDIR),_mhactl)
 	$(call put_completion,fish,$(FISHDIR),mhactl.fish)
@@ -145,6 +146,8 @@ install-client: programs
 	$(call put,644,packaging/copyright,$(DOCDIR)/mha4rdb-client/copyright)
 	$(call put,644,LICENSE,$(DOCDIR)/mha4rdb-client/LICENSE)
 	$(call put_man,mhactl,1)
+	$(call put_man,kubectl-mha4rdb,1)
+	$(call put_man,mha4rdb-kube,8)
 	$(call put_man,mha4rdb.conf,5)
 	$(call put_man,mha4rdb,7)
 

@@ -122,6 +122,7 @@ arbiter_files() {
 
 client_files() {
 	cat <<-END
+		/usr/bin/kubectl-mha4rdb
 		/usr/bin/mhactl
 		/usr/lib/systemd/system/mha4rdb-nodes.path
 		/usr/lib/systemd/system/mha4rdb-nodes.service
@@ -129,9 +130,11 @@ client_files() {
 		/usr/share/doc/mha4rdb-client/LICENSE
 		/usr/share/doc/mha4rdb-client/copyright
 		/usr/share/fish/vendor_completions.d/mhactl.fish
+		/usr/share/man/man1/kubectl-mha4rdb.1.gz
 		/usr/share/man/man1/mhactl.1.gz
 		/usr/share/man/man5/mha4rdb.conf.5.gz
 		/usr/share/man/man7/mha4rdb.7.gz
+		/usr/share/man/man8/mha4rdb-kube.8.gz
 		/usr/share/zsh/$1/_mhactl
 	END
 }

@@ -203,6 +203,7 @@ fi
 %{_mandir}/man8/mha4rdb-arbiter.8.gz
 
 %files client
+%{_bindir}/kubectl-mha4rdb
 %{_bindir}/mhactl
 %{_unitdir}/mha4rdb-nodes.path
 %{_unitdir}/mha4rdb-nodes.service
@@ -210,7 +211,9 @@ fi
 %{_datadir}/bash-completion/completions/mhactl
 %{_datadir}/fish/vendor_completions.d/mhactl.fish
 %{_datadir}/zsh/site-functions/_mhactl
+%{_mandir}/man1/kubectl-mha4rdb.1.gz
 %{_mandir}/man1/mhactl.1.gz
+%{_mandir}/man8/mha4rdb-kube.8.gz
 %{_mandir}/man5/mha4rdb.conf.5.gz
 %{_mandir}/man7/mha4rdb.7.gz
 
