@@ -5,7 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/hint.h"
+
 #define PROBLEM_BYTES 1024
+#define SHOWN_REMEDY_BYTES 4096
 
 static void free_finding(Mha__Finding *finding)
 {
@@ -46,14 +49,17 @@ static void append(struct findings *list, const char *node, bool fatal, const ch
                    const char *problem, const char *remedy)
 {
     Mha__Finding *finding = make_room(list) ? malloc(sizeof *finding) : NULL;
+    char shown[SHOWN_REMEDY_BYTES];
 
+    snprintf(shown, sizeof shown, "%s", remedy);
+    hint_adapt(shown, sizeof shown, node);
     if (finding) {
         mha__finding__init(finding);
         finding->name = strdup(name);
         finding->node = strdup(node);
         finding->subject = strdup(subject);
         finding->problem = strdup(problem);
-        finding->remedy = strdup(remedy);
+        finding->remedy = strdup(shown);
         finding->fatal = fatal;
     }
     if (!finding || !finding->name || !finding->node || !finding->subject || !finding->problem ||

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/hint.h"
 #include "common/base/text.h"
 #include "common/status/drained.h"
 
@@ -153,15 +154,17 @@ struct search {
 __attribute__((format(printf, 5, 6))) static void
 report(struct search *search, const char *name, const char *node, const char *remedy, const char *format, ...)
 {
-    char problem[1280];
+    char problem[1280], shown[1024];
     va_list args;
 
     va_start(args, format);
     vsnprintf(problem, sizeof problem, format, args);
     va_end(args);
+    snprintf(shown, sizeof shown, "%s", remedy);
+    hint_adapt(shown, sizeof shown, node);
     search->count++;
     if (search->found)
-        search->found(search->context, &(struct backup_fault){name, node, problem, remedy});
+        search->found(search->context, &(struct backup_fault){name, node, problem, shown});
 }
 
 static void judge_errors(struct search *search, const Mha__NodeStatus *node)
