@@ -120,6 +120,8 @@ static void check_nodes(struct config_file *file, const config_setting_t *nodes,
         count += !out->nodes[i].joins;
         arbiters += out->nodes[i].arbiter && !out->nodes[i].joins;
     }
+    if (count == 0 && out->node_count > 0) /* it can only be let in */
+        return;
     if (count == arbiters)
         config_fail(file, nodes, "\"nodes\" has no data node; name at least one node that is not an arbiter");
     else if (arbiters > 1)
@@ -193,9 +195,11 @@ void group_settings_describe(const struct group_settings *settings, struct text 
         if (!settings->nodes[i].joins) /* what a host says of itself for the time of its coming */
             nodes[count++] = &settings->nodes[i];
     qsort(nodes, count, sizeof nodes[0], by_name);
-    text_add(out, "heartbeat_ms=%llu\nelection_ms=%llu\nnodes=(",
-             (unsigned long long)settings->heartbeat_us / 1000,
+    text_add(out, "heartbeat_ms=%llu\nelection_ms=%llu\n", (unsigned long long)settings->heartbeat_us / 1000,
              (unsigned long long)settings->election_us / 1000);
+    if (count == 0) /* it cannot form a second group, whatever the others' files say */
+        return;
+    text_add(out, "nodes=(");
     for (unsigned i = 0; i < count; i++)
         text_add(out, "%s%s %s%s", i ? ", " : "", nodes[i]->name, nodes[i]->address,
                  nodes[i]->arbiter ? " arbiter" : "");
