@@ -39,6 +39,7 @@ struct save_parts {
     unsigned count;
     uint64_t transactions;
     bool nothing;      /* of any user's: no folder is made */
+    bool raw;          /* saved as the log has them, not as statements */
     struct query *own; /* for a kind that reads them by that session */
 };
 

@@ -48,7 +48,7 @@ static void check_log_reader(const struct rebuild_settings *rebuild, bool mariad
                           : mariadb               ? "mariadb-binlog"
                                                   : "mysqlbinlog";
 
-    if (!program_path_find(NULL, program, NULL))
+    if (!program_path_find(NULL, program, NULL) && (mariadb || !rebuild_reads_log_files(rebuild)))
         findings_add(out, "", false, FINDING_REBUILD_PROGRAM,
                      "install it from the server's packages, or name it in rebuild.mysqlbinlog of agent.conf",
                      "%s is not installed: a rebuild cannot save this node's errant transactions", program);

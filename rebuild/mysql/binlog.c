@@ -170,8 +170,11 @@ enum error_code binlog_write(struct rebuild_run *run, const struct save_parts *p
                              struct save_place *place, const struct errant *errant, uint64_t *written,
                              struct error *err)
 {
-    enum error_code code = copy_parts(run, parts, place, errant, err);
+    enum error_code code;
 
+    if (parts->raw)
+        return binlog_write_raw(run, parts, place, errant, written, err);
+    code = copy_parts(run, parts, place, errant, err);
     if (code == ERR_OK)
         *written = count_transactions(place, errant);
     return code;
@@ -181,6 +184,9 @@ void binlog_explain(struct text *text, const struct save_parts *parts, const str
 {
     bool mariadb = errant->kind == POSITION_GTID_LIST;
 
+    if (parts->raw)
+        text_add(text, "\nmysqlbinlog was not installed. Run this first, on a machine that has it:\n"
+                       "    mysqlbinlog --verbose " BINLOG_RAW_FILE " >transactions.sql\n");
     text_add(text,
              "\n"
              "transactions.sql contains them as %s read them from the binary log, from\n",

@@ -43,6 +43,14 @@ enum error_code binlog_write(struct rebuild_run *run, const struct save_parts *p
                              struct error *err);
 void binlog_explain(struct text *text, const struct save_parts *parts, const struct errant *errant);
 
+/* binlog_raw.c */
+
+#define BINLOG_RAW_FILE "transactions.binlog"
+/* From rebuild.binlog_dir into that file, which replaces transactions.sql. */
+enum error_code binlog_write_raw(struct rebuild_run *run, const struct save_parts *parts,
+                                 const struct save_place *place, const struct errant *errant,
+                                 uint64_t *written, struct error *err);
+
 /* copy_mariadb.c */
 enum error_code copy_mariadb(struct receive *receive, struct error *err);
 uint64_t copy_mariadb_bytes(const struct db_settings *settings);

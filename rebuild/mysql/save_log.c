@@ -274,6 +274,8 @@ enum error_code save_log_find(struct rebuild_run *run, struct query *own, const 
     if (code == ERR_OK && own->mariadb) {
         code = find_mariadb(run, own, errant, files, count, out, err);
     } else if (code == ERR_OK) {
+        out->own = own;
+        out->raw = rebuild_reads_log_files(&run->settings->rebuild);
         code = query_connect_other(&log, settings, settings->host, settings->port, "this server", err);
         if (code == ERR_OK)
             code = find_mysql(own, &log, errant, files, count, out, err);

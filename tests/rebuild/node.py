@@ -72,7 +72,8 @@ class Node:
                 elif line.strip() == "kill":
                     self.server.kill()
 
-    def config(self, rate_mb=0, timeout_s=150, stop_s=0, start_s=0, command_ms=60000, receive=None, donate=None, mysqlbinlog=None, tls=False):
+    def config(self, rate_mb=0, timeout_s=150, stop_s=0, start_s=0, command_ms=60000, receive=None, donate=None, mysqlbinlog=None, tls=False,
+               binlog_dir=None):
         nodes = "".join(f'{{ name = "{n.name}"; address = "127.0.0.1:{n.cluster_port}"; }}, ' for n in self.others)
         fill = 3 - len(self.others)
         nodes += "".join(f'{{ name = "x{i}"; address = "127.0.0.1:{i + 1}"; }}, ' for i in range(fill))
@@ -84,6 +85,8 @@ class Node:
         rebuild = f'port = {self.port}; rate_mb = {rate_mb}; timeout_s = {timeout_s};'
         if self.kind == "mariadb":
             rebuild += f' receive = "{receive}"; donate = "{donate}";'
+        if binlog_dir:
+            rebuild += f' binlog_dir = "{binlog_dir}";'
         if mysqlbinlog:
             rebuild += f' mysqlbinlog = "{mysqlbinlog}";'
         return self._write("agent.conf", f'''cluster = "shop"; node = "{self.name}"; key_file = "{self.dir}/key";

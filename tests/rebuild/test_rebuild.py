@@ -667,6 +667,23 @@ def test_no_such_program(pair):
     assert not replica.unfinished() and replica.set_aside() == []
 
 
+@pytest.mark.full
+@pytest.mark.kinds("mysql")
+def test_saving_without_mysqlbinlog(pair):
+    """As in MySQL's container image. The README's command yields what is otherwise saved."""
+    primary, replica = pair
+    diverge(replica)
+    replica.server.query("FLUSH LOCAL BINARY LOGS")
+    assert "rebuild.binlog_dir" in replica.receive(primary, mysqlbinlog="/nowhere", binlog_dir="/usr").failed()
+    assert 777001 in values(replica) and replica.set_aside() == []
+    job = replica.receive(primary, mysqlbinlog="/nowhere", binlog_dir=replica.server.data).done()
+    (folder,) = replica.set_aside()
+    (command,) = [line.strip() for line in open(os.path.join(folder, "README")) if line.startswith("    mysqlbinlog")]
+    subprocess.run(f"{replica.module.MYSQL}/bin/{command} --verify-binlog-checksum", shell=True, check=True, cwd=folder, umask=0o077)
+    check_set_aside(replica, job)
+    assert values(replica) == values(primary)
+
+
 def test_a_server_that_is_down_is_started(pair):
     primary, replica = pair
     diverge(replica)
