@@ -7,6 +7,7 @@
 #include "common/base/log.h"
 #include "common/base/program.h"
 #include "kube/operator/operator.h"
+#include "kube/pod/pod.h"
 #include "kube/reporter/reporter.h"
 
 static const struct {
@@ -14,6 +15,12 @@ static const struct {
     int (*run)(int argc, char **argv); /* argv[0] is the command; returns the exit status */
 } commands[] = {
     {"operator", "manage MysqlCluster and DatabaseCluster resources", operator_main},
+    {"install", "copy the programs into a pod", install_main},
+    {"pod", "run as process 1 of a pod", pod_main},
+    {"prepare", "configure this pod, and initialise its volume", prepare_main},
+    {"server", "start, stop or kill this pod's server", server_main},
+    {"application", "check or set up the application's account", application_main},
+    {"sql", "run the server's client as its superuser", sql_main},
     {"reporter", "connect this pod's agent with the Kubernetes API", reporter_main},
 };
 #define COMMANDS (sizeof commands / sizeof commands[0])

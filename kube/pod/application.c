@@ -1,0 +1,43 @@
+#include "kube/pod/application.h"
+
+#include <stdio.h>
+#include <sys/param.h>
+
+#include "common/base/clock.h"
+
+#define SETTLE_US MS_TO_US(2000) /* after a failover the clients come first */
+#define RETRY_US MS_TO_US(250)
+#define DOUBLINGS_MAX 7
+
+const char *application_next(struct application *state, enum application_role role, uint64_t password,
+                             uint64_t now_us)
+{
+    if (role != state->role || password != state->password)
+        *state =
+            (struct application){.pending = state->pending,
+                                 .role = role,
+                                 .password = password,
+                                 .due_us = role == state->role || state->pending ? 0 : now_us + SETTLE_US};
+    if (state->done || now_us < state->due_us)
+        return NULL;
+    if (role == APPLICATION_PRIMARY)
+        return "ensure";
+    return role == APPLICATION_REPLICA && state->pending ? "check" : NULL;
+}
+
+void application_ended(struct application *state, const char *failure, uint64_t now_us)
+{
+    state->done = !failure;
+    state->pending = state->pending && failure;
+    state->due_us = now_us + (RETRY_US << MIN(state->failures, DOUBLINGS_MAX));
+    state->failures = failure ? state->failures + 1 : 0;
+    snprintf(state->failure, sizeof state->failure, "%s", failure ?: "");
+}
+
+const char *application_note(const struct application *state)
+{
+    /* A single failure may be a switchover's doing. */
+    if (state->role == APPLICATION_PRIMARY && state->failures > 1)
+        return state->failure;
+    return state->pending ? "the application's database and account are not set up yet" : "";
+}

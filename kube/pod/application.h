@@ -1,0 +1,33 @@
+/* application.h - when a pod looks after the application's account. Pure.
+ *
+ * The primary does so once each time it opens, and whenever the password changes. A replica only checks, and
+ * only on a new volume, so that its note is gone before it is ever promoted. */
+#ifndef MHA_KUBE_POD_APPLICATION_H
+#define MHA_KUBE_POD_APPLICATION_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/base/error.h"
+
+enum application_role { APPLICATION_NONE, APPLICATION_REPLICA, APPLICATION_PRIMARY };
+
+/* Zeroed at first, but for `pending`. */
+struct application {
+    bool pending; /* it has never logged in to this volume's server */
+    bool done;    /* ... in this role, with this password */
+    enum application_role role;
+    uint64_t password, due_us;
+    unsigned failures;
+    char failure[ERROR_TEXT_BYTES];
+};
+
+/* The argument with which `mha4rdb-kube application` is to run now, or NULL. Not while one runs. `password` is a
+ * digest. */
+const char *application_next(struct application *state, enum application_role role, uint64_t password,
+                             uint64_t now_us);
+/* `failure` NULL: it succeeded. */
+void application_ended(struct application *state, const char *failure, uint64_t now_us);
+const char *application_note(const struct application *state);
+
+#endif

@@ -1,0 +1,44 @@
+/* configure.h - a pod's configuration files and SQL. Pure. Each function appends to `out`. */
+#ifndef MHA_KUBE_POD_CONFIGURE_H
+#define MHA_KUBE_POD_CONFIGURE_H
+
+#include "common/base/text.h"
+#include "db/settings.h"
+#include "kube/pod/engine.h"
+
+struct pod_passwords {
+    char agent[DB_TEXT_BYTES], replication[DB_TEXT_BYTES], root[DB_TEXT_BYTES];
+};
+
+/* What was found in the pod. */
+struct pod_server {
+    const struct engine *engine;
+    unsigned version; /* as engine_read_version */
+    char guard[128];  /* the path of mha4rdb_guard for that version; "": we have none */
+    struct pod_passwords passwords;
+};
+
+/* ERR_INVALID: no pod would start with this spec's settings, application or raftConfig. The text names the
+ * field. All other functions expect a spec that has passed. */
+enum error_code configure_check(const json_t *spec, struct error *err);
+
+/* agent.conf or arbiter.conf. If the plan says `formed`, or the volume already `is_member`, every node
+ * `joins`: such a pod never founds a group, but is taken in by one that lists its identity. */
+void configure_member(const struct kube_pod *pod, bool is_member, struct text *out);
+/* my.cnf or postgresql.conf: the sample, our paths, and spec.settings. */
+void configure_server(const struct kube_pod *pod, const struct pod_server *server, const char *sample,
+                      struct text *out);
+/* A line of a MySQL option file. */
+void configure_option(const char *name, const char *value, struct text *out);
+extern const char configure_gate[], configure_hba[];
+
+/* ---- accounts.c ---- */
+
+/* This cluster's accounts, for all the pods that it may ever have. Nothing is logged. `replace`: for a MySQL or
+ * MariaDB server without grant tables, which may have another cluster's. PostgreSQL's always replace. */
+void configure_accounts(const char *cluster, const struct pod_server *server, const char *sample,
+                        bool replace, struct text *out);
+/* The application's database and account, for the server's client. It fails on a closed server. */
+void configure_application(const json_t *spec, const char *password, struct text *out);
+
+#endif

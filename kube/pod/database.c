@@ -1,0 +1,246 @@
+/* The server's data directory. A new one is built under another name, and renamed once it is on disk. */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/io.h"
+#include "common/base/log.h"
+#include "common/base/note.h"
+#include "kube/api/object.h"
+#include "kube/pod/output.h"
+#include "kube/pod/server.h"
+#include "kube/pod/volume.h"
+
+#define NEW_DATA KUBE_DATA "/server.new"
+#define SERIES_FILE KUBE_DATA "/series" /* of the MariaDB whose system tables these are: 1104 for 11.4 */
+#define ACCOUNTS_FILE KUBE_RUN "/accounts.sql"
+/* An interrupted attempt begins again, so nothing has to survive a crash. */
+#define BUILDING                                                                                      \
+    "--datadir=" NEW_DATA, "--skip-log-bin", "--read-only=OFF", "--innodb-flush-log-at-trx-commit=0", \
+        "--innodb-doublewrite=0"
+#define PRIVATE "--skip-networking", "--event-scheduler=OFF", "--innodb-buffer-pool-load-at-startup=OFF"
+
+static enum error_code run_quietly(const char *input, const char *const *argv, struct error *err)
+{
+    return job_run(&(struct job){.input = input, .output.quiet = true}, argv, err);
+}
+
+/* Runs a MySQL or MariaDB server for one client, which logs in as root. */
+static enum error_code run_with_server(const struct pod_server *server, const char *const *server_argv,
+                                       const char *const *client_argv, const char *input, struct error *err)
+{
+    struct job daemon = {.output.quiet = true}, client = {.input = input, .output.quiet = true};
+    struct text login = {0};
+    enum error_code code = job_start(&daemon, server_argv, err);
+
+    if (code != ERR_OK)
+        return code;
+    while (!job_has_ended(&daemon, 10) && !pod_server_accepts(server->engine))
+        continue;
+    pod_server_login("root", server->passwords.root, &login);
+    client.file = login.data;
+    if ((code = job_start(&client, client_argv, err)) == ERR_OK) {
+        while (!job_has_ended(&client, 100))
+            output_read(&daemon.output, daemon.pipe[0]);
+        code = job_finish(&client, err);
+    }
+    text_free(&login);
+    child_terminate(&daemon.child);
+    return job_finish(&daemon, err) ?: code;
+}
+
+static enum error_code build_mariadb(const char *accounts, bool restored, struct error *err)
+{
+    /* --rpm: no name is looked up. --user=: whoever the image's files name gets nothing. */
+    if (!restored && run_quietly(NULL,
+                                 ARGV("mariadb-install-db", SERVER_OPTIONS, BUILDING, "--rpm",
+                                      "--user=", "--skip-test-db", "--auth-root-socket-user=root"),
+                                 err) != ERR_OK)
+        return err->code;
+    return run_quietly(accounts, ARGV("mariadbd", SERVER_OPTIONS, BUILDING, "--bootstrap"), err);
+}
+
+static enum error_code build_mysql(const struct pod_server *server, const char *accounts, bool restored,
+                                   struct error *err)
+{
+    enum error_code code;
+
+    if (restored)
+        return run_with_server(
+            server,
+            ARGV("mysqld", SERVER_OPTIONS, BUILDING, PRIVATE, "--super-read-only=OFF", "--skip-grant-tables"),
+            ARGV("mysql", "--defaults-file=" JOB_FILE, "--binary-mode"), accounts, err);
+    code = volume_write(ACCOUNTS_FILE, accounts, err)
+               ?: run_quietly(NULL,
+                              ARGV("mysqld", SERVER_OPTIONS, BUILDING, "--super-read-only=OFF",
+                                   "--autocommit=ON", "--initialize-insecure", "--init-file=" ACCOUNTS_FILE),
+                              err);
+    unlink(ACCOUNTS_FILE);
+    return code;
+}
+
+static enum error_code build_postgresql(const char *accounts, bool restored, struct error *err)
+{
+    if (!restored && run_quietly(NULL,
+                                 ARGV("initdb", "--username=postgres", "--encoding=UTF8", "--auth=reject",
+                                      "--data-checksums", "--no-sync", NEW_DATA),
+                                 err) != ERR_OK)
+        return err->code;
+    if (volume_write(NEW_DATA "/postgresql.conf", "include '" KUBE_ETC "/postgresql.conf'\n", err) !=
+            ERR_OK ||
+        volume_write(NEW_DATA "/postgresql.auto.conf", "", err) != ERR_OK)
+        return err->code;
+    unlink(NEW_DATA "/pg_hba.conf");
+    unlink(NEW_DATA "/pg_ident.conf");
+    return run_quietly(accounts,
+                       ARGV("postgres", "--single", "-j", "-F", "-D", NEW_DATA, "--exit_on_error=on",
+                            "--log_statement=none", "--log_min_error_statement=panic",
+                            "--statement_timeout=0", "--pg_stat_statements.track=none", "postgres"),
+                       err);
+}
+
+static enum error_code build(const struct kube_pod *pod, const struct pod_server *server, bool restored,
+                             struct error *err)
+{
+    enum catalogue_server id = server->engine->id;
+    struct text accounts = {0};
+    char sample[65536];
+    enum error_code code = volume_read_sample(server->engine->accounts_sample, sample, sizeof sample, err);
+
+    if (code != ERR_OK)
+        return code;
+    kube_note_write(KUBE_NOTE_START,
+                    restored ? "creating the cluster's accounts" : "initialising the database");
+    configure_accounts(pod->cluster, server, sample, restored || id == CATALOGUE_MARIADB, &accounts);
+    if (accounts.failed)
+        code = error_set(err, ERR_NO_MEMORY, "out of memory");
+    else if (id == CATALOGUE_MARIADB)
+        code = build_mariadb(accounts.data, restored, err);
+    else if (id == CATALOGUE_MYSQL)
+        code = build_mysql(server, accounts.data, restored, err);
+    else
+        code = build_postgresql(accounts.data, restored, err);
+    text_free(&accounts);
+    return code == ERR_OK ? code : error_prefix(err, "cannot initialise the database");
+}
+
+static enum error_code restore(struct error *err)
+{
+    struct job job = {0};
+    struct stat reported;
+
+    if (job_run(&job, ARGV(POD_SELF, "restore", NEW_DATA), err) == ERR_OK)
+        return ERR_OK;
+    if (stat(POD_TERMINATION_LOG, &reported) == 0 && reported.st_size > 0)
+        return error_set(err, ERR_REFUSED, "%s", "");
+    return error_prefix(err, "the restore failed");
+}
+
+static enum error_code note_series(const struct pod_server *server, struct error *err)
+{
+    char text[16];
+
+    snprintf(text, sizeof text, "%u\n", server->version / 100);
+    return server->engine->id == CATALOGUE_MARIADB ? volume_write(SERIES_FILE, text, err) : ERR_OK;
+}
+
+static enum error_code create(const struct kube_pod *pod, const struct pod_server *server, struct error *err)
+{
+    bool restores = object_at(pod->spec, "restore") && object_flag(pod->plan, "restore") &&
+                    !object_flag(pod->plan, "formed") && pod->ordinal == 0;
+    enum error_code code = ERR_OK;
+    int fd;
+
+    if (run_quietly(NULL, ARGV("rm", "-rf", NEW_DATA), err) != ERR_OK ||
+        (restores && restore(err) != ERR_OK) || build(pod, server, restores, err) != ERR_OK ||
+        note_series(server, err) != ERR_OK || volume_write(POD_APPLICATION_PENDING, "", err) != ERR_OK)
+        return err->code;
+    fd = open(NEW_DATA, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0 || syncfs(fd) != 0 || rename(NEW_DATA, POD_SERVER_DATA) != 0 ||
+        !io_sync_folder_of(POD_SERVER_DATA))
+        code = error_set(err, ERR_IO, "cannot create " POD_SERVER_DATA ": %s", strerror(errno));
+    io_close(&fd);
+    return code;
+}
+
+/* ---- one that exists ---- */
+
+static unsigned read_number(const char *path)
+{
+    char text[16];
+
+    note_read(path, text, sizeof text);
+    return (unsigned)atoi(text);
+}
+
+/* An interrupted rebuild may have left few files, so only what is there counts. */
+static enum error_code check_data(const struct pod_server *server, struct error *err)
+{
+    unsigned major = read_number(POD_SERVER_DATA "/PG_VERSION"), series = read_number(SERIES_FILE);
+
+    for (const struct engine *other = engines; other->name; other++) {
+        char path[PATH_MAX];
+        struct stat found;
+
+        snprintf(path, sizeof path, POD_SERVER_DATA "/%s", other->telltale);
+        if (other != server->engine && stat(path, &found) == 0 && S_ISREG(found.st_mode))
+            return error_set(
+                err, ERR_REFUSED,
+                "the volume holds a %s database, but spec.engine is %s; create the resource with "
+                "that engine, or under another name",
+                other->name, server->engine->name);
+    }
+    if (major && major != server->version / 10000)
+        return error_set(
+            err, ERR_REFUSED,
+            "the volume holds PostgreSQL %u, but the image has %u; change spec.image back. To change "
+            "the major version, dump the data into a new cluster",
+            major, server->version / 10000);
+    if (series > server->version / 100)
+        return error_set(err, ERR_REFUSED,
+                         "the volume holds MariaDB %u.%u, which cannot be downgraded; change spec.image back",
+                         series / 100, series % 100);
+    return ERR_OK;
+}
+
+/* MySQL does this by itself. A failure must not keep the agent from rebuilding a damaged database. */
+static void upgrade_mariadb(const struct pod_server *server)
+{
+    struct error err;
+
+    kube_note_write(KUBE_NOTE_START, "upgrading the system tables");
+    if (pod_server_before_start(server->engine, &err) != ERR_OK ||
+        run_with_server(server, ARGV("mariadbd", SERVER_OPTIONS, PRIVATE),
+                        ARGV("mariadb-upgrade", "--defaults-file=" JOB_FILE, "--force", "--skip-write-binlog",
+                             "--upgrade-system-tables"),
+                        NULL, &err) != ERR_OK ||
+        note_series(server, &err) != ERR_OK)
+        log_error("the system tables were not upgraded, and the next pod will try again: %s", err.text);
+}
+
+enum error_code volume_prepare_database(const struct kube_pod *pod, const struct pod_server *server,
+                                        struct error *err)
+{
+    char socket_lock[PATH_MAX];
+
+    /* The numbers in an earlier container's lock files may now be those of other processes. */
+    snprintf(socket_lock, sizeof socket_lock, "%s.lock", server->engine->socket);
+    unlink(socket_lock);
+    unsetenv("MYSQL_HOME");
+    if (access(POD_SERVER_DATA, F_OK) != 0 && errno == ENOENT)
+        return create(pod, server, err);
+    if (check_data(server, err) != ERR_OK)
+        return err->code;
+    if (server->engine->id == CATALOGUE_POSTGRESQL) {
+        unlink(POD_SERVER_DATA "/postmaster.pid");
+        chmod(POD_SERVER_DATA, 0700); /* fsGroup opens everything to the group */
+        chmod(POD_SERVER_DATA "/mha4rdb.pgpass", 0600);
+    } else if (server->engine->id == CATALOGUE_MARIADB && read_number(SERIES_FILE) != server->version / 100) {
+        upgrade_mariadb(server);
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,131 @@
+#include "kube/pod/output.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "common/base/io.h"
+#include "common/base/text.h"
+
+#define RECENT_US MS_TO_US(10000)
+
+/* The text after the first of `marks` that the line has. */
+static const char *after(const char *line, const char *const *marks)
+{
+    for (; *marks; marks++)
+        if (strstr(line, *marks))
+            return strstr(line, *marks) + strlen(*marks);
+    return NULL;
+}
+
+void output_note_line(struct output *output, const char *line, uint64_t now_us)
+{
+    const char *error = after(line, ARGV("[ERROR] ", "FATAL:  ", "PANIC:  ", "ERROR:  ", " error: "));
+
+    if (!line[strspn(line, " \t\r")] || strstr(line, "HINT:  "))
+        return;
+    /* PostgreSQL has logged which errors its file contains just before. */
+    if (error && strstr(error, "contains errors"))
+        error = after(output->last, ARGV("LOG:  ")) ?: error;
+    if (error && !after(error, ARGV("the database system is", "terminating ", "Aborting", "is unusable"))) {
+        if (now_us > output->error_us + RECENT_US)
+            output->errors[0] = '\0';
+        output->error_us = now_us;
+        if (!strstr(output->errors, error))
+            text_append(output->errors, sizeof output->errors, "%s%s", output->errors[0] ? "; " : "", error);
+    }
+    snprintf(output->last, sizeof output->last, "%s", line);
+}
+
+const char *output_cause(const struct output *output, uint64_t now_us)
+{
+    return output->errors[0] && now_us <= output->error_us + RECENT_US ? output->errors : output->last;
+}
+
+void output_read(struct output *output, int fd)
+{
+    char bytes[1 << 16]; /* all that a pipe holds */
+    ssize_t got =
+        poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 0) > 0 ? read(fd, bytes, sizeof bytes) : 0;
+
+    for (ssize_t i = 0; i < got; i++) {
+        output->line[output->size++] = bytes[i];
+        if (bytes[i] != '\n' && output->size < sizeof output->line - 1)
+            continue;
+        if (!output->quiet)
+            fwrite(output->line, 1, output->size, stderr);
+        output->line[output->size - (bytes[i] == '\n')] = '\0';
+        output_note_line(output, output->line, clock_now_us());
+        output->size = 0;
+    }
+}
+
+static void close_pipe(struct job *job)
+{
+    if (job->lent_pipe)
+        return;
+    io_close(&job->pipe[0]);
+    io_close(&job->pipe[1]);
+}
+
+enum error_code job_start(struct job *job, const char *const *argv, struct error *err)
+{
+    struct child_order order = {.argv = argv,
+                                .in = io_memory_file("input", job->input ?: ""),
+                                .third = job->file ? io_memory_file("file", job->file) : -1,
+                                .dies_with_parent = true};
+    enum error_code code;
+
+    job->name = basename(argv[0]);
+    /* MySQL's programs ignore an option file that all may write. */
+    if (order.in < 0 || (job->file && fchmod(order.third, 0600) != 0) ||
+        (!job->lent_pipe && pipe2(job->pipe, O_CLOEXEC) != 0)) {
+        code = error_set(err, ERR_IO, "cannot run %s: %s", job->name, strerror(errno));
+    } else {
+        order.out = order.err = job->pipe[1];
+        if ((code = child_start(&job->child, &order, err)) != ERR_OK)
+            close_pipe(job);
+    }
+    io_close(&order.in);
+    io_close(&order.third);
+    return code;
+}
+
+bool job_has_ended(struct job *job, int timeout_ms)
+{
+    struct pollfd fds[] = {{.fd = job->child.pidfd, .events = POLLIN},
+                           {.fd = job->pipe[0], .events = POLLIN}};
+
+    poll(fds, 2, timeout_ms);
+    output_read(&job->output, job->pipe[0]);
+    return fds[0].revents != 0;
+}
+
+enum error_code job_finish(struct job *job, struct error *err)
+{
+    const char *cause;
+    char how[64];
+
+    while (!job_has_ended(job, -1))
+        continue;
+    job->status = child_exit_status(&job->child);
+    child_reap(&job->child, how, sizeof how, NULL);
+    child_leave(&job->child);
+    close_pipe(job);
+    if (job->status == 0)
+        return ERR_OK;
+    cause = output_cause(&job->output, clock_now_us());
+    if (job->status < 0 && cause == job->output.last)
+        cause = "";
+    return error_set(err, ERR_REFUSED, "%s %s%s%s", job->name, how, cause[0] ? ": " : "", cause);
+}
+
+enum error_code job_run(struct job *job, const char *const *argv, struct error *err)
+{
+    return job_start(job, argv, err) ?: job_finish(job, err);
+}

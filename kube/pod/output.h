@@ -1,0 +1,50 @@
+/* output.h - programs whose output is passed on to the pod's log, and searched for why they failed. */
+#ifndef MHA_KUBE_POD_OUTPUT_H
+#define MHA_KUBE_POD_OUTPUT_H
+
+#include <stdint.h>
+
+#include "common/base/child.h"
+
+#define ARGV(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define OUTPUT_CAUSE_BYTES 400
+
+/* Zeroed at first. */
+struct output {
+    bool quiet; /* nothing is passed on */
+    char line[4096];
+    size_t size;
+    char last[OUTPUT_CAUSE_BYTES];   /* the last line */
+    char errors[OUTPUT_CAUSE_BYTES]; /* the latest run of errors; its first is usually the cause */
+    uint64_t error_us;
+};
+
+/* Pure. */
+void output_note_line(struct output *output, const char *line, uint64_t now_us);
+/* Pure. The recent errors, or else the last line. */
+const char *output_cause(const struct output *output, uint64_t now_us);
+/* Takes what the pipe holds, without waiting. */
+void output_read(struct output *output, int fd);
+
+/* Zeroed at first, but for what is wanted. */
+struct job {
+    const char *input; /* its standard input */
+    const char *file;  /* what it finds in JOB_FILE: for passwords */
+    struct output output;
+    struct child child;
+    int pipe[2];
+    bool lent_pipe; /* the caller has opened it, and closes it */
+    const char *name;
+    int status; /* after job_finish; -1: a signal ended it */
+};
+#define JOB_FILE "/dev/fd/3"
+
+/* The program dies with this process. argv[0] must outlive the job. After ERR_OK, job_finish is due. */
+enum error_code job_start(struct job *job, const char *const *argv, struct error *err);
+/* Waits for output or its end, at most so long; -1: without a limit. */
+bool job_has_ended(struct job *job, int timeout_ms);
+/* Waits for its end. ERR_REFUSED: it failed, and the text has the cause. */
+enum error_code job_finish(struct job *job, struct error *err);
+enum error_code job_run(struct job *job, const char *const *argv, struct error *err);
+
+#endif

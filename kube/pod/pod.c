@@ -1,0 +1,346 @@
+/* Process 1. Every event leads to one turn, which compares what runs with what the stage needs. */
+#include "kube/pod/pod.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "common/base/digest.h"
+#include "common/base/log.h"
+#include "common/base/loop.h"
+#include "common/base/note.h"
+#include "common/base/program.h"
+#include "common/status/watch.h"
+#include "kube/api/object.h"
+#include "kube/pod/application.h"
+#include "kube/pod/output.h"
+#include "kube/pod/volume.h"
+
+#define TURN_US MS_TO_US(200)
+#define INPUT_US MS_TO_US(1000)
+#define STEADY_US MS_TO_US(3000) /* a program that has run for so long has started well */
+#define DOUBLINGS_MAX 5
+#define FAREWELL_US MS_TO_US(500)
+
+enum stage { LOCKING, PREPARING, RUNNING, HANDING_OVER, STOPPING_SERVER, LEAVING };
+enum { REPORTER, PREPARE, MEMBER, GATE, BACKUP, APPLICATION, SERVER_STOP, PROCESSES };
+
+struct process {
+    struct job job; /* job.child.pid 0: it does not run */
+    struct event *printed;
+    uint64_t started_us, again_us;
+    unsigned failures; /* in a row, soon after its start */
+    struct error end;
+};
+
+struct pod {
+    struct kube_pod self;
+    struct event_base *base;
+    struct status_watch *watch;
+    enum stage stage;
+    struct process processes[PROCESSES];
+    struct application application;
+    uint64_t now_us, input_us, leave_us, password;
+    int lock, exit_status;
+};
+
+/* ---- processes ---- */
+
+static bool runs(const struct pod *pod, unsigned which)
+{
+    return pod->processes[which].job.child.pid != 0;
+}
+
+static void terminate(const struct pod *pod, unsigned which)
+{
+    if (runs(pod, which)) /* not its group: the agent's dbworker has to outlive it */
+        kill(pod->processes[which].job.child.pid, SIGTERM);
+}
+
+static void stop(struct pod *pod)
+{
+    if (pod->stage >= HANDING_OVER)
+        return;
+    pod->stage = HANDING_OVER;
+    terminate(pod, MEMBER);
+    terminate(pod, PREPARE);
+    terminate(pod, APPLICATION);
+    terminate(pod, BACKUP);
+}
+
+static void fail(struct pod *pod, const char *why)
+{
+    pod->exit_status = volume_report_fatal(why);
+    stop(pod);
+}
+
+static void on_printed(evutil_socket_t fd, short what, void *context)
+{
+    (void)what;
+    output_read(context, fd);
+}
+
+/* They stay open, since a program's children may outlive it and still log. */
+static bool open_pipes(struct pod *pod)
+{
+    for (struct process *process = pod->processes; process < pod->processes + PROCESSES; process++) {
+        struct job *job = &process->job;
+
+        job->lent_pipe = true;
+        if (pipe2(job->pipe, O_CLOEXEC) != 0)
+            return false;
+        process->printed = event_new(pod->base, job->pipe[0], EV_READ | EV_PERSIST, on_printed, &job->output);
+        if (!process->printed || event_add(process->printed, NULL) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* Unless it runs, or has to wait after a failure. */
+static void start(struct pod *pod, unsigned which, const char *const *argv)
+{
+    struct process *process = &pod->processes[which];
+    struct job *job = &process->job;
+
+    if (runs(pod, which) || pod->now_us < process->again_us)
+        return;
+    job->output = (struct output){.quiet = which == APPLICATION};
+    process->started_us = pod->now_us;
+    if (job_start(job, argv, &process->end) != ERR_OK) {
+        log_error("%s", process->end.text);
+        process->again_us = pod->now_us + STEADY_US;
+        return;
+    }
+    job->name = argv[1] ?: argv[0];
+}
+
+static void prepared(struct pod *pod, const struct process *process)
+{
+    if (process->job.status == 0) {
+        pod->application.pending = access(POD_APPLICATION_PENDING, F_OK) == 0;
+        pod->stage = RUNNING;
+    } else if (process->job.status == PROGRAM_EXIT_FATAL) { /* it has said why */
+        pod->exit_status = PROGRAM_EXIT_FATAL;
+        stop(pod);
+    } else {
+        fail(pod, process->end.text);
+    }
+}
+
+static void ended(struct pod *pod, unsigned which)
+{
+    struct process *process = &pod->processes[which];
+    const struct job *job = &process->job;
+
+    if (job_finish(&process->job, &process->end) == ERR_OK)
+        error_set(&process->end, ERR_OK, "%s has ended", job->name);
+    if (pod->stage >= HANDING_OVER && which != REPORTER)
+        return;
+    if (which == PREPARE) {
+        prepared(pod, process);
+    } else if (which == APPLICATION) {
+        const char *why =
+            job->status > 0 ? job->output.last : "setting up the application's account did not finish";
+
+        application_ended(&pod->application, job->status == 0 ? NULL : why, pod->now_us);
+        if (job->status == 0)
+            unlink(POD_APPLICATION_PENDING);
+    } else if (which == MEMBER && job->status == PROGRAM_EXIT_USAGE) {
+        fail(pod, process->end.text);
+    } else if (pod->stage != LEAVING) {
+        process->failures = pod->now_us < process->started_us + STEADY_US ? process->failures + 1 : 0;
+        process->again_us =
+            process->failures ? pod->now_us + (TURN_US << MIN(process->failures - 1, DOUBLINGS_MAX)) : 0;
+        log_warning("%s; starting it again", process->end.text);
+    }
+}
+
+static void reap(struct pod *pod)
+{
+    siginfo_t info = {0};
+
+    while (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid) {
+        unsigned which = 0;
+
+        while (which < PROCESSES && pod->processes[which].job.child.pid != info.si_pid)
+            which++;
+        if (which < PROCESSES)
+            ended(pod, which);
+        else
+            waitpid(info.si_pid, NULL, 0);
+    }
+}
+
+/* ---- stages ---- */
+
+/* After a forced deletion the previous pod may still run, and its processes cannot be seen from here. */
+static void lock_volume(struct pod *pod)
+{
+    struct error err;
+
+    if (pod->lock < 0)
+        pod->lock = open(KUBE_DATA "/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0660);
+    if (pod->lock >= 0 && flock(pod->lock, LOCK_EX | LOCK_NB) == 0) {
+        kube_note_write(KUBE_NOTE_START, "");
+        pod->stage = PREPARING;
+        if (volume_follow_formation(&pod->self, &err) != ERR_OK)
+            fail(pod, err.text);
+    } else if (errno == EWOULDBLOCK) {
+        kube_note_write(KUBE_NOTE_START, "waiting for the previous pod to release the volume");
+    } else {
+        error_set(&err, ERR_IO, "user %u cannot lock the volume: %s%s", geteuid(), strerror(errno),
+                  errno == EACCES ? "; check its owner and spec.podSecurityContext" : "");
+        fail(pod, err.text);
+    }
+}
+
+/* The kubelet replaces these files. A member learns of other members from its group, and ignores the plan. */
+static void read_input(struct pod *pod)
+{
+    json_t *plan = json_load_file(KUBE_PLAN_FILE, 0, NULL);
+    char password[2 * DB_TEXT_BYTES];
+    bool changed = false;
+
+    pod->input_us = pod->now_us + INPUT_US;
+    note_read(KUBE_APPLICATION_PASSWORD, password, sizeof password);
+    pod->password = digest_bytes(DIGEST_BEGIN, password, strlen(password));
+    if (!plan)
+        return;
+    if (object_number(plan, "formation") > object_number(pod->self.plan, "formation")) {
+        log_notice("the group is being formed again; restarting");
+        stop(pod);
+    }
+    json_decref(pod->self.plan);
+    pod->self.plan = plan;
+    if (pod->stage == RUNNING && !volume_is_member(&pod->self) &&
+        volume_configure_member(&pod->self, &changed, NULL) == ERR_OK && changed)
+        terminate(pod, MEMBER);
+}
+
+static void write_start_note(const struct pod *pod, bool server_is_up)
+{
+    char text[ERROR_TEXT_BYTES];
+
+    if (server_is_up)
+        unlink(POD_SERVER_FAILURE);
+    note_read(POD_SERVER_FAILURE, text, sizeof text);
+    for (unsigned which = GATE; which >= MEMBER; which--) {
+        const struct process *process = &pod->processes[which];
+
+        if (process->failures && process->end.code &&
+            (!runs(pod, which) || pod->now_us < process->started_us + STEADY_US))
+            memcpy(text, process->end.text, sizeof text);
+    }
+    kube_note_write(KUBE_NOTE_START, text);
+}
+
+static void tend_application(struct pod *pod, const struct status_view *view)
+{
+    enum application_role role = !status_view_not_primary(view)   ? APPLICATION_PRIMARY
+                                 : !status_view_not_replica(view) ? APPLICATION_REPLICA
+                                                                  : APPLICATION_NONE;
+    const char *verb =
+        runs(pod, APPLICATION) ? NULL : application_next(&pod->application, role, pod->password, pod->now_us);
+
+    if (verb)
+        start(pod, APPLICATION, ARGV(POD_SELF, "application", verb));
+    kube_note_write(KUBE_NOTE_APPLICATION, application_note(&pod->application));
+}
+
+static void keep_running(struct pod *pod)
+{
+    struct status_view view = {0};
+
+    if (pod->watch)
+        status_watch_view(pod->watch, &view);
+    write_start_note(pod, !status_view_not_up(&view));
+    tend_application(pod, &view);
+    start(pod, MEMBER, ARGV(pod->self.arbiter ? "mha4rdb-arbiter" : "mha4rdb-agent"));
+    if (pod->self.arbiter || (!pod->watch && access(KUBE_OBSERVE_SOCKET, F_OK) != 0))
+        return;
+    if (!pod->watch)
+        pod->watch = status_watch_new(pod->base, KUBE_OBSERVE_SOCKET);
+    start(pod, GATE, ARGV("mha4rdb-gate"));
+    if (object_at(pod->self.spec, "backup"))
+        start(pod, BACKUP, ARGV(POD_SELF, "backup"));
+}
+
+/* The pod's grace period is the only limit: a large server needs time for a clean shutdown. Whatever still runs
+ * at the end dies with this process. */
+static void wind_down(struct pod *pod)
+{
+    if (pod->stage == HANDING_OVER && !runs(pod, MEMBER)) {
+        pod->stage = STOPPING_SERVER;
+        status_watch_free(pod->watch);
+        pod->watch = NULL;
+        terminate(pod, GATE);
+        if (!pod->self.arbiter)
+            start(pod, SERVER_STOP, ARGV(POD_SELF, "server", "stop"));
+    }
+    if (pod->stage == STOPPING_SERVER && !runs(pod, SERVER_STOP)) {
+        pod->stage = LEAVING;
+        pod->leave_us = pod->now_us + FAREWELL_US;
+        terminate(pod, REPORTER);
+    }
+    if (pod->stage == LEAVING &&
+        (pod->now_us >= pod->leave_us || (!runs(pod, REPORTER) && !runs(pod, BACKUP))))
+        event_base_loopbreak(pod->base);
+}
+
+static void turn(evutil_socket_t number, short what, void *context)
+{
+    struct pod *pod = context;
+
+    pod->now_us = clock_now_us();
+    if ((what & EV_SIGNAL) && number != SIGCHLD)
+        stop(pod);
+    reap(pod);
+    if (pod->stage != LEAVING)
+        start(pod, REPORTER, ARGV(POD_SELF, "reporter"));
+    if (pod->stage == LOCKING)
+        lock_volume(pod);
+    if (pod->stage == PREPARING)
+        start(pod, PREPARE, ARGV(POD_SELF, "prepare", "--volume-locked"));
+    if (pod->stage == RUNNING && (pod->now_us >= pod->input_us || !runs(pod, MEMBER)))
+        read_input(pod);
+    if (pod->stage == RUNNING)
+        keep_running(pod);
+    wind_down(pod);
+}
+
+int pod_main(int argc, char **argv)
+{
+    static struct pod pod = {.lock = -1};
+    static struct program_signals signals;
+    static struct event *timer, *child;
+    struct error err;
+
+    (void)argc;
+    (void)argv;
+    if (getpid() != 1) { /* or the server would outlive the volume's lock */
+        log_error("this command must be process 1 of its container; do not set shareProcessNamespace");
+        return PROGRAM_EXIT_USAGE;
+    }
+    if (kube_pod_read(&pod.self, &err) != ERR_OK)
+        return volume_report_fatal(err.text);
+    if (!pod.self.arbiter && !engine_of(pod.self.spec))
+        return volume_report_fatal("these programs do not know spec.engine; change spec.programsImage");
+    umask(027);
+    engine_set_environment(engine_of(pod.self.spec));
+    unlink(POD_SERVER_FAILURE);
+    if (!(pod.base = event_base_new()) || !open_pipes(&pod) ||
+        !program_watch_signals(&signals, pod.base, turn, &pod) ||
+        !(child = evsignal_new(pod.base, SIGCHLD, turn, &pod)) || event_add(child, NULL) != 0 ||
+        !(timer = event_new(pod.base, -1, EV_PERSIST, turn, &pod)) || loop_add_after(timer, TURN_US) != 0)
+        return volume_report_fatal("cannot create the event loop");
+    event_active(child, EV_SIGNAL, 1);
+    event_base_dispatch(pod.base);
+    return pod.exit_status;
+}

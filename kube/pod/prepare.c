@@ -1,0 +1,102 @@
+/* All that must happen in a new container before its agent or arbiter starts. */
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/log.h"
+#include "common/base/program.h"
+#include "common/base/program_path.h"
+#include "db/password.h"
+#include "kube/pod/output.h"
+#include "kube/pod/volume.h"
+
+static enum error_code check_tools(const struct engine *engine, struct error *err)
+{
+    char names[512], missing[512] = "", *rest = names;
+
+    snprintf(names, sizeof names, "%s %s %s", engine->server, engine->client, engine->tools);
+    for (const char *name; (name = strsep(&rest, " "));)
+        if (!program_path_find(NULL, name, NULL))
+            text_append(missing, sizeof missing, "%s%s", missing[0] ? ", " : "", name);
+    if (missing[0])
+        return error_set(err, ERR_REFUSED,
+                         "the image lacks programs that engine %s needs: %s; change spec.image", engine->name,
+                         missing);
+    return ERR_OK;
+}
+
+static enum error_code find_version(struct pod_server *server, struct error *err)
+{
+    const struct engine *engine = server->engine;
+    bool postgresql = engine->id == CATALOGUE_POSTGRESQL;
+    struct job job = {.output.quiet = true};
+
+    if (job_run(&job,
+                postgresql ? ARGV(engine->server, "--version")
+                           : ARGV(engine->server, "--no-defaults", "--version"),
+                err) != ERR_OK ||
+        engine_read_version(engine, job.output.last, &server->version, err) != ERR_OK)
+        return err->code;
+    if (!postgresql)
+        return ERR_OK;
+    snprintf(server->guard, sizeof server->guard, KUBE_PROGRAMS "/lib/postgresql/%u/mha4rdb_guard.so",
+             server->version / 10000);
+    if (access(server->guard, R_OK) != 0) { /* `mhactl check` says what that means */
+        log_warning("the programs' image has no mha4rdb_guard for PostgreSQL %u", server->version / 10000);
+        server->guard[0] = '\0';
+    }
+    return ERR_OK;
+}
+
+static enum error_code read_passwords(struct pod_passwords *out, struct error *err)
+{
+    return password_read(KUBE_SECRETS "/db.password", out->agent, sizeof out->agent, err)
+               ?: password_read(KUBE_SECRETS "/replication.password", out->replication, sizeof out->replication, err)
+               ?: password_read(KUBE_SECRETS "/root.password", out->root, sizeof out->root, err);
+}
+
+static enum error_code write_server_files(const struct kube_pod *pod, const struct pod_server *server,
+                                          struct error *err)
+{
+    char sample[16384];
+    struct text text = {0};
+
+    if (volume_read_sample(server->engine->settings_sample, sample, sizeof sample, err) != ERR_OK)
+        return err->code;
+    configure_server(pod, server, sample, &text);
+    if (server->engine->id != CATALOGUE_POSTGRESQL)
+        return volume_write_text(POD_MYSQL_OPTIONS, &text, err);
+    return volume_write_text(KUBE_ETC "/postgresql.conf", &text, err)
+               ?: volume_write(KUBE_ETC "/pg_hba.conf", configure_hba, err)
+               ?: volume_write(KUBE_ETC "/pg_ident.conf", "", err);
+}
+
+static enum error_code prepare_server(const struct kube_pod *pod, struct error *err)
+{
+    struct pod_server server = {.engine = engine_of(pod->spec)};
+
+    /* The agent's test comes before a password that it refuses gets into the accounts. */
+    if (check_tools(server.engine, err) != ERR_OK || find_version(&server, err) != ERR_OK ||
+        read_passwords(&server.passwords, err) != ERR_OK || write_server_files(pod, &server, err) != ERR_OK ||
+        volume_write(KUBE_ETC "/gate.conf", configure_gate, err) != ERR_OK ||
+        (access(POD_SERVER_DATA, F_OK) != 0 &&
+         job_run(&(struct job){0}, ARGV("mha4rdb-agent", "-t"), err) != ERR_OK))
+        return err->code;
+    return volume_prepare_database(pod, &server, err);
+}
+
+int prepare_main(int argc, char **argv)
+{
+    static struct kube_pod pod;
+    struct error err;
+
+    /* Typed in a running pod, it would remove the server's lock files. */
+    if (argc != 2 || strcmp(argv[1], "--volume-locked") != 0) {
+        log_error("only `mha4rdb-kube pod` runs this command");
+        return PROGRAM_EXIT_USAGE;
+    }
+    if (kube_pod_read(&pod, &err) == ERR_OK && configure_check(pod.spec, &err) == ERR_OK &&
+        volume_configure_member(&pod, NULL, &err) == ERR_OK &&
+        (pod.arbiter || prepare_server(&pod, &err) == ERR_OK))
+        return 0;
+    return err.text[0] ? volume_report_fatal(err.text) : PROGRAM_EXIT_FATAL;
+}

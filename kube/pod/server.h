@@ -1,0 +1,18 @@
+/* server.h - what the pod's commands share about reaching and starting the server. */
+#ifndef MHA_KUBE_POD_SERVER_H
+#define MHA_KUBE_POD_SERVER_H
+
+#include "common/base/text.h"
+#include "kube/pod/engine.h"
+
+/* A server's first argument, from which `mhactl check` learns of the file. MYSQL_HOME must not be set as well. */
+#define SERVER_OPTIONS "--defaults-extra-file=" POD_MYSQL_OPTIONS
+
+/* Whether it has finished starting, as far as its socket shows. May wait for a moment. */
+bool pod_server_accepts(const struct engine *engine);
+/* Runs the script that must precede every start. */
+enum error_code pod_server_before_start(const struct engine *engine, struct error *err);
+/* An option file for a MySQL or MariaDB client. */
+void pod_server_login(const char *user, const char *password, struct text *out);
+
+#endif

@@ -1,0 +1,124 @@
+/* The commands that run the server's client: `sql` and `application`. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/io.h"
+#include "common/base/log.h"
+#include "common/base/program.h"
+#include "db/password.h"
+#include "kube/api/object.h"
+#include "kube/pod/configure.h"
+#include "kube/pod/output.h"
+#include "kube/pod/server.h"
+
+#define APPLICATION_TIMEOUT_S 60
+
+/* The client's first argument. Its file is in memory, and survives exec. */
+static enum error_code log_in_as_root(char *option, size_t size, struct error *err)
+{
+    char password[DB_TEXT_BYTES];
+    struct text login = {0};
+    int fd, inherited;
+
+    if (password_read(KUBE_SECRETS "/root.password", password, sizeof password, err) != ERR_OK)
+        return err->code;
+    pod_server_login("root", password, &login);
+    fd = login.failed ? -1 : io_memory_file("login", login.data);
+    text_free(&login);
+    if (fd < 0 || fchmod(fd, 0600) != 0 || (inherited = dup(fd)) < 0)
+        return error_set(err, ERR_IO, "cannot pass the password on: %s", strerror(errno));
+    snprintf(option, size, "--defaults-file=/dev/fd/%d", inherited);
+    return ERR_OK;
+}
+
+int sql_main(int argc, char **argv)
+{
+    static struct kube_pod pod;
+    const struct engine *engine = engine_enter(&pod);
+    const char **words = engine ? calloc((size_t)argc + 2, sizeof *words) : NULL;
+    char option[64] = "--no-psqlrc";
+    struct error err;
+
+    if (!words)
+        return PROGRAM_EXIT_USAGE;
+    words[0] = engine->client;
+    words[1] = option;
+    memcpy(words + 2, argv + 1, (size_t)(argc - 1) * sizeof *words);
+    setenv("MYSQL_HISTFILE", "/dev/null", 0); /* there is no home to write to */
+    setenv("PSQL_HISTORY", "/dev/null", 0);
+    if (engine->id == CATALOGUE_POSTGRESQL || log_in_as_root(option, sizeof option, &err) == ERR_OK) {
+        execvp(words[0], (char *const *)words);
+        error_set(&err, ERR_IO, "cannot run %s: %s", words[0], strerror(errno));
+    }
+    log_error("%s", err.text);
+    free(words);
+    return PROGRAM_EXIT_FATAL;
+}
+
+static enum error_code run_client(struct job *job, const char *const *argv, struct error *err)
+{
+    job->output.quiet = true;
+    if (job_run(job, argv, err) == ERR_OK)
+        return ERR_OK;
+    return job->status > 0 ? error_set(err, ERR_REFUSED, "%s", output_cause(&job->output, 0)) : err->code;
+}
+
+static enum error_code try_login(const json_t *spec, const char *password, struct error *err)
+{
+    const struct engine *engine = engine_of(spec);
+    const char *user = object_text(spec, "application.user"),
+               *database = object_text(spec, "application.database");
+    struct text login = {0};
+    enum error_code code;
+
+    if (engine->id == CATALOGUE_POSTGRESQL) {
+        setenv("PGPASSWORD", password, 1);
+        setenv("PGDATABASE", database, 1); /* as an argument it could be a connection string */
+        code = run_client(&(struct job){0}, ARGV(engine->client, "-Xw", "-U", user, "-c", "SELECT"), err);
+    } else {
+        pod_server_login(user, password, &login);
+        configure_option("database", database, &login);
+        code = run_client(&(struct job){.file = login.data},
+                          ARGV(engine->client, "--defaults-file=" JOB_FILE, "-e", "DO 0"), err);
+    }
+    text_free(&login);
+    return code == ERR_OK ? code : error_prefix(err, "the application cannot log in");
+}
+
+static enum error_code ensure(const json_t *spec, const char *password, struct error *err)
+{
+    struct text sql = {0};
+    enum error_code code;
+
+    configure_application(spec, password, &sql);
+    code = sql.failed ? error_set(err, ERR_NO_MEMORY, "out of memory")
+                      : run_client(&(struct job){.input = sql.data},
+                                   engine_of(spec)->id == CATALOGUE_POSTGRESQL
+                                       ? ARGV(POD_SELF, "sql", "-q", "-v", "ON_ERROR_STOP=1", "postgres")
+                                       : ARGV(POD_SELF, "sql", "--binary-mode"),
+                                   err);
+    text_free(&sql);
+    return code == ERR_OK ? try_login(spec, password, err)
+                          : error_prefix(err, "cannot set up the application's database and account");
+}
+
+int application_main(int argc, char **argv)
+{
+    static struct kube_pod pod;
+    bool may_write = argc == 2 && strcmp(argv[1], "ensure") == 0;
+    char password[DB_TEXT_BYTES];
+    struct error err;
+
+    if (!engine_enter(&pod))
+        return PROGRAM_EXIT_USAGE;
+    alarm(APPLICATION_TIMEOUT_S);
+    if (password_read(KUBE_APPLICATION_PASSWORD, password, sizeof password, &err) == ERR_OK &&
+        (try_login(pod.spec, password, &err) == ERR_OK ||
+         (may_write && ensure(pod.spec, password, &err) == ERR_OK)))
+        return 0;
+    fprintf(stderr, "%s\n", err.text);
+    return PROGRAM_EXIT_FATAL;
+}

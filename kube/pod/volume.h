@@ -1,0 +1,29 @@
+/* volume.h - the pod's files. Only the holder of the volume's lock may change them. */
+#ifndef MHA_KUBE_POD_VOLUME_H
+#define MHA_KUBE_POD_VOLUME_H
+
+#include "kube/pod/configure.h"
+
+/* Replaces the file whole, with mode 0600. */
+enum error_code volume_write(const char *path, const char *text, struct error *err);
+/* The same, and frees `text`. */
+enum error_code volume_write_text(const char *path, struct text *text, struct error *err);
+enum error_code volume_read_sample(const char *name, char *out, size_t size, struct error *err);
+/* Logs why the container ends, and leaves that for the operator. Returns the exit status. */
+int volume_report_fatal(const char *text);
+
+/* Whether the Raft state belongs to a formed group. */
+bool volume_is_member(const struct kube_pod *pod);
+/* Writes agent.conf or arbiter.conf, unless it is up to date. `changed` may be NULL. */
+enum error_code volume_configure_member(const struct kube_pod *pod, bool *changed, struct error *err);
+/* Discards the Raft state if the plan's formation is later than the volume's. */
+enum error_code volume_follow_formation(const struct kube_pod *pod, struct error *err);
+
+/* ---- database.c ---- */
+
+/* Makes POD_SERVER_DATA fit to start, by initialising or restoring it if there is none. ERR_REFUSED: it is
+ * another server's, or a program failed. An empty text: the restore has reported its own failure. */
+enum error_code volume_prepare_database(const struct kube_pod *pod, const struct pod_server *server,
+                                        struct error *err);
+
+#endif

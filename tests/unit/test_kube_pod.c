@@ -1,0 +1,289 @@
+/* What a pod renders and decides. */
+#include <CUnit/Basic.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "common/base/edit.h"
+#include "common/base/note.h"
+#include "common/group/formation.h"
+#include "common/group/settings.h"
+#include "kube/api/object.h"
+#include "kube/pod/application.h"
+#include "kube/pod/configure.h"
+#include "kube/pod/output.h"
+
+#define SECOND 1000000u
+#define HAS(text, part) CU_ASSERT_PTR_NOT_NULL(strstr(text, part))
+#define LACKS(text, part) CU_ASSERT_PTR_NULL(strstr(text, part))
+
+static char key_path[] = "/tmp/mha4rdb-key-XXXXXX", conf_path[] = "/tmp/mha4rdb-conf-XXXXXX";
+static struct kube_pod pod;
+static struct pod_server server;
+static struct text out;
+static struct error err;
+
+static void begin(const char *engine)
+{
+    kube_pod_free(&pod);
+    text_clear(&out);
+    pod = (struct kube_pod){.cluster = "shop", .namespace = "web", .name = "shop-0", .address = "192.0.2.1"};
+    pod.spec = json_pack("{ss s{} s{ssss}}", "engine", engine, "settings", "application", "user", "app",
+                         "database", "my_db");
+    server = (struct pod_server){
+        .engine = engine_of(pod.spec), .version = 170000, .passwords = {"a'?2\\", "second", "third"}};
+}
+
+static const char *sample(const char *name)
+{
+    static char text[65536];
+    char path[128];
+
+    snprintf(path, sizeof path, "packaging/samples/%s", name);
+    note_read(path, text, sizeof text);
+    CU_ASSERT_TRUE(text[0]);
+    return text;
+}
+
+/* As the agent or the arbiter reads it. */
+static void read_group(bool is_member, struct group_settings *group)
+{
+    struct config_file file;
+
+    text_clear(&out);
+    configure_member(&pod, is_member, &out);
+    text_replace(&out, KUBE_SECRETS "/cluster.key", key_path);
+    unlink(conf_path);
+    CU_ASSERT_TRUE_FATAL(note_write(conf_path, out.data));
+    CU_ASSERT_EQUAL_FATAL(config_file_open(&file, conf_path, &err), ERR_OK);
+    group_settings_read(
+        &file, pod.arbiter ? config_lookup(&file.config, "clusters.[0]") : config_root_setting(&file.config),
+        group);
+    if (config_file_close(&file) != ERR_OK) {
+        puts(err.text);
+        CU_FAIL_FATAL("refused");
+    }
+}
+
+/* 0: it founds nothing. The pod after the last is the arbiter. */
+static uint64_t founders(unsigned size, bool arbiter, unsigned ordinal, bool formed, bool is_member)
+{
+    static char name[32];
+    struct group_settings group;
+    struct text described = {0};
+    uint64_t digest;
+
+    begin("mariadb");
+    pod.arbiter = ordinal == KUBE_PODS_MAX;
+    pod.ordinal = pod.arbiter ? 0 : ordinal;
+    snprintf(name, sizeof name, "shop%s-%u", pod.arbiter ? "-arbiter" : "", pod.ordinal);
+    pod.name = name;
+    pod.plan = json_pack("{si sb sb}", "size", size, "arbiter", arbiter, "formed", formed);
+    read_group(is_member, &group);
+    digest = formation_digest(group.nodes, group.node_count);
+    group_settings_describe(&group, &described); /* what `mhactl check` compares */
+    CU_ASSERT_EQUAL(strstr(described.data, "nodes=") != NULL, digest != 0);
+    text_free(&described);
+    return digest;
+}
+
+static void test_every_plan(void)
+{
+    for (unsigned plan = 2; plan < 2 * (KUBE_PODS_MAX + 1); plan++) {
+        unsigned size = plan / 2, arbiter = plan % 2, count = 0;
+        uint64_t first = founders(size, arbiter, 0, false, false);
+
+        for (unsigned ordinal = 0; ordinal <= KUBE_PODS_MAX; ordinal++) {
+            uint64_t own = founders(size, arbiter, ordinal, false, false);
+
+            CU_ASSERT_TRUE(own == 0 || own == first);
+            count += own != 0;
+            CU_ASSERT_EQUAL(founders(size, arbiter, ordinal, true, false), 0);
+            CU_ASSERT_EQUAL(founders(size, arbiter, ordinal, false, true), 0);
+        }
+        CU_ASSERT_EQUAL(count, (size + arbiter - 1) | 1);
+    }
+}
+
+static void test_times_and_ipv6(void)
+{
+    struct group_settings group;
+
+    begin("postgresql");
+    pod.address = "2001:db8::1";
+    object_put(pod.spec, "raftConfig",
+               json_pack("{ssss}", "electionTimeout", "1s500ms", "heartbeatInterval", "0.29s"));
+    CU_ASSERT_EQUAL(configure_check(pod.spec, &err), ERR_OK);
+    read_group(false, &group);
+    CU_ASSERT_TRUE(group.election_us == 1500000 && group.heartbeat_us == 290000);
+    HAS(out.data, "\"[2001:db8::1]:7420\"");
+    for (const char *const *wrong = ARGV("", "5", "s", "-1s", "2m", "800ms"); *wrong; wrong++) {
+        object_put(pod.spec, "raftConfig.electionTimeout", json_string(*wrong));
+        CU_ASSERT_EQUAL(configure_check(pod.spec, &err), ERR_INVALID);
+    }
+}
+
+static void expect_settings(const char *engine, enum error_code code, const char *const *names)
+{
+    for (; *names; names++) {
+        begin(engine);
+        object_put(pod.spec, "settings", json_pack("{ss}", *names, "1"));
+        if (configure_check(pod.spec, &err) != code || (code && !strstr(err.text, *names))) {
+            printf("%s: %s\n", engine, *names);
+            CU_FAIL("misjudged");
+        }
+    }
+}
+
+static void test_refusals(void)
+{
+    for (const char *const *engine = ARGV("mariadb", "mysql"); *engine; engine++) {
+        expect_settings(*engine, ERR_INVALID,
+                        ARGV("sync_binlog", "Sync-Binlog", "loose-skip-log-bin", "read_only", "datadir",
+                             "server_id", "port", "skip_grant_tables", "skip_name_resolve",
+                             "skip_slave_start", "rpl_semi_sync_master_timeout",
+                             "innodb_flush_log_at_trx_commit", "replicate-do-db", "a\nb", "!include x", ""));
+        expect_settings(*engine, ERR_OK,
+                        ARGV("max_connections", "innodb-buffer-pool-size", "sql_mode", "max_allowed_packet",
+                             "transaction_isolation", "binlog_expire_logs_seconds", "innodb_flush_method",
+                             "plugin_load_add", "default_time_zone", "lower_case_table_names",
+                             "log_bin_trust_function_creators", "loose_of_a_plugin"));
+    }
+    expect_settings("mariadb", ERR_INVALID, ARGV("sync_binl", "datad", "init_rpl_role"));
+    expect_settings("postgresql", ERR_INVALID,
+                    ARGV("fsync", "Synchronous_Commit", "synchronous_standby_names", "include", "hba_file",
+                         "listen_addresses"));
+    expect_settings("postgresql", ERR_OK,
+                    ARGV("max_connections", "shared_buffers", "shared_preload_libraries", "wal_keep_size",
+                         "wal_level", "pg_stat_statements.max", "TimeZone", "max_wal_senders", "huge_pages"));
+    for (const char *const *user = ARGV("root", "mha4rdb_standby", ""); *user; user++) {
+        begin("mariadb");
+        object_put(pod.spec, "application.user", json_string(*user));
+        CU_ASSERT_EQUAL(configure_check(pod.spec, &err), ERR_INVALID);
+    }
+}
+
+static void test_settings_stay_text(void)
+{
+    begin("mysql");
+    pod.ordinal = 2;
+    object_put(pod.spec, "settings", json_pack("{sssi}", "a", "x\"#\\\nsync_binlog=0", "b", 7));
+    configure_server(&pod, &server, sample("mysql.cnf"), &out);
+    HAS(out.data, "\na = \"x\\\"#\\\\\\nsync_binlog=0\"\nb = \"7\"\n");
+    HAS(out.data, "\nserver_id = 13 ");
+
+    begin("postgresql");
+    strcpy(server.guard, "/guard.so");
+    object_put(
+        pod.spec, "settings",
+        json_pack("{ssssss}", "a", "'\nfsync=off", "shared_preload_libraries", "x", "max_connections", "12"));
+    configure_server(&pod, &server, sample("postgresql.conf"), &out);
+    HAS(out.data, "\na = '''\\nfsync=off'\nshared_preload_libraries = 'x, /guard.so'\n");
+    LACKS(out.data, "\nreserved_connections");
+}
+
+static void test_accounts(void)
+{
+    for (const struct engine *engine = engines; engine->name; engine++) {
+        const char *text = sample(engine->accounts_sample);
+
+        for (const char *at = text; (at = strpbrk(at, "?^~")); at++) /* it would be taken for a placeholder */
+            CU_ASSERT_FALSE(at[1] >= '1' && at[1] <= '3');
+        begin(engine->name);
+        configure_accounts("shop", &server, text, true, &out);
+        for (const char *const *part = ARGV("'a''?2\\\\'", "'second'", "'third'"); *part; part++)
+            HAS(out.data, *part);
+        for (const char *const *part =
+                 ARGV("password one", "password two", "192.0.2", "_db1", "_db2", "\n\n");
+             *part; part++)
+            LACKS(out.data, *part);
+        HAS(out.data, engine->id == CATALOGUE_POSTGRESQL ? "ALTER ROLE mha4rdb_replication"
+                                                         : "TO 'mha4rdb_shop-6'@'%'");
+    }
+    begin("mysql");
+    configure_application(pod.spec, "it's", &out);
+    HAS(out.data, "GRANT ALL ON `my\\_db`.* TO 'app'@'%';\nALTER USER 'app'@'%' IDENTIFIED BY 'it''s';");
+}
+
+static unsigned version_of(const char *engine, const char *printed)
+{
+    unsigned version;
+
+    begin(engine);
+    return engine_read_version(server.engine, printed, &version, &err) == ERR_OK ? version : 0;
+}
+
+static void test_versions(void)
+{
+    CU_ASSERT_EQUAL(version_of("mysql", "/usr/sbin/mysqld  Ver 8.4.3 for Linux on x86_64"), 80403);
+    CU_ASSERT_EQUAL(version_of("mysql", "mysqld  Ver 5.7.44 for Linux"), 0);
+    CU_ASSERT_EQUAL(version_of("mysql", "mysqld  Ver 10.11.6-MariaDB for Linux"), 0);
+    CU_ASSERT_EQUAL(version_of("mariadb", "mariadbd  Ver 11.4.5-MariaDB-ubu2404 for Linux"), 110405);
+    CU_ASSERT_EQUAL(version_of("postgresql", "postgres (PostgreSQL) 17.2 (Debian 17.2-1)"), 170200);
+    CU_ASSERT_EQUAL(version_of("postgresql", "postgres (PostgreSQL) 14.9"), 0);
+}
+
+static void test_causes(void)
+{
+    struct output output = {0};
+
+    output_note_line(&output, "0 [ERROR] long ago", 0);
+    output_note_line(&output, "0 [ERROR] unknown variable 'a=1'", 60 * SECOND);
+    output_note_line(&output, "0 [ERROR] Aborting", 60 * SECOND);
+    CU_ASSERT_STRING_EQUAL(output_cause(&output, 61 * SECOND), "unknown variable 'a=1'");
+    output_note_line(&output, "[7] LOG:  invalid value for parameter \"a\"", 90 * SECOND);
+    output_note_line(&output, "[7] HINT:  Valid units are", 90 * SECOND);
+    output_note_line(&output, "[7] FATAL:  configuration file \"f\" contains errors", 90 * SECOND);
+    CU_ASSERT_STRING_EQUAL(output_cause(&output, 90 * SECOND), "invalid value for parameter \"a\"");
+    CU_ASSERT_EQUAL(job_run(&(struct job){.input = "a\n", .file = "b\n", .output.quiet = true},
+                            ARGV("sh", "-c", "echo $(cat - " JOB_FILE "); exit 3"), &err),
+                    ERR_REFUSED);
+    CU_ASSERT_STRING_EQUAL(err.text, "sh ended with exit status 3: a b");
+}
+
+static void test_application(void)
+{
+    struct application state = {.pending = true};
+
+    CU_ASSERT_PTR_NULL(application_next(&state, APPLICATION_NONE, 1, 0));
+    CU_ASSERT_STRING_EQUAL(application_next(&state, APPLICATION_REPLICA, 1, 0), "check");
+    HAS(application_note(&state), "not set up yet");
+    application_ended(&state, NULL, 0);
+    CU_ASSERT_PTR_NULL(application_next(&state, APPLICATION_REPLICA, 2, SECOND));
+    /* a failover */
+    CU_ASSERT_PTR_NULL(application_next(&state, APPLICATION_PRIMARY, 2, 2 * SECOND));
+    CU_ASSERT_STRING_EQUAL(application_note(&state), "");
+    CU_ASSERT_STRING_EQUAL(application_next(&state, APPLICATION_PRIMARY, 2, 4 * SECOND), "ensure");
+    application_ended(&state, NULL, 4 * SECOND);
+    CU_ASSERT_PTR_NULL(application_next(&state, APPLICATION_PRIMARY, 2, 99 * SECOND));
+    /* a new password, which the server refuses */
+    for (unsigned now = 100; now < 102; now++) {
+        CU_ASSERT_STRING_EQUAL(application_next(&state, APPLICATION_PRIMARY, 3, now * SECOND), "ensure");
+        application_ended(&state, "too short", now * SECOND);
+        CU_ASSERT_PTR_NULL(application_next(&state, APPLICATION_PRIMARY, 3, now * SECOND));
+    }
+    CU_ASSERT_STRING_EQUAL(application_note(&state), "too short");
+}
+
+int main(void)
+{
+    close(mkstemp(key_path));
+    close(mkstemp(conf_path));
+    note_write(key_path, "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff\n");
+    CU_initialize_registry();
+    CU_pSuite suite = CU_add_suite("a pod", NULL, NULL);
+    CU_add_test(suite, "the nodes of every plan", test_every_plan);
+    CU_add_test(suite, "times, and IPv6", test_times_and_ipv6);
+    CU_add_test(suite, "what is refused", test_refusals);
+    CU_add_test(suite, "settings stay text", test_settings_stay_text);
+    CU_add_test(suite, "accounts", test_accounts);
+    CU_add_test(suite, "versions", test_versions);
+    CU_add_test(suite, "why a program failed", test_causes);
+    CU_add_test(suite, "when the application's account is set up", test_application);
+    CU_basic_set_mode(CU_BRM_VERBOSE);
+    CU_basic_run_tests();
+    unsigned failures = CU_get_number_of_failures();
+    CU_cleanup_registry();
+    unlink(key_path);
+    unlink(conf_path);
+    return failures != 0;
+}
