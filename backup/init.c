@@ -312,9 +312,8 @@ static enum error_code write_settings(const struct init *init, struct error *err
         return code;
     if (strcmp(init->earlier, settings->path) != 0)
         unlink(init->earlier);
-    printf("Settings in %s: copy_at %02u:%02u, keep_days %u, keep_monthly %u.\n", settings->path,
-           settings->copy_at_minute / 60, settings->copy_at_minute % 60, settings->keep_days,
-           settings->keep_monthly);
+    printf("Settings in %s: copy_at %s, keep_days %u, keep_monthly %u.\n", settings->path,
+           settings->copy_at_text, settings->keep_days, settings->keep_monthly);
     return ERR_OK;
 }
 

@@ -59,6 +59,14 @@ static bool any_follows(const Mha__StatusReply *status)
     return false;
 }
 
+static bool is_only_database(const Mha__StatusReply *status)
+{
+    for (size_t i = 0; i < status->n_nodes; i++)
+        if (!status->nodes[i]->self && status->nodes[i]->kind == MHA__MEMBER_KIND__MEMBER_DATA)
+            return false;
+    return true;
+}
+
 static bool holds_only_copy(const Mha__StatusReply *status)
 {
     return !any_follows(status) && (!status->state->sync || status->state->sync->acks == 0);
@@ -279,8 +287,8 @@ static bool has_turn(const struct next *next, const struct status_view *view, en
     /* A copy can hold up commits, so replicas get time to return after a failover, or to be set up. */
     return waited_us >= (any_follows(view->status) ? SECONDS(MIN(60, 10 * next->settings->interval_s))
                                                    : REATTACH_US) &&
-           (job != JOB_COPY || lacks_copy(&next->survey) ||
-            view->wall_us >= next->survey.copied_us + HOURS(48));
+           (job != JOB_COPY || lacks_copy(&next->survey) || next->survey.copied_us < next->overdue_us ||
+            is_only_database(view->status));
 }
 
 /* ---- the jobs ---- */
@@ -454,22 +462,34 @@ uint64_t next_survey_period_us(const struct backup_settings *settings)
     return next_idle_period_us(settings) / (settings->repository[0] == '/' ? 6 : 1);
 }
 
-uint64_t next_last_scheduled_us(unsigned minute, uint64_t wall_us)
+/* The zone's offset at noon of that day, since an hour of the night may be skipped or repeated. */
+static time_t day_offset(time_t at)
 {
-    time_t now = (time_t)(wall_us / SECONDS(1));
+    struct tm local;
 
-    for (int days = 0;; days++) {
-        struct tm local;
-        time_t at;
+    localtime_r(&at, &local);
+    at += (12 - local.tm_hour) * 3600;
+    return localtime_r(&at, &local)->tm_gmtoff;
+}
 
-        localtime_r(&now, &local);
-        /* From noon, since an hour of the night may be skipped or repeated. */
-        local.tm_mday -= days;
-        local.tm_hour = 12;
-        local.tm_min = local.tm_sec = 0;
-        local.tm_isdst = -1;
-        at = mktime(&local) + ((time_t)minute - 12 * 60) * 60;
+uint64_t next_last_scheduled_us(const struct cron *schedule, uint64_t wall_us)
+{
+    time_t now = (time_t)(wall_us / SECONDS(1)), offset;
+
+    tzset();
+    offset = day_offset(now);
+    for (time_t local = now + offset; (local = cron_last(schedule, local)) > 0; local--) {
+        time_t noon = local - local % (24 * 3600) + 12 * 3600, at = local - day_offset(noon - offset);
+
         if (at <= now)
             return SECONDS(MAX(at, 0));
     }
+    return 0;
+}
+
+uint32_t next_scheduled_gap_s(const struct cron *schedule, uint64_t wall_us)
+{
+    time_t at = (time_t)(wall_us / SECONDS(1)), local = at + day_offset(at);
+
+    return (uint32_t)(cron_next(schedule, local) - cron_last(schedule, local));
 }

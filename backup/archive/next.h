@@ -46,6 +46,7 @@ struct next {
     uint64_t epoch;       /* in which this host archives; 0: it does not */
     uint64_t reports;     /* a digest of what the hosts say about the repository */
     uint64_t copy_at_us;  /* the caller's: the last scheduled time, wall clock */
+    uint64_t overdue_us;  /* the caller's: the one before that */
     bool copying_by_hand; /* the caller's: on this host */
 };
 
@@ -79,7 +80,8 @@ uint64_t next_piece_time(uint64_t previous_us, uint64_t latest_us, uint64_t sett
 /* How often the repository is read, and how often an idle archive stores an empty piece. */
 uint64_t next_survey_period_us(const struct backup_settings *settings);
 uint64_t next_idle_period_us(const struct backup_settings *settings);
-/* The last time that the local clock reached `minute` of the day. Reads the time zone. */
-uint64_t next_last_scheduled_us(unsigned minute, uint64_t wall_us);
+/* The last scheduled time by the local clock, and the seconds from that to the next. They read the time zone. */
+uint64_t next_last_scheduled_us(const struct cron *schedule, uint64_t wall_us);
+uint32_t next_scheduled_gap_s(const struct cron *schedule, uint64_t wall_us);
 
 #endif

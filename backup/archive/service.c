@@ -198,6 +198,7 @@ static void tell_agent(struct service *service, uint64_t now_us)
     }
     if (state.line == next->survey.line) {
         state.copied_us = next->survey.copied_us;
+        state.copy_every_s = next_scheduled_gap_s(&settings->copy_at, state.copied_us);
         state.verified_us = next->survey.verified_us;
     }
     state.archive_error = (char *)next_archive_error(next);
@@ -217,7 +218,9 @@ static void look_at_host(struct service *service, const struct status_view *view
 
     service->looked_us = view->now_us;
     service->next.copying_by_hand = holder && holder != service->workers[JOB_COPY].child.pid;
-    service->next.copy_at_us = next_last_scheduled_us(settings->copy_at_minute, view->wall_us);
+    service->next.copy_at_us = next_last_scheduled_us(&settings->copy_at, view->wall_us);
+    service->next.overdue_us =
+        next_last_scheduled_us(&settings->copy_at, MAX(service->next.copy_at_us, 1) - 1);
 }
 
 static void wind_up(struct service *service)

@@ -88,16 +88,21 @@ static void read_path(struct config_file *file, const char *key, char value[BACK
 
 static void read_copy_at(struct config_file *file, const config_setting_t *root, struct backup_settings *out)
 {
-    char text[32] = "";
+    char text[sizeof out->copy_at_text];
+    struct error why;
     struct tm parts = {0};
     const char *rest;
 
-    config_get_string(file, root, "copy_at", "02:00", text, sizeof text);
+    read_text(file, "copy_at", out->copy_at_text, sizeof out->copy_at_text);
+    strcpy(text, out->copy_at_text);
     rest = strptime(text, "%H:%M", &parts);
-    if (!rest || rest[0])
+    if (rest && !rest[0])
+        snprintf(text, sizeof text, "%d %d * * *", parts.tm_min, parts.tm_hour);
+    if (!strpbrk(text, " \t@"))
         config_fail(file, config_place(root, "copy_at"),
                     "copy_at is not a time of day; write it like \"02:00\"");
-    out->copy_at_minute = (unsigned)(parts.tm_hour * 60 + parts.tm_min);
+    else if (cron_parse(text, &out->copy_at, &why) != ERR_OK)
+        config_fail(file, config_place(root, "copy_at"), "copy_at: %s", why.text);
 }
 
 static enum error_code read_backup_file(struct backup_settings *out, struct error *err)
@@ -165,7 +170,7 @@ enum error_code backup_settings_read(const char *path, struct backup_settings *o
 
     *out = (struct backup_settings){
         .interval_s = 10,
-        .copy_at_minute = 2 * 60,
+        .copy_at_text = "02:00",
         .keep_days = 14,
         .verify_days = 7,
         .timeout_s = 60,

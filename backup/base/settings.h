@@ -2,6 +2,7 @@
 #ifndef MHA_BACKUP_BASE_SETTINGS_H
 #define MHA_BACKUP_BASE_SETTINGS_H
 
+#include "common/base/cron.h"
 #include "common/base/log.h"
 #include "db/rebuild_settings.h"
 
@@ -22,7 +23,8 @@ struct backup_settings {
     char rclone_config[BACKUP_PATH_BYTES]; /* the only source of rclone's credentials */
     char identity[BACKUP_IDENTITY_BYTES];  /* this cluster writes only while the repository's owner has it */
     unsigned interval_s;
-    unsigned copy_at_minute; /* of the day, local time */
+    char copy_at_text[256];
+    struct cron copy_at; /* local time; only if backup.conf exists */
     unsigned keep_days, keep_monthly;
     unsigned verify_days; /* 0: never */
     unsigned timeout_s;   /* without any progress */

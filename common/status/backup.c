@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/base/hint.h"
 #include "common/base/text.h"
@@ -260,17 +261,17 @@ static void judge_archive(struct search *search)
            state->unsettled ? ": the agent knows of no position that is safe from a failover" : "");
 }
 
-static void judge_schedule(struct search *search, unsigned databases)
+static void judge_schedule(struct search *search)
 {
     const struct backup_summary *summary = &search->summary;
     const Mha__BackupState *state = summary->reference->backup;
-    uint64_t copy_every_s = databases > 1 ? DAY_S : 2 * DAY_S; /* a primary is spared */
+    uint64_t copy_every_s = state->copy_every_s ? state->copy_every_s : DAY_S;
     uint64_t unverified_s = summary->verified.at_us ? summary->verified.age_s : state->unverified_s;
 
     if (summary->line && !summary->copied.at_us)
         report(search, "backup-copy", "", COPY_NOW "   (unless mhactl status shows a copy under way)",
                "line %u has no full copy yet, so the current data cannot be restored", summary->line);
-    else if (summary->copied.age_s > copy_every_s + COPY_SLACK_S)
+    else if (summary->copied.age_s > copy_every_s + MIN(MAX(copy_every_s, HOUR_S), COPY_SLACK_S))
         report(search, "backup-copy", "", COPY_NOW, "the newest full copy is %s old",
                span(summary->copied.age_s).text);
     if (state->verify_days && unverified_s > state->verify_days * DAY_S + DAY_S)
@@ -282,7 +283,6 @@ static void judge_schedule(struct search *search, unsigned databases)
 unsigned backup_find_faults(const Mha__StatusReply *status, backup_fault_found found, void *context)
 {
     struct search search = {.status = status, .found = found, .context = context};
-    unsigned databases = 0;
 
     if (!backup_summarise(status, &search.summary))
         return 0;
@@ -290,11 +290,10 @@ unsigned backup_find_faults(const Mha__StatusReply *status, backup_fault_found f
         const Mha__NodeStatus *node = status->nodes[i];
         if (node->kind != MHA__MEMBER_KIND__MEMBER_DATA)
             continue;
-        databases++;
         if (is_heard(node) && !node_is_in_maintenance(status, node))
             judge_host(&search, node);
     }
     judge_archive(&search);
-    judge_schedule(&search, databases);
+    judge_schedule(&search);
     return search.count;
 }

@@ -169,9 +169,14 @@ static void test_the_next_replica_stands_in(void)
 static void test_a_lone_primary_copies_only_if_it_must(void)
 {
     begin(DB1);
+    nodes[DB2].reachable = nodes[DB3].reachable = false;
+    survey.copied_us = next.overdue_us = NOON - HOURS(34);
+    CU_ASSERT(!due(JOB_COPY, 3000));
     status.n_nodes = 1;
-    survey.copied_us = NOON - HOURS(47);
-    CU_ASSERT(!due(JOB_COPY, 3000) && due(JOB_COPY, 600));
+    CU_ASSERT(due(JOB_COPY, 3));
+    status.n_nodes = NODES;
+    next.overdue_us += HOURS(24);
+    CU_ASSERT(due(JOB_COPY, 3));
     survey = (struct survey){.line = backups[DB1].line = 2};
     CU_ASSERT(!due(JOB_COPY, 0) && due(JOB_COPY, 3));
 }
@@ -303,6 +308,12 @@ static void test_new_lines(void)
     }
 }
 
+static const struct cron *schedule(const char *text)
+{
+    CU_ASSERT_EQUAL(cron_parse(text, &settings.copy_at, NULL), ERR_OK);
+    return &settings.copy_at;
+}
+
 static void test_times(void)
 {
     CU_ASSERT_EQUAL(next_piece_time(NOON - 9, NOON - 5, NOON, true), NOON);
@@ -313,8 +324,11 @@ static void test_times(void)
 
     setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
     tzset();
-    CU_ASSERT_EQUAL(next_last_scheduled_us(13 * 60, NOON), NOON);
-    CU_ASSERT_EQUAL(next_last_scheduled_us(13 * 60, NOON - 1), NOON - HOURS(24));
+    CU_ASSERT_EQUAL(next_last_scheduled_us(schedule("0 13 * * *"), NOON), NOON);
+    CU_ASSERT_EQUAL(next_last_scheduled_us(schedule("0 13 * * *"), NOON - 1), NOON - HOURS(24));
+    CU_ASSERT_EQUAL(next_last_scheduled_us(schedule("0 13 26 sep *"), NOON), NOON - HOURS(91 * 24 + 1));
+    CU_ASSERT_EQUAL(next_scheduled_gap_s(schedule("0 13 * * mon-sat"), NOON - 1), 24 * 3600);
+    CU_ASSERT_EQUAL(next_scheduled_gap_s(schedule("0 13 * * mon-sat"), NOON), 48 * 3600);
 }
 
 /* 02:30 is skipped on one night of the year, and repeated on another. */
@@ -326,7 +340,7 @@ static void test_one_copy_a_day(void)
     setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
     tzset();
     for (uint64_t at_us = NOON; at_us < NOON + HOURS(365 * 24); at_us += HOURS(1) / 2)
-        if (copied_us < next_last_scheduled_us(150, at_us)) {
+        if (copied_us < next_last_scheduled_us(schedule("30 2 * * *"), at_us)) {
             copied_us = at_us;
             copies++;
         }

@@ -129,6 +129,12 @@ static void test_overdue(void)
     FAULTS("");
     db1.now_us += 2ull * HOUR * 1000000;
     FAULTS("behind@db1 copy@ verify@");
+    db1.copy_every_s = 7 * DAY;
+    FAULTS("behind@db1 verify@");
+    begin();
+    db1.copy_every_s = HOUR;
+    db1.copied_us = db2.copied_us = ago(3 * HOUR);
+    FAULTS("copy@");
     begin();
     db1.line++;
     db1.copied_us = db1.verified_us = db2.verified_us = 0;
