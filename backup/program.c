@@ -14,6 +14,7 @@
 #include "backup/host.h"
 #include "backup/init.h"
 #include "backup/list.h"
+#include "backup/pod.h"
 #include "backup/prune.h"
 #include "backup/restore/over.h"
 #include "backup/restore/restore.h"
@@ -70,6 +71,9 @@ static const struct verb verbs[] = {
      seed_for_setup, false},
     {"for-join", "NODE [--datadir DIRECTORY] " ELSEWHERE, seed_for_join, false},
     {"for-rebuild", "NODE [--datadir DIRECTORY] [--reason TEXT]", seed_for_rebuild, false},
+    /* For mha4rdb-kube. */
+    {"for-owner", ELSEWHERE, pod_print_owner, false},
+    {"for-claim", "IDENTITY", pod_claim, false},
     {0},
 };
 
@@ -294,7 +298,9 @@ static int run_verb(struct command *command, const char *path, int first, int ar
     setvbuf(stdout, NULL, _IOLBF, 0);
     task_begin();
     task_show_progress(task_print_progress);
-    code = prepare(command, path, verb->works_when_off, &err);
+    code = pod_check_command(verb->name, &command->options, &err);
+    if (code == ERR_OK)
+        code = prepare(command, path, verb->works_when_off, &err);
     if (code == ERR_OK)
         code = choose_kind(command, kinds, argv, &err);
     if (code == ERR_OK)
@@ -346,6 +352,7 @@ int backup_main(int argc, char **argv, const struct backup_kind *const *kinds)
     int first = argc > 2 && strcmp(argv[1], "-c") == 0 ? 3 : 1;
 
     complete_path();
+    pod_complete_environment();
     if (first < argc && (argv[first][0] != '-' || strcmp(argv[first], "--help") == 0))
         return run_verb(&command, first == 3 ? argv[2] : BACKUP_FILE, first, argc, argv, kinds);
     return run_service(&command, argc, argv, kinds);

@@ -6,6 +6,7 @@
 
 #include "common/base/log.h"
 #include "common/base/program.h"
+#include "kube/backup/backup.h"
 #include "kube/operator/operator.h"
 #include "kube/pod/pod.h"
 #include "kube/reporter/reporter.h"
@@ -22,6 +23,8 @@ static const struct {
     {"application", "check or set up the application's account", application_main},
     {"sql", "run the server's client as its superuser", sql_main},
     {"reporter", "connect this pod's agent with the Kubernetes API", reporter_main},
+    {"backup", "run this pod's backup service", kube_backup_main},
+    {"restore", "restore a new cluster's data into a directory", kube_restore_main},
 };
 #define COMMANDS (sizeof commands / sizeof commands[0])
 

@@ -110,7 +110,7 @@ static enum error_code read_backup_file(struct backup_settings *out, struct erro
     static const char *const keys[] = {
         "repository", "key_file",     "rclone_config",   "identity",    "interval_s", "copy_at",
         "keep_days",  "keep_monthly", "verify_days",     "timeout_s",   "state_dir",  "verify_dir",
-        "clone_dir",  "donate",       "server_programs", "server_user", NULL};
+        "clone_dir",  "donate",       "server_programs", "server_user", "ca_file",    NULL};
     struct config_file file;
 
     if (config_file_open(&file, out->path, err) == ERR_OK) {
@@ -124,6 +124,7 @@ static enum error_code read_backup_file(struct backup_settings *out, struct erro
         read_text(&file, "identity", out->identity, sizeof out->identity);
         read_path(&file, "key_file", out->key_file);
         read_path(&file, "rclone_config", out->rclone_config);
+        read_path(&file, "ca_file", out->ca_file);
         read_copy_at(&file, root, out);
         out->interval_s = config_get_unsigned(&file, root, "interval_s", out->interval_s, 1, 3600);
         out->keep_days = config_get_unsigned(&file, root, "keep_days", out->keep_days, 1, 3660);

@@ -21,6 +21,7 @@ struct backup_settings {
     char repository[BACKUP_PATH_BYTES];    /* "/directory" or "rclone:REMOTE:PATH", without the cluster */
     char key_file[BACKUP_PATH_BYTES];      /* an age identity */
     char rclone_config[BACKUP_PATH_BYTES]; /* the only source of rclone's credentials */
+    char ca_file[BACKUP_PATH_BYTES];       /* for rclone; "": the system's certificates */
     char identity[BACKUP_IDENTITY_BYTES];  /* this cluster writes only while the repository's owner has it */
     unsigned interval_s;
     char copy_at_text[256];

@@ -16,12 +16,14 @@
 #include "backup/mysql/numbers.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
+#include "common/base/note.h"
 #include "common/base/program_path.h"
 #include "db/mysql/connection.h"
 #include "db/space.h"
 
 #define OPTIONS SCRATCH_FOLDER "/my.cnf"
 #define SOCKET SCRATCH_FOLDER "/socket"
+#define CGROUP "/sys/fs/cgroup/"
 #define CONNECT_US 20000u
 #define ALIVE_US 500000u
 
@@ -83,6 +85,18 @@ static enum error_code check_version(const struct scratch *scratch, struct error
                           : code;
 }
 
+/* What is left below a container's memory limit, which /proc/meminfo ignores. */
+static uint64_t container_room_kb(const char *limit_file, const char *usage_file)
+{
+    char text[32];
+    uint64_t limit;
+
+    note_read(limit_file, text, sizeof text);
+    limit = strtoull(text, NULL, 10);
+    note_read(usage_file, text, sizeof text);
+    return limit ? (limit - MIN(limit, strtoull(text, NULL, 10))) / 1024 : UINT64_MAX;
+}
+
 /* A third of what is available, since the host's own server may be running. */
 static uint64_t spare_memory_mb(void)
 {
@@ -97,6 +111,9 @@ static uint64_t spare_memory_mb(void)
         if (strncmp(line, key, strlen(key)) == 0)
             kb = strtoull(line + strlen(key), NULL, 10);
     fclose(file);
+    kb = MIN(kb, container_room_kb(CGROUP "memory.max", CGROUP "memory.current"));
+    kb = MIN(kb,
+             container_room_kb(CGROUP "memory/memory.limit_in_bytes", CGROUP "memory/memory.usage_in_bytes"));
     return kb / 1024 / 3;
 }
 

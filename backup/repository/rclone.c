@@ -46,6 +46,10 @@ static enum error_code start(struct tool *tool, const struct storage *storage, c
         return error_set(err, ERR_IO, "cannot read rclone's configuration %s: %s", config, strerror(errno));
     while (argv[count])
         count++;
+    if (storage->settings->ca_file[0]) {
+        argv[count++] = "--ca-cert";
+        argv[count++] = storage->settings->ca_file;
+    }
     memcpy(argv + count, call->arguments, sizeof call->arguments);
     return tool_start(tool, &(struct tool_order){.argv = argv, .in = call->in, .out = call->out}, err);
 }

@@ -1,0 +1,81 @@
+#include "kube/backup/render.h"
+
+#include <string.h>
+
+#include "common/base/cron.h"
+#include "common/base/edit.h"
+#include "kube/api/object.h"
+#include "kube/contract.h"
+
+#define BLANKS " \t\r\n"
+
+void render_repository(const json_t *section, const char *mount, char *out, size_t size)
+{
+    const char *path = object_text(section, "bucket.path");
+
+    if (object_at(section, "bucket"))
+        snprintf(out, size, "rclone:s3:%s/%s", object_text(section, "bucket.name"), path + strspn(path, "/"));
+    else
+        snprintf(out, size, "%s", mount);
+    for (size_t length = strlen(out); length > 1 && out[length - 1] == '/';)
+        out[--length] = '\0';
+}
+
+enum error_code render_remote(const json_t *section, const char *key_id, const char *key, struct text *out,
+                              struct error *err)
+{
+    const char *endpoint = object_text(section, "bucket.endpoint");
+    const struct {
+        const char *option, *name, *value;
+        bool required;
+    } lines[] = {{"access_key_id", BUCKET_KEY_ID, key_id, true},
+                 {"secret_access_key", BUCKET_KEY, key, true},
+                 {"endpoint", "bucket.endpoint", endpoint, false},
+                 {"region", "bucket.region", object_text(section, "bucket.region"), false}};
+
+    text_add(out, "[s3]\ntype = s3\nprovider = %s\nenv_auth = false\n", endpoint[0] ? "Other" : "AWS");
+    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
+        const char *value = lines[i].value + text_mark_size(lines[i].value);
+        size_t length;
+
+        value += strspn(value, BLANKS);
+        length = strcspn(value, BLANKS);
+        if (!length && lines[i].required)
+            return error_set(err, ERR_INVALID, "the Secret %s is missing, or has no %s",
+                             object_text(section, "bucket.secretName"), lines[i].name);
+        if (value[length + strspn(value + length, BLANKS)])
+            return error_set(err, ERR_INVALID, "%s contains a space or a line break", lines[i].name);
+        if (length)
+            text_add(out, "%s = %.*s\n", lines[i].option, (int)length, value);
+    }
+    return ERR_OK;
+}
+
+/* mysql-donate passes its options on to mariadb-donate, so it logs in as a rebuild does. */
+static void add_donate(const char *agent_conf, struct text *conf)
+{
+    char rebuild[1024];
+    struct text command = {0};
+    bool logs_in =
+        conf_get(agent_conf, "rebuild.donate", rebuild, sizeof rebuild) && strstr(rebuild, "mariadb-donate");
+
+    text_add(&command, "%s", logs_in ? rebuild : KUBE_PROGRAMS "/libexec/mysql-donate");
+    text_replace(&command, "mariadb-donate", "mysql-donate");
+    conf->failed |= command.failed;
+    if (!command.failed)
+        conf_set_string(conf, "donate", command.data);
+    text_free(&command);
+}
+
+enum error_code render_backup_settings(const json_t *section, const char *agent_conf, struct text *conf,
+                                       struct error *err)
+{
+    struct cron schedule;
+
+    text_add(conf, "keep_days = %lld;\n", object_number(section, "keep"));
+    add_donate(agent_conf, conf);
+    if (cron_parse(object_text(section, "schedule"), &schedule, err) != ERR_OK)
+        return error_prefix(err, "copies are made daily at 02:00 UTC, because spec.backup.schedule is wrong");
+    conf_set_string(conf, "copy_at", object_text(section, "schedule"));
+    return ERR_OK;
+}

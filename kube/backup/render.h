@@ -1,0 +1,22 @@
+/* render.h - the configuration for a `section`, which is spec.backup or spec.restore. Pure. */
+#ifndef MHA_KUBE_BACKUP_RENDER_H
+#define MHA_KUBE_BACKUP_RENDER_H
+
+#include <jansson.h>
+
+#include "common/base/error.h"
+#include "common/base/text.h"
+
+#define BUCKET_KEY_ID "AWS_ACCESS_KEY_ID"
+#define BUCKET_KEY "AWS_SECRET_ACCESS_KEY"
+
+/* As backup.conf names it. `mount`: where a claim would be. */
+void render_repository(const json_t *section, const char *mount, char *out, size_t size);
+/* rclone.conf. ERR_INVALID: a key is missing, or a value is more than one word. */
+enum error_code render_remote(const json_t *section, const char *key_id, const char *key, struct text *out,
+                              struct error *err);
+/* Adds what only the service needs to backup.conf. ERR_INVALID: the schedule is wrong and was left out. */
+enum error_code render_backup_settings(const json_t *section, const char *agent_conf, struct text *conf,
+                                       struct error *err);
+
+#endif

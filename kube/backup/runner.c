@@ -1,0 +1,194 @@
+#include "kube/backup/runner.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/child.h"
+#include "common/base/edit.h"
+#include "common/base/io.h"
+#include "common/base/note.h"
+#include "kube/api/object.h"
+#include "kube/backup/render.h"
+
+#define RECORD_FILE RUNNER_STATE "/owner"
+#define ERROR_PREFIX "mhactl: "
+#define LOOK_MS 1000
+
+struct file_path {
+    char text[128];
+};
+
+static volatile sig_atomic_t stopping;
+
+static void on_signal(int number)
+{
+    stopping = number;
+}
+
+void runner_begin(void)
+{
+    signal(SIGTERM, on_signal);
+    signal(SIGINT, on_signal);
+    setenv("TZ", "UTC0", 1); /* the schedule's, whatever the image has */
+}
+
+bool runner_pause(unsigned ms)
+{
+    if (!stopping)
+        poll(NULL, 0, (int)ms);
+    return !stopping;
+}
+
+/* ---- files ---- */
+
+static struct file_path file_in(const char *folder, const char *name)
+{
+    struct file_path path;
+
+    snprintf(path.text, sizeof path.text, "%s/%s", folder, name);
+    return path;
+}
+
+/* Takes `text`. */
+static enum error_code update(struct file_path path, struct text *text, struct error *err)
+{
+    enum error_code code = ERR_OK;
+    char old[4096];
+
+    note_read(path.text, old, sizeof old);
+    if (text->failed || (strcmp(old, text->data) != 0 && !note_write(path.text, text->data)))
+        code = error_set(err, ERR_IO, "cannot write %s: %s", path.text, strerror(errno));
+    text_free(text);
+    return code;
+}
+
+static enum error_code write_remote(const struct runner *runner, struct error *err)
+{
+    char key_id[512], key[512];
+    struct text text = {0};
+
+    if (!object_at(runner->section, "bucket"))
+        return ERR_OK;
+    note_read(file_in(runner->input, BUCKET_KEY_ID).text, key_id, sizeof key_id);
+    note_read(file_in(runner->input, BUCKET_KEY).text, key, sizeof key);
+    if (render_remote(runner->section, key_id, key, &text, err) == ERR_OK)
+        return update(file_in(runner->folder, "rclone.conf"), &text, err);
+    text_free(&text);
+    return ERR_INVALID;
+}
+
+static enum error_code make_folder(const char *path, struct error *err)
+{
+    if (mkdir(path, 0700) == 0 ? io_sync_folder_of(path) : errno == EEXIST)
+        return ERR_OK;
+    return error_set(err, ERR_IO, "cannot create %s: %s", path, strerror(errno));
+}
+
+enum error_code runner_configure(const struct runner *runner, const char *more, struct error *err)
+{
+    struct file_path own_ca = file_in(runner->input, "ca.crt");
+    struct text conf = {0};
+
+    if (make_folder(runner->folder, err) != ERR_OK || make_folder(RUNNER_STATE, err) != ERR_OK)
+        return err->code;
+    text_add(&conf, "# Written from the resource's spec.\n%s", more);
+    conf_set_string(&conf, "repository", runner->repository);
+    conf_set_string(&conf, "key_file", runner->key);
+    conf_set_string(&conf, "ca_file",
+                    access(own_ca.text, F_OK) == 0 ? own_ca.text : KUBE_PROGRAMS "/ca-certificates.crt");
+    conf_set_string(&conf, "state_dir", RUNNER_STATE);
+    conf_set_string(&conf, "clone_dir", RUNNER_STATE);
+    return update(file_in(runner->folder, "backup.conf"), &conf, err) ?: write_remote(runner, err);
+}
+
+struct owner_record runner_read_record(void)
+{
+    struct owner_record record = {0};
+    char text[64];
+
+    note_read(RECORD_FILE, text, sizeof text);
+    sscanf(text, "%32s %" SCNx64, record.identity.text, &record.member);
+    return record;
+}
+
+enum error_code runner_write_record(const struct owner_record *record, struct error *err)
+{
+    char text[64];
+
+    snprintf(text, sizeof text, "%s %016" PRIx64 "\n", record->identity.text, record->member);
+    return note_write_public(RECORD_FILE, text)
+               ? ERR_OK
+               : error_set(err, ERR_IO, "cannot write " RECORD_FILE ": %s", strerror(errno));
+}
+
+/* ---- the program ---- */
+
+static void read_lines(struct runner *runner, int file, off_t *offset, enum runner_output output)
+{
+    char line[2 * ERROR_TEXT_BYTES], note[2 * ERROR_TEXT_BYTES], *end;
+    ssize_t got;
+
+    while ((got = pread(file, line, sizeof line, *offset)) > 0 &&
+           ((end = memchr(line, '\n', (size_t)got)) || got == sizeof line)) {
+        bool failed;
+
+        end = end ? end : line + got - 1;
+        *end = '\0';
+        *offset += end + 1 - line;
+        failed = strncmp(line, ERROR_PREFIX, strlen(ERROR_PREFIX)) == 0;
+        snprintf(runner->said, sizeof runner->said, "%s", line + (failed ? strlen(ERROR_PREFIX) : 0));
+        snprintf(note, sizeof note, "restoring: %s", runner->said);
+        if (output == RUNNER_START_NOTE && !failed)
+            kube_note_write(KUBE_NOTE_START, note);
+    }
+}
+
+enum error_code runner_run(struct runner *runner, const char *const *arguments, enum runner_output output,
+                           struct error *err)
+{
+    struct file_path conf = file_in(runner->folder, "backup.conf");
+    const char *argv[24] = {KUBE_PROGRAMS "/bin/mha4rdb-backup", "-c", conf.text};
+    int file = output == RUNNER_LOG ? -1 : io_memory_file("output", "");
+    struct child_order order = {.argv = argv,
+                                .in = -1,
+                                .out = output == RUNNER_QUIET ? file : -1,
+                                .err = file,
+                                .third = -1,
+                                .dies_with_parent = true};
+    bool ended = false, told = false, well = false;
+    struct child child;
+    off_t offset = 0;
+    char how[64];
+
+    for (unsigned i = 0; arguments[i]; i++)
+        argv[3 + i] = arguments[i];
+    runner->said[0] = '\0';
+    if (output != RUNNER_LOG && file < 0)
+        return error_set(err, ERR_IO, "cannot start mha4rdb-backup: %s", strerror(errno));
+    if (child_start(&child, &order, err) != ERR_OK) {
+        io_close(&file);
+        return err->code;
+    }
+    while (!ended) {
+        if (stopping && !told)
+            told = kill(child.pid, SIGTERM) == 0;
+        if (poll(&(struct pollfd){.fd = child.pidfd, .events = POLLIN}, 1, LOOK_MS) == 0)
+            write_remote(runner, NULL); /* if it fails, the old keys stay */
+        ended = child_reap(&child, how, sizeof how, &well);
+        if (file >= 0)
+            read_lines(runner, file, &offset, output);
+    }
+    child_leave(&child);
+    io_close(&file);
+    if (well)
+        return ERR_OK;
+    return runner->said[0] && strstr(how, "exit status")
+               ? error_set(err, ERR_IO, "%s", runner->said)
+               : error_set(err, ERR_IO, "mha4rdb-backup %s; see the pod's log", how);
+}
