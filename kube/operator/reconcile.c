@@ -5,6 +5,7 @@
 #include "kube/operator/changes.h"
 #include "kube/operator/conditions.h"
 #include "kube/operator/plan.h"
+#include "kube/operator/render.h"
 #include "kube/operator/secrets.h"
 
 #define SETTLE_MS 200 /* for the cache to hear of what was written */
@@ -124,7 +125,8 @@ unsigned reconcile(struct api_client *api, const struct cluster *cluster, bool r
     next_choose(cluster, plan, &next);
     object_put(plan, "order", next_order(cluster, &next));
     changes = changes_list(cluster, plan, &next, refresh);
-    code = send_changes(api, cluster, changes, &err);
+    if ((code = render_check(cluster, &err)) == ERR_OK)
+        code = send_changes(api, cluster, changes, &err);
     if (code == ERR_BUSY && api->status != 429)
         return SETTLE_MS;
     if (code == ERR_BUSY && next.reason)

@@ -3,9 +3,11 @@
 #include <assert.h>
 #include <string.h>
 
+#include "common/group/settings.h"
 #include "kube/api/client.h"
 #include "kube/operator/objects.h"
 #include "kube/operator/template.h"
+#include "kube/pod/configure.h"
 
 /* The fields of the spec that restart pods. One that is added here must have no default in the schema. */
 #define TIMING "electionTimeout heartbeatInterval"
@@ -73,9 +75,9 @@ static json_t *make_values(const struct cluster *cluster, json_t *plan)
     json_t *values = json_pack("{s:s s:s s:s s:o s:O s:{s:{s:s}}}", "name", cluster->name, "namespace",
                                cluster->namespace, "family", cluster->family, "spec", spec, "plan", plan,
                                "selector", "matchLabels", KUBE_CLUSTER_LABEL, cluster->name);
-    json_auto_t *engines = fill("engines", values);
+    json_auto_t *known = fill("engines", values);
 
-    object_put(values, "engine", json_incref(object_at(engines, object_text(spec, "engine"))));
+    object_put(values, "engine", json_incref(object_at(known, object_text(spec, "engine"))));
     object_put(values, "planText", object_dump(plan));
     object_put(values, "founding", make_founding(cluster, plan));
     object_put(values, "figures", json_incref(object_at(cluster->memory, "figures")));
@@ -132,6 +134,16 @@ static void add_metadata(const struct cluster *cluster, json_t *object)
                              object_text(cluster->resource, "kind"), "name", cluster->name, "uid",
                              object_text(cluster->resource, "metadata.uid"), "controller", true));
     object_put(object, "metadata.annotations", json_pack("{s:o}", KUBE_DIGEST, object_digest(object)));
+}
+
+enum error_code render_check(const struct cluster *cluster, struct error *err)
+{
+    if (snprintf(NULL, 0, KUBE_MEMBER_HOST ":7420", cluster->seats[SEATS - 1].name, cluster->name,
+                 cluster->namespace) >= GROUP_ADDRESS_BYTES)
+        return error_set(
+            err, ERR_INVALID,
+            "the name and the namespace together are too long for a member's address; choose a shorter name");
+    return configure_check(cluster->spec, err);
 }
 
 json_t *render_objects(const struct cluster *cluster, json_t *plan)

@@ -6,6 +6,8 @@
 
 #define SET_VOLUME_SIZE "spec.volumeClaimTemplates.0.spec.resources.requests.storage"
 
+/* ERR_INVALID: no pod would start, for a reason that the schema cannot see. */
+enum error_code render_check(const struct cluster *cluster, struct error *err);
 /* A new array, in the order of writing. A StatefulSet that exists keeps its volume size, which cannot change. */
 json_t *render_objects(const struct cluster *cluster, json_t *plan);
 /* Whether that seat's pod was started with other choices than it would be now. The templates play no part in
