@@ -34,6 +34,9 @@ def on_hosts(pick, *folders):
 SLICES = {
     **{case: {**BUILD, **on_hosts("--slice=" + case, "cluster")} for case in (*tiers.CASES, *tiers.SERVERS)},
     **{"backup-" + kind: {**BUILD, "s3": "seaweedfs", **on_hosts("--slice=backup-" + kind, "cluster")} for kind in tiers.SERVERS},
+    **{"kube-" + kind: {"kube": "kube 'TESTS=%s and not disruptive'" % kind} for kind in tiers.SERVERS},
+    **{"kube-nodes-" + kind: {"kube": "kube 'TESTS=%s and disruptive'" % kind} for kind in tiers.SERVERS},
+    "kube": {"kube": "kube 'TESTS=not (%s)'" % " or ".join(tiers.SERVERS)},
     "db": {**BUILD, **on_hosts("--slice=db", "db")},
     "rebuild": {**BUILD, **on_hosts("--slice=rebuild", "rebuild"), "client-libraries": "client-libraries"},
     "tools": {**BUILD, "self": "check-self", "lint": "check-lint", **on_hosts("--slice=tools", "vip", "vip-release", "cluster"),

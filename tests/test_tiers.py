@@ -60,7 +60,7 @@ def test_every_test_is_in_a_slice_that_runs_its_folder():
 
 
 def test_every_file_of_tests_is_collected():
-    whole = ("chaos", "machines")  # check-self and machines-operations run these folders
+    whole = ("chaos", "kube", "machines")  # check-self, kube and machines-operations run these folders
     files = {str(path.relative_to(ROOT)) for path in ROOT.glob("tests/*/**/test_*.py") if path.parent.name not in whole}
     assert files - {test.partition("::")[0] for test in every_test()} == {"tests/db/test_old_versions.py"}  # old-versions has that one
 

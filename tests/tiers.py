@@ -89,6 +89,9 @@ PATHS = {
     "vipd/*": "vipd",
     "gate/*": "gate",
     "hooks/*": "hooks",
+    "kube/*": "",  # its unit tests are in the core, and Kubernetes itself is in the slices kube-*
+    "chart/*": "",
+    "mha4rdb.yaml": "",
     "client/lib/*": "packaging",
     "client/*": "client",
     "proto/*": ALL,
@@ -118,6 +121,7 @@ PATHS = {
     "tests/bench/*": "",
     "tests/chaos/*": "",
     "tests/fuzz/*": "",
+    "tests/kube/*": "",
     "tests/machines/*": "",
     "tests/spin/*": "",
     "tests/*": ALL,
