@@ -10,6 +10,7 @@ from kubebed.database import Database
 pytestmark = pytest.mark.full
 PROGRAM = "/mha4rdb/bin/mha4rdb-kube"
 ODD = "a'b\"c\\d #e;?2 $f"
+PATIENT = {"raftConfig": {"electionTimeout": "4s"}, "resources": {"requests": {"cpu": "500m"}}}  # none of this is about speed
 
 
 def as_superuser(db, pod, statement):
@@ -20,12 +21,12 @@ def test_odd_text_and_a_new_password(space, engine):
     space.create("secrets", {"metadata": {"name": "shop-mha4rdb"},
                              "stringData": {name + ".password": ODD + name[:2] + "\r\n" for name in ("db", "replication", "root")}})
     setting, question = ("cluster_name", "SHOW cluster_name") if engine == "postgresql" else ("report_user", "SELECT @@report_user")
-    db = space.start(engine, settings={setting: ODD, "max_connections": 77}, application={"database": "my_Shop-1", "user": "Web-user"})
+    db = space.start(engine, settings={setting: ODD, "max_connections": 77}, application={"database": "my_Shop-1", "user": "Web-user"}, **PATIENT)
     replica = db.replicas()[0]
     assert as_superuser(db, replica, question) == ODD
     with pytest.raises(Exception, match="read.only"):
         db.sql("INSERT INTO writes VALUES (-1)", db.address(replica))
-    db.mhactl("rebuild", "--node", replica, "--yes")
+    db.mhactl("rebuild", "--node", replica, "--watch")
     db.verify()
     db.delete_pods(old := db.primary())
     db.primary(but=old)
@@ -47,7 +48,7 @@ def test_odd_text_and_a_new_password(space, engine):
 
 
 def test_a_volume_of_another_server_is_refused(space):
-    db = space.start("postgresql", replicas=1)
+    db = space.start("postgresql", replicas=1, **PATIENT)
     version = space.volume("data-shop-0") / "server/PG_VERSION"
     real = version.read_text()
     version.write_text("15\n")
@@ -77,7 +78,7 @@ def test_why_a_server_does_not_start(kube, space, engine):
 
 def test_a_new_series_of_mariadb_gets_its_system_tables(space):
     """There is only one image, so the volume is made to look older."""
-    db = space.start("mariadb", replicas=2)
+    db = space.start("mariadb", replicas=2, **PATIENT)
     (replica,) = db.replicas()
     as_superuser(db, replica, "SET sql_log_bin = 0; DROP TABLE mysql.time_zone_leap_second")
     (space.volume("data-" + replica) / "series").write_text("1006\n")
