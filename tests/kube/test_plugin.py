@@ -3,6 +3,7 @@
 import re
 import signal
 import subprocess
+from pathlib import Path
 
 import pymysql
 import pytest
@@ -68,3 +69,14 @@ def test_every_verb_with_and_without_a_primary(kube, space):
         assert part in report
     assert not [secret for secret in (account["password"], *space.secret("shop-mha4rdb").values()) if secret.split()[-1] in report]
     db.verify()
+
+
+def test_sql_on_postgresql_which_has_the_guard_if_the_image_does(kube, space):
+    def plugin(verb, *arguments):
+        return run(*command(kube, verb, "shop", "-n", space.name, *arguments))
+
+    space.start("postgresql", replicas=1)
+    user, major, guarded = plugin("sql", "-Atc", "SELECT current_user, current_setting('server_version_num')::int / 10000, "
+                                  "current_setting('mha4rdb_guard.exempt_role', true) IS NOT NULL").strip().split("|")
+    built = Path(REPOSITORY, "build/guard", major).exists()
+    assert (user, guarded == "t", "mha4rdb_guard" not in plugin("check")) == ("postgres", built, built)
