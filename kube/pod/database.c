@@ -26,31 +26,31 @@
 
 static enum error_code run_quietly(const char *input, const char *const *argv, struct error *err)
 {
-    return job_run(&(struct job){.input = input, .output.quiet = true}, argv, err);
+    return pod_job_run(&(struct pod_job){.input = input, .output.quiet = true}, argv, err);
 }
 
 /* Runs a MySQL or MariaDB server for one client, which logs in as root. */
 static enum error_code run_with_server(const struct pod_server *server, const char *const *server_argv,
                                        const char *const *client_argv, const char *input, struct error *err)
 {
-    struct job daemon = {.output.quiet = true}, client = {.input = input, .output.quiet = true};
+    struct pod_job daemon = {.output.quiet = true}, client = {.input = input, .output.quiet = true};
     struct text login = {0};
-    enum error_code code = job_start(&daemon, server_argv, err);
+    enum error_code code = pod_job_start(&daemon, server_argv, err);
 
     if (code != ERR_OK)
         return code;
-    while (!job_has_ended(&daemon, 10) && !pod_server_accepts(server->engine))
+    while (!pod_job_has_ended(&daemon, 10) && !pod_server_accepts(server->engine))
         continue;
     pod_server_login("root", server->passwords.root, &login);
     client.file = login.data;
-    if ((code = job_start(&client, client_argv, err)) == ERR_OK) {
-        while (!job_has_ended(&client, 100))
+    if ((code = pod_job_start(&client, client_argv, err)) == ERR_OK) {
+        while (!pod_job_has_ended(&client, 100))
             output_read(&daemon.output, daemon.pipe[0]);
-        code = job_finish(&client, err);
+        code = pod_job_finish(&client, err);
     }
     text_free(&login);
     child_terminate(&daemon.child);
-    return job_finish(&daemon, err) ?: code;
+    return pod_job_finish(&daemon, err) ?: code;
 }
 
 static enum error_code build_mariadb(const char *accounts, bool restored, struct error *err)
@@ -130,10 +130,10 @@ static enum error_code build(const struct kube_pod *pod, const struct pod_server
 
 static enum error_code restore(struct error *err)
 {
-    struct job job = {0};
+    struct pod_job job = {0};
     struct stat reported;
 
-    if (job_run(&job, ARGV(POD_SELF, "restore", NEW_DATA), err) == ERR_OK)
+    if (pod_job_run(&job, ARGV(POD_SELF, "restore", NEW_DATA), err) == ERR_OK)
         return ERR_OK;
     if (stat(POD_TERMINATION_LOG, &reported) == 0 && reported.st_size > 0)
         return error_set(err, ERR_REFUSED, "%s", "");

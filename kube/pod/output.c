@@ -65,7 +65,7 @@ void output_read(struct output *output, int fd)
     }
 }
 
-static void close_pipe(struct job *job)
+static void close_pipe(struct pod_job *job)
 {
     if (job->lent_pipe)
         return;
@@ -73,7 +73,7 @@ static void close_pipe(struct job *job)
     io_close(&job->pipe[1]);
 }
 
-enum error_code job_start(struct job *job, const char *const *argv, struct error *err)
+enum error_code pod_job_start(struct pod_job *job, const char *const *argv, struct error *err)
 {
     struct child_order order = {.argv = argv,
                                 .in = io_memory_file("input", job->input ?: ""),
@@ -96,7 +96,7 @@ enum error_code job_start(struct job *job, const char *const *argv, struct error
     return code;
 }
 
-bool job_has_ended(struct job *job, int timeout_ms)
+bool pod_job_has_ended(struct pod_job *job, int timeout_ms)
 {
     struct pollfd fds[] = {{.fd = job->child.pidfd, .events = POLLIN},
                            {.fd = job->pipe[0], .events = POLLIN}};
@@ -106,12 +106,12 @@ bool job_has_ended(struct job *job, int timeout_ms)
     return fds[0].revents != 0;
 }
 
-enum error_code job_finish(struct job *job, struct error *err)
+enum error_code pod_job_finish(struct pod_job *job, struct error *err)
 {
     const char *cause;
     char how[64];
 
-    while (!job_has_ended(job, -1))
+    while (!pod_job_has_ended(job, -1))
         continue;
     job->status = child_exit_status(&job->child);
     child_reap(&job->child, how, sizeof how, NULL);
@@ -125,7 +125,7 @@ enum error_code job_finish(struct job *job, struct error *err)
     return error_set(err, ERR_REFUSED, "%s %s%s%s", job->name, how, cause[0] ? ": " : "", cause);
 }
 
-enum error_code job_run(struct job *job, const char *const *argv, struct error *err)
+enum error_code pod_job_run(struct pod_job *job, const char *const *argv, struct error *err)
 {
-    return job_start(job, argv, err) ?: job_finish(job, err);
+    return pod_job_start(job, argv, err) ?: pod_job_finish(job, err);
 }

@@ -27,7 +27,7 @@ const char *output_cause(const struct output *output, uint64_t now_us);
 void output_read(struct output *output, int fd);
 
 /* Zeroed at first, but for what is wanted. */
-struct job {
+struct pod_job {
     const char *input; /* its standard input */
     const char *file;  /* what it finds in JOB_FILE: for passwords */
     struct output output;
@@ -35,16 +35,16 @@ struct job {
     int pipe[2];
     bool lent_pipe; /* the caller has opened it, and closes it */
     const char *name;
-    int status; /* after job_finish; -1: a signal ended it */
+    int status; /* after pod_job_finish; -1: a signal ended it */
 };
 #define JOB_FILE "/dev/fd/3"
 
-/* The program dies with this process. argv[0] must outlive the job. After ERR_OK, job_finish is due. */
-enum error_code job_start(struct job *job, const char *const *argv, struct error *err);
+/* The program dies with this process. argv[0] must outlive the job. After ERR_OK, pod_job_finish is due. */
+enum error_code pod_job_start(struct pod_job *job, const char *const *argv, struct error *err);
 /* Waits for output or its end, at most so long; -1: without a limit. */
-bool job_has_ended(struct job *job, int timeout_ms);
+bool pod_job_has_ended(struct pod_job *job, int timeout_ms);
 /* Waits for its end. ERR_REFUSED: it failed, and the text has the cause. */
-enum error_code job_finish(struct job *job, struct error *err);
-enum error_code job_run(struct job *job, const char *const *argv, struct error *err);
+enum error_code pod_job_finish(struct pod_job *job, struct error *err);
+enum error_code pod_job_run(struct pod_job *job, const char *const *argv, struct error *err);
 
 #endif

@@ -33,7 +33,7 @@ enum stage { LOCKING, PREPARING, RUNNING, HANDING_OVER, STOPPING_SERVER, LEAVING
 enum { REPORTER, PREPARE, MEMBER, GATE, BACKUP, APPLICATION, SERVER_STOP, PROCESSES };
 
 struct process {
-    struct job job; /* job.child.pid 0: it does not run */
+    struct pod_job job; /* job.child.pid 0: it does not run */
     struct event *printed;
     uint64_t started_us, again_us;
     unsigned failures; /* in a row, soon after its start */
@@ -91,7 +91,7 @@ static void on_printed(evutil_socket_t fd, short what, void *context)
 static bool open_pipes(struct pod *pod)
 {
     for (struct process *process = pod->processes; process < pod->processes + PROCESSES; process++) {
-        struct job *job = &process->job;
+        struct pod_job *job = &process->job;
 
         job->lent_pipe = true;
         if (pipe2(job->pipe, O_CLOEXEC) != 0)
@@ -107,13 +107,13 @@ static bool open_pipes(struct pod *pod)
 static void start(struct pod *pod, unsigned which, const char *const *argv)
 {
     struct process *process = &pod->processes[which];
-    struct job *job = &process->job;
+    struct pod_job *job = &process->job;
 
     if (runs(pod, which) || pod->now_us < process->again_us)
         return;
     job->output = (struct output){.quiet = which == APPLICATION};
     process->started_us = pod->now_us;
-    if (job_start(job, argv, &process->end) != ERR_OK) {
+    if (pod_job_start(job, argv, &process->end) != ERR_OK) {
         log_error("%s", process->end.text);
         process->again_us = pod->now_us + STEADY_US;
         return;
@@ -137,9 +137,9 @@ static void prepared(struct pod *pod, const struct process *process)
 static void ended(struct pod *pod, unsigned which)
 {
     struct process *process = &pod->processes[which];
-    const struct job *job = &process->job;
+    const struct pod_job *job = &process->job;
 
-    if (job_finish(&process->job, &process->end) == ERR_OK)
+    if (pod_job_finish(&process->job, &process->end) == ERR_OK)
         error_set(&process->end, ERR_OK, "%s has ended", job->name);
     if (pod->stage >= HANDING_OVER && which != REPORTER)
         return;

@@ -28,12 +28,12 @@ static enum error_code find_version(struct pod_server *server, struct error *err
 {
     const struct engine *engine = server->engine;
     bool postgresql = engine->id == CATALOGUE_POSTGRESQL;
-    struct job job = {.output.quiet = true};
+    struct pod_job job = {.output.quiet = true};
 
-    if (job_run(&job,
-                postgresql ? ARGV(engine->server, "--version")
-                           : ARGV(engine->server, "--no-defaults", "--version"),
-                err) != ERR_OK ||
+    if (pod_job_run(&job,
+                    postgresql ? ARGV(engine->server, "--version")
+                               : ARGV(engine->server, "--no-defaults", "--version"),
+                    err) != ERR_OK ||
         engine_read_version(engine, job.output.last, &server->version, err) != ERR_OK)
         return err->code;
     if (!postgresql)
@@ -79,7 +79,7 @@ static enum error_code prepare_server(const struct kube_pod *pod, struct error *
         read_passwords(&server.passwords, err) != ERR_OK || write_server_files(pod, &server, err) != ERR_OK ||
         volume_write(KUBE_ETC "/gate.conf", configure_gate, err) != ERR_OK ||
         (access(POD_SERVER_DATA, F_OK) != 0 &&
-         job_run(&(struct job){0}, ARGV("mha4rdb-agent", "-t"), err) != ERR_OK))
+         pod_job_run(&(struct pod_job){0}, ARGV("mha4rdb-agent", "-t"), err) != ERR_OK))
         return err->code;
     return volume_prepare_database(pod, &server, err);
 }

@@ -41,13 +41,13 @@ bool pod_server_accepts(const struct engine *engine)
 
 enum error_code pod_server_before_start(const struct engine *engine, struct error *err)
 {
-    struct job job = {0};
+    struct pod_job job = {0};
     enum error_code code;
 
     if (engine->id == CATALOGUE_POSTGRESQL)
-        return job_run(&job, ARGV("postgresql-before-start", POD_SERVER_DATA), err);
+        return pod_job_run(&job, ARGV("postgresql-before-start", POD_SERVER_DATA), err);
     /* As on hosts, this one's failure is no reason not to try. */
-    code = job_run(
+    code = pod_job_run(
         &job, ARGV("mysqld-before-start", "--datadir=" POD_SERVER_DATA, "--socket=" POD_MYSQL_SOCKET), err);
     return job.status > 0 ? ERR_OK : code;
 }
@@ -100,7 +100,7 @@ static enum error_code run_server(const struct engine *engine, bool follow, stru
 {
     char program[PATH_MAX];
     const char *argv[] = {program, SERVER_OPTIONS, NULL, NULL, NULL};
-    struct job job = {0};
+    struct pod_job job = {0};
 
     if (!program_path_find(NULL, engine->server, program))
         return error_set(err, ERR_IO, "the image has no %s", engine->server);
@@ -114,11 +114,11 @@ static enum error_code run_server(const struct engine *engine, bool follow, stru
     if (pod_server_before_start(engine, err) != ERR_OK)
         return err->code;
     unsetenv("MYSQL_HOME");
-    if (job_start(&job, argv, err) != ERR_OK)
+    if (pod_job_start(&job, argv, err) != ERR_OK)
         return err->code;
-    while (!job_has_ended(&job, 10000))
+    while (!pod_job_has_ended(&job, 10000))
         reap_orphans(job.child.pid);
-    return job_finish(&job, err);
+    return pod_job_finish(&job, err);
 }
 
 static int keep(const struct engine *engine, bool follow, int lock)
@@ -179,7 +179,7 @@ static bool close_mysql(pid_t keeper)
 
     snprintf(number, sizeof number, "%d", (int)server);
     setenv("MAINPID", number, 1);
-    return server && job_run(&(struct job){0}, ARGV("mysqld-stop"), NULL) == ERR_OK;
+    return server && pod_job_run(&(struct pod_job){0}, ARGV("mysqld-stop"), NULL) == ERR_OK;
 }
 
 static void end(const struct engine *engine, int number, int lock)

@@ -58,10 +58,10 @@ int sql_main(int argc, char **argv)
     return PROGRAM_EXIT_FATAL;
 }
 
-static enum error_code run_client(struct job *job, const char *const *argv, struct error *err)
+static enum error_code run_client(struct pod_job *job, const char *const *argv, struct error *err)
 {
     job->output.quiet = true;
-    if (job_run(job, argv, err) == ERR_OK)
+    if (pod_job_run(job, argv, err) == ERR_OK)
         return ERR_OK;
     return job->status > 0 ? error_set(err, ERR_REFUSED, "%s", output_cause(&job->output, 0)) : err->code;
 }
@@ -77,11 +77,11 @@ static enum error_code try_login(const json_t *spec, const char *password, struc
     if (engine->id == CATALOGUE_POSTGRESQL) {
         setenv("PGPASSWORD", password, 1);
         setenv("PGDATABASE", database, 1); /* as an argument it could be a connection string */
-        code = run_client(&(struct job){0}, ARGV(engine->client, "-Xw", "-U", user, "-c", "SELECT"), err);
+        code = run_client(&(struct pod_job){0}, ARGV(engine->client, "-Xw", "-U", user, "-c", "SELECT"), err);
     } else {
         pod_server_login(user, password, &login);
         configure_option("database", database, &login);
-        code = run_client(&(struct job){.file = login.data},
+        code = run_client(&(struct pod_job){.file = login.data},
                           ARGV(engine->client, "--defaults-file=" JOB_FILE, "-e", "DO 0"), err);
     }
     text_free(&login);
@@ -95,7 +95,7 @@ static enum error_code ensure(const json_t *spec, const char *password, struct e
 
     configure_application(spec, password, &sql);
     code = sql.failed ? error_set(err, ERR_NO_MEMORY, "out of memory")
-                      : run_client(&(struct job){.input = sql.data},
+                      : run_client(&(struct pod_job){.input = sql.data},
                                    engine_of(spec)->id == CATALOGUE_POSTGRESQL
                                        ? ARGV(POD_SELF, "sql", "-q", "-v", "ON_ERROR_STOP=1", "postgres")
                                        : ARGV(POD_SELF, "sql", "--binary-mode"),

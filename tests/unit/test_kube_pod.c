@@ -234,8 +234,8 @@ static void test_causes(void)
     output_note_line(&output, "[7] HINT:  Valid units are", 90 * SECOND);
     output_note_line(&output, "[7] FATAL:  configuration file \"f\" contains errors", 90 * SECOND);
     CU_ASSERT_STRING_EQUAL(output_cause(&output, 90 * SECOND), "invalid value for parameter \"a\"");
-    CU_ASSERT_EQUAL(job_run(&(struct job){.input = "a\n", .file = "b\n", .output.quiet = true},
-                            ARGV("sh", "-c", "echo $(cat - " JOB_FILE "); exit 3"), &err),
+    CU_ASSERT_EQUAL(pod_job_run(&(struct pod_job){.input = "a\n", .file = "b\n", .output.quiet = true},
+                                ARGV("sh", "-c", "echo $(cat - " JOB_FILE "); exit 3"), &err),
                     ERR_REFUSED);
     CU_ASSERT_STRING_EQUAL(err.text, "sh ended with exit status 3: a b");
 }
