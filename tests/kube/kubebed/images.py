@@ -75,6 +75,7 @@ def server(engine):
             (root / "etc/mysql/my.cnf").symlink_to("mariadb.cnf")
         if conda:
             tools.from_conda(root / "opt/mysql", "--relocate-prefix", "/opt/mysql", *conda.split())
+            (root / "opt/mysql/bin/mysqld").chmod(0o755)  # `mhactl check` runs no program that a group may write
         _pack(folder, {"Env": ["PATH=/usr/sbin:/usr/bin:/sbin:/bin" + path, "LANG=C.UTF-8"]})
     return tools.cached(engine, repr((BASE, RECIPES[engine], LEFT_OUT)), fill) / "image.tar"
 
