@@ -108,6 +108,9 @@ class Space(Api):
     # -- clusters --
 
     def manifest(self, engine, name="shop", kind="DatabaseCluster", **spec):
+        spec.setdefault("resources", {"requests": {"cpu": "200m"}})  # without a request, any other pod can starve it
+        if os.environ.get("MHA_ELECTION_TIMEOUT"):
+            spec.setdefault("raftConfig", {"electionTimeout": os.environ["MHA_ELECTION_TIMEOUT"]})
         return {"apiVersion": "mha4rdb.io/v1", "kind": kind, "metadata": {"name": name},
                 "spec": {"engine": engine, "image": spec.get("image") or self.kube.server_image(engine), "storage": {"size": "1Gi"}, **spec}}
 
