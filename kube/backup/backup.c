@@ -54,11 +54,11 @@ static enum error_code ask_agent(struct backup *backup, struct error *err)
     backup->reply = NULL;
     if (control_client_ask_once(CONTROL_SOCKET, &request, AGENT_MS, &backup->reply, err) != ERR_OK ||
         backup->reply->error[0])
-        return error_set(err, ERR_BUSY, "backups are waiting for the agent");
+        return error_set(err, ERR_BUSY, "this pod's agent is not responding");
     *view = (struct status_view){.status = backup->reply->status};
     view->now_us = view->heard_us = clock_now_us();
     if (!status_view_self(view) || !view->status->formed)
-        return error_set(err, ERR_BUSY, "backups are waiting for this pod to become a member");
+        return error_set(err, ERR_BUSY, "this pod is not a member yet");
     return ERR_OK;
 }
 
@@ -87,8 +87,8 @@ static enum error_code settle_owner(struct backup *backup, struct error *err)
         break;
     case OWNER_CLAIM:
         return claim(backup, owner_identity(&backup->facts), err);
-    case OWNER_WAIT: /* without a note, which would hide what the primary has to say */
-        return error_set(err, ERR_NOT_LEADER, "%s", "");
+    case OWNER_WAIT:
+        return error_set(err, ERR_NOT_LEADER, "the primary has not set up the repository");
     case OWNER_UNSHARED:
         return error_set(
             err, ERR_REFUSED,
@@ -126,8 +126,9 @@ static void keep_serving(struct backup *backup)
     for (unsigned pause_ms = 0; runner_pause(pause_ms);) {
         enum error_code code = serve(backup, &err);
 
+        /* Waiting for the cluster gets no note, which would hide what the primary has to say. */
         if (code != ERR_OK)
-            kube_note_write(KUBE_NOTE_BACKUP, err.text);
+            kube_note_write(KUBE_NOTE_BACKUP, code == ERR_BUSY || code == ERR_NOT_LEADER ? "" : err.text);
         /* Requests to a bucket cost money; those to the agent do not. */
         pause_ms = code == ERR_BUSY ? PAUSE_MS : MIN(pause_ms + PAUSE_MS, PAUSE_MAX_MS);
     }
