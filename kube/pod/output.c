@@ -30,8 +30,8 @@ void output_note_line(struct output *output, const char *line, uint64_t now_us)
     if (!line[strspn(line, " \t\r")] || strstr(line, "HINT:  "))
         return;
     /* PostgreSQL has logged which errors its file contains just before. */
-    if (error && strstr(error, "contains errors"))
-        error = after(output->last, ARGV("LOG:  ")) ?: error;
+    if (error && strstr(error, "contains errors") && strstr(output->last, "LOG:  "))
+        error = after(output->last, ARGV("LOG:  "));
     if (error && !after(error, ARGV("the database system is", "terminating ", "Aborting", "is unusable"))) {
         if (now_us > output->error_us + RECENT_US)
             output->errors[0] = '\0';
