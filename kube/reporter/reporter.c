@@ -49,13 +49,15 @@ static bool is_due(const json_t *order)
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     Mha__StatusRequest status = MHA__STATUS_REQUEST__INIT;
     Mha__ControlReply *reply = NULL;
-    struct error ignored;
+    struct error err;
     bool due;
 
     request.body_case = MHA__CONTROL_REQUEST__BODY_STATUS;
     request.status = &status;
-    due = control_client_ask_once(KUBE_OBSERVE_SOCKET, &request, 1000, &reply, &ignored) == ERR_OK &&
-          reply->status && report_order_is_due(reply->status, order);
+    if (control_client_ask_once(KUBE_OBSERVE_SOCKET, &request, 1000, &reply, &err) != ERR_OK ||
+        !reply->status)
+        kube_note_write(KUBE_NOTE_ORDER, reply ? reply->error : err.text);
+    due = reply && reply->status && report_order_is_due(reply->status, order);
     control_client_reply_free(reply);
     return due;
 }
