@@ -203,11 +203,22 @@ static const char *find_trouble(const struct seat *seat)
     return "";
 }
 
-bool seat_append_trouble(const struct seat *seat, char text[SENTENCE_BYTES])
+void sentence_append(char text[SENTENCE_BYTES], const char *more)
+{
+    if (more[0])
+        text_append(text, SENTENCE_BYTES, "%s%s",
+                    !text[0]                        ? ""
+                    : text[strlen(text) - 1] == '.' ? " "
+                                                    : "; ",
+                    more);
+}
+
+void seat_append_trouble(const struct seat *seat, char text[SENTENCE_BYTES])
 {
     const char *trouble = find_trouble(seat);
 
-    if (trouble[0] && !strstr(text, trouble))
-        text_append(text, SENTENCE_BYTES, "%s%s: %s", text[0] ? "; " : "", seat->name, trouble);
-    return trouble[0];
+    if (strstr(text, trouble))
+        return;
+    sentence_append(text, seat->name);
+    text_append(text, SENTENCE_BYTES, ": %s", trouble);
 }

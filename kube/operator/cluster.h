@@ -55,6 +55,9 @@ struct cluster {
 #define FOR_SEATS(seat, cluster) \
     for (const struct seat *seat = (cluster)->seats; seat < (cluster)->seats + SEATS; seat++)
 
+/* Appends a clause, unless it is empty. */
+void sentence_append(char text[SENTENCE_BYTES], const char *more);
+
 void cluster_read(struct cluster *cluster);
 void cluster_free(struct cluster *cluster);
 /* The object of that kind whose name is the cluster's plus `suffix`; NULL: none. */
@@ -71,7 +74,7 @@ bool seat_is_running(const struct seat *seat);
 bool seat_is_ready(const struct seat *seat);
 /* Ready, and in the leader's eyes too. */
 bool seat_is_well(const struct seat *seat);
-/* What Kubernetes or the pod itself says is wrong, appended to the sentence. false: nothing. */
-bool seat_append_trouble(const struct seat *seat, char text[SENTENCE_BYTES]);
+/* What Kubernetes or the pod itself says is wrong, appended to the sentence. */
+void seat_append_trouble(const struct seat *seat, char text[SENTENCE_BYTES]);
 
 #endif

@@ -1,8 +1,5 @@
 #include "kube/operator/conditions.h"
 
-#include <string.h>
-
-#include "common/base/text.h"
 #include "common/status/json.h"
 #include "kube/operator/changes.h"
 #include "kube/operator/plan.h"
@@ -18,12 +15,6 @@ static struct verdict verdict_of(const char *status, const char *reason, const c
 
     snprintf(verdict.message, sizeof verdict.message, "%s", message);
     return verdict;
-}
-
-static void append(struct verdict *verdict, const char *more)
-{
-    if (more[0])
-        text_append(verdict->message, SENTENCE_BYTES, "%s%s", verdict->message[0] ? "; " : "", more);
 }
 
 static struct verdict with_troubles(const struct cluster *cluster, struct verdict verdict)
@@ -63,7 +54,7 @@ static struct verdict judge_ready(const struct cluster *cluster, const json_t *p
     if (!object_is(slice, "endpoints.0.addresses.0", object_text(primary->pod, "status.podIP")) ||
         !object_at(slice, "endpoints.0")) {
         verdict = verdict_of("False", "ServiceBehind", "the Service does not lead to the primary");
-        append(&verdict, object_text(report, "notes.service"));
+        sentence_append(verdict.message, object_text(report, "notes.service"));
         return verdict;
     }
     if (object_at(report, "notes.application"))
@@ -85,7 +76,7 @@ static struct verdict judge_redundant(const struct cluster *cluster)
             spare += seat_is_ready(seat) && !object_is_terminating(seat->claim) ? 1 : -1;
     if (object_flag(cluster->report, "redundant") && cluster_primary(cluster) && spare >= 2)
         return verdict_of("True", "Redundant", "any one pod can fail");
-    append(&verdict, verdict.message[0] ? "" : "not all pods are ready");
+    sentence_append(verdict.message, verdict.message[0] ? "" : "not all pods are ready");
     return verdict;
 }
 
@@ -100,7 +91,7 @@ static struct verdict judge_up_to_date(const struct cluster *cluster, const stru
         return verdict_of("False", "ServiceBehind", object_text(cluster->report, "notes.service"));
     if (!next->reason)
         return verdict_of("True", "UpToDate", "all pods run as the spec says");
-    append(&verdict, object_text(cluster->report, "notes.order"));
+    sentence_append(verdict.message, object_text(cluster->report, "notes.order"));
     return with_troubles(cluster, verdict);
 }
 

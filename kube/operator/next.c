@@ -17,6 +17,20 @@ __attribute__((format(printf, 5, 6))) static bool choose(struct next *out, enum 
     return true;
 }
 
+/* Without a leader, they can only be ready to. */
+static bool all_others_vote(const struct cluster *cluster, const struct seat *except)
+{
+    FOR_SEATS (seat, cluster) {
+        bool runs = seat_is_running(seat) && !object_is_terminating(seat->pod) &&
+                    (seat->arbiter || object_flag(seat->report, "member"));
+
+        if (seat != except && (seat->listed || seat_has_joined(seat)) &&
+            (!runs || (seat->member && !object_flag(seat->member, "votes"))))
+            return false;
+    }
+    return true;
+}
+
 /* Whether a restart can harm nobody. Waiting for such a pod's health would keep a wrong spec in force. */
 static bool is_idle(const struct cluster *cluster, const json_t *plan, const struct seat *seat)
 {
@@ -28,7 +42,7 @@ static bool is_idle(const struct cluster *cluster, const json_t *plan, const str
         return !object_text(cluster->report, "changing")[0];
     /* Without a primary, a running server may hold the only copy of acknowledged writes in its relay log. */
     return !cluster->warming && !cluster_primary(cluster) && !seat_is_ready(seat) &&
-           object_at(seat->report, "notes.start");
+           object_at(seat->report, "notes.start") && all_others_vote(cluster, seat);
 }
 
 static bool is_to_restart(const struct cluster *cluster, const json_t *plan, const struct seat *seat)
@@ -110,18 +124,6 @@ static bool is_redundant(const struct cluster *cluster)
     FOR_SEATS (seat, cluster)
         if (seat->member && !seat->arbiter && !object_flag(seat->report, "redundant"))
             return false;
-    return true;
-}
-
-static bool all_others_vote(const struct cluster *cluster, const struct seat *except)
-{
-    FOR_SEATS (seat, cluster) {
-        bool runs = seat_is_running(seat) && !object_is_terminating(seat->pod) &&
-                    (seat->arbiter || object_flag(seat->report, "member"));
-
-        if (seat != except && seat->member && !(runs && object_flag(seat->member, "votes")))
-            return false;
-    }
     return true;
 }
 

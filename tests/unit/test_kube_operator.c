@@ -274,6 +274,22 @@ static void test_two_broken_replicas_do_not_wait_for_each_other(void)
     EXPECT("");
 }
 
+static void test_a_failover_during_an_update_keeps_its_quorum(void)
+{
+    begin(3);
+    set(cluster.resource, "spec.image", "'mysql:9'");
+    set(stored("Pod", "shop-1"), "metadata.deletionTimestamp", "'now'");
+    set(stored("Pod", "shop-0"), "status.conditions", "[]");
+    set(reports, "shop-0.notes.start", "'the server was killed'");
+    primary = 2;
+    set(leader, "serving", "false");
+    EXPECT("");
+    set(leader, "leads", "false");
+    EXPECT("");
+    start_pod(1);
+    EXPECT("shop-0/eviction");
+}
+
 static void test_scaling_without_a_leader(void)
 {
     begin(1);
@@ -417,6 +433,7 @@ int main(void)
     CU_ADD_TEST(suite, test_made_again_on_its_claims);
     CU_ADD_TEST(suite, test_ready_needs_the_service_and_a_fresh_report);
     CU_ADD_TEST(suite, test_volumes_grow);
+    CU_ADD_TEST(suite, test_a_failover_during_an_update_keeps_its_quorum);
     CU_ADD_TEST(suite, test_two_broken_replicas_do_not_wait_for_each_other);
     CU_ADD_TEST(suite, test_scaling_without_a_leader);
     CU_ADD_TEST(suite, test_secrets_are_generated_once);
