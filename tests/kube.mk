@@ -5,6 +5,7 @@
 kube-ready: test-deps
 	@$(PYTHON) -B tests/kube/kube.py check
 	@$(MAKE) --no-print-directory image-headers
+	@$(MAKE) --no-print-directory image-headers GUARD_MAJORS=17
 	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=release image
 
 kube: kube-ready ## the operator's scenarios on a real Kubernetes (as root; TESTS= picks some, as pytest's -k does; needs micromamba)

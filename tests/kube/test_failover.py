@@ -66,7 +66,7 @@ def test_failovers_need_no_operator(space, engine):
     db = space.start(engine)
     faults = {"the server is killed": (db.kill_server, "failover"),
               "a switchover": (lambda pod: db.mhactl("switchover", pod=pod), "switchover"),
-              "the pod is deleted": (db.delete_pods, "switchover"),
+              "the pod is deleted": (db.delete_pods, "handover"),
               "the container is killed": (db.kill, "failover")}
     for name, (fault, change) in faults.items():
         print(name)

@@ -61,7 +61,7 @@ def test_a_drain(kube, space, engine):
             db.evict(db.primary(but=old))
         db.wait_condition("Redundant", "False", old)
     db.verify()
-    assert db.changes_since(epoch) == ["switchover"]
+    assert db.changes_since(epoch) == ["handover"]
 
 
 def test_without_the_api_server_and_dns(kube, space, engine):

@@ -103,8 +103,11 @@ class Database:
         return self._serving()["primary"]["epoch"]
 
     def changes_since(self, epoch):
-        """The kinds of the later changes of primary, such as ["failover", "switchover"]."""
-        return [change["kind"] for change in self._serving()["history"] if change["epoch"] > epoch]
+        """The kinds of the later changes of primary, such as ["failover", "switchover"].
+
+        The history lists a stopping agent's orderly "handover" as a failover, with that reason."""
+        return ["handover" if "its agent is being stopped" in change["reason"] else change["kind"]
+                for change in self._serving()["history"] if change["epoch"] > epoch]
 
     def replicas(self):
         return sorted(set(self.pods()) - {self.primary()})
