@@ -10,13 +10,15 @@
 #include "common/status/json.h"
 #include "kube/api/object.h"
 
+#define READER_LAG_MAX_MS 30000
+
 bool report_is_reader(const Mha__StatusReply *status, const Mha__NodeStatus *node)
 {
     const Mha__DbObservation *database = node->database;
 
     return (node->self || node->reachable) && strcmp(node->role, "replica") == 0 && database &&
            database->state == MHA__DB_STATE__DB_UP && database->receiving && database->applying &&
-           !node_is_drained(status, node);
+           database->lag_ms <= READER_LAG_MAX_MS && !node_is_drained(status, node);
 }
 
 static bool leads(const Mha__StatusReply *status)

@@ -49,6 +49,9 @@ static void test_readers_fall_back_to_the_primary(void)
     Mha__StatusReply status = {.n_nodes = 1, .nodes = (Mha__NodeStatus *[]){&node}};
 
     CU_ASSERT(reads_at(&status, "10.0.0.2"));
+    status.nodes[0]->database->lag_ms = 3600000; /* a new volume that replays the whole log */
+    CU_ASSERT(reads_at(&status, "10.0.0.1"));
+    status.nodes[0]->database->lag_ms = 0;
     status.nodes[0]->database->applying = false;
     CU_ASSERT(reads_at(&status, "10.0.0.1"));
 }
