@@ -48,6 +48,9 @@ static struct verdict judge_ready(const struct cluster *cluster, const json_t *p
             cluster->namespace, object_text(cluster->resource, "kind"), cluster->name);
         return with_troubles(cluster, verdict);
     }
+    if (!primary && object_flag(report, "serving"))
+        return with_troubles(cluster,
+                             verdict_of("False", "NoPrimary", "the primary's container has stopped"));
     if (!primary)
         return with_troubles(
             cluster, report ? verdict_of("False", "NoPrimary", object_text(report, "summary")) : unknown());

@@ -376,6 +376,10 @@ static void test_ready_needs_the_service_and_a_fresh_report(void)
     set(stored("EndpointSlice", "shop-primary"), "endpoints", "[{'addresses': ['10.0.0.9']}]");
     EXPECT("");
     CU_ASSERT(says("Ready", "ServiceBehind", ""));
+    set(stored("Pod", "shop-0"), "status.containerStatuses", "[]");
+    EXPECT("");
+    CU_ASSERT(says("Ready", "NoPrimary", "has stopped"));
+    start_pod(0);
     primary = -1;
     cluster.now_us += REPORT_FRESH_S * 1000000;
     set(cluster.resource, "spec.image", "'mysql:9'");
