@@ -47,8 +47,9 @@ class Api:
 
     def request(self, method, path, body=None, content="application/json"):
         connection, self._thread.idle = getattr(self._thread, "idle", None), None
-        if not connection or not connection.sock or select.select([connection.sock], [], [], 0)[0]:
-            connection = self._connect(70)
+        boot = (self.kube.dir / "cp/pid").read_text()  # nobody closes the connections of a host that lost its power
+        if not connection or not connection.sock or self._thread.boot != boot or select.select([connection.sock], [], [], 0)[0]:
+            connection, self._thread.boot = self._connect(70), boot
         connection.request(method, path, None if body is None else json.dumps(body), {"Content-Type": content})
         response = connection.getresponse()
         answer = response.read().decode(errors="replace")
