@@ -22,9 +22,12 @@ lint-format:
 	$(Q)clang-format --dry-run -Werror $(C_TRACKED)
 
 # The generated headers tell nothing that the compiler has not checked; -j 2 needs no unusedFunction.
+# cppcheck reads no system headers, so it is told that jansson's macros are loops.
 lint-c:
 	@echo "  LINT  cppcheck"
 	$(Q)cppcheck --quiet --error-exitcode=1 --inline-suppr --std=c11 --language=c -j 2 -D_GNU_SOURCE '-DMHA_VERSION=""' \
+		'-Djson_array_foreach(a,i,v)=while (json_next(a, &i, &v))' \
+		'-Djson_object_foreach(o,k,v)=while (json_next(o, &k, &v))' '-Djson_object_foreach_safe(o,n,k,v)=while (json_next(o, &n, &k, &v))' \
 		--enable=warning,performance,portability --suppressions-list=packaging/cppcheck.txt -I. $(C_SOURCES)
 
 lint-shell:

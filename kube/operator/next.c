@@ -79,7 +79,7 @@ static bool admit(const struct cluster *cluster, struct next *out)
 static const struct seat *find_unwell(const struct cluster *cluster, const struct seat *except)
 {
     FOR_SEATS (seat, cluster)
-        if (seat != except && seat_is_wanted(seat, cluster) && !seat_is_well(seat))
+        if (seat_is_wanted(seat, cluster) && !seat_is_well(seat) && (!except || seat != except))
             return seat;
     return NULL;
 }

@@ -130,7 +130,8 @@ json_t *report_figures(const Mha__StatusReply *status)
     object_put(figures, "election_count", json_sprintf("%" PRIu64, status->term)); /* each begins a term */
     object_put(figures, "log_index", json_sprintf("%" PRIu64, status->applied_index));
     object_put(figures, "active_nodes", json_sprintf("%u", active));
-    object_put(figures, "master_node", text_to_json(status_has_open_primary(status) ? primary->name : ""));
+    object_put(figures, "master_node",
+               text_to_json(primary && status_has_open_primary(status) ? primary->name : ""));
     object_put(figures, "slave_nodes", text_to_json(readers));
     object_put(figures, "semi_sync_enabled",
                json_string(primary && primary->database && primary->database->acks ? "true" : "false"));
