@@ -96,10 +96,10 @@ class Api:
         return self._if_there("DELETE", self._path(kind, name, query))
 
     def watch(self, kind, **query):
-        """Yields the present objects and then each change, until the server ends the watch."""
-        connection = self._connect(None)
+        """Yields the present objects and then each change, until the server ends the watch. A server that lost its power times out."""
+        connection = self._connect(30)
         try:
-            connection.request("GET", self._path(kind, "", {"watch": "true", "resourceVersion": "0", **query}))
+            connection.request("GET", self._path(kind, "", {"watch": "true", "resourceVersion": "0", "timeoutSeconds": 25, **query}))
             yield from map(json.loads, connection.getresponse())
         finally:
             connection.close()
