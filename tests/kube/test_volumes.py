@@ -33,7 +33,7 @@ def test_the_primarys_volume_is_lost(space, engine):
     if engine != "postgresql":  # or it would only replay the log
         wait_for("the first binary log is purged", lambda: ".000001" not in db.exec(
             db.primary(), "/mha4rdb/bin/mha4rdb-kube", "sql", "-e",
-            "FLUSH LOCAL BINARY LOGS; PURGE BINARY LOGS BEFORE NOW(); SHOW BINARY LOGS").stdout, 60, 1)
+            "FLUSH LOCAL BINARY LOGS; PURGE BINARY LOGS BEFORE NOW(); SHOW BINARY LOGS"), 60, 1)
     db.lose_volumes(old)
     address = db.address(db.primary())
 
