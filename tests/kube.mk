@@ -4,7 +4,6 @@
 
 kube-ready: test-deps
 	@$(PYTHON) -B tests/kube/kube.py check
-	@$(MAKE) --no-print-directory image-headers
 	@$(MAKE) --no-print-directory image-headers GUARD_MAJORS=17
 	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=release image
 
