@@ -11,12 +11,14 @@
 #include "common/base/log.h"
 #include "common/base/note.h"
 #include "kube/api/object.h"
+#include "kube/backup/runner.h"
 #include "kube/pod/output.h"
 #include "kube/pod/server.h"
 #include "kube/pod/volume.h"
 
 #define NEW_DATA KUBE_DATA "/server.new"
 #define SERIES_FILE KUBE_DATA "/series" /* of the MariaDB whose system tables these are: 1104 for 11.4 */
+#define ORIGIN_FILE KUBE_DATA "/origin" /* the digest of the spec.restore that the data came from */
 #define ACCOUNTS_FILE KUBE_RUN "/accounts.sql"
 /* An interrupted attempt begins again, so nothing has to survive a crash. */
 #define BUILDING                                                                                      \
@@ -148,14 +150,24 @@ static enum error_code note_series(const struct pod_server *server, struct error
     return server->engine->id == CATALOGUE_MARIADB ? volume_write(SERIES_FILE, text, err) : ERR_OK;
 }
 
+/* New; NULL: this pod is not to restore anything. */
+static json_t *wanted_origin(const struct kube_pod *pod)
+{
+    const json_t *section = object_at(pod->spec, "restore");
+
+    return section && object_flag(pod->plan, "restore") && pod->ordinal == 0 ? object_digest(section) : NULL;
+}
+
 static enum error_code create(const struct kube_pod *pod, const struct pod_server *server, struct error *err)
 {
-    bool restores = object_at(pod->spec, "restore") && object_flag(pod->plan, "restore") &&
-                    !object_flag(pod->plan, "formed") && pod->ordinal == 0;
+    json_auto_t *origin = wanted_origin(pod);
+    bool restores = origin != NULL;
     enum error_code code = ERR_OK;
     int fd;
 
-    if (run_quietly(NULL, ARGV("rm", "-rf", NEW_DATA), err) != ERR_OK ||
+    /* The right to continue a repository goes with the data that was restored from it. */
+    if (run_quietly(NULL, ARGV("rm", "-rf", NEW_DATA, RUNNER_STATE), err) != ERR_OK ||
+        volume_write(ORIGIN_FILE, object_text(origin, ""), err) != ERR_OK ||
         (restores && restore(err) != ERR_OK) || build(pod, server, restores, err) != ERR_OK ||
         note_series(server, err) != ERR_OK || volume_write(POD_APPLICATION_PENDING, "", err) != ERR_OK)
         return err->code;
@@ -207,6 +219,20 @@ static enum error_code check_data(const struct pod_server *server, struct error 
     return ERR_OK;
 }
 
+static enum error_code check_origin(const struct kube_pod *pod, struct error *err)
+{
+    json_auto_t *wanted = wanted_origin(pod);
+    char origin[32];
+
+    note_read(ORIGIN_FILE, origin, sizeof origin);
+    if (!wanted || object_is(wanted, "", origin))
+        return ERR_OK;
+    return error_set(err, ERR_REFUSED,
+                     "the volume already has data that is not from this spec.restore; remove that section to "
+                     "keep the data, or delete the claim data-%s and its pod",
+                     pod->name);
+}
+
 /* MySQL does this by itself. A failure must not keep the agent from rebuilding a damaged database. */
 static void upgrade_mariadb(const struct pod_server *server)
 {
@@ -233,7 +259,7 @@ enum error_code volume_prepare_database(const struct kube_pod *pod, const struct
     unsetenv("MYSQL_HOME");
     if (access(POD_SERVER_DATA, F_OK) != 0 && errno == ENOENT)
         return create(pod, server, err);
-    if (check_data(server, err) != ERR_OK)
+    if (check_data(server, err) != ERR_OK || check_origin(pod, err) != ERR_OK)
         return err->code;
     if (server->engine->id == CATALOGUE_POSTGRESQL) {
         unlink(POD_SERVER_DATA "/postmaster.pid");

@@ -3,6 +3,7 @@
 import datetime
 import json
 import os
+import shutil
 import subprocess
 import time
 
@@ -143,6 +144,21 @@ def test_only_a_successor_continues_the_backups(space):
     assert set(folder.rglob("*")) == files
     space.kubectl(*advice.partition("run: kubectl")[2].split())
     assert backed_up(db) == owners(folder) == 3
+
+
+def test_what_an_abandoned_first_start_leaves_on_the_volume(space):
+    space.shared_claim("backups")
+    db = space.database("postgresql", replicas=1, backup=CLAIM)
+    backed_up(db)
+    delete(db, with_claims=False)
+    space.patch("persistentvolumeclaims", "data-shop-0", {"metadata": {"annotations": {"mha4rdb.io/joined": None, "mha4rdb.io/formation": None}}})
+    db = space.database("postgresql", replicas=1, backup=CLAIM, restore={"cluster": "shop", **CLAIM})
+    db.wait_condition("Ready", "False", "not from this spec.restore", 60)
+
+    for name in ("server", "agent"):  # as after a restore that failed at its end
+        shutil.rmtree(space.volume("data-shop-0") / name)
+    db.change(restore=None)
+    db.wait_condition("BackedUp", "False", "belongs to another cluster", 90)
 
 
 def test_a_bucket_and_the_usual_mistakes(space, bucket):
