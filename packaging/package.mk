@@ -138,7 +138,7 @@ install-arbiter: programs
 install-client: programs
 	$(call put_program,mhactl,$(BINDIR))
 	$(call put,755,client/kubectl-mha4rdb,$(BINDIR)/kubectl-mha4rdb)
-	$(Q)sed -i 's/^version=.*/version=$(VERSION)/' $(DESTDIR)$(BINDIR)/kubectl-mha4rdb
+	$(Q)sed -i 's/^version=.*/version=$(VERSION)/' "$(DESTDIR)$(BINDIR)/kubectl-mha4rdb"
 	$(call put_completion,bash,$(BASHDIR),mhactl)
 	$(call put_completion,zsh,$(ZSHDIR),_mhactl)
 	$(call put_completion,fish,$(FISHDIR),mhactl.fish)
