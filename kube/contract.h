@@ -46,6 +46,7 @@
 
 /* Read-only. Secrets have mode 0440, and belong to root and the pod's group. */
 #define KUBE_PROGRAMS "/mha4rdb"
+#define KUBE_ACCOUNT "/var/run/secrets/kubernetes.io/serviceaccount"
 #define KUBE_INPUT "/mha4rdb-input"
 #define KUBE_SPEC_FILE KUBE_INPUT "/spec.json"
 #define KUBE_PLAN_FILE KUBE_INPUT "/plan.json"

@@ -9,8 +9,6 @@
 #include "kube/api/object.h"
 #include "kube/contract.h"
 
-#define ACCOUNT "/var/run/secrets/kubernetes.io/serviceaccount/"
-
 static const struct kind {
     const char *name, *version, *plural;
 } kinds[] = {
@@ -73,7 +71,7 @@ enum error_code api_prepare(CURL *curl, const char *path, struct error *err)
 
     if (!curl)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
-    note_read(ACCOUNT "token", token, sizeof token); /* the kubelet replaces it every hour */
+    note_read(KUBE_ACCOUNT "/token", token, sizeof token); /* the kubelet replaces it every hour */
     token[strcspn(token, "\r\n")] = '\0';
     if (!host || !port || !token[0])
         return error_set(err, ERR_IO, "this is not a pod with a service account's token");
@@ -83,7 +81,7 @@ enum error_code api_prepare(CURL *curl, const char *path, struct error *err)
     curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(curl, CURLOPT_USERAGENT, "mha4rdb-kube/" MHA_VERSION);
-    curl_easy_setopt(curl, CURLOPT_CAINFO, ACCOUNT "ca.crt");
+    curl_easy_setopt(curl, CURLOPT_CAINFO, KUBE_ACCOUNT "/ca.crt");
     curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
     curl_easy_setopt(curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
     curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, token);

@@ -13,7 +13,6 @@
 #include "kube/backup/render.h"
 #include "kube/backup/runner.h"
 
-#define AUTHORITY_FILE "/var/run/secrets/kubernetes.io/serviceaccount/ca.crt"
 #define AGENT_MS 5000
 #define PAUSE_MS 1000u
 #define PAUSE_MAX_MS 15000u
@@ -170,7 +169,7 @@ int kube_backup_main(int argc, char **argv)
     if (code == ERR_OK) {
         runner_begin();
         render_repository(runner->section, KUBE_BACKUP_CLAIM, runner->repository, sizeof runner->repository);
-        note_read(AUTHORITY_FILE, backup.authority, sizeof backup.authority);
+        note_read(KUBE_ACCOUNT "/ca.crt", backup.authority, sizeof backup.authority);
         backup.facts = (struct owner_facts){.namespace = backup.pod.namespace,
                                             .authority = backup.authority,
                                             .repository = runner->repository};
