@@ -5,7 +5,7 @@
 
 #include "arbiter/arbiter.h"
 #include "arbiter/ask.h"
-#include "arbiter/memory.h"
+#include "common/base/memory.h"
 #include "common/base/notify.h"
 #include "common/base/program.h"
 #include "common/group/verify.h"

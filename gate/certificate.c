@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "gate/memory.h"
+#include "common/base/memory.h"
 
 #define FILES 3
 
@@ -133,9 +133,9 @@ void certificate_refresh(struct certificate *certificate)
     if (!changed)
         return;
     memcpy(certificate->marks, now, sizeof now);
-    memory_give_back();
+    memory_release_startup();
     code = make_context(certificate->settings, &context, &err);
-    memory_give_back();
+    memory_release_startup();
     if (code != ERR_OK) {
         log_warning("%s; the previous certificate stays in use", err.text);
         return;

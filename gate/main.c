@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <string.h>
 
+#include "common/base/memory.h"
 #include "common/base/notify.h"
 #include "common/base/program.h"
 #include "gate/certificate.h"
@@ -92,7 +93,7 @@ static int run(const struct gate_settings *settings, bool for_remote)
         else
             log_notice("version %s, %u listeners", MHA_VERSION, settings->listener_count);
         notify_manager("READY=1");
-        memory_give_back();
+        memory_release_startup();
         event_base_dispatch(base);
         status = 0;
     }

@@ -13,6 +13,7 @@
 #include "backup/verify.h"
 #include "common/base/clock.h"
 #include "common/base/loop.h"
+#include "common/base/memory.h"
 #include "common/base/notify.h"
 #include "common/base/program.h"
 #include "common/status/watch.h"
@@ -296,6 +297,7 @@ static void run(struct service *service)
     status_watch_on_news(service->watch, wake, service);
     log_notice("version %s, repository %s", MHA_VERSION, settings->repository);
     notify_manager("READY=1");
+    memory_release_startup();
     wake(service);
     event_base_dispatch(service->base);
     for (enum job job = 0; job < JOB_COUNT; job++)

@@ -1,6 +1,7 @@
 #include "backup/archive/worker.h"
 
 #include <errno.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,6 +11,7 @@
 
 #include "common/base/io.h"
 #include "common/base/loop.h"
+#include "common/base/memory.h"
 
 #define GRACE_US 5000000u
 
@@ -54,9 +56,12 @@ static _Noreturn void be_worker(const struct worker *worker, pid_t parent, const
     task_begin();
     sigprocmask(SIG_SETMASK, mask, NULL);
     task_show_progress(send_progress);
-    while (work_once(worker) && worker->stays &&
-           task_wait(to_parent, POLLIN, TASK_FOR_EVER, &err) == ERR_OK && read(to_parent, &order, 1) == 1)
-        continue;
+    if (work_once(worker) && worker->stays) {
+        memory_release_startup(); /* the first round also logged in to the server */
+        while (task_wait(to_parent, POLLIN, TASK_FOR_EVER, &err) == ERR_OK &&
+               read(to_parent, &order, 1) == 1 && work_once(worker))
+            malloc_trim(0); /* a large piece leaves megabytes of freed buffers behind */
+    }
     _exit(0);
 }
 

@@ -1,4 +1,4 @@
-#include "arbiter/memory.h"
+#include "common/base/memory.h"
 
 #include <link.h>
 #include <malloc.h>
