@@ -90,10 +90,12 @@ def test_a_pod_restarts_its_programs(space, engine):
     db = space.start(engine)
     before = db.incarnations()
     for program in ("mha4rdb-gate", "mha4rdb-agent"):
-        pod = db.primary()
+        pod, epoch = db.primary(), db.epoch()
         old = set(db.processes(pod, program))
         db.kill(pod, program)
         wait_for(program + " runs again", lambda: set(db.processes(pod, program)) - old, 30, 0.2)
+        if program == "mha4rdb-agent":  # the server stays open until the lease ends
+            wait_for("a new epoch begins", lambda: db.epoch() > epoch, 30, 0.2)
         db.verify()
     pod = db.primary()
     with db.frozen(db.processes(pod, *SERVERS)):
