@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubebed import stays, wait_for
+from kubebed import ENGINES, stays, wait_for
 from kubebed.api import Refused
 from kubebed.kubernetes import WORKERS
 
@@ -27,17 +27,25 @@ def test_a_node_fails_and_returns(kube, space, engine):
         direct.stop()
 
 
-def test_a_node_stays_cut_off_for_ten_minutes(kube, space, engine):
-    db = space.start(engine)
-    old, epoch, claims = db.primary(), db.epoch(), db.claims()
-    with kube.cut_off(db.node(old)):
-        db.primary(but=old)
-        stays("the client writes", db.client.wait_write, 600)
-        assert "deletionTimestamp" in db.pods()[old]["metadata"]  # Kubernetes has given the pod up
-        assert db.condition("Ready")["status"] == "True"
-        db.wait_condition("Redundant", "False", old)
-    db.verify()
-    assert (db.changes_since(epoch), db.claims()) == (["failover"], claims)
+def test_a_node_stays_cut_off_for_ten_minutes(kube, space):
+    """All three servers share the wait."""
+    node, before = WORKERS[0], {}
+    for engine in ENGINES:
+        db = space.start(engine, engine, antiAffinity="required")
+        old = next(pod for pod in db.pods() if db.node(pod) == node)
+        if db.primary() != old:
+            db.mhactl("switchover", "--to", old)
+        db.verify()
+        before[db] = old, db.epoch(), db.claims()
+    with kube.cut_off(node):
+        stays("the clients write", lambda: all(db.client.wait_write() for db in before), 600)
+        for db, (old, _, _) in before.items():
+            assert "deletionTimestamp" in db.pods()[old]["metadata"]  # Kubernetes has given the pod up
+            assert db.condition("Ready")["status"] == "True"
+            db.wait_condition("Redundant", "False", old)
+    for db, (_, epoch, claims) in before.items():
+        db.verify()
+        assert (db.changes_since(epoch), db.claims()) == (["failover"], claims)
 
 
 def test_a_node_is_lost_for_good(kube, space, engine):
