@@ -283,6 +283,15 @@ bool session_lacks_privilege(const struct session *session)
            number == ER_COLUMNACCESS_DENIED_ERROR || number == ER_SPECIFIC_ACCESS_DENIED_ERROR;
 }
 
+bool session_timed_out(const struct session *session)
+{
+    unsigned number = session->last_errno;
+
+    return number == ER_LOCK_WAIT_TIMEOUT || number == ER_LOCK_DEADLOCK ||
+           number == SESSION_ERRNO_STATEMENT_TIMEOUT_MARIADB ||
+           number == SESSION_ERRNO_STATEMENT_TIMEOUT_MYSQL || number == SESSION_ERRNO_ACL_LOCK_MYSQL;
+}
+
 static enum error_code failed(struct session *session, enum statement statement, struct error *err)
 {
     unsigned number = mysql_errno(session->mysql);
@@ -291,8 +300,7 @@ static enum error_code failed(struct session *session, enum statement statement,
     enum error_code code;
 
     session->last_errno = number;
-    if (number == ER_LOCK_WAIT_TIMEOUT || number == SESSION_ERRNO_STATEMENT_TIMEOUT_MARIADB ||
-        number == SESSION_ERRNO_STATEMENT_TIMEOUT_MYSQL || number == ER_LOCK_DEADLOCK)
+    if (session_timed_out(session))
         return error_set(err, ERR_TIMEOUT, "%.60s: %s", text, mysql_error(session->mysql));
     /* 2000 and up are the library's own: the connection cannot be trusted any more; so are the words of a
      * session that was killed. */

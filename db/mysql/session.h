@@ -31,6 +31,7 @@ enum session_errno {
     SESSION_ERRNO_STATEMENT_TIMEOUT_MARIADB = 1969,
     SESSION_ERRNO_STATEMENT_TIMEOUT_MYSQL = 3024,
     SESSION_ERRNO_KILLED_MYSQL = 3169,
+    SESSION_ERRNO_ACL_LOCK_MYSQL = 3547,    /* any wait for the privilege cache that was cut short */
     SESSION_ERRNO_BACKUP_LOCK_MYSQL = 3857, /* STOP REPLICA, under LOCK INSTANCE FOR BACKUP */
     SESSION_ERRNO_IDLE_MYSQL = 4031,        /* closed by the server after wait_timeout */
 };
@@ -99,6 +100,8 @@ bool session_connected(const struct session *session);
 bool session_is_outdated(const struct session *session);
 /* The last failure was that its account may not do that. */
 bool session_lacks_privilege(const struct session *session);
+/* The last failure was that the server gave up waiting. */
+bool session_timed_out(const struct session *session);
 
 /* Sends `statement` with `arguments` (NULL-terminated; NULL for none). ERR_IO: the connection is lost and
  * closed; ERR_TIMEOUT: the server gave the statement up (its limits); ERR_REFUSED: any other error of the

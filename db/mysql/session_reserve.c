@@ -179,5 +179,7 @@ enum error_code session_run_giving_way(struct session *session, enum statement s
     /* Interrupted, it would go on waiting in the server, and a fence's read_only behind it. */
     if (code == ERR_IO)
         cancel(list, id);
-    return code == ERR_REFUSED && held == HELD_POLLS ? error_set(err, ERR_TIMEOUT, "%s", state) : code;
+    return (code == ERR_REFUSED || code == ERR_TIMEOUT) && held == HELD_POLLS
+               ? error_set(err, ERR_TIMEOUT, "%s", state)
+               : code;
 }

@@ -59,6 +59,13 @@ static void test_log_without_semi_sync(void)
     CU_ASSERT_TRUE(found.items[0].fatal);
 }
 
+static void test_timeouts(void)
+{
+    CU_ASSERT_TRUE(session_timed_out(&(struct session){.last_errno = 3024}));
+    CU_ASSERT_TRUE(session_timed_out(&(struct session){.last_errno = 3547}));
+    CU_ASSERT_FALSE(session_timed_out(&(struct session){.last_errno = 1045}));
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -69,6 +76,7 @@ int main(void)
     CU_add_test(suite, "what waits to be committed, of several servers and with tags", test_owned);
     CU_add_test(suite, "versions that cannot use the samples", test_version);
     CU_add_test(suite, "MariaDB: a log without semi-synchronous replication", test_log_without_semi_sync);
+    CU_add_test(suite, "which errors are timeouts", test_timeouts);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     return CU_get_number_of_failures() != 0 || CU_get_error() != CUE_SUCCESS;
