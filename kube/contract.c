@@ -11,7 +11,8 @@
 #define NOTE_PATH KUBE_RUN "/%s.note"
 #define NOTE_BYTES 1024
 
-static const char *const note_names[KUBE_NOTES] = {"start", "application", "backup", "order", "service"};
+static const char *const note_names[KUBE_NOTES] = {"start", "application", "backup",
+                                                   "order", "service",     "settings"};
 
 void kube_note_write(enum kube_note note, const char *text)
 {

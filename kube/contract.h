@@ -64,6 +64,7 @@ enum kube_note {
     KUBE_NOTE_BACKUP,      /* why the backup service is not running */
     KUBE_NOTE_ORDER,       /* why the operator's order failed */
     KUBE_NOTE_SERVICE,     /* why the Services could not be updated */
+    KUBE_NOTE_SETTINGS,    /* which of spec.settings are not in effect; it makes UpToDate false */
     KUBE_NOTES,
 };
 

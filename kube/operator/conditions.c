@@ -83,6 +83,17 @@ static struct verdict judge_redundant(const struct cluster *cluster)
     return verdict;
 }
 
+/* The primary's comes first, because the replicas' limits depend on it. */
+static const char *settings_note(const struct cluster *cluster)
+{
+    const char *note = "";
+
+    FOR_SEATS (seat, cluster)
+        if (object_at(seat->report, "notes.settings") && (!note[0] || seat == cluster_primary(cluster)))
+            note = object_text(seat->report, "notes.settings");
+    return note;
+}
+
 static struct verdict judge_up_to_date(const struct cluster *cluster, const struct next *next,
                                        const char *failure)
 {
@@ -92,6 +103,8 @@ static struct verdict judge_up_to_date(const struct cluster *cluster, const stru
         return verdict_of("False", "Refused", failure);
     if (!next->reason && object_at(cluster->report, "notes.service"))
         return verdict_of("False", "ServiceBehind", object_text(cluster->report, "notes.service"));
+    if (!next->reason && settings_note(cluster)[0])
+        return verdict_of("False", "SettingsPending", settings_note(cluster));
     if (!next->reason)
         return verdict_of("True", "UpToDate", "all pods run as the spec says");
     sentence_append(verdict.message, object_text(cluster->report, "notes.order"));

@@ -111,37 +111,50 @@ void configure_accounts(const char *cluster, const struct pod_server *server, co
     text_free(&sql);
 }
 
-static const char application_postgresql[] =
+static const char session_postgresql[] =
     "SET client_encoding = 'UTF8';\nSET log_statement = none;\nSET log_min_duration_statement = -1;\n"
     "SET log_min_duration_sample = -1;\nSET log_min_error_statement = panic;\n"
     "SET pg_stat_statements.track_utility = off;\nSET password_encryption = 'scram-sha-256';\n"
-    "SET statement_timeout = 0;\n"
-    "SELECT format('CREATE ROLE %I LOGIN', ?2) WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = ?2) "
-    "\\gexec\n"
-    "ALTER ROLE ^2 PASSWORD ?3;\n"
-    "SELECT format('CREATE DATABASE %I OWNER %I', ?1, ?2) WHERE NOT EXISTS (SELECT FROM pg_database WHERE "
-    "datname = ?1) \\gexec\n"
-    "GRANT ALL ON DATABASE ^1 TO ^2;\n";
+    "SET statement_timeout = 0;\n";
+
+static const char *const application_postgresql[] = {
+    [CONFIGURE_FIND] = "SELECT count(*) FROM pg_roles WHERE rolname = ?2;\n",
+    [CONFIGURE_PASSWORD] = "ALTER ROLE ^2 PASSWORD ?3;\n",
+    [CONFIGURE_SET_UP] = "SELECT format('CREATE ROLE %I LOGIN', ?2) WHERE NOT EXISTS (SELECT FROM pg_roles "
+                         "WHERE rolname = ?2) "
+                         "\\gexec\n"
+                         "ALTER ROLE ^2 PASSWORD ?3;\n"
+                         "SELECT format('CREATE DATABASE %I OWNER %I', ?1, ?2) WHERE NOT EXISTS (SELECT FROM "
+                         "pg_database WHERE "
+                         "datname = ?1) \\gexec\n"
+                         "GRANT ALL ON DATABASE ^1 TO ^2;\n",
+};
 
 /* No global privilege, so read_only holds for it. */
-static const char application_mysql[] = MYSQL_SESSION "SET SESSION lock_wait_timeout = 5;\n"
-                                                      "CREATE DATABASE IF NOT EXISTS ^1;\n"
-                                                      "CREATE USER IF NOT EXISTS ?2@'%' IDENTIFIED BY ?3;\n"
-                                                      "GRANT ALL ON ~1.* TO ?2@'%';\n"
-                                                      "ALTER USER ?2@'%' IDENTIFIED BY ?3;\n";
+static const char *const application_mysql[] = {
+    [CONFIGURE_FIND] = "SELECT COUNT(*) FROM mysql.user WHERE User = ?2 AND Host = '%';\n",
+    [CONFIGURE_PASSWORD] = "ALTER USER ?2@'%' IDENTIFIED BY ?3;\n",
+    [CONFIGURE_SET_UP] = "CREATE DATABASE IF NOT EXISTS ^1;\n"
+                         "CREATE USER IF NOT EXISTS ?2@'%' IDENTIFIED BY ?3;\n"
+                         "GRANT ALL ON ~1.* TO ?2@'%';\n",
+};
 
 /* MariaDB's root can write on a closed server. A fence that comes after this test kills the session. */
 static const char only_if_open[] =
     "EXECUTE IMMEDIATE IF(@@global.read_only IN ('0', 'OFF'), 'DO 0', "
     "'SIGNAL SQLSTATE ''HY000'' SET MESSAGE_TEXT = ''the server is read-only''');\n";
 
-void configure_application(const json_t *spec, const char *password, struct text *out)
+void configure_application(const json_t *spec, enum configure_step step, const char *password,
+                           struct text *out)
 {
     const struct engine *engine = engine_of(spec);
+    bool postgresql = engine->id == CATALOGUE_POSTGRESQL;
 
     if (engine->id == CATALOGUE_MARIADB)
         text_add(out, "%s", only_if_open);
-    add_sql(out, engine, engine->id == CATALOGUE_POSTGRESQL ? application_postgresql : application_mysql,
+    text_add(out, "%s",
+             postgresql ? session_postgresql : MYSQL_SESSION "SET SESSION lock_wait_timeout = 5;\n");
+    add_sql(out, engine, postgresql ? application_postgresql[step] : application_mysql[step],
             (const char *const[]){object_text(spec, "application.database"),
                                   object_text(spec, "application.user"), password});
 }

@@ -1,6 +1,7 @@
 #include "kube/pod/application.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "common/base/clock.h"
@@ -8,6 +9,7 @@
 #define SETTLE_US MS_TO_US(2000) /* after a failover the clients come first */
 #define RETRY_US MS_TO_US(250)
 #define DOUBLINGS_MAX 7
+#define RECHECK_US MS_TO_US(10000)
 
 const char *application_next(struct application *state, enum application_role role, uint64_t password,
                              uint64_t now_us)
@@ -18,7 +20,7 @@ const char *application_next(struct application *state, enum application_role ro
                                  .role = role,
                                  .password = password,
                                  .due_us = role == state->role || state->pending ? 0 : now_us + SETTLE_US};
-    if (state->done || now_us < state->due_us)
+    if (now_us < state->due_us)
         return NULL;
     if (role == APPLICATION_PRIMARY)
         return "ensure";
@@ -27,9 +29,8 @@ const char *application_next(struct application *state, enum application_role ro
 
 void application_ended(struct application *state, const char *failure, uint64_t now_us)
 {
-    state->done = !failure;
     state->pending = state->pending && failure;
-    state->due_us = now_us + (RETRY_US << MIN(state->failures, DOUBLINGS_MAX));
+    state->due_us = now_us + (failure ? RETRY_US << MIN(state->failures, DOUBLINGS_MAX) : RECHECK_US);
     state->failures = failure ? state->failures + 1 : 0;
     snprintf(state->failure, sizeof state->failure, "%s", failure ?: "");
 }
@@ -40,4 +41,25 @@ const char *application_note(const struct application *state)
     if (state->role == APPLICATION_PRIMARY && state->failures > 1)
         return state->failure;
     return state->pending ? "the application's database and account are not set up yet" : "";
+}
+
+static bool has_any(const char *message, const char *const *parts)
+{
+    while (*parts && !strstr(message, *parts))
+        parts++;
+    return *parts != NULL;
+}
+
+/* psql prints no code for a failed login. */
+enum application_obstacle application_obstacle(const char *message)
+{
+    static const char *const database[] = {"ERROR 1044", "ERROR 1049", "does not exist",
+                                           "permission denied for database", NULL};
+    static const char *const locked[] = {"ERROR 3118", "ERROR 4151", "not permitted to log in", NULL};
+    static const char *const full[] = {"Too many connections", "ERROR 1203", "ERROR 1226", "too many ",
+                                       "connection slots",     NULL};
+
+    if (has_any(message, locked) || has_any(message, full))
+        return APPLICATION_BARRED;
+    return has_any(message, database) ? APPLICATION_DATABASE : APPLICATION_PASSWORD;
 }

@@ -1,6 +1,6 @@
 /* application.h - when a pod looks after the application's account. Pure.
  *
- * The primary does so once each time it opens, and whenever the password changes. A replica only checks, and
+ * The primary does so when it opens, when the password changes, and every 10 s. A replica only checks, and
  * only on a new volume, so that its note is gone before it is ever promoted. */
 #ifndef MHA_KUBE_POD_APPLICATION_H
 #define MHA_KUBE_POD_APPLICATION_H
@@ -15,7 +15,6 @@ enum application_role { APPLICATION_NONE, APPLICATION_REPLICA, APPLICATION_PRIMA
 /* Zeroed at first, but for `pending`. */
 struct application {
     bool pending; /* it has never logged in to this volume's server */
-    bool done;    /* ... in this role, with this password */
     enum application_role role;
     uint64_t password, due_us;
     unsigned failures;
@@ -29,5 +28,14 @@ const char *application_next(struct application *state, enum application_role ro
 /* `failure` NULL: it succeeded. */
 void application_ended(struct application *state, const char *failure, uint64_t now_us);
 const char *application_note(const struct application *state);
+
+enum application_obstacle {
+    APPLICATION_PASSWORD, /* or a missing account, or a message that we do not know */
+    APPLICATION_DATABASE, /* it is missing, or the account may not use it */
+    APPLICATION_BARRED,   /* the account is locked, or no connection is free */
+};
+
+/* From the client's message about a failed login. */
+enum application_obstacle application_obstacle(const char *message);
 
 #endif

@@ -329,3 +329,29 @@ void configure_server(const struct kube_pod *pod, const struct pod_server *serve
         configure_option("password", server->passwords.agent, out);
     }
 }
+
+/* The script marks them with a plus sign. Lowering them stops writes, so the user chooses the moment. */
+void configure_kept_limits(const struct kube_pod *pod, const char *overrides, bool primary, struct text *out)
+{
+    char limits[256] = "", name[32], value[16];
+
+    for (const char *line = overrides; *line; line += strspn(line, "\n")) {
+        if (sscanf(line, "max_%31[a-z_] = '+%15[0-9]", name, value) == 2)
+            text_append(limits, sizeof limits, "max_%s = %s, ", name, value);
+        line += strcspn(line, "\n");
+    }
+    if (!limits[0])
+        return;
+    text_add(out, "%s still runs with %swhich is more than the spec says. ", pod->name, limits);
+    if (primary)
+        text_add(
+            out,
+            "Lowering that stops writes while the primary restarts: run `kubectl mha4rdb pause %s -n %s`, "
+            "then `kubectl -n %s exec %s -c database -- sh -c 'touch " POD_SERVER_DATA
+            "/lower-limits.signal && " POD_SELF " server stop'`, "
+            "and once it accepts writes again, `kubectl mha4rdb resume %s -n %s`",
+            pod->cluster, pod->namespace, pod->namespace, pod->name, pod->cluster, pod->namespace);
+    else
+        text_add(out, "Once the primary has the lower limits, run `kubectl -n %s delete pod %s`",
+                 pod->namespace, pod->name);
+}

@@ -28,6 +28,9 @@ void configure_member(const struct kube_pod *pod, bool is_member, struct text *o
 /* my.cnf or postgresql.conf: the sample, our paths, and spec.settings. */
 void configure_server(const struct kube_pod *pod, const struct pod_server *server, const char *sample,
                       struct text *out);
+/* KUBE_NOTE_SETTINGS: the limits that postgresql-before-start has kept above the spec's, and how to lower them.
+ * `overrides` is the text of postgresql.auto.conf. */
+void configure_kept_limits(const struct kube_pod *pod, const char *overrides, bool primary, struct text *out);
 /* A line of a MySQL option file. */
 void configure_option(const char *name, const char *value, struct text *out);
 extern const char configure_gate[], configure_hba[];
@@ -38,7 +41,15 @@ extern const char configure_gate[], configure_hba[];
  * MariaDB server without grant tables, which may have another cluster's. PostgreSQL's always replace. */
 void configure_accounts(const char *cluster, const struct pod_server *server, const char *sample,
                         bool replace, struct text *out);
-/* The application's database and account, for the server's client. It fails on a closed server. */
-void configure_application(const json_t *spec, const char *password, struct text *out);
+
+enum configure_step {
+    CONFIGURE_FIND,     /* prints 1 if the account exists, or else 0 */
+    CONFIGURE_PASSWORD, /* changes nothing else */
+    CONFIGURE_SET_UP, /* creates the database and the account if they are missing, and grants the privileges */
+};
+
+/* SQL about the application's account, for the server's client. What writes fails on a closed server. */
+void configure_application(const json_t *spec, enum configure_step step, const char *password,
+                           struct text *out);
 
 #endif

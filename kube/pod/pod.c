@@ -20,6 +20,7 @@
 #include "common/status/watch.h"
 #include "kube/api/object.h"
 #include "kube/pod/application.h"
+#include "kube/pod/configure.h"
 #include "kube/pod/output.h"
 #include "kube/pod/volume.h"
 
@@ -241,6 +242,17 @@ static void write_start_note(const struct pod *pod, bool server_is_up)
     kube_note_write(KUBE_NOTE_START, text);
 }
 
+static void write_settings_note(const struct pod *pod, bool primary)
+{
+    char overrides[65536];
+    struct text note = {0};
+
+    note_read(POD_SERVER_DATA "/postgresql.auto.conf", overrides, sizeof overrides);
+    configure_kept_limits(&pod->self, overrides, primary, &note);
+    kube_note_write(KUBE_NOTE_SETTINGS, note.data ?: "");
+    text_free(&note);
+}
+
 static void tend_application(struct pod *pod, const struct status_view *view)
 {
     enum application_role role = !status_view_not_primary(view)   ? APPLICATION_PRIMARY
@@ -261,6 +273,8 @@ static void keep_running(struct pod *pod)
     if (pod->watch)
         status_watch_view(pod->watch, &view);
     write_start_note(pod, !status_view_not_up(&view));
+    if (object_is(pod->self.spec, "engine", "postgresql"))
+        write_settings_note(pod, !status_view_not_primary(&view));
     tend_application(pod, &view);
     start(pod, MEMBER, ARGV(pod->self.arbiter ? "mha4rdb-arbiter" : "mha4rdb-agent"));
     if (pod->self.arbiter || (!pod->watch && access(KUBE_OBSERVE_SOCKET, F_OK) != 0))

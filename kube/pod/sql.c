@@ -10,6 +10,7 @@
 #include "common/base/program.h"
 #include "db/password.h"
 #include "kube/api/object.h"
+#include "kube/pod/application.h"
 #include "kube/pod/configure.h"
 #include "kube/pod/output.h"
 #include "kube/pod/server.h"
@@ -88,21 +89,45 @@ static enum error_code try_login(const json_t *spec, const char *password, struc
     return code == ERR_OK ? code : error_prefix(err, "the application cannot log in");
 }
 
-static enum error_code ensure(const json_t *spec, const char *password, struct error *err)
+/* `missing` is for CONFIGURE_FIND, and otherwise NULL. */
+static enum error_code run_step(const json_t *spec, enum configure_step step, const char *password,
+                                bool *missing, struct error *err)
 {
     struct text sql = {0};
+    struct pod_job job = {0};
     enum error_code code;
 
-    configure_application(spec, password, &sql);
+    configure_application(spec, step, password, &sql);
+    job.input = sql.data;
     code = sql.failed ? error_set(err, ERR_NO_MEMORY, "out of memory")
-                      : run_client(&(struct pod_job){.input = sql.data},
+                      : run_client(&job,
                                    engine_of(spec)->id == CATALOGUE_POSTGRESQL
-                                       ? ARGV(POD_SELF, "sql", "-q", "-v", "ON_ERROR_STOP=1", "postgres")
+                                       ? ARGV(POD_SELF, "sql", "-qAt", "-v", "ON_ERROR_STOP=1", "postgres")
                                        : ARGV(POD_SELF, "sql", "--binary-mode"),
                                    err);
     text_free(&sql);
-    return code == ERR_OK ? try_login(spec, password, err)
-                          : error_prefix(err, "cannot set up the application's database and account");
+    if (missing)
+        *missing = strcmp(job.output.last, "0") == 0;
+    return code == ERR_OK ? code : error_prefix(err, "cannot set up the application's database and account");
+}
+
+/* `err` says why the login failed. A lock, a revoked privilege or a dropped database is somebody's decision, so
+ * it is only reported. */
+static enum error_code repair(const json_t *spec, const char *password, struct error *err)
+{
+    bool missing;
+
+    if (application_obstacle(err->text) == APPLICATION_PASSWORD) {
+        if (run_step(spec, CONFIGURE_FIND, password, &missing, err) != ERR_OK ||
+            run_step(spec, missing ? CONFIGURE_SET_UP : CONFIGURE_PASSWORD, password, NULL, err) != ERR_OK)
+            return err->code;
+        if (try_login(spec, password, err) == ERR_OK)
+            return ERR_OK;
+    }
+    /* The first set-up was interrupted, or a restored account is to have another database. */
+    if (application_obstacle(err->text) != APPLICATION_BARRED && access(POD_APPLICATION_PENDING, F_OK) == 0)
+        return run_step(spec, CONFIGURE_SET_UP, password, NULL, err) ?: try_login(spec, password, err);
+    return err->code;
 }
 
 int application_main(int argc, char **argv)
@@ -117,7 +142,7 @@ int application_main(int argc, char **argv)
     alarm(APPLICATION_TIMEOUT_S);
     if (password_read(KUBE_APPLICATION_PASSWORD, password, sizeof password, &err) == ERR_OK &&
         (try_login(pod.spec, password, &err) == ERR_OK ||
-         (may_write && ensure(pod.spec, password, &err) == ERR_OK)))
+         (may_write && repair(pod.spec, password, &err) == ERR_OK)))
         return 0;
     fprintf(stderr, "%s\n", err.text);
     return PROGRAM_EXIT_FATAL;

@@ -1,10 +1,12 @@
 """Process 1 of a pod: users' text, the application's account, and volumes that do not suit the image."""
 
 import os
+import re
+import shutil
 
 import pytest
 
-from kubebed import BedError, wait_for
+from kubebed import REPOSITORY, BedError, wait_for
 from kubebed.database import Database
 
 pytestmark = pytest.mark.full
@@ -15,6 +17,59 @@ PATIENT = {"raftConfig": {"electionTimeout": "4s"}, "resources": {"requests": {"
 
 def as_superuser(db, pod, statement):
     return db.exec(pod, PROGRAM, "sql", "-Atc" if db.engine == "postgresql" else "-Nre", statement).strip()
+
+
+def lower_a_limit(db):
+    """By the commands that the condition gives."""
+    def obey(saying):
+        message = db.wait_condition("UpToDate", "False", saying, 300)["message"]
+        assert "max_connections = 77" in message
+        for command in re.findall("`(.*?)`", message):
+            if "resume" in command:
+                db.wait_sql("DELETE FROM writes WHERE k = -1")
+            db.kube.run("sh", "-c", "PATH=$0/client:$PATH; " + command, REPOSITORY)
+
+    db.change(settings={"max_connections": 60})
+    obey("lower-limits.signal")
+    for pod in db.replicas():
+        obey("delete pod " + pod)
+    db.verify()
+    assert {db.setting("max_connections", db.address(pod)) for pod in db.pods()} == {"60"}
+
+
+def load_time_zones(db):
+    """As docs/kubernetes.md says. Our images have no zoneinfo."""
+    primary, tool = db.primary(), "mysql_tzinfo_to_sql" if db.engine == "mysql" else "mariadb-tzinfo-to-sql"
+    shutil.copytree("/usr/share/zoneinfo/Indian", db.path(primary, "/tmp/zoneinfo/Indian"))
+    db.exec(primary, "sh", "-c", "%s /tmp/zoneinfo | %s sql mysql" % (tool, PROGRAM))
+    db.verify()
+    for pod in db.pods():
+        assert db.sql("SELECT HOUR(CONVERT_TZ('2020-01-01', '+00:00', 'Indian/Maldives'))", db.address(pod)) == [(5,)]
+
+
+def meddle_with_the_account(db):
+    primary, postgresql = db.primary(), db.engine == "postgresql"
+
+    def dba(on_mysql, on_postgresql=None):
+        as_superuser(db, primary, (on_postgresql or on_mysql).replace("`", '"') if postgresql else on_mysql)
+
+    new_password = "ALTER USER `Web-user` IDENTIFIED BY 'other'", "ALTER ROLE `Web-user` PASSWORD 'other'"
+    dba(r"REVOKE CREATE TEMPORARY TABLES ON `my\_Shop-1`.* FROM `Web-user`", "REVOKE TEMPORARY ON DATABASE `my_Shop-1` FROM `Web-user`, PUBLIC")
+    dba(*new_password)
+    db.wait_sql("SELECT 1")
+    with pytest.raises(Exception, match="denied"):
+        db.sql("CREATE TEMPORARY TABLE scratch (k INT)")
+
+    dba("ALTER USER `Web-user` ACCOUNT LOCK", "ALTER ROLE `Web-user` NOLOGIN")
+    db.wait_condition("Ready", "False", "not permitted to log in" if postgresql else "is locked", 60)
+    dba("DROP DATABASE `my_Shop-1`")
+    dba(*new_password)
+    dba("ALTER USER `Web-user` ACCOUNT UNLOCK", "ALTER ROLE `Web-user` LOGIN")
+    db.wait_condition("Ready", "False", "does not exist" if postgresql else "Unknown database", 60)
+
+    dba("DROP USER `Web-user`")
+    db.wait_sql("CREATE TEMPORARY TABLE scratch (k INT)")
+    db.wait_healthy()
 
 
 def test_odd_text_and_a_new_password(space, engine):
@@ -28,6 +83,10 @@ def test_odd_text_and_a_new_password(space, engine):
         db.sql("INSERT INTO writes VALUES (-1)", db.address(replica))
     db.mhactl("rebuild", "--node", replica, "--watch")
     db.verify()
+    if engine == "postgresql":
+        lower_a_limit(db)
+    else:
+        load_time_zones(db)
     db.delete_pods(old := db.primary())
     db.primary(but=old)
     db.verify()
@@ -43,7 +102,9 @@ def test_odd_text_and_a_new_password(space, engine):
     with pytest.raises(BedError, match="read.only"):
         db.exec(old, PROGRAM, "application", "ensure")
     change_password(db.primary())
-    Database(space, engine).wait_sql("SELECT 1", db.address(old))
+    db = Database(space, engine)
+    db.wait_sql("SELECT 1", db.address(old))
+    meddle_with_the_account(db)
     assert not any("#e;?2" in space.log(pod) for pod in db.pods())
 
 

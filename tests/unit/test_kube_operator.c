@@ -244,6 +244,9 @@ static void test_update_takes_the_primary_last(void)
     start_pod(0);
     EXPECT("");
     CU_ASSERT(says("UpToDate", "UpToDate", "") && object_is(plan, "programsImage", "mha4rdb:1"));
+    set(reports, "shop-0.notes.settings", "'of a replica'");
+    EXPECT("");
+    CU_ASSERT(says("UpToDate", "SettingsPending", "of a replica"));
 }
 
 static void test_image_that_does_not_start(void)

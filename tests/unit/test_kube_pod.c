@@ -200,8 +200,15 @@ static void test_accounts(void)
                                                          : "TO 'mha4rdb_shop-6'@'%'");
     }
     begin("mysql");
-    configure_application(pod.spec, "it's", &out);
-    HAS(out.data, "GRANT ALL ON `my\\_db`.* TO 'app'@'%';\nALTER USER 'app'@'%' IDENTIFIED BY 'it''s';");
+    configure_application(pod.spec, CONFIGURE_SET_UP, "it's", &out);
+    HAS(out.data, "IDENTIFIED BY 'it''s';\nGRANT ALL ON `my\\_db`.* TO 'app'@'%';");
+    for (const struct engine *engine = engines; engine->name; engine++) {
+        begin(engine->name);
+        configure_application(pod.spec, CONFIGURE_PASSWORD, "it's", &out);
+        HAS(out.data, "'it''s';");
+        LACKS(out.data, "GRANT");
+        LACKS(out.data, "CREATE");
+    }
 }
 
 static unsigned version_of(const char *engine, const char *printed)
@@ -254,7 +261,9 @@ static void test_application(void)
     CU_ASSERT_STRING_EQUAL(application_note(&state), "");
     CU_ASSERT_STRING_EQUAL(application_next(&state, APPLICATION_PRIMARY, 2, 4 * SECOND), "ensure");
     application_ended(&state, NULL, 4 * SECOND);
-    CU_ASSERT_PTR_NULL(application_next(&state, APPLICATION_PRIMARY, 2, 99 * SECOND));
+    CU_ASSERT_PTR_NULL(application_next(&state, APPLICATION_PRIMARY, 2, 13 * SECOND));
+    CU_ASSERT_PTR_NOT_NULL(application_next(&state, APPLICATION_PRIMARY, 2, 14 * SECOND));
+    application_ended(&state, NULL, 99 * SECOND);
     /* a new password, which the server refuses */
     for (unsigned now = 100; now < 102; now++) {
         CU_ASSERT_STRING_EQUAL(application_next(&state, APPLICATION_PRIMARY, 3, now * SECOND), "ensure");
@@ -262,6 +271,31 @@ static void test_application(void)
         CU_ASSERT_PTR_NULL(application_next(&state, APPLICATION_PRIMARY, 3, now * SECOND));
     }
     CU_ASSERT_STRING_EQUAL(application_note(&state), "too short");
+}
+
+static void test_refused_logins(void)
+{
+    CU_ASSERT_EQUAL(application_obstacle("ERROR 1045 (28000): Access denied"), APPLICATION_PASSWORD);
+    CU_ASSERT_EQUAL(application_obstacle("Passwort-Authentifizierung fehlgeschlagen"), APPLICATION_PASSWORD);
+    CU_ASSERT_EQUAL(application_obstacle("ERROR 1049 (42000): Unknown database 'a'"), APPLICATION_DATABASE);
+    CU_ASSERT_EQUAL(application_obstacle("permission denied for database \"a\""), APPLICATION_DATABASE);
+    CU_ASSERT_EQUAL(application_obstacle("ERROR 1040 (HY000): Too many connections"), APPLICATION_BARRED);
+    CU_ASSERT_EQUAL(application_obstacle("role \"a\" is not permitted to log in"), APPLICATION_BARRED);
+}
+
+static void test_limits_that_were_kept(void)
+{
+    const char *kept = "max_connections = '+100'\nmax_wal_size = '2GB'\nmax_wal_senders = '+12'";
+
+    begin("postgresql");
+    configure_kept_limits(&pod, "max_connections = '100'\n\n# max_wal_senders = '+12'\n", true, &out);
+    CU_ASSERT(!out.data || !out.data[0]);
+    configure_kept_limits(&pod, kept, false, &out);
+    HAS(out.data, "shop-0 still runs with max_connections = 100, max_wal_senders = 12");
+    HAS(out.data, "`kubectl -n web delete pod shop-0`");
+    LACKS(out.data, "lower-limits.signal");
+    configure_kept_limits(&pod, kept, true, &out);
+    HAS(out.data, "lower-limits.signal");
 }
 
 int main(void)
@@ -279,6 +313,8 @@ int main(void)
     CU_add_test(suite, "versions", test_versions);
     CU_add_test(suite, "why a program failed", test_causes);
     CU_add_test(suite, "when the application's account is set up", test_application);
+    CU_add_test(suite, "why the application cannot log in", test_refused_logins);
+    CU_add_test(suite, "limits that PostgreSQL has kept", test_limits_that_were_kept);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     unsigned failures = CU_get_number_of_failures();
