@@ -28,9 +28,10 @@
 #define INPUT_US MS_TO_US(1000)
 #define STEADY_US MS_TO_US(3000) /* a program that has run for so long has started well */
 #define DOUBLINGS_MAX 5
+#define ARCHIVING_US MS_TO_US(4000) /* as long as the backup service waits for its last round */
 #define FAREWELL_US MS_TO_US(500)
 
-enum stage { LOCKING, PREPARING, RUNNING, HANDING_OVER, STOPPING_SERVER, LEAVING };
+enum stage { LOCKING, PREPARING, RUNNING, ARCHIVING, HANDING_OVER, STOPPING_SERVER, LEAVING };
 enum { REPORTER, PREPARE, MEMBER, GATE, BACKUP, APPLICATION, SERVER_STOP, PROCESSES };
 
 struct process {
@@ -67,10 +68,10 @@ static void terminate(const struct pod *pod, unsigned which)
 
 static void stop(struct pod *pod)
 {
-    if (pod->stage >= HANDING_OVER)
+    if (pod->stage >= ARCHIVING)
         return;
-    pod->stage = HANDING_OVER;
-    terminate(pod, MEMBER);
+    pod->stage = ARCHIVING;
+    pod->leave_us = pod->now_us + ARCHIVING_US;
     terminate(pod, PREPARE);
     terminate(pod, APPLICATION);
     terminate(pod, BACKUP);
@@ -142,7 +143,7 @@ static void ended(struct pod *pod, unsigned which)
 
     if (pod_job_finish(&process->job, &process->end) == ERR_OK)
         error_set(&process->end, ERR_OK, "%s has ended", job->name);
-    if (pod->stage >= HANDING_OVER && which != REPORTER)
+    if (pod->stage >= ARCHIVING && which != REPORTER)
         return;
     if (which == PREPARE) {
         prepared(pod, process);
@@ -290,6 +291,11 @@ static void keep_running(struct pod *pod)
  * at the end dies with this process. */
 static void wind_down(struct pod *pod)
 {
+    if (pod->stage == ARCHIVING &&
+        (!runs(pod, BACKUP) || !runs(pod, MEMBER) || pod->now_us >= pod->leave_us)) {
+        pod->stage = HANDING_OVER;
+        terminate(pod, MEMBER);
+    }
     if (pod->stage == HANDING_OVER && !runs(pod, MEMBER)) {
         pod->stage = STOPPING_SERVER;
         status_watch_free(pod->watch);

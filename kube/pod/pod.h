@@ -15,8 +15,8 @@
 #define POD_TERMINATION_LOG "/dev/termination-log"
 
 /* Locks the volume, runs `prepare`, and keeps the reporter, the agent or arbiter, the gate and the backup
- * service running. They all get the environment of engine_set_environment. On SIGTERM the agent hands over,
- * then the server stops, and the reporter goes last. */
+ * service running. They all get the environment of engine_set_environment. On SIGTERM the backup service
+ * archives once more while the pod still serves. Then the agent hands over, the server stops, and the reporter goes last. */
 int pod_main(int argc, char **argv);
 /* Checks the image and the volume, writes the configuration, and initialises or restores an empty volume. */
 int prepare_main(int argc, char **argv);

@@ -64,8 +64,8 @@ static enum error_code write_server_files(const struct kube_pod *pod, const stru
         return err->code;
     configure_server(pod, server, sample, &text);
     if (server->engine->id != CATALOGUE_POSTGRESQL)
-        return volume_write_text(POD_MYSQL_OPTIONS, &text, err);
-    return volume_write_text(KUBE_ETC "/postgresql.conf", &text, err)
+        return volume_update(POD_MYSQL_OPTIONS, &text, NULL, err);
+    return volume_update(KUBE_ETC "/postgresql.conf", &text, NULL, err)
                ?: volume_write(KUBE_ETC "/pg_hba.conf", configure_hba, err)
                ?: volume_write(KUBE_ETC "/pg_ident.conf", "", err);
 }

@@ -22,11 +22,17 @@ enum error_code volume_write(const char *path, const char *text, struct error *e
                                   : error_set(err, ERR_IO, "cannot write %s: %s", path, strerror(errno));
 }
 
-enum error_code volume_write_text(const char *path, struct text *text, struct error *err)
+enum error_code volume_update(const char *path, struct text *text, bool *changed, struct error *err)
 {
-    enum error_code code =
-        text->failed ? error_set(err, ERR_NO_MEMORY, "out of memory") : volume_write(path, text->data, err);
+    enum error_code code = text->failed ? error_set(err, ERR_NO_MEMORY, "out of memory") : ERR_OK;
+    char old[8192];
 
+    note_read(path, old, sizeof old);
+    if (code == ERR_OK && strcmp(old, text->data) != 0) {
+        code = volume_write(path, text->data, err);
+        if (changed)
+            *changed = true;
+    }
     text_free(text);
     return code;
 }
@@ -72,17 +78,9 @@ enum error_code volume_configure_member(const struct kube_pod *pod, bool *change
 {
     const char *path = pod->arbiter ? KUBE_ETC "/arbiter.conf" : KUBE_ETC "/agent.conf";
     struct text text = {0};
-    char old[8192];
 
     configure_member(pod, volume_is_member(pod), &text);
-    note_read(path, old, sizeof old);
-    if (!text.failed && strcmp(old, text.data) == 0) {
-        text_free(&text);
-        return ERR_OK;
-    }
-    if (changed)
-        *changed = true;
-    return volume_write_text(path, &text, err);
+    return volume_update(path, &text, changed, err);
 }
 
 /* The folder's other files describe the database, or hold transactions that were set aside. */

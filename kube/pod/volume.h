@@ -6,8 +6,8 @@
 
 /* Replaces the file whole, with mode 0600. */
 enum error_code volume_write(const char *path, const char *text, struct error *err);
-/* The same, and frees `text`. */
-enum error_code volume_write_text(const char *path, struct text *text, struct error *err);
+/* The same, unless it is up to date. Frees `text`. `changed` may be NULL. */
+enum error_code volume_update(const char *path, struct text *text, bool *changed, struct error *err);
 enum error_code volume_read_sample(const char *name, char *out, size_t size, struct error *err);
 /* Logs why the container ends, and leaves that for the operator. Returns the exit status. */
 int volume_report_fatal(const char *text);
