@@ -13,6 +13,8 @@
 #define SILENT_S 15
 #define REATTACH_US SECONDS(3)
 #define STAND_IN_US SECONDS(600) /* the host whose turn it is has not begun */
+#define SETTLE_US SECONDS(1)     /* until the agent knows that a commit is settled */
+#define STOP_US SECONDS(4)
 #define LAG_MAX_MS 60000u
 #define CLOCK_SKEW_US SECONDS(60)
 #define SURVEYS_PER_COUNT 12 /* a count takes one request for every thousand pieces */
@@ -387,6 +389,8 @@ bool next_is_due(const struct next *next, const struct status_view *view, enum j
 
     if (state->running)
         return false;
+    if (next->stop_us)
+        return job == JOB_ARCHIVE && next->epoch && (state->prompted || now_us >= next->stop_us + SETTLE_US);
     if (job == JOB_SURVEY)
         return state->prompted || (is_time(state, now_us, next_survey_period_us(next->settings)) &&
                                    may_retry(state, now_us, SECONDS(1), MIN(3 * interval_us, SECONDS(30))));
@@ -429,6 +433,27 @@ void next_ended(struct next *next, enum job job, const char *error, uint64_t now
         return;
     state->failures = error[0] ? state->failures + 1 : 0;
     snprintf(state->error, sizeof state->error, "%s", error);
+}
+
+bool next_covers_stop(const struct next *next, const struct status_view *view, uint64_t archived_us)
+{
+    return archived_us + view->now_us >= view->wall_us + next->stop_us + SETTLE_US;
+}
+
+bool next_delays_stop(const struct next *next, const struct status_view *view, uint64_t archived_us)
+{
+    const struct job_state *state = &next->jobs[JOB_ARCHIVE];
+    const Mha__NodeStatus *primary;
+
+    if (view->now_us >= next->stop_us + STOP_US || !status_view_self(view) || !status_view_is_fresh(view))
+        return false;
+    if (next->epoch)
+        return !next_covers_stop(next, view, archived_us) &&
+               (state->running || !state->failures || state->began_us < next->stop_us + SETTLE_US);
+    /* Our agent stops next. If the primary is stopping too, its last round needs that agent's vote. */
+    primary = status_primary(view->status);
+    return primary && !primary->self && has_service(primary) && primary->backup->archiving &&
+           !next_covers_stop(next, view, primary->backup->archived_us);
 }
 
 const char *next_archive_error(const struct next *next)

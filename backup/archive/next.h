@@ -48,6 +48,7 @@ struct next {
     uint64_t copy_at_us;  /* the caller's: the last scheduled time, wall clock */
     uint64_t overdue_us;  /* the caller's: the one before that */
     bool copying_by_hand; /* the caller's: on this host */
+    uint64_t stop_us;     /* the caller's: when the service was told to stop; 0: it was not */
 };
 
 /* Call before next_is_due. */
@@ -57,6 +58,10 @@ void next_began(struct next *next, enum job job, uint64_t now_us);
 /* `error` is "" after success, and NULL if the job was cancelled. */
 void next_ended(struct next *next, enum job job, const char *error, uint64_t now_us);
 void next_surveyed(struct next *next, const struct survey *survey);
+/* After stop_us: whether a round that reports `archived_us` has all that was acknowledged before the stop. */
+bool next_covers_stop(const struct next *next, const struct status_view *view, uint64_t archived_us);
+/* After stop_us: whether to wait for such a round, which is for 4 s at most. `archived_us` is this host's. */
+bool next_delays_stop(const struct next *next, const struct status_view *view, uint64_t archived_us);
 /* For BackupState; "": none. */
 const char *next_archive_error(const struct next *next);
 

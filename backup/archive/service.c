@@ -38,7 +38,7 @@ struct service {
     uint64_t looked_us;
     unsigned broken_line;
     bool recount; /* in the next survey */
-    bool stopping;
+    bool leaving; /* the wait for the last round is over */
 };
 
 /* ---- in the workers ---- */
@@ -224,15 +224,23 @@ static void look_at_host(struct service *service, const struct status_view *view
         next_last_scheduled_us(&settings->copy_at, MAX(service->next.copy_at_us, 1) - 1);
 }
 
-static void wind_up(struct service *service)
+static void wind_up(struct service *service, const struct status_view *view)
 {
+    const struct next *next = &service->next;
+    uint64_t archived_us = service->archived.archived_us;
     bool running = false;
 
+    if (!service->leaving && !next_delays_stop(next, view, archived_us)) {
+        service->leaving = true;
+        if (next->epoch && !next_covers_stop(next, view, archived_us))
+            log_warning("stopping, although the last writes may not be archived");
+    }
     for (enum job job = 0; job < JOB_COUNT; job++) {
-        worker_cancel(&service->workers[job], "the service is stopping");
+        if (job != JOB_ARCHIVE || service->leaving)
+            worker_cancel(&service->workers[job], "the service is stopping");
         running |= service->workers[job].running;
     }
-    if (!running)
+    if (service->leaving && !running)
         event_base_loopbreak(service->base);
 }
 
@@ -244,14 +252,14 @@ static void on_tick(evutil_socket_t fd, short what, void *context)
     (void)fd;
     (void)what;
     loop_add_after(service->tick, TICK_US);
-    if (service->stopping) {
-        wind_up(service);
-        return;
-    }
     status_watch_view(service->watch, &view);
     if (view.now_us >= service->looked_us + TICK_US)
         look_at_host(service, &view);
     next_observe(&service->next, &view);
+    if (service->next.stop_us)
+        wind_up(service, &view);
+    if (service->leaving)
+        return;
     if (service->broken_line != next_broken_line(&service->next, &view)) {
         service->broken_line = next_broken_line(&service->next, &view);
         worker_cancel(&service->workers[JOB_ARCHIVE], "the line is changing");
@@ -273,9 +281,9 @@ static void on_signal(evutil_socket_t number, short what, void *context)
     (void)what;
     if (number == SIGHUP) {
         service->next.jobs[JOB_SURVEY].prompted = service->recount = true;
-    } else {
+    } else if (!service->next.stop_us) {
         notify_manager("STOPPING=1");
-        service->stopping = true;
+        service->next.stop_us = clock_now_us();
     }
     wake(service);
 }

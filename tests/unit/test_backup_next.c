@@ -111,6 +111,41 @@ static void test_the_primary_archives(void)
     CU_ASSERT_STRING_EQUAL(next_archive_error(&next), "");
 }
 
+static void test_a_stop_has_a_last_round(void)
+{
+    begin(DB1);
+    CU_ASSERT(due(JOB_ARCHIVE, 0) && due(JOB_PRUNE, 0));
+    run(JOB_ARCHIVE, "full");
+    next.stop_us = view.now_us;
+    CU_ASSERT(!due(JOB_ARCHIVE, 0.5) && next_delays_stop(&next, &view, view.wall_us));
+    CU_ASSERT(due(JOB_ARCHIVE, 0.5) && !due(JOB_PRUNE, 0));
+    next_began(&next, JOB_ARCHIVE, view.now_us);
+    CU_ASSERT(next_delays_stop(&next, &view, NOON));
+    next_ended(&next, JOB_ARCHIVE, "full", view.now_us);
+    CU_ASSERT(!next_delays_stop(&next, &view, NOON));
+    run(JOB_ARCHIVE, "");
+    CU_ASSERT(!next_delays_stop(&next, &view, view.wall_us));
+
+    /* With a backlog. */
+    CU_ASSERT(due(JOB_ARCHIVE, 2) && next_delays_stop(&next, &view, NOON));
+    CU_ASSERT(due(JOB_ARCHIVE, 1) && !next_delays_stop(&next, &view, NOON));
+}
+
+static void test_a_replica_waits_for_the_last_round(void)
+{
+    begin(DB2);
+    backups[DB1].archiving = true;
+    next.stop_us = view.now_us;
+    CU_ASSERT(!due(JOB_ARCHIVE, 2) && next_delays_stop(&next, &view, 0));
+    backups[DB1].archived_us = NOON + SECONDS(1);
+    CU_ASSERT(!next_delays_stop(&next, &view, 0));
+    backups[DB1].archived_us = NOON;
+    nodes[DB1].reachable = false;
+    CU_ASSERT(!next_delays_stop(&next, &view, 0));
+    view.status = NULL;
+    CU_ASSERT(!next_delays_stop(&next, &view, 0));
+}
+
 static void test_without_an_agent_only_the_survey_runs(void)
 {
     begin(DB1);
@@ -353,7 +388,8 @@ int main(void)
     unsigned failures;
 
     if (CU_initialize_registry() != CUE_SUCCESS || !(suite = CU_add_suite("backup next", NULL, NULL)) ||
-        !CU_ADD_TEST(suite, test_the_primary_archives) ||
+        !CU_ADD_TEST(suite, test_the_primary_archives) || !CU_ADD_TEST(suite, test_a_stop_has_a_last_round) ||
+        !CU_ADD_TEST(suite, test_a_replica_waits_for_the_last_round) ||
         !CU_ADD_TEST(suite, test_without_an_agent_only_the_survey_runs) ||
         !CU_ADD_TEST(suite, test_the_repository_is_read_seldom) ||
         !CU_ADD_TEST(suite, test_the_first_replica_copies) ||

@@ -255,6 +255,19 @@ def test_repository_full_hung_and_gone(run, make_cluster, kind):
     story.judge(lines=2)
     assert before.items() <= story.rows_of_line(1).items()
 
+    # A stop archives what was acknowledged before it, but does not wait for a repository that hangs.
+    insert(story.primary, -1)
+    host.stop(SERVICE)
+    assert -1 in story.rows_of_line(2)
+    host.start(SERVICE)
+    story.wait_archived()
+    story.disk.freeze()
+    insert(story.primary, -2)
+    host.signal(SERVICE, signal.SIGTERM)
+    story.wait("the service has stopped", lambda: not host.running(SERVICE), 12)
+    story.disk.thaw()
+    assert host.log(SERVICE).count("the last writes may not be archived") == 1
+
 
 @ON_ALL
 def test_now_damage_take_over_and_off(run, make_cluster, kind):
