@@ -41,7 +41,7 @@ enum error_code pod_claim(struct command *command, struct error *err)
     return code;
 }
 
-static bool in_pod(void)
+bool pod_is_here(void)
 {
     return getenv("MHA4RDB_POD") != NULL;
 }
@@ -50,7 +50,7 @@ void pod_complete_environment(void)
 {
     char path[PATH_MAX];
 
-    if (!in_pod())
+    if (!pod_is_here())
         return;
     snprintf(path, sizeof path, PROGRAMS "/bin:" PROGRAMS "/libexec:%s",
              getenv("PATH") ?: PROGRAM_PATH_SERVICES);
@@ -63,7 +63,7 @@ enum error_code pod_check_command(const char *verb, const struct command_options
 {
     const char *why = NULL;
 
-    if (!in_pod())
+    if (!pod_is_here())
         return ERR_OK;
     if (options->take_over)
         why = "run this instead: " PROGRAMS "/bin/mha4rdb-kube backup --take-over";

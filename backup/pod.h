@@ -9,6 +9,9 @@ command_run pod_print_owner;
 /* Creates the repository or takes it over, for the identity that is the argument. */
 command_run pod_claim;
 
+/* Whether this program runs in a pod, where nobody can become root. */
+bool pod_is_here(void);
+
 /* Outside a pod these do nothing. `kubectl exec` brings the image's environment, which lacks our folders. */
 void pod_complete_environment(void);
 /* ERR_REFUSED, with what to do instead. */

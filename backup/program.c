@@ -307,7 +307,7 @@ static int run_verb(struct command *command, const char *path, int first, int ar
         code = verb->run(command, &err);
     if (code == ERR_OK)
         return 0;
-    if (!is_root)
+    if (!is_root && !pod_is_here())
         advise_root(&err);
     fprintf(stderr, "mhactl: %s\n", err.text);
     return code == ERR_INVALID ? PROGRAM_EXIT_USAGE : PROGRAM_EXIT_FATAL;
