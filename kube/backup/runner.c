@@ -15,8 +15,10 @@
 #include "common/base/note.h"
 #include "kube/api/object.h"
 #include "kube/backup/render.h"
+#include "kube/pod/volume.h"
 
 #define RECORD_FILE RUNNER_STATE "/owner"
+#define CA_FILE "ca.crt"
 #define ERROR_PREFIX "mhactl: "
 #define LOOK_MS 1000
 
@@ -55,17 +57,19 @@ static struct file_path file_in(const char *folder, const char *name)
     return path;
 }
 
-/* Takes `text`. */
-static enum error_code update(struct file_path path, struct text *text, struct error *err)
+/* A link, because the service reads backup.conf only once, while rclone opens this file for every call. */
+static enum error_code link_authority(const struct runner *runner, struct error *err)
 {
-    enum error_code code = ERR_OK;
-    char old[4096];
+    struct file_path own = file_in(runner->input, CA_FILE), path = file_in(runner->folder, CA_FILE);
+    struct file_path fresh = file_in(runner->folder, CA_FILE ".new"), old = {0};
+    const char *target = access(own.text, F_OK) == 0 ? own.text : KUBE_PROGRAMS "/ca-certificates.crt";
 
-    note_read(path.text, old, sizeof old);
-    if (text->failed || (strcmp(old, text->data) != 0 && !note_write(path.text, text->data)))
-        code = error_set(err, ERR_IO, "cannot write %s: %s", path.text, strerror(errno));
-    text_free(text);
-    return code;
+    if (readlink(path.text, old.text, sizeof old.text - 1) > 0 && strcmp(old.text, target) == 0)
+        return ERR_OK;
+    unlink(fresh.text);
+    if (symlink(target, fresh.text) != 0 || rename(fresh.text, path.text) != 0)
+        return error_set(err, ERR_IO, "cannot create %s: %s", path.text, strerror(errno));
+    return ERR_OK;
 }
 
 static enum error_code write_remote(const struct runner *runner, struct error *err)
@@ -73,12 +77,14 @@ static enum error_code write_remote(const struct runner *runner, struct error *e
     char key_id[512], key[512];
     struct text text = {0};
 
+    if (link_authority(runner, err) != ERR_OK)
+        return ERR_IO;
     if (!object_at(runner->section, "bucket"))
         return ERR_OK;
     note_read(file_in(runner->input, BUCKET_KEY_ID).text, key_id, sizeof key_id);
     note_read(file_in(runner->input, BUCKET_KEY).text, key, sizeof key);
     if (render_remote(runner->section, key_id, key, &text, err) == ERR_OK)
-        return update(file_in(runner->folder, "rclone.conf"), &text, err);
+        return volume_update(file_in(runner->folder, "rclone.conf").text, &text, NULL, err);
     text_free(&text);
     return ERR_INVALID;
 }
@@ -92,7 +98,6 @@ static enum error_code make_folder(const char *path, struct error *err)
 
 enum error_code runner_configure(const struct runner *runner, const char *more, struct error *err)
 {
-    struct file_path own_ca = file_in(runner->input, "ca.crt");
     struct text conf = {0};
 
     if (make_folder(runner->folder, err) != ERR_OK || make_folder(RUNNER_STATE, err) != ERR_OK)
@@ -100,11 +105,11 @@ enum error_code runner_configure(const struct runner *runner, const char *more, 
     text_add(&conf, "# Written from the resource's spec.\n%s", more);
     conf_set_string(&conf, "repository", runner->repository);
     conf_set_string(&conf, "key_file", runner->key);
-    conf_set_string(&conf, "ca_file",
-                    access(own_ca.text, F_OK) == 0 ? own_ca.text : KUBE_PROGRAMS "/ca-certificates.crt");
+    conf_set_string(&conf, "ca_file", file_in(runner->folder, CA_FILE).text);
     conf_set_string(&conf, "state_dir", RUNNER_STATE);
     conf_set_string(&conf, "clone_dir", RUNNER_STATE);
-    return update(file_in(runner->folder, "backup.conf"), &conf, err) ?: write_remote(runner, err);
+    return volume_update(file_in(runner->folder, "backup.conf").text, &conf, NULL, err)
+               ?: write_remote(runner, err);
 }
 
 struct owner_record runner_read_record(void)
