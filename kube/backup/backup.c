@@ -28,12 +28,11 @@ struct backup {
 
 static enum error_code configure(struct backup *backup, const char *identity, struct error *err)
 {
-    char agent_conf[16384];
     struct text more = {0};
     enum error_code code;
 
-    note_read(KUBE_ETC "/agent.conf", agent_conf, sizeof agent_conf);
-    render_backup_settings(backup->runner.section, agent_conf, &more, &backup->warning);
+    render_backup_settings(backup->runner.section, object_text(backup->pod.spec, "engine"), &more,
+                           &backup->warning);
     if (identity)
         conf_set_string(&more, "identity", identity);
     code = more.failed ? error_set(err, ERR_NO_MEMORY, "out of memory")

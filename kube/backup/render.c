@@ -5,9 +5,11 @@
 #include "common/base/cron.h"
 #include "common/base/edit.h"
 #include "kube/api/object.h"
-#include "kube/contract.h"
+#include "kube/pod/pod.h"
 
 #define BLANKS " \t\r\n"
+#define DONATE KUBE_PROGRAMS "/libexec/mysql-donate"
+#define DONATE_MARIADB "env MYSQL_HOME=" KUBE_ETC " " DONATE " --user=" POD_COPY_USER
 
 void render_repository(const json_t *section, const char *mount, char *out, size_t size)
 {
@@ -51,29 +53,13 @@ enum error_code render_remote(const json_t *section, const char *key_id, const c
     return ERR_OK;
 }
 
-/* mysql-donate passes its options on to mariadb-donate, so it logs in as a rebuild does. */
-static void add_donate(const char *agent_conf, struct text *conf)
-{
-    char rebuild[1024];
-    struct text command = {0};
-    bool logs_in =
-        conf_get(agent_conf, "rebuild.donate", rebuild, sizeof rebuild) && strstr(rebuild, "mariadb-donate");
-
-    text_add(&command, "%s", logs_in ? rebuild : KUBE_PROGRAMS "/libexec/mysql-donate");
-    text_replace(&command, "mariadb-donate", "mysql-donate");
-    conf->failed |= command.failed;
-    if (!command.failed)
-        conf_set_string(conf, "donate", command.data);
-    text_free(&command);
-}
-
-enum error_code render_backup_settings(const json_t *section, const char *agent_conf, struct text *conf,
+enum error_code render_backup_settings(const json_t *section, const char *engine, struct text *conf,
                                        struct error *err)
 {
     struct cron schedule;
 
     text_add(conf, "keep_days = %lld;\n", object_number(section, "keep"));
-    add_donate(agent_conf, conf);
+    conf_set_string(conf, "donate", strcmp(engine, "mariadb") == 0 ? DONATE_MARIADB : DONATE);
     if (cron_parse(object_text(section, "schedule"), &schedule, err) != ERR_OK)
         return error_prefix(err, "copies are made daily at 02:00 UTC, because spec.backup.schedule is wrong");
     conf_set_string(conf, "copy_at", object_text(section, "schedule"));

@@ -16,7 +16,7 @@ void render_repository(const json_t *section, const char *mount, char *out, size
 enum error_code render_remote(const json_t *section, const char *key_id, const char *key, struct text *out,
                               struct error *err);
 /* Adds what only the service needs to backup.conf. ERR_INVALID: the schedule is wrong and was left out. */
-enum error_code render_backup_settings(const json_t *section, const char *agent_conf, struct text *conf,
+enum error_code render_backup_settings(const json_t *section, const char *engine, struct text *conf,
                                        struct error *err);
 
 #endif

@@ -1,14 +1,11 @@
 #include "kube/operator/secrets.h"
 
-#include <poll.h>
 #include <string.h>
 #include <sys/random.h>
-#include <unistd.h>
 
-#include "common/base/child.h"
-#include "common/base/io.h"
 #include "common/base/text.h"
 #include "kube/operator/cluster.h"
+#include "kube/pod/output.h"
 
 #define KEY_BYTES 32
 #define PASSWORD_BYTES 16 /* MySQL takes 32 characters for replication */
@@ -27,25 +24,12 @@ static json_t *make_random(size_t size)
 
 static json_t *make_age_identity(void)
 {
-    static const char *const argv[] = {KUBE_PROGRAMS "/bin/age-keygen", NULL};
-    struct child_order order = {.argv = argv,
-                                .in = -1,
-                                .out = io_memory_file("key", ""),
-                                .err = io_memory_file("remarks", ""),
-                                .third = -1};
-    char text[512] = "";
-    struct child child;
-    struct error err;
-    bool made = false;
+    struct pod_job job = {.output.quiet = true};
 
-    if (order.out >= 0 && child_start(&child, &order, &err) == ERR_OK) {
-        poll(&(struct pollfd){.fd = child.pidfd, .events = POLLIN}, 1, 30000);
-        made = child_exit_status(&child) == 0 && pread(order.out, text, sizeof text - 1, 0) > 0;
-        child_discard(&child);
-    }
-    io_close(&order.out);
-    io_close(&order.err);
-    return made ? json_string(text) : NULL;
+    if (pod_job_run(&job, ARGV(KUBE_PROGRAMS "/bin/age-keygen"), NULL) != ERR_OK ||
+        !strstr(job.output.last, "AGE-SECRET-KEY-"))
+        return NULL;
+    return json_sprintf("%s\n", job.output.last);
 }
 
 static json_t *generate(const char *key)

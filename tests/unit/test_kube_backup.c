@@ -108,10 +108,9 @@ static void test_a_wrong_schedule_leaves_the_rest(void)
     struct text text = {0};
     struct error err;
 
-    CU_ASSERT(
-        render_backup_settings(section, "rebuild = { donate = \"/x/mariadb-donate -u a\"; };", &text, &err) &&
-        strstr(err.text, "\"25\""));
-    CU_ASSERT_STRING_EQUAL(text.data, "keep_days = 7;\ndonate = \"/x/mysql-donate -u a\";\n");
+    CU_ASSERT(render_backup_settings(section, "mariadb", &text, &err) && strstr(err.text, "\"25\""));
+    CU_ASSERT_STRING_EQUAL(text.data, "keep_days = 7;\ndonate = \"env MYSQL_HOME=/etc/mha4rdb "
+                                      "/mha4rdb/libexec/mysql-donate --user=mha4rdb-copy\";\n");
     text_free(&text);
     json_decref(section);
 }
