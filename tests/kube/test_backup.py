@@ -103,6 +103,9 @@ def test_a_new_cluster_is_restored_to_a_moment(space, engine):
     for command, advice in (("backup off", "spec.backup"), ("restore --to latest --over --yes", "spec.restore")):
         refused = db.mhactl(*command.split(), check=False)
         assert refused.returncode and advice in refused.stderr
+    db.path("shop-0", "/tmp/locked").mkdir(0)
+    denied = db.mhactl("backup", "verify", "--into", "/tmp/locked/trial", check=False).stderr
+    assert "Permission denied" in denied and "as root" not in denied
     delete(db)
 
     db = space.database(engine, "store", replicas=2, backup=CLAIM, restore={"cluster": "shop", "to": target, **CLAIM})
@@ -114,6 +117,12 @@ def test_a_new_cluster_is_restored_to_a_moment(space, engine):
     assert backed_up(db) == 1
     assert [db.keys(db.address(pod)) for pod in db.pods()] == [{1, 2, 4}] * 2
     assert owners(folder) == owners(folder, "store") == 1
+
+    add(db, 5)  # just after a round, so only the last one can archive it
+    delete(db)
+    db = space.database(engine, "last", replicas=1, restore={"cluster": "store", **CLAIM})
+    db.wait_healthy()
+    assert db.keys() == {1, 2, 4, 5}
 
 
 def test_only_a_successor_continues_the_backups(space):
@@ -162,9 +171,12 @@ def test_what_an_abandoned_first_start_leaves_on_the_volume(space):
 
 
 def test_a_bucket_and_the_usual_mistakes(space, bucket):
-    def change_keys(name, secret):
-        space.patch("secrets", "s3", {"stringData": {"AWS_ACCESS_KEY_ID": name, "AWS_SECRET_ACCESS_KEY": secret}})
+    def change_secret(**fields):
+        space.patch("secrets", "s3", fields)
         space.patch("pods", "shop-0", {"metadata": {"annotations": {"changed": str(time.time())}}})  # or the kubelet takes a minute
+
+    def change_keys(name, secret):
+        change_secret(stringData={"AWS_ACCESS_KEY_ID": name, "AWS_SECRET_ACCESS_KEY": secret})
 
     db = space.database("postgresql", replicas=1, backup=bucket)
     db.wait_condition("BackedUp", "False", "has no AWS_ACCESS_KEY_ID")
@@ -174,10 +186,15 @@ def test_a_bucket_and_the_usual_mistakes(space, bucket):
     backed_up(db)
     change_keys("second", "second-secret")
     wait_for("the service has the new key", lambda: "second-secret" in db.path("shop-0", "/etc/mha4rdb/rclone.conf").read_text(), 120, 1)
+    certificate = space.get("secrets", "s3")["data"]["ca.crt"]
+    change_secret(data={"ca.crt": None})
+    wait_for("the bucket is no longer trusted", lambda: "unknown authority" in db.mhactl("backup", "list", check=False).stderr, 120, 1)
+    change_secret(data={"ca.crt": certificate})
     add(db, 1)
     backed_up(db)
     db.mhactl("backup", "verify")
     assert "-secret" not in space.log("shop-0")
+    add(db, 2)
     delete(db)
 
     db = space.database("postgresql", "store", replicas=1, restore={"cluster": "shop", "keySecretName": "store-mha4rdb", **bucket})
@@ -187,5 +204,5 @@ def test_a_bucket_and_the_usual_mistakes(space, bucket):
     assert "the nearest target is spec.restore.to: " in advice
     db.change(restore={"to": "latest"})
     db.wait_healthy()
-    assert db.keys() == {1}
+    assert db.keys() == {1, 2}
     assert "spec.backup" in db.mhactl("backup", "list", check=False).stderr
