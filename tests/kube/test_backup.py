@@ -112,6 +112,11 @@ def test_a_new_cluster_is_restored_to_a_moment(space, engine):
     assert backed_up(db) == 1
     assert [db.keys(db.address(pod)) for pod in db.pods()] == [{1, 2}] * 2
 
+    old, epoch = db.primary(), db.epoch()
+    db.delete_pods(old)
+    db.primary(but=old)
+    assert backed_up(db) == 1 and db.changes_since(epoch) == ["handover"]
+
     db.lose_volumes(db.primary())
     add(db, 4)
     assert backed_up(db) == 1
