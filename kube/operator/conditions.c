@@ -30,6 +30,14 @@ static struct verdict unknown(void)
     return verdict_of("Unknown", "NoReport", "there is no current report from a leader");
 }
 
+static bool any_database_runs(const struct cluster *cluster)
+{
+    FOR_SEATS (seat, cluster)
+        if (!seat->arbiter && seat_is_running(seat))
+            return true;
+    return false;
+}
+
 static struct verdict judge_ready(const struct cluster *cluster, const json_t *plan, const char *failure)
 {
     const struct seat *primary = cluster_primary(cluster);
@@ -51,6 +59,8 @@ static struct verdict judge_ready(const struct cluster *cluster, const json_t *p
     if (!primary && object_flag(report, "serving"))
         return with_troubles(cluster,
                              verdict_of("False", "NoPrimary", "the primary's container has stopped"));
+    if (!report && !any_database_runs(cluster))
+        return with_troubles(cluster, verdict_of("False", "NoPrimary", "no database container is running"));
     if (!primary)
         return with_troubles(
             cluster, report ? verdict_of("False", "NoPrimary", object_text(report, "summary")) : unknown());
