@@ -1,5 +1,6 @@
 #include "kube/reporter/publisher.h"
 
+#include <limits.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -11,6 +12,7 @@
 #include "kube/api/object.h"
 #include "kube/reporter/report.h"
 #include "kube/reporter/slice.h"
+#include "kube/reporter/strays.h"
 
 #define REQUEST_MS 5000
 #define AGENT_MS 3000 /* it answers a watch within a second */
@@ -34,6 +36,8 @@ struct publisher {
     Mha__ControlReply *reply;
     struct published writers, readers, report;
     uint64_t quiet_us; /* from when the last change of a slice has been applied */
+    char former[64];   /* the address that writers went to before, which gets no readers until former_us */
+    uint64_t former_us;
     bool failing;
 };
 
@@ -72,7 +76,9 @@ static enum error_code write_slice(struct publisher *publisher, const char *suff
     json_auto_t *patch = NULL;
     char path[API_PATH_BYTES];
 
-    if (!is_due(published, endpoints, delay_ms, SLICE_CHECK_MS) && published->epoch == epoch)
+    if (published->epoch != epoch)
+        remember(published, NULL, epoch);
+    if (!is_due(published, endpoints, delay_ms, SLICE_CHECK_MS))
         return ERR_OK;
     path_of(publisher->pod, "EndpointSlice", suffix, path);
     if (api_call(&publisher->api, API_GET, path, NULL, &slice, err) != ERR_OK)
@@ -82,6 +88,12 @@ static enum error_code write_slice(struct publisher *publisher, const char *suff
         if (api_call(&publisher->api, API_MERGE, path, patch, NULL, err) != ERR_OK)
             return err->code;
         publisher->quiet_us = clock_now_us() + MS_TO_US(SLICE_QUIET_MS);
+        if (published == &publisher->writers &&
+            !slice_has_address(object_at(slice, "endpoints"), publisher->pod->address)) {
+            snprintf(publisher->former, sizeof publisher->former, "%s",
+                     object_text(slice, "endpoints.0.addresses.0"));
+            publisher->former_us = clock_now_us() + MS_TO_US(STRAYS_GONE_MS);
+        }
         log_info("updated the EndpointSlice %s", object_name(slice));
     }
     remember(published, endpoints, epoch);
@@ -93,12 +105,15 @@ static enum error_code write_slices(struct publisher *publisher, struct error *e
     const Mha__StatusReply *status = publisher->reply->status;
     json_auto_t *writers = slice_writers(publisher->pod);
     json_auto_t *readers = slice_readers(publisher->pod, status);
+    bool held;
 
     if (write_slice(publisher, "primary", &publisher->writers, writers, 0, err) != ERR_OK)
         return err->code;
     if (status_switchover(status))
         return ERR_OK;
-    return write_slice(publisher, "replicas", &publisher->readers, readers, SLICE_QUIET_MS, err);
+    held = clock_now_us() < publisher->former_us && slice_has_address(readers, publisher->former);
+    return write_slice(publisher, "replicas", &publisher->readers, readers, held ? UINT_MAX : SLICE_QUIET_MS,
+                       err);
 }
 
 static void write_report(struct publisher *publisher, const struct status_view *view)

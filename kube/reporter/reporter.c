@@ -15,9 +15,11 @@
 #include "common/net/control_client.h"
 #include "kube/api/cache.h"
 #include "kube/api/object.h"
+#include "kube/pod/pod.h"
 #include "kube/reporter/publisher.h"
 #include "kube/reporter/report.h"
 #include "kube/reporter/slice.h"
+#include "kube/reporter/strays.h"
 
 #define MHACTL KUBE_PROGRAMS "/bin/mhactl"
 #define ORDER_RETRY_MS 2000u
@@ -116,21 +118,38 @@ static void take_plan(struct orders *orders, json_t *config_maps)
     kube_note_write(KUBE_NOTE_ORDER, "");
 }
 
+static void sweep_strays(struct strays *strays, struct child *sweeper)
+{
+    static const char *const argv[] = {POD_SELF, "disconnect", NULL};
+    struct child_order start = {.argv = argv, .in = -1, .out = -1, .err = -1, .third = -1};
+    struct error err;
+    char how[64];
+
+    if (sweeper->pid && child_reap(sweeper, how, sizeof how, NULL))
+        child_leave(sweeper);
+    if (!sweeper->pid && strays_take_sweep(strays, clock_now_us()) &&
+        child_start(sweeper, &start, &err) != ERR_OK)
+        log_warning("cannot disconnect the clients: %s", err.text);
+}
+
 static _Noreturn void follow_cluster(const struct kube_pod *pod)
 {
-    char members[128], plan[128], group[2 * KUBE_NAME_BYTES];
-    struct cache_kind kinds[] = {{.kind = "EndpointSlice", .selector = members, .fields = "endpoints"},
+    char slices[128], plan[128], writers[128], group[2 * KUBE_NAME_BYTES];
+    struct cache_kind kinds[] = {{.kind = "EndpointSlice", .selector = slices, .fields = "endpoints"},
                                  {.kind = "ConfigMap", .selector = plan, .fields = "data"}};
     struct api_client api = {.timeout_ms = 10000};
     struct cache cache = {
         .client = &api, .namespace = pod->namespace, .kinds = kinds, .count = pod->arbiter ? 1 : 2};
     struct orders orders = {.mhactl = CHILD_NONE, .output = -1};
+    struct child sweeper = CHILD_NONE;
+    struct strays strays = {0};
 
-    snprintf(members, sizeof members, "labelSelector=kubernetes.io/service-name%%3D%s-members", pod->cluster);
+    snprintf(slices, sizeof slices, "labelSelector=" KUBE_CLUSTER_LABEL "%%3D%s", pod->cluster);
+    snprintf(writers, sizeof writers, "EndpointSlice.%s-primary.endpoints", pod->cluster);
     snprintf(plan, sizeof plan, "fieldSelector=metadata.name%%3D%s-plan", pod->cluster);
     snprintf(group, sizeof group, "%s/%s", pod->namespace, pod->cluster);
     for (;;) {
-        bool current = cache_wait(&cache, 1000);
+        bool current = cache_wait(&cache, strays.sweeps_left ? 50 : 1000);
 
         /* Until the first list, the addresses that an earlier container wrote are the best there are. */
         if (kinds[0].groups && json_object_del(cache.changed, group) == 0) {
@@ -138,7 +157,11 @@ static _Noreturn void follow_cluster(const struct kube_pod *pod)
 
             write_hosts(pod, object_at(objects, "EndpointSlice"));
             take_plan(&orders, object_at(objects, "ConfigMap"));
+            strays_see_slice(&strays,
+                             !pod->arbiter && slice_has_address(object_at(objects, writers), pod->address),
+                             clock_now_us());
         }
+        sweep_strays(&strays, &sweeper);
         follow_order(&orders, current);
     }
 }

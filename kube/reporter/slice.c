@@ -33,6 +33,11 @@ json_t *slice_readers(const struct kube_pod *pod, const Mha__StatusReply *status
     return json_array_size(endpoints) ? json_incref(endpoints) : slice_writers(pod);
 }
 
+bool slice_has_address(const json_t *endpoints, const char *address)
+{
+    return object_find(endpoints, "addresses.0", address) != NULL;
+}
+
 json_t *slice_patch(const json_t *slice, json_t *endpoints, long long formation, long long epoch)
 {
     long long ahead = formation - atoll(object_annotation(slice, KUBE_FORMATION));

@@ -16,6 +16,8 @@
 json_t *slice_writers(const struct kube_pod *pod);
 json_t *slice_readers(const struct kube_pod *pod, const Mha__StatusReply *status);
 
+bool slice_has_address(const json_t *endpoints, const char *address);
+
 /* A new merge patch, which succeeds only on this version of `slice`. NULL: it has these endpoints already, or
  * a later primary wrote it. */
 json_t *slice_patch(const json_t *slice, json_t *endpoints, long long formation, long long epoch);

@@ -86,6 +86,29 @@ def test_failovers_need_no_operator(space, engine):
 
 
 @full
+def test_a_pool_is_not_left_on_the_old_primary(space, engine):
+    """A pool reconnects at once, before the Service has moved, and keeps a connection that only says "read-only"."""
+    db = space.start(engine)
+    old, new = db.primary(), db.replicas()[0]
+    with db.frozen(db.reporter(new)):
+        db.mhactl("switchover", "--to", new)
+        wait_for("the old primary is a replica", lambda: db.gate(db.address(old), "/replica"), 60, 0.2)
+        pooled = db.connect()
+        with pytest.raises(SQL_ERRORS, match="read.only"):
+            pooled.cursor().execute("INSERT INTO writes VALUES (1)")
+
+    def is_open(connection):
+        with contextlib.suppress(*SQL_ERRORS):
+            connection.cursor().execute("SELECT 1")
+            return True
+    wait_for("the pool's connection is closed", lambda: not is_open(pooled), 10, 0.1)
+    wait_for("the old primary takes readers", lambda: db.address(old) in db.endpoints("replicas"), 30, 0.1)
+    with contextlib.closing(db.connect(db.address(old))) as reader:
+        stays("a reader keeps its connection", lambda: is_open(reader), 4)
+    db.verify()
+
+
+@full
 def test_a_pod_restarts_its_programs(space, engine):
     db = space.start(engine)
     before = db.incarnations()

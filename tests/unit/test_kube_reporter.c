@@ -4,6 +4,7 @@
 #include "kube/api/object.h"
 #include "kube/reporter/report.h"
 #include "kube/reporter/slice.h"
+#include "kube/reporter/strays.h"
 
 static const struct kube_pod pod = {
     .cluster = "shop", .namespace = "db", .name = "shop-0", .address = "10.0.0.1", .node = "n1"};
@@ -92,6 +93,29 @@ static void test_an_order_is_for_one_term_and_identity(void)
     CU_ASSERT(!obeys("shop-0", 4, "00000000000000ac"));
 }
 
+static unsigned count_sweeps(struct strays *strays, bool targeted, unsigned from_ms, unsigned until_ms)
+{
+    unsigned count = 0;
+
+    for (uint64_t ms = from_ms; ms < until_ms; ms += 50) {
+        strays_see_slice(strays, targeted, ms * 1000);
+        count += strays_take_sweep(strays, ms * 1000);
+    }
+    return count;
+}
+
+static void test_clients_are_disconnected_only_after_the_slice_has_left(void)
+{
+    struct strays strays = {0};
+
+    CU_ASSERT_EQUAL(count_sweeps(&strays, false, 0, 10000), 0);
+    CU_ASSERT_EQUAL(count_sweeps(&strays, true, 10000, 20000), 0);
+    CU_ASSERT_EQUAL(count_sweeps(&strays, false, 20000, 21000), 1);
+    CU_ASSERT_EQUAL(count_sweeps(&strays, true, 21000, 30000), 0);
+    CU_ASSERT_EQUAL(count_sweeps(&strays, false, 30000, 30000 + STRAYS_GONE_MS), 3);
+    CU_ASSERT_EQUAL(count_sweeps(&strays, false, 30000 + STRAYS_GONE_MS, 60000), 0);
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -103,6 +127,7 @@ int main(void)
     CU_ADD_TEST(suite, test_readers_fall_back_to_the_primary);
     CU_ADD_TEST(suite, test_hosts_never_have_the_own_old_address);
     CU_ADD_TEST(suite, test_an_order_is_for_one_term_and_identity);
+    CU_ADD_TEST(suite, test_clients_are_disconnected_only_after_the_slice_has_left);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();
