@@ -125,7 +125,8 @@ def test_a_volume_of_another_server_is_refused(space):
 
 
 def test_why_a_server_does_not_start(kube, space, engine):
-    db = space.database(engine, replicas=1, image=kube.server_image("mariadb" if engine == "postgresql" else "postgresql"))
+    other = kube.server_image("mariadb" if engine == "postgresql" else "postgresql")  # the API server would refuse it by its name
+    db = space.database(engine, replicas=1, image=kube.alias(other, "localhost/server:" + space.name))
     db.wait_condition("Ready", "False", "the image lacks programs")
     db.change(image=kube.server_image(engine), settings={"at_first": 1})
     db.wait_condition("Ready", "False", "at_first")
