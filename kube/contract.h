@@ -36,6 +36,11 @@
 #define KUBE_MEMBER_HOST "%s.%s-members.%s.svc" /* pod, cluster, namespace */
 #define KUBE_NAME_BYTES 64
 
+/* A container's programs share its CPU time, and busy sessions must not starve the agent of it. These give the
+ * ratios that CPUWeight gives on a host. */
+#define KUBE_SERVER_NICE 10
+#define KUBE_BACKUP_NICE 17
+
 /* Writable, as is /tmp. Only KUBE_DATA outlives the pod; the others outlive its container. */
 #define KUBE_DATA "/data"
 #define KUBE_RUN "/run/mha4rdb"

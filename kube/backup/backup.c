@@ -2,6 +2,7 @@
 
 #include <string.h>
 #include <sys/param.h>
+#include <sys/resource.h>
 
 #include "common/base/clock.h"
 #include "common/base/edit.h"
@@ -166,6 +167,7 @@ int kube_backup_main(int argc, char **argv)
     if (code == ERR_OK && !(runner->section = object_at(backup.pod.spec, "backup")))
         code = error_set(&err, ERR_INVALID, "this pod makes no backups; set spec.backup");
     if (code == ERR_OK) {
+        setpriority(PRIO_PROCESS, 0, KUBE_BACKUP_NICE);
         runner_begin();
         render_repository(runner->section, KUBE_BACKUP_CLAIM, runner->repository, sizeof runner->repository);
         note_read(KUBE_ACCOUNT "/ca.crt", backup.authority, sizeof backup.authority);

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -116,6 +117,7 @@ static enum error_code run_server(const struct engine *engine, bool follow, stru
     unsetenv("MYSQL_HOME");
     if (pod_job_start(&job, argv, err) != ERR_OK)
         return err->code;
+    setpriority(PRIO_PROCESS, (id_t)job.child.pid, KUBE_SERVER_NICE);
     while (!pod_job_has_ended(&job, 10000))
         reap_orphans(job.child.pid);
     return pod_job_finish(&job, err);
