@@ -9,6 +9,7 @@ import pytest
 from kubebed import stays, wait_for
 from kubebed.api import Refused
 from kubebed.database import SERVERS, SQL_ERRORS
+from kubebed.kubernetes import CGROUP, CGROUP_V2
 
 full = pytest.mark.full
 FIGURES = "current_term current_state leader_node_id election_count log_index active_nodes master_node slave_nodes semi_sync_enabled replication_lag"
@@ -192,7 +193,7 @@ def test_an_old_primarys_late_write_to_the_slice(space, engine):
 def test_a_memory_limit_is_hit(space, engine):
     db = space.start(engine, resources={"limits": {"memory": "768Mi"}})
     old, epoch = db.primary(), db.epoch()
-    group = db.path(old, "/sys/fs/cgroup/memory/memory.oom_control")
+    group = db.path(old, CGROUP / ("memory.events" if CGROUP_V2 else "memory/memory.oom_control"))
     assert "oom_kill 0" in group.read_text()
     with contextlib.closing(db.connect()) as connection, pytest.raises(SQL_ERRORS):
         for i in range(200):
@@ -209,7 +210,8 @@ def test_a_cpu_limit_under_full_load_causes_no_failover(space, engine):
     primary, epoch, over = db.primary(), db.epoch(), threading.Event()
 
     def throttled():
-        return int(dict(line.split() for line in db.path(primary, "/sys/fs/cgroup/cpu/cpu.stat").read_text().splitlines())["nr_throttled"])
+        counters = db.path(primary, CGROUP / ("cpu.stat" if CGROUP_V2 else "cpu/cpu.stat"))
+        return int(dict(line.split() for line in counters.read_text().splitlines())["nr_throttled"])
 
     def burn():
         with contextlib.closing(db.connect()) as connection:

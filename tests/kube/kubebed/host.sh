@@ -49,7 +49,7 @@ control_plane() {
 }
 
 cover_the_machine() {
-	local setting controller
+	local setting controller groups
 
 	# kubelet wants these values. It is shown files that have them.
 	for setting in vm/overcommit_memory=1 vm/panic_on_oom=0 kernel/panic=10 kernel/panic_on_oops=1 kernel/keys/root_maxkeys=1000000 \
@@ -58,12 +58,17 @@ cover_the_machine() {
 		mount --bind "$state/sysctl.${setting##*/}" "/proc/sys/${setting%=*}"
 	done
 	mount --bind /dev/null /dev/kmsg
+	groups=$(stat -fc %T /sys/fs/cgroup)
 	mount -t sysfs -o ro sysfs /sys
-	mount -t tmpfs tmpfs /sys/fs/cgroup
-	cut -d: -f2 /proc/self/cgroup | grep . | while read -r controller; do
-		mkdir "/sys/fs/cgroup/${controller#name=}"
-		mount -t cgroup -o "${controller/name=/none,name=}" cgroup "/sys/fs/cgroup/${controller#name=}"
-	done
+	if [ "$groups" = cgroup2fs ]; then
+		mount -t cgroup2 cgroup2 /sys/fs/cgroup
+	else
+		mount -t tmpfs tmpfs /sys/fs/cgroup
+		cut -d: -f2 /proc/self/cgroup | grep . | while read -r controller; do
+			mkdir "/sys/fs/cgroup/${controller#name=}"
+			mount -t cgroup -o "${controller/name=/none,name=}" cgroup "/sys/fs/cgroup/${controller#name=}"
+		done
+	fi
 	mkdir -p "$state"/{lib,log}
 	mount --bind "$state/lib" /var/lib
 	mount --bind "$state/log" /var/log
@@ -99,6 +104,7 @@ node() {
 		authentication: {x509: {clientCAFile: "$pki/ca.crt"}}
 		containerRuntimeEndpoint: unix:///run/containerd/containerd.sock
 		cgroupDriver: cgroupfs
+		singleProcessOOMKill: true # with control groups v2 as with v1
 		protectKernelDefaults: true # it would end rather than change one
 		failSwapOn: false
 		oomScoreAdj: 0

@@ -26,15 +26,22 @@ NODES = (*WORKERS, CLIENT)
 CHART = os.path.join(REPOSITORY, "chart")
 OUR_IMAGE = os.path.join(REPOSITORY, "build/image/mha4rdb.tar")
 PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
+CGROUP, CONTROLLERS = Path("/sys/fs/cgroup"), ("cpu", "memory", "pids")
+CGROUP_V2 = (CGROUP / "cgroup.controllers").exists()
+SCOPES = CGROUP_V2 and os.path.isdir("/run/systemd/system")  # systemd owns the tree, and delegates a part to each host
+JOIN = ("sh", "-ec", 'while read -r group; do echo $$ >"$group/cgroup.procs"; done <cgroups; exec "$@"', "sh")
 _libc = ctypes.CDLL(None, use_errno=True)
 
 
 def check_machine():
     if os.geteuid() != 0:
         raise BedError("the test Kubernetes needs root: use sudo")
-    if not os.path.exists("/sys/fs/cgroup/memory/tasks"):
-        raise BedError("the test Kubernetes needs control groups v1, and this machine has only v2: "
-                       "use a machine booted with systemd.unified_cgroup_hierarchy=0")
+    for name in CONTROLLERS:
+        needs = "the test Kubernetes needs the %s controller of control groups" % name
+        if not (name in _words(CGROUP / "cgroup.controllers") if CGROUP_V2 else (CGROUP / name / "tasks").exists()):
+            raise BedError("%s, which %s lacks: look for cgroup_disable in /proc/cmdline, or use a virtual machine" % (needs, CGROUP))
+        if CGROUP_V2 and not SCOPES and name not in _words(CGROUP / "cgroup.subtree_control"):
+            raise BedError("%s, which is switched off: run `echo +%s >%s/cgroup.subtree_control` as root" % (needs, name, CGROUP))
 
 
 @contextlib.contextmanager
@@ -273,15 +280,25 @@ class Kubernetes(Api):
                  % (host, namespace, int(address.split(".")[-1])))
         self._ip(host, "link set lo up", "address add %s/24 dev eth0" % address, "link set eth0 up", "route add 10.96.0.0/16 dev eth0",
                  "route add 10.244.0.0/16 dev eth0", *self._routes(host))
-        self._spawn(host, ["nsenter", "--net=" + self._namespace(host), *"unshare --mount --uts --ipc --cgroup --pid --fork".split(), "--kill-child",
+        unshare = "unshare --mount --uts --ipc %s --pid --fork" % ("" if CGROUP_V2 else "--cgroup")  # see _join_v2
+        self._spawn(host, ["nsenter", "--net=" + self._namespace(host), *unshare.split(), "--kill-child",
                            "--mount-proc", self.tools / "debian/usr/bin/catatonit", "--", "bash", self.dir / "host.sh", host, self._namespace(host)])
         if host == "cp":
             wait_for("the API server answers", self._answers, 180, 0.5)
 
     def _spawn(self, host, command):
-        """Its control groups lie below those of whoever first starts it, and so within their limits."""
         state = self.dir / host
         state.mkdir(exist_ok=True)
+        join = self._join_v2(host) if CGROUP_V2 else self._join_v1(host)
+        with open(state / "host.log", "a") as log:
+            child = subprocess.Popen([*join, *command], cwd=state, env={"PATH": PATH}, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                     start_new_session=True)
+        (state / "pid").write_text(str(child.pid))
+        wait_for("%s has started" % host, lambda: self._pid(host))
+
+    def _join_v1(self, host):
+        """The prefix that runs a command in the host's control groups. They lie below those of whoever first starts it, within their limits."""
+        state = self.dir / host
         if not self._groups(host):
             ours = (line.split(":", 2) for line in _words(Path("/proc/self/cgroup")))
             (state / "cgroups").write_text("".join("/sys/fs/cgroup/%s%s/%s-%s\n" % (kind.removeprefix("name="), path, self.name, host)
@@ -291,27 +308,39 @@ class Kubernetes(Api):
             for name in ("cpuset.cpus", "cpuset.mems"):
                 if (group / name).exists():
                     (group / name).write_text((group.parent / name).read_text())
-        join = 'while read -r group; do echo $$ >"$group/cgroup.procs"; done <cgroups; exec "$@"'
-        with open(state / "host.log", "a") as log:
-            child = subprocess.Popen(["sh", "-ec", join, "sh", *command], cwd=state, env={"PATH": PATH}, stdin=subprocess.DEVNULL, stdout=log,
-                                     stderr=log, start_new_session=True)
-        (state / "pid").write_text(str(child.pid))
-        wait_for("%s has started" % host, lambda: self._pid(host))
+        return JOIN
+
+    def _join_v2(self, host):
+        """Here a group with processes cannot pass controllers on. So the host's group lies outside ours, and the command moves down
+        into `host` once the group has become the root of its namespace."""
+        group = CGROUP / (("system.slice/%s-%s.scope" if SCOPES else "%s-%s") % (self.name, host))
+        (self.dir / host / "cgroups").write_text("%s\n" % group)
+        script = self.dir / host / "descend.sh"  # not sh -c: newer versions of systemd-run expand dollar signs
+        script.write_text('mkdir {0}; echo $$ >{0}/cgroup.procs; exec "$@"\n'.format(group / "host"))
+        descend = ["unshare", "--cgroup", "sh", "-e", script]
+        if not SCOPES:
+            group.mkdir(exist_ok=True)
+            return [*JOIN, *descend]
+        return ["systemd-run", "--scope", "--collect", "--slice=system.slice", "--unit=" + group.name, "-p", "Delegate=" + " ".join(CONTROLLERS),
+                "-p", "TasksMax=infinity", "-p", "KillSignal=SIGKILL", *descend]
 
     def _groups(self, host):
         return [Path(word) for word in _words(self.dir / host / "cgroups")]
 
     def _group(self, host):
-        return next(group for group in self._groups(host) if group.is_relative_to("/sys/fs/cgroup/pids"))
+        return next(group for group in self._groups(host) if CGROUP_V2 or group.is_relative_to(CGROUP / "pids"))
 
     def _pid(self, host):
         """None unless the recorded process is still that host's."""
-        return next((int(pid) for pid in _words(self.dir / host / "pid") if pid in _words(self._group(host) / "cgroup.procs")), None)
+        members = "host/cgroup.procs" if CGROUP_V2 else "cgroup.procs"
+        return next((int(pid) for pid in _words(self.dir / host / "pid") if pid in _words(self._group(host) / members)), None)
 
     def _off(self, host):
         self._ip("lan", "link delete " + host, check=False)  # first, so that no connection is closed properly
         if pid := self._pid(host):
             os.kill(pid, signal.SIGKILL)
+        if SCOPES and self._groups(host):
+            run("systemctl", "stop", self._group(host).name, check=False)  # it may have ended already
         for group in filter(Path.exists, self._groups(host)):
             wait_for("%s is empty" % group, lambda: run("find", group, "-depth", "-type", "d", "-delete", check=False).returncode == 0, 120, 0.2)
         if os.path.exists(self._namespace(host)):
