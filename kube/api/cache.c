@@ -21,8 +21,8 @@ static json_t *trim(const struct cache_kind *kind, const json_t *object)
         if (strncmp(key, KUBE_GROUP "/", strlen(KUBE_GROUP "/")) == 0)
             json_object_set(annotations, key, value);
     object_put(kept, "kind", json_string(kind->kind));
-    object_put(kept, "metadata", object_pick(object_at(object, "metadata"), METADATA));
     object_put(kept, "metadata.annotations", annotations);
+    json_object_update_new(object_at(kept, "metadata"), object_pick(object_at(object, "metadata"), METADATA));
     return kept;
 }
 

@@ -114,10 +114,14 @@ static json_t *find_existing(const struct cluster *cluster, const json_t *object
     return json_object_get(object_at(cluster->objects, object_text(object, "kind")), object_name(object));
 }
 
-static bool differs(const json_t *existing, const json_t *wanted)
+/* Defaults and webhooks change what is stored, so an edit shows only as a generation that is not ours. */
+static bool differs(const struct cluster *cluster, const json_t *existing, const json_t *wanted)
 {
-    return strcmp(object_annotation(existing, KUBE_DIGEST), object_annotation(wanted, KUBE_DIGEST)) != 0 ||
-           object_number(existing, "spec.replicas") != object_number(wanted, "spec.replicas");
+    if (object_is(wanted, "kind", "StatefulSet") &&
+        object_number(existing, "metadata.generation") !=
+            object_number(object_at(cluster->memory, "written"), object_name(wanted)))
+        return true;
+    return strcmp(object_annotation(existing, KUBE_DIGEST), object_annotation(wanted, KUBE_DIGEST)) != 0;
 }
 
 static void write_objects(const struct cluster *cluster, const json_t *wanted, json_t *event, bool refresh,
@@ -130,14 +134,14 @@ static void write_objects(const struct cluster *cluster, const json_t *wanted, j
         const json_t *existing = find_existing(cluster, object);
         json_t *change;
 
-        if (object_is_terminating(existing) || (!refresh && !differs(existing, object)))
+        if (object_is_terminating(existing) || (!refresh && !differs(cluster, existing, object)))
             continue;
         change = add(changes, API_APPLY, object, json_incref(object));
-        if (object_at(object, "data.plan")) {
+        if (object_at(object, "data.plan") || object_is(object, "kind", "StatefulSet"))
             object_put(object, "metadata.resourceVersion",
                        json_incref(object_at(existing, "metadata.resourceVersion")));
+        if (object_at(object, "data.plan"))
             object_put(change, "event", json_incref(event));
-        }
     }
 }
 
@@ -167,7 +171,8 @@ static bool is_settled(const json_t *set)
            object_number(set, "status.observedGeneration") == object_number(set, "metadata.generation");
 }
 
-/* An eviction respects the disruption budget, so it never coincides with a drain. */
+/* An eviction respects the disruption budget, so it never coincides with a drain. The budget would keep
+ * several broken pods forever, so one that it already counts as missing is deleted, if it is still as we saw it. */
 static void restart(const struct cluster *cluster, const struct next *next, json_t *changes)
 {
     const struct seat *seat = next->seat;
@@ -175,10 +180,17 @@ static void restart(const struct cluster *cluster, const struct next *next, json
 
     if (!is_settled(cluster_object(cluster, "StatefulSet", seat->arbiter ? "-arbiter" : "")))
         return;
-    change = add(changes, API_CREATE, seat->pod,
-                 json_pack("{s:s s:s s:{s:s} s:o}", "apiVersion", "policy/v1", "kind", "Eviction", "metadata",
-                           "name", seat->name, "deleteOptions", delete_options(seat->pod, "Background")));
-    object_put(change, "name", json_sprintf("%s/eviction", seat->name));
+    if (seat_is_ready(seat)) {
+        change =
+            add(changes, API_CREATE, seat->pod,
+                json_pack("{s:s s:s s:{s:s} s:o}", "apiVersion", "policy/v1", "kind", "Eviction", "metadata",
+                          "name", seat->name, "deleteOptions", delete_options(seat->pod, "Background")));
+        object_put(change, "name", json_sprintf("%s/eviction", seat->name));
+    } else {
+        change = add(changes, API_DELETE, seat->pod, delete_options(seat->pod, "Background"));
+        object_put(change, "body.preconditions.resourceVersion",
+                   json_incref(object_at(seat->pod, "metadata.resourceVersion")));
+    }
     object_put(change, "event", changes_event(false, next->reason, next->message));
 }
 

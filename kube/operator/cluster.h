@@ -23,6 +23,8 @@
 #define KUBE_JOINED KUBE_GROUP "/joined"     /* a claim is a member's ("true") or was one's ("false") */
 #define KUBE_REFORM KUBE_GROUP "/reform"     /* on the resource: the user's word */
 
+#define KUBE_RESTARTED "kubectl.kubernetes.io/restartedAt" /* on a pod template: kubectl rollout restart */
+
 /* A place that a member could have. Any of the objects may be NULL. */
 struct seat {
     char name[KUBE_NAME_BYTES];
@@ -38,7 +40,8 @@ struct cluster {
     /* The caller fills these in, and keeps owning them. */
     json_t *resource;
     json_t *objects; /* {KIND: {NAME: object}} */
-    json_t *memory;  /* kept from call to call, {} at first; it holds only the ages of reports and figures */
+    json_t *memory;  /* kept from call to call, {} at first; the ages of reports and figures, and
+ * {written: {NAME: the generation in which we left that StatefulSet}} */
     const char *programs_image, *family;
     uint64_t now_us;
     const char *wall_time; /* RFC 3339 */

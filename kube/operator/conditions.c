@@ -2,6 +2,7 @@
 
 #include "common/status/json.h"
 #include "kube/operator/changes.h"
+#include "kube/operator/mistakes.h"
 #include "kube/operator/plan.h"
 
 struct verdict {
@@ -22,6 +23,7 @@ static struct verdict with_troubles(const struct cluster *cluster, struct verdic
     FOR_SEATS (seat, cluster)
         if (seat_is_planned(seat, cluster->plan))
             seat_append_trouble(seat, verdict.message);
+    mistakes_in_claims(cluster, verdict.message);
     return verdict;
 }
 
@@ -64,6 +66,8 @@ static struct verdict judge_ready(const struct cluster *cluster, const json_t *p
     if (!primary)
         return with_troubles(
             cluster, report ? verdict_of("False", "NoPrimary", object_text(report, "summary")) : unknown());
+    if (mistakes_in_service(cluster, true, verdict.message))
+        return verdict_of("False", "ServiceBroken", verdict.message);
     if (!object_is(slice, "endpoints.0.addresses.0", object_text(primary->pod, "status.podIP")) ||
         !object_at(slice, "endpoints.0")) {
         verdict = verdict_of("False", "ServiceBehind", "the Service does not lead to the primary");
@@ -72,6 +76,8 @@ static struct verdict judge_ready(const struct cluster *cluster, const json_t *p
     }
     if (object_at(report, "notes.application"))
         return verdict_of("False", "NoApplicationAccount", object_text(report, "notes.application"));
+    if (mistakes_in_credentials(cluster, verdict.message))
+        return verdict_of("False", "WrongCredentials", verdict.message);
     return verdict_of("True", "Serving", object_text(report, "summary"));
 }
 
@@ -111,6 +117,9 @@ static struct verdict judge_up_to_date(const struct cluster *cluster, const stru
 
     if (failure[0])
         return verdict_of("False", "Refused", failure);
+    if (!next->reason && (mistakes_in_service(cluster, true, verdict.message) ||
+                          mistakes_in_service(cluster, false, verdict.message)))
+        return verdict_of("False", "ServiceBroken", verdict.message);
     if (!next->reason && object_at(cluster->report, "notes.service"))
         return verdict_of("False", "ServiceBehind", object_text(cluster->report, "notes.service"));
     if (!next->reason && settings_note(cluster)[0])
@@ -134,6 +143,9 @@ static struct verdict judge_backups(const struct cluster *cluster)
         return unknown();
     if (!backup)
         return with_troubles(cluster, verdict_of("False", "NotRunning", "no pod makes backups yet"));
+    if (object_flag(backup, "ok") && !cluster_primary(cluster))
+        return verdict_of("Unknown", "NoPrimary",
+                          "there is no primary, so the backups may lack the last writes");
     return object_flag(backup, "ok") ? verdict_of("True", "BackedUp", object_text(backup, "message"))
                                      : verdict_of("False", "NotBackedUp", object_text(backup, "message"));
 }

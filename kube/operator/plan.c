@@ -54,6 +54,15 @@ static const char *choose_programs(const struct cluster *cluster)
     return cluster->programs_image;
 }
 
+/* The plan keeps it while the StatefulSet is recreated for larger volumes. NULL: none was asked for. */
+static json_t *last_restart(const struct cluster *cluster, bool arbiter)
+{
+    const json_t *set = cluster_object(cluster, "StatefulSet", arbiter ? "-arbiter" : "");
+
+    return json_object_get(object_at(set, "spec.template.metadata.annotations"), KUBE_RESTARTED)
+               ?: object_at(cluster->plan, PLAN_RESTARTED(arbiter));
+}
+
 /* The last formation that is known to have succeeded; 0: none. */
 static long long last_formed(const struct cluster *cluster)
 {
@@ -94,7 +103,9 @@ json_t *plan_make(const struct cluster *cluster)
         else if (needs_pod(cluster, seat, formed))
             size = seat->ordinal + 1;
     }
-    return json_pack("{s:I s:b s:i s:b s:b s:s}", "formation", formation, "formed", formed, "size", (int)size,
-                     "arbiter", arbiter, "restore", !has_data && object_at(cluster->spec, "restore"),
-                     "programsImage", choose_programs(cluster));
+    return json_pack("{s:I s:b s:i s:b s:b s:s s:O* s:O*}", "formation", formation, "formed", formed, "size",
+                     (int)size, "arbiter", arbiter, "restore",
+                     !has_data && object_at(cluster->spec, "restore"), "programsImage",
+                     choose_programs(cluster), PLAN_RESTARTED(false), last_restart(cluster, false),
+                     PLAN_RESTARTED(true), last_restart(cluster, true));
 }

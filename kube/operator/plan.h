@@ -7,6 +7,7 @@
 #include "kube/operator/cluster.h"
 
 #define PLAN_REFORM_WORD "accept-data-loss"
+#define PLAN_RESTARTED(arbiter) ((arbiter) ? "arbiterRestarted" : "restarted") /* keys for KUBE_RESTARTED */
 
 /* New, without an order. It begins a new formation if the user asks for one and nothing speaks against it. */
 json_t *plan_make(const struct cluster *cluster);

@@ -46,6 +46,25 @@ static enum error_code write_secret(struct api_client *api, const struct cluster
     return api_call(api, existing ? API_MERGE : API_CREATE, path, secret, NULL, err);
 }
 
+/* Replaces the whole spec, because applying it would keep the fields that others have added. */
+static enum error_code write_set(struct api_client *api, const struct cluster *cluster, const char *path,
+                                 json_t *set, json_t *existing, struct error *err)
+{
+    json_auto_t *stored = NULL;
+    char key[2 * KUBE_NAME_BYTES];
+
+    if (existing) {
+        json_object_del(existing, "spec");
+        json_object_update_recursive(existing, set);
+    }
+    if (api_call(api, existing ? API_REPLACE : API_APPLY, path, existing ? existing : set, &stored, err) !=
+        ERR_OK)
+        return err->code;
+    snprintf(key, sizeof key, "written.%s", object_name(set));
+    object_put(cluster->memory, key, json_incref(object_at(stored, "metadata.generation")));
+    return ERR_OK;
+}
+
 /* Looks first, because the cache has only objects with our label. */
 static enum error_code apply(struct api_client *api, const struct cluster *cluster, const char *path,
                              json_t *object, struct error *err)
@@ -65,6 +84,8 @@ static enum error_code apply(struct api_client *api, const struct cluster *clust
         !object_is(cluster->resource, "metadata.name", object_label(existing, KUBE_CLUSTER_LABEL)))
         return error_set(err, ERR_REFUSED,
                          "it exists and is not this cluster's; delete it, or choose another name");
+    if (object_is(object, "kind", "StatefulSet"))
+        return write_set(api, cluster, path, object, existing, err);
     return api_call(api, API_APPLY, path, object, NULL, err);
 }
 

@@ -6,6 +6,7 @@
 #include "common/group/settings.h"
 #include "kube/api/client.h"
 #include "kube/operator/objects.h"
+#include "kube/operator/plan.h"
 #include "kube/operator/template.h"
 #include "kube/pod/configure.h"
 
@@ -31,6 +32,7 @@ static json_t *make_revision(const struct cluster *cluster, const json_t *plan, 
     json_auto_t *choices = object_pick(cluster->spec, arbiter ? RESTART_ALL : RESTART_DATABASES);
 
     object_put(choices, "programsImage", json_incref(object_at(plan, "programsImage")));
+    object_put(choices, "restarted", json_incref(object_at(plan, PLAN_RESTARTED(arbiter))));
     return object_digest(choices);
 }
 
@@ -106,6 +108,9 @@ static json_t *render_set(const struct cluster *cluster, json_t *values, bool ar
     annotations = json_object();
     json_object_update(annotations, object_at(set, "annotations"));
     json_object_update(annotations, object_at(cluster->spec, "podAnnotations"));
+    json_object_del(annotations, KUBE_RESTARTED); /* one from podAnnotations would read as a new request */
+    json_object_set(annotations, KUBE_RESTARTED,
+                    object_at(object_at(values, "plan"), PLAN_RESTARTED(arbiter)));
     object_put(set, "annotations", annotations);
     object_put(set, "size", json_incref(object_at(existing, SET_VOLUME_SIZE)));
     object_put(set, "specText", object_dump(object_at(set, "spec")));

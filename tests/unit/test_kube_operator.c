@@ -82,7 +82,7 @@ static void carry_out(const json_t *change)
         store(kind, name, json_deep_copy(body));
     else if (object_number(change, "verb") == API_MERGE)
         json_object_update_recursive(strstr(kind, "Cluster") ? cluster.resource : stored(kind, name), body);
-    else if (object_number(change, "verb") == API_DELETE)
+    else if (object_number(change, "verb") == API_DELETE && strcmp(kind, "Pod") != 0)
         forget(kind, name);
 }
 
@@ -261,7 +261,7 @@ static void test_image_that_does_not_start(void)
     EXPECT("");
     CU_ASSERT(says("UpToDate", "Updating", "shop-1: no such image"));
     set(cluster.resource, "spec.image", "'mysql:9'");
-    EXPECT("shop-1/eviction");
+    EXPECT("shop-1");
 }
 
 static void test_two_broken_replicas_do_not_wait_for_each_other(void)
@@ -272,7 +272,10 @@ static void test_two_broken_replicas_do_not_wait_for_each_other(void)
         set(json_array_get(object_at(leader, "members"), (size_t)i), "well", "false");
     }
     set(cluster.resource, "spec.resources.limits.memory", "'2Gi'");
-    EXPECT("shop-1/eviction");
+    set(stored("Pod", "shop-1"), "metadata.resourceVersion", "'7'");
+    EXPECT("shop-1");
+    CU_ASSERT(object_number(changes, "0.verb") == API_DELETE &&
+              object_is(changes, "0.body.preconditions.resourceVersion", "7"));
     forget("Pod", "shop-1");
     EXPECT("");
 }
@@ -290,7 +293,7 @@ static void test_a_failover_during_an_update_keeps_its_quorum(void)
     set(leader, "leads", "false");
     EXPECT("");
     start_pod(1);
-    EXPECT("shop-0/eviction");
+    EXPECT("shop-0");
 }
 
 static void test_scaling_without_a_leader(void)
@@ -424,6 +427,77 @@ static void test_secrets_are_generated_once(void)
     CU_ASSERT(json_object_size(data) == 1 && json_string_length(json_object_get(data, "cluster.key")) == 64);
 }
 
+static void test_edited_objects_are_explained(void)
+{
+    static const struct {
+        const char *path, *value, *type, *reason, *words;
+    } edits[] = {
+        {"Service.shop-primary.spec.selector", "{'a': 'b'}", "Ready", "ServiceBroken", "selector"},
+        {"Service.shop-primary.spec.ports", "[{'name': 'mysql', 'port': 3306}]", "Ready", "ServiceBroken",
+         "port"},
+        {"Service.shop-replicas.spec.ports", "[{'name': 'sql', 'port': 1}]", "UpToDate", "ServiceBroken",
+         "service shop-replicas"},
+        {"Service", "{}", "Ready", "ServiceBroken", "shop-primary is missing"},
+        {"EndpointSlice.left",
+         "{'metadata': {'labels': {'kubernetes.io/service-name': 'shop-primary'}}, 'endpoints': [{}]}",
+         "Ready", "ServiceBroken", "endpoints"},
+        {"Secret.shop-app.data.password", "'c2VjcmV0Cg=='", "Ready", "WrongCredentials", "line break"},
+        {"Secret.shop-app.data.password", "'77u/YQ=='", "Ready", "WrongCredentials", "byte order mark"},
+        {"Secret.shop-app.data.password", "'w6QgYiA='", "Ready", "Serving", ""},
+        {"Secret.shop-app.data.username", "'d2Vi'", "Ready", "WrongCredentials", "application.user"},
+        {"Secret.shop-app.data.database", "'d2Vi'", "Ready", "WrongCredentials", "application.database"},
+    };
+
+    for (size_t i = 0; i < sizeof edits / sizeof edits[0]; i++) {
+        begin(1);
+        set(cluster.objects, edits[i].path, edits[i].value);
+        turn();
+        CU_ASSERT(says(edits[i].type, edits[i].reason, edits[i].words));
+        end();
+    }
+}
+
+static void test_edits_of_the_statefulset(void)
+{
+    begin(3);
+    set(stored("StatefulSet", "shop"), "metadata.generation", "2");
+    turn();
+    CU_ASSERT(object_is(changes, "0.kind", "StatefulSet"));
+    EXPECT("");
+    set(stored("StatefulSet", "shop"), "spec.template.metadata.annotations", "{'" KUBE_RESTARTED "': 'now'}");
+    EXPECT("shop-1/eviction");
+    for (int i = 0; i < 3; i++)
+        start_pod(i);
+    forget("StatefulSet", "shop");
+    EXPECT("");
+}
+
+static void test_backed_up_needs_a_primary(void)
+{
+    begin(3);
+    set(cluster.resource, "spec.backup.claimName", "'backups'");
+    set(leader, "backup.ok", "true");
+    turn();
+    CU_ASSERT(says("BackedUp", "BackedUp", ""));
+    set(leader, "serving", "false");
+    turn();
+    CU_ASSERT(says("BackedUp", "NoPrimary", ""));
+}
+
+static void test_only_pending_claims_are_to_be_deleted(void)
+{
+    begin(3);
+    for (int i = 1; i <= 2; i++)
+        set(stored("Pod", names[i]), "status",
+            "{'conditions': [{'type': 'PodScheduled', 'status': 'False', 'message': 'unbound'}]}");
+    store("PersistentVolumeClaim", "data-shop-2",
+          parse("{'spec': {'storageClassName': 'typo'}, 'status': {'phase': 'Pending'}}"));
+    set(cluster.resource, "spec.storage.storageClass", "'fast'");
+    turn();
+    CU_ASSERT(says("UpToDate", "PodNotReady",
+                   "typo, but the spec asks for fast; run: kubectl delete -n db pvc data-shop-2"));
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -444,6 +518,10 @@ int main(void)
     CU_ADD_TEST(suite, test_two_broken_replicas_do_not_wait_for_each_other);
     CU_ADD_TEST(suite, test_scaling_without_a_leader);
     CU_ADD_TEST(suite, test_secrets_are_generated_once);
+    CU_ADD_TEST(suite, test_edited_objects_are_explained);
+    CU_ADD_TEST(suite, test_edits_of_the_statefulset);
+    CU_ADD_TEST(suite, test_backed_up_needs_a_primary);
+    CU_ADD_TEST(suite, test_only_pending_claims_are_to_be_deleted);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();

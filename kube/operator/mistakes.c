@@ -1,0 +1,141 @@
+#include "kube/operator/mistakes.h"
+
+#include <string.h>
+
+#include "common/base/text.h"
+
+#define SERVICE_LABEL "kubernetes.io/service-name"
+
+static const char *find_service_fault(const struct cluster *cluster, const json_t *service,
+                                      const json_t *ours)
+{
+    const json_t *port = object_find(object_at(service, "spec.ports"), "name", "sql");
+    const char *name;
+    json_t *slice;
+
+    if (json_object_size(object_at(service, "spec.selector")) > 0)
+        return "must not have a selector";
+    if (object_is(service, "spec.type", "ExternalName"))
+        return "must not be of type ExternalName";
+    if (object_number(port, "port") != object_number(ours, "ports.0.port"))
+        return "must have the server's port under the name sql";
+    /* Kubernetes leaves a selector's slices behind when it is removed. They have the Service's labels. */
+    json_object_foreach (object_at(cluster->objects, "EndpointSlice"), name, slice)
+        if (slice != ours && object_at(slice, "endpoints.0") &&
+            strcmp(object_label(slice, SERVICE_LABEL), object_name(service)) == 0)
+            return "has endpoints that the primary did not set";
+    return NULL;
+}
+
+bool mistakes_in_service(const struct cluster *cluster, bool writers, char text[SENTENCE_BYTES])
+{
+    const char *suffix = writers ? "-primary" : "-replicas", *fault;
+    const char *chosen = object_text(cluster->spec, writers ? "masterService" : "slaveService");
+    const json_t *slice = cluster_object(cluster, "EndpointSlice", suffix), *service;
+    char name[2 * KUBE_NAME_BYTES];
+
+    snprintf(name, sizeof name, "%s%s", chosen[0] ? chosen : cluster->name, chosen[0] ? "" : suffix);
+    service = json_object_get(object_at(cluster->objects, "Service"), name);
+    if (!service || strcmp(object_label(slice, SERVICE_LABEL), name) != 0) {
+        sentence_append(text, service ? "the EndpointSlice of the Service" : "the cluster's Service");
+        text_append(text, SENTENCE_BYTES, " %s is missing", name);
+        return true;
+    }
+    if (!(fault = find_service_fault(cluster, service, slice)))
+        return false;
+    sentence_append(text, "the Service");
+    text_append(text, SENTENCE_BYTES,
+                " %s %s. To have it recreated, with a new address, run: kubectl delete -n %s service %s",
+                name, fault, cluster->namespace, name);
+    return true;
+}
+
+/* From base64, as far as it fits. Returns the length. */
+static size_t decode(const json_t *secret, const char *key, char out[SENTENCE_BYTES])
+{
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    const char *text = object_text(object_at(secret, "data"), key);
+    size_t count = strspn(text, digits), length = 0;
+    unsigned bits = 0;
+
+    for (size_t i = 0; i < count && length + 1 < SENTENCE_BYTES; i++) {
+        bits = (bits & 0xff) << 6 | (unsigned)(strchr(digits, text[i]) - digits);
+        if (i % 4)
+            out[length++] = (char)(bits >> (6 - i % 4 * 2));
+    }
+    out[length] = '\0';
+    return length;
+}
+
+static bool key_differs(const struct cluster *cluster, const json_t *secret, const char *key,
+                        const char *field, char text[SENTENCE_BYTES])
+{
+    char value[SENTENCE_BYTES];
+
+    decode(secret, key, value);
+    if (object_is(cluster->spec, field, value))
+        return false;
+    sentence_append(text, "the");
+    text_append(text, SENTENCE_BYTES,
+                " %s in the Secret %s differs from spec.%s; run: kubectl patch -n %s secret %s -p "
+                "'{\"stringData\":{\"%s\":\"%s\"}}'",
+                key, object_name(secret), field, cluster->namespace, object_name(secret), key,
+                object_text(cluster->spec, field));
+    return true;
+}
+
+bool mistakes_in_credentials(const struct cluster *cluster, char text[SENTENCE_BYTES])
+{
+    const json_t *secret = cluster_object(cluster, "Secret", "-app");
+    char password[SENTENCE_BYTES];
+    size_t length = decode(secret, "password", password);
+
+    if (!secret) {
+        sentence_append(text, "the application's Secret is missing");
+        return true;
+    }
+    if (!text_mark_size(password) && strcspn(password, "\r\n") == length)
+        return key_differs(cluster, secret, "username", "application.user", text) ||
+               key_differs(cluster, secret, "database", "application.database", text);
+    sentence_append(text, "the password in the Secret");
+    text_append(
+        text, SENTENCE_BYTES,
+        " %s has %s, so applications cannot log in with it; store it again without one, as printf %%s "
+        "writes it",
+        object_name(secret),
+        text_mark_size(password)    ? "a byte order mark"
+        : strlen(password) < length ? "a zero byte"
+                                    : "a line break");
+    return true;
+}
+
+bool mistakes_in_claims(const struct cluster *cluster, char text[SENTENCE_BYTES])
+{
+    const char *wanted = object_text(cluster->spec, object_at(cluster->spec, "storage.storageClassName")
+                                                        ? "storage.storageClassName"
+                                                        : "storage.storageClass");
+    const char *class = NULL;
+    char names[SENTENCE_BYTES] = "";
+
+    /* A claim is also Pending while its pod waits for something else, such as a node with enough memory. */
+    FOR_SEATS (seat, cluster)
+        if (object_is(seat->claim, "status.phase", "Pending") &&
+            strstr(object_text(object_condition(seat->pod, "PodScheduled"), "message"), "unbound") &&
+            (!class || object_is(seat->claim, "spec.storageClassName", class))) {
+            class = object_text(seat->claim, "spec.storageClassName");
+            text_append(names, sizeof names, " %s", object_name(seat->claim));
+        }
+    if (!class)
+        return false;
+    sentence_append(text, "claims are Pending with");
+    text_append(text, SENTENCE_BYTES, " %s storage class%s%s", class[0] ? "the" : "no", class[0] ? " " : "",
+                class);
+    if (wanted[0] && strcmp(wanted, class) != 0)
+        text_append(text, SENTENCE_BYTES, ", but the spec asks for %s;", wanted);
+    else
+        text_append(text, SENTENCE_BYTES,
+                    " (kubectl describe pvc says why). If the class is wrong, recreate the "
+                    "resource with the right one, then");
+    text_append(text, SENTENCE_BYTES, " run: kubectl delete -n %s pvc%s", cluster->namespace, names);
+    return true;
+}

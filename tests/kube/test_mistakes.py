@@ -1,0 +1,77 @@
+"""What users do to a cluster's objects by mistake is refused, undone, or explained with a remedy that works."""
+
+import contextlib
+import shlex
+
+import pytest
+
+from kubebed import wait_for
+from kubebed.api import Refused, holds
+
+pytestmark = pytest.mark.full
+
+
+def follow_advice(db, kind, saying):
+    message = db.wait_condition(kind, "False", saying, 90)["message"]
+    db.kube.kubectl(*shlex.split(message.split("run: kubectl ")[1]))
+
+
+def test_slips_with_the_class_the_secret_and_the_services(space):
+    space.create("secrets", {"metadata": {"name": "shop-app"}, "stringData": {"username": "web", "password": "secret\n"}})
+    db = space.database("mariadb", replicas=1, storage={"size": "1Gi", "storageClassName": "typo"})
+    db.wait_condition("Ready", "False", "Pending with the storage class typo", 90)
+    space.delete(db.kind, "shop")
+    wait_for("its pod is gone", lambda: not db.pods(), 90, 0.5)
+    db = space.database("mariadb", replicas=1, storage={"size": "1Gi", "storageClassName": "standard"})
+    follow_advice(db, "Ready", "typo, but the spec asks for standard")
+
+    db.wait_condition("Ready", "False", "has a line break", 90)
+    space.patch("secrets", "shop-app", {"stringData": {"password": "secret"}})
+    follow_advice(db, "Ready", "differs from spec.application.user")
+    db.wait_healthy()
+    db.wait_sql("CREATE TABLE t (k INT PRIMARY KEY)")
+
+    space.patch("services", "shop-primary", {"spec": {"selector": {"mha4rdb.io/cluster": "shop"}}})
+    db.wait_condition("Ready", "False", "must not have a selector", 30)
+    wait_for("the selector has a slice", lambda: len(space.list("endpointslices", labelSelector="kubernetes.io/service-name=shop-primary")) > 1, 30, 0.5)
+    space.patch("services", "shop-primary", {"spec": {"selector": None}})
+    follow_advice(db, "Ready", "endpoints that the primary did not set")
+    db.wait_healthy(60)
+    space.patch("services", "shop-replicas", {"spec": {"ports": [{"name": "mysql", "port": 3306}]}})
+    follow_advice(db, "UpToDate", "under the name sql")
+    db.wait_healthy(60)
+    db.wait_sql("SELECT k FROM t", db.service("replicas"))
+
+    space.delete("secrets", "shop-mha4rdb")
+    db.wait_condition("UpToDate", "False", "restore the Secret", 30)
+    space.delete("services", "shop-primary")
+    db.wait_sql("INSERT INTO t VALUES (1)")
+
+
+def test_slips_with_the_statefulset_and_evictions(space):
+    def template():
+        return space.get("statefulsets", "shop")["spec"]["template"]
+
+    db = space.start("mariadb")
+    original, before, epoch, replicas = template(), db.incarnations(), db.epoch(), db.replicas()
+    space.kubectl("set", "resources", "statefulset/shop", "--limits=memory=3Gi")
+    wait_for("the edit is undone", lambda: template() == original, 30, 0.5)
+
+    with contextlib.ExitStack() as stack:
+        for pod in replicas:
+            stack.enter_context(db.connect(db.address(pod))).cursor().execute("LOCK TABLE writes READ")
+        wait_for("both replicas lag", lambda: space.get("poddisruptionbudgets", "shop-mha4rdb")["status"]["currentHealthy"] == 1, 120, 0.5)
+        for pod in replicas:
+            assert not holds(space.get("pods", pod), "Ready")
+            with pytest.raises(Refused, match="disruption budget"):
+                db.evict(pod)
+        db.check_rows()
+        assert db.incarnations() == before
+
+        space.kubectl("rollout", "restart", "statefulset/shop")
+        wait_for("the budget does not stop the operator", lambda: "deletionTimestamp" in db.pods().get(replicas[0], {}).get("metadata", {})
+                 or db.incarnations() != before, 30, 0.5)
+    db.wait_condition("UpToDate", "False", timeout_s=30)
+    db.verify()
+    assert not set(db.incarnations().values()) & set(before.values())
+    assert db.changes_since(epoch) == ["switchover"]
