@@ -221,4 +221,6 @@ void seat_append_trouble(const struct seat *seat, char text[SENTENCE_BYTES])
         return;
     sentence_append(text, seat->name);
     text_append(text, SENTENCE_BYTES, ": %s", trouble);
+    if (!seat->arbiter && strcmp(trouble, "OOMKilled") == 0)
+        text_append(text, SENTENCE_BYTES, " (out of memory; check spec.resources.limits.memory)");
 }

@@ -33,7 +33,7 @@ def test_slips_with_the_class_the_secret_and_the_services(space):
 
     space.patch("services", "shop-primary", {"spec": {"selector": {"mha4rdb.io/cluster": "shop"}}})
     db.wait_condition("Ready", "False", "must not have a selector", 30)
-    wait_for("the selector has a slice", lambda: len(space.list("endpointslices", labelSelector="kubernetes.io/service-name=shop-primary")) > 1, 30, 0.5)
+    wait_for("a second slice exists", lambda: len(space.list("endpointslices", labelSelector="kubernetes.io/service-name=shop-primary")) > 1, 30, 0.5)
     space.patch("services", "shop-primary", {"spec": {"selector": None}})
     follow_advice(db, "Ready", "endpoints that the primary did not set")
     db.wait_healthy(60)

@@ -260,6 +260,9 @@ static void test_image_that_does_not_start(void)
         " 'containerStatuses': [{'name': 'database', 'state': {'waiting': {'message': 'no such image'}}}]}");
     EXPECT("");
     CU_ASSERT(says("UpToDate", "Updating", "shop-1: no such image"));
+    set(stored("Pod", "shop-1.status.containerStatuses.0"), "lastState.terminated.reason", "'OOMKilled'");
+    EXPECT("");
+    CU_ASSERT(says("UpToDate", "Updating", "limits.memory"));
     set(cluster.resource, "spec.image", "'mysql:9'");
     EXPECT("shop-1");
 }
