@@ -4,15 +4,18 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/clock.h"
 #include "common/base/io.h"
+#include "common/base/note.h"
 #include "common/base/text.h"
 
 #define RECENT_US MS_TO_US(10000)
+#define OUT_OF_MEMORY " after the pod ran out of memory (raise spec.resources.limits.memory)"
 
 /* The text after the first of `marks` that the line has. */
 static const char *after(const char *line, const char *const *marks)
@@ -65,6 +68,22 @@ void output_read(struct output *output, int fd)
     }
 }
 
+unsigned long output_oom_kills(const char *events)
+{
+    return strtoul(after(events, ARGV("\noom_kill ")) ?: "0", NULL, 10);
+}
+
+/* A container sees its own cgroup as the root. */
+static unsigned long count_oom_kills(void)
+{
+    char events[512];
+
+    note_read("/sys/fs/cgroup/memory.events", events, sizeof events);
+    if (!events[0])
+        note_read("/sys/fs/cgroup/memory/memory.oom_control", events, sizeof events);
+    return output_oom_kills(events);
+}
+
 static void close_pipe(struct pod_job *job)
 {
     if (job->lent_pipe)
@@ -82,6 +101,7 @@ enum error_code pod_job_start(struct pod_job *job, const char *const *argv, stru
     enum error_code code;
 
     job->name = basename(argv[0]);
+    job->oom_kills = count_oom_kills();
     /* MySQL's programs ignore an option file that all may write. */
     if (order.in < 0 || (job->file && fchmod(order.third, 0600) != 0) ||
         (!job->lent_pipe && pipe2(job->pipe, O_CLOEXEC) != 0)) {
@@ -110,6 +130,7 @@ enum error_code pod_job_finish(struct pod_job *job, struct error *err)
 {
     const char *cause;
     char how[64];
+    bool starved;
 
     while (!pod_job_has_ended(job, -1))
         continue;
@@ -120,9 +141,11 @@ enum error_code pod_job_finish(struct pod_job *job, struct error *err)
     if (job->status == 0)
         return ERR_OK;
     cause = output_cause(&job->output, clock_now_us());
-    if (job->status < 0 && cause == job->output.last)
+    starved = count_oom_kills() > job->oom_kills;
+    if ((job->status < 0 || starved) && cause == job->output.last)
         cause = "";
-    return error_set(err, ERR_REFUSED, "%s %s%s%s", job->name, how, cause[0] ? ": " : "", cause);
+    return error_set(err, ERR_REFUSED, "%s %s%s%s%s", job->name, how, starved ? OUT_OF_MEMORY : "",
+                     cause[0] ? ": " : "", cause);
 }
 
 enum error_code pod_job_run(struct pod_job *job, const char *const *argv, struct error *err)

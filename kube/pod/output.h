@@ -23,6 +23,8 @@ struct output {
 void output_note_line(struct output *output, const char *line, uint64_t now_us);
 /* Pure. The recent errors, or else the last line. */
 const char *output_cause(const struct output *output, uint64_t now_us);
+/* Pure. The count in a cgroup's memory.events (v2) or memory.oom_control (v1); 0 if it has none. */
+unsigned long output_oom_kills(const char *events);
 /* Takes what the pipe holds, without waiting. */
 void output_read(struct output *output, int fd);
 
@@ -35,7 +37,8 @@ struct pod_job {
     int pipe[2];
     bool lent_pipe; /* the caller has opened it, and closes it */
     const char *name;
-    int status; /* after pod_job_finish; -1: a signal ended it */
+    unsigned long oom_kills; /* the container's, when the job started */
+    int status;              /* after pod_job_finish; -1: a signal ended it */
 };
 #define JOB_FILE "/dev/fd/3"
 
