@@ -19,6 +19,7 @@ const struct engine engines[] = {
      .server = "mariadbd",
      .client = "mariadb",
      .tools = SCRIPT_TOOLS "tac flock mountpoint mariadb-install-db mariadb-backup mbstream mariadb-binlog",
+     .backup_tools = "setsid",
      .socket = POD_MYSQL_SOCKET,
      .telltale = "aria_log_control",
      .settings_sample = "mariadb.cnf",
@@ -31,7 +32,8 @@ const struct engine engines[] = {
      .id = CATALOGUE_MYSQL,
      .server = "mysqld",
      .client = "mysql",
-     .tools = SCRIPT_TOOLS "tac timeout",
+     .tools = SCRIPT_TOOLS "tac timeout", /* the official image may lack util-linux and diffutils */
+     .backup_tools = "tar",
      .socket = POD_MYSQL_SOCKET,
      .telltale = "mysql.ibd",
      .settings_sample = "mysql.cnf",
@@ -46,6 +48,7 @@ const struct engine engines[] = {
      .tools =
          SCRIPT_TOOLS "/bin/bash cmp flock mountpoint xargs initdb pg_basebackup pg_controldata pg_rewind "
                       "pg_waldump",
+     .backup_tools = "tar",
      .socket = KUBE_RUN "/.s.PGSQL.5432",
      .telltale = "PG_VERSION",
      .settings_sample = "postgresql.conf",
@@ -62,6 +65,15 @@ const struct engine *engine_of(const json_t *spec)
         if (object_is(spec, "engine", engine->name))
             return engine;
     return NULL;
+}
+
+void engine_list_tools(const json_t *spec, char *names, size_t size)
+{
+    const struct engine *engine = engine_of(spec);
+
+    snprintf(names, size, "%s %s %s", engine->server, engine->client, engine->tools);
+    if (object_at(spec, "backup") || object_at(spec, "restore"))
+        text_append(names, size, " %s", engine->backup_tools);
 }
 
 enum error_code engine_read_version(const struct engine *engine, const char *printed, unsigned *version,

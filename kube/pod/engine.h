@@ -9,7 +9,8 @@ struct engine {
     const char *name; /* spec.engine */
     enum catalogue_server id;
     const char *server, *client;
-    const char *tools; /* what else the image needs, separated by spaces */
+    const char *tools;        /* what else the image needs, separated by spaces */
+    const char *backup_tools; /* and with spec.backup or spec.restore */
     const char *socket;
     const char *telltale; /* a file that only this server's data directory has */
     const char *settings_sample, *accounts_sample;
@@ -22,6 +23,8 @@ extern const struct engine engines[]; /* the last has no name */
 
 /* NULL: the spec names none, as an arbiter's does. */
 const struct engine *engine_of(const json_t *spec);
+/* Pure. The programs that the image needs, separated by spaces. The spec must name an engine. */
+void engine_list_tools(const json_t *spec, char *names, size_t size);
 /* Pure. From what `SERVER --version` printed: 8.4.3 is 80403, 17.2 is 170200. ERR_REFUSED: it is another
  * server, or too old. */
 enum error_code engine_read_version(const struct engine *engine, const char *printed, unsigned *version,

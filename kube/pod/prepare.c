@@ -9,18 +9,18 @@
 #include "kube/pod/output.h"
 #include "kube/pod/volume.h"
 
-static enum error_code check_tools(const struct engine *engine, struct error *err)
+static enum error_code check_tools(const json_t *spec, struct error *err)
 {
     char names[512], missing[512] = "", *rest = names;
 
-    snprintf(names, sizeof names, "%s %s %s", engine->server, engine->client, engine->tools);
+    engine_list_tools(spec, names, sizeof names);
     for (const char *name; (name = strsep(&rest, " "));)
         if (!program_path_find(NULL, name, NULL))
             text_append(missing, sizeof missing, "%s%s", missing[0] ? ", " : "", name);
     if (missing[0])
         return error_set(err, ERR_REFUSED,
-                         "the image lacks programs that engine %s needs: %s; change spec.image", engine->name,
-                         missing);
+                         "the image lacks programs that engine %s needs: %s; change spec.image",
+                         engine_of(spec)->name, missing);
     return ERR_OK;
 }
 
@@ -75,7 +75,7 @@ static enum error_code prepare_server(const struct kube_pod *pod, struct error *
     struct pod_server server = {.engine = engine_of(pod->spec)};
 
     /* The agent's test comes before a password that it refuses gets into the accounts. */
-    if (check_tools(server.engine, err) != ERR_OK || find_version(&server, err) != ERR_OK ||
+    if (check_tools(pod->spec, err) != ERR_OK || find_version(&server, err) != ERR_OK ||
         read_passwords(&server.passwords, err) != ERR_OK || write_server_files(pod, &server, err) != ERR_OK ||
         volume_write(KUBE_ETC "/gate.conf", configure_gate, err) != ERR_OK ||
         (access(POD_SERVER_DATA, F_OK) != 0 &&
