@@ -12,6 +12,7 @@
 #define NAME_BYTES 128
 #define VALUE_BYTES_MAX 1900 /* escaped, it fits a line of an option file */
 #define FIRST_SERVER_ID 11
+#define BINLOG_SECONDS (3 * 86400) /* a replica or the archive may be down for a weekend */
 #define LIBRARIES "shared_preload_libraries"
 
 const char configure_gate[] = "listeners = ( { listen = \":8008\"; routes = \"all\"; } );\n"
@@ -322,6 +323,11 @@ void configure_server(const struct kube_pod *pod, const struct pod_server *serve
                   "pid_file = " KUBE_RUN "/mysqld.pid\nrelay_log = relay\nskip_log_error\n");
     if (server->engine->id == CATALOGUE_MYSQL) /* the image's folder is read-only, if it exists */
         text_add(out, "secure_file_priv = NULL\n");
+    /* Without this the application cannot create triggers or functions. Rows are logged, so replicas never run
+     * them. It is loose because MySQL has deprecated it. */
+    text_add(out, "loose_log_bin_trust_function_creators = 1\n");
+    if (!object_at(pod->spec, "settings.expire_logs_days")) /* MySQL 8.0 would ignore that */
+        text_add(out, "binlog_expire_logs_seconds = %d\n", BINLOG_SECONDS);
     add_settings(pod->spec, server, out);
     text_add(out, "\n[client]\nsocket = " POD_MYSQL_SOCKET "\n");
     if (server->engine->id == CATALOGUE_MARIADB) {

@@ -181,6 +181,37 @@ static void test_settings_stay_text(void)
     LACKS(out.data, "\nreserved_connections");
 }
 
+static void test_settings_override_defaults(void)
+{
+    for (const char *const *engine = ARGV("mariadb", "mysql"); *engine; engine++) {
+        begin(*engine);
+        object_put(pod.spec, "settings.log_bin_trust_function_creators", json_integer(0));
+        configure_server(&pod, &server, sample(server.engine->settings_sample), &out);
+        HAS(strstr(out.data, "_function_creators = 1\n") ?: "", "_function_creators = \"0\"\n");
+        HAS(strstr(out.data, "_logs_seconds = 259200\n") ?: "", "# spec.settings");
+    }
+    begin("mysql");
+    object_put(pod.spec, "settings.expire_logs_days", json_integer(9));
+    configure_server(&pod, &server, sample("mysql.cnf"), &out);
+    LACKS(out.data, "binlog_expire_logs_seconds");
+}
+
+static void test_tools_for_backups(void)
+{
+    for (const struct engine *engine = engines; engine->name; engine++)
+        for (const char *const *section = ARGV("backup", "restore"); *section; section++) {
+            const char *tool = engine->id == CATALOGUE_MARIADB ? " setsid" : " tar";
+            char names[512];
+
+            begin(engine->name);
+            engine_list_tools(pod.spec, names, sizeof names);
+            LACKS(names, tool);
+            object_put(pod.spec, *section, json_object());
+            engine_list_tools(pod.spec, names, sizeof names);
+            HAS(names, tool);
+        }
+}
+
 static void test_accounts(void)
 {
     for (const struct engine *engine = engines; engine->name; engine++) {
@@ -245,6 +276,9 @@ static void test_causes(void)
                                 ARGV("sh", "-c", "echo $(cat - " JOB_FILE "); exit 3"), &err),
                     ERR_REFUSED);
     CU_ASSERT_STRING_EQUAL(err.text, "sh ended with exit status 3: a b");
+    CU_ASSERT_EQUAL(output_oom_kills("oom_kill_disable 1\nunder_oom 0\noom_kill 12\n"), 12);
+    CU_ASSERT_EQUAL(output_oom_kills("low 0\nhigh 0\nmax 9\noom 4\noom_kill 3\noom_group_kill 1\n"), 3);
+    CU_ASSERT_EQUAL(output_oom_kills(""), 0);
 }
 
 static void test_application(void)
@@ -309,6 +343,8 @@ int main(void)
     CU_add_test(suite, "times, and IPv6", test_times_and_ipv6);
     CU_add_test(suite, "what is refused", test_refusals);
     CU_add_test(suite, "settings stay text", test_settings_stay_text);
+    CU_add_test(suite, "settings override the defaults", test_settings_override_defaults);
+    CU_add_test(suite, "tools for backups", test_tools_for_backups);
     CU_add_test(suite, "accounts", test_accounts);
     CU_add_test(suite, "versions", test_versions);
     CU_add_test(suite, "why a program failed", test_causes);
