@@ -22,6 +22,7 @@ static const struct {
     {"server", "start, stop or kill this pod's server", server_main},
     {"application", "check or set up the application's account", application_main},
     {"sql", "run the server's client as its superuser", sql_main},
+    {"dump", "print the application's database as SQL", dump_main},
     {"disconnect", "end the clients' sessions on a former primary", disconnect_main},
     {"reporter", "connect this pod's agent with the Kubernetes API", reporter_main},
     {"backup", "run this pod's backup service", kube_backup_main},

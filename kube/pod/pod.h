@@ -27,6 +27,8 @@ int server_main(int argc, char **argv);
 int application_main(int argc, char **argv);
 /* [ARGUMENT...]: becomes the server's client, as its superuser. */
 int sql_main(int argc, char **argv);
+/* [ARGUMENT...]: becomes the server's dump tool, which prints the application's database as SQL. */
+int dump_main(int argc, char **argv);
 /* Ends the sessions of clients on the network, unless the server is writable. */
 int disconnect_main(int argc, char **argv);
 /* FOLDER [--rclone]: copies KUBE_PROGRAMS there, and adds the pod's `hosts` and `passwd`. */

@@ -1,4 +1,4 @@
-/* The commands that run the server's client: `sql` and `application`. */
+/* The commands that run the server's client: `sql`, `dump` and `application`. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +16,9 @@
 #include "kube/pod/server.h"
 
 #define APPLICATION_TIMEOUT_S 60
+#define COMMAND_WORDS_MAX 16
+/* Neither the dump nor its import takes table locks, which would hold up a switchover. */
+#define DUMP_OPTIONS "--single-transaction", "--skip-add-locks", "--routines", "--events", "--hex-blob"
 
 /* The client's first argument. Its file is in memory, and survives exec. */
 static enum error_code log_in_as_root(char *option, size_t size, struct error *err)
@@ -35,19 +38,23 @@ static enum error_code log_in_as_root(char *option, size_t size, struct error *e
     return ERR_OK;
 }
 
-int sql_main(int argc, char **argv)
+/* Becomes `command`, followed by the user's arguments. */
+static int exec_as_superuser(const struct engine *engine, const char *const *command, int argc, char **argv)
 {
-    static struct kube_pod pod;
-    const struct engine *engine = engine_enter(&pod);
-    const char **words = engine ? calloc((size_t)argc + 2, sizeof *words) : NULL;
-    char option[64] = "--no-psqlrc";
+    const char **words = calloc((size_t)argc + COMMAND_WORDS_MAX, sizeof *words), **next = words;
+    char option[64] = "";
     struct error err;
 
     if (!words)
-        return PROGRAM_EXIT_USAGE;
-    words[0] = engine->client;
-    words[1] = option;
-    memcpy(words + 2, argv + 1, (size_t)(argc - 1) * sizeof *words);
+        return PROGRAM_EXIT_FATAL;
+    *next++ = *command++;
+    if (engine->id != CATALOGUE_POSTGRESQL) {
+        *next++ = option;
+        *next++ = "--max-allowed-packet=1G"; /* only the server's limit counts */
+    }
+    while (*command)
+        *next++ = *command++;
+    memcpy(next, argv + 1, (size_t)(argc - 1) * sizeof *words);
     setenv("MYSQL_HISTFILE", "/dev/null", 0); /* there is no home to write to */
     setenv("PSQL_HISTORY", "/dev/null", 0);
     if (engine->id == CATALOGUE_POSTGRESQL || log_in_as_root(option, sizeof option, &err) == ERR_OK) {
@@ -57,6 +64,35 @@ int sql_main(int argc, char **argv)
     log_error("%s", err.text);
     free(words);
     return PROGRAM_EXIT_FATAL;
+}
+
+int sql_main(int argc, char **argv)
+{
+    static struct kube_pod pod;
+    const struct engine *engine = engine_enter(&pod);
+
+    if (!engine)
+        return PROGRAM_EXIT_USAGE;
+    return exec_as_superuser(
+        engine, ARGV(engine->client, engine->id == CATALOGUE_POSTGRESQL ? "--no-psqlrc" : NULL), argc, argv);
+}
+
+int dump_main(int argc, char **argv)
+{
+    static struct kube_pod pod;
+    const struct engine *engine = engine_enter(&pod);
+    const char *database;
+
+    if (!engine)
+        return PROGRAM_EXIT_USAGE;
+    database = object_text(pod.spec, "application.database");
+    if (engine->id == CATALOGUE_MARIADB)
+        return exec_as_superuser(engine, ARGV("mariadb-dump", DUMP_OPTIONS, database), argc, argv);
+    if (engine->id == CATALOGUE_MYSQL) /* with GTIDs, its import would bypass replication */
+        return exec_as_superuser(engine, ARGV("mysqldump", DUMP_OPTIONS, "--set-gtid-purged=OFF", database),
+                                 argc, argv);
+    setenv("PGDATABASE", database, 1);
+    return exec_as_superuser(engine, ARGV("pg_dump"), argc, argv);
 }
 
 static enum error_code run_client(struct pod_job *job, const char *const *argv, struct error *err)

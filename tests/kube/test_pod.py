@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from kubebed import REPOSITORY, BedError, wait_for
+from kubebed import REPOSITORY, BedError, run, wait_for
 from kubebed.database import Database
 
 pytestmark = pytest.mark.full
@@ -45,6 +45,33 @@ def load_time_zones(db):
     db.verify()
     for pod in db.pods():
         assert db.sql("SELECT HOUR(CONVERT_TZ('2020-01-01', '+00:00', 'Indian/Maldives'))", db.address(pod)) == [(5,)]
+
+
+def migrate_dump_and_import(db):
+    """As docs/kubernetes.md says."""
+    def plugin(verb, *arguments, **options):
+        return run(*db.kube.enter(os.path.join(REPOSITORY, "client/kubectl-mha4rdb"), verb, "shop", "-n", db.space.name, *arguments), **options)
+
+    db.sql("CREATE TABLE notes (k SERIAL PRIMARY KEY, note TEXT)")
+    if db.engine == "postgresql":
+        db.sql("CREATE FUNCTION shout() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN NEW.note = NEW.note || '!'; RETURN NEW; END$$")
+        action, strict = "EXECUTE FUNCTION shout()", ["-v", "ON_ERROR_STOP=1"]
+        ways = [([], strict), (["--no-owner", "--no-acl"], strict + ["-c", 'SET ROLE "Web-user"', "-f", "-"])]
+    else:
+        db.sql("CREATE FUNCTION shout(note TEXT) RETURNS TEXT RETURN CONCAT(note, '!')")
+        action, ways = "SET NEW.note = shout(NEW.note)", [([], [])]
+    db.sql("CREATE TRIGGER loud BEFORE INSERT ON notes FOR EACH ROW " + action)
+    db.sql("INSERT INTO notes (note) VALUES ('café')")
+    for dumping, importing in ways:
+        dump = plugin("dump", *dumping)
+        db.sql("DROP TABLE notes, writes")
+        db.sql("DROP FUNCTION shout")
+        plugin("sql", "my_Shop-1", *importing, input=dump)
+        db.sql("INSERT INTO notes (note) VALUES ('tea')")
+    db.sql("ALTER TABLE notes ADD more INT")
+    for pod in db.pods():
+        assert db.wait_sql("SELECT note FROM notes WHERE more IS NULL ORDER BY k", db.address(pod)) == [("café!",)] + [("tea!",)] * len(ways)
+    assert plugin("dump", "--nonsense", check=False).returncode != 0
 
 
 def meddle_with_the_account(db):
@@ -97,6 +124,7 @@ def test_odd_text_and_a_new_password(space, engine):
         wait_for("the pod has it", lambda: db.path(pod, "/mha4rdb-input/application/password").read_text() == ODD, 120, 0.5)
 
     db.client.stop()
+    migrate_dump_and_import(db)
     space.patch("secrets", "shop-app", {"stringData": {"password": ODD}})
     change_password(old)
     with pytest.raises(BedError, match="read.only"):
@@ -128,7 +156,11 @@ def test_why_a_server_does_not_start(kube, space, engine):
     other = kube.server_image("mariadb" if engine == "postgresql" else "postgresql")  # the API server would refuse it by its name
     db = space.database(engine, replicas=1, image=kube.alias(other, "localhost/server:" + space.name))
     db.wait_condition("Ready", "False", "the image lacks programs")
-    db.change(image=kube.server_image(engine), settings={"at_first": 1})
+    if engine == "mariadb":
+        db.change(image=kube.server_image(engine), resources={"limits": {"memory": "48Mi"}})
+        # With cgroup v2 the whole container is killed.
+        db.wait_condition("Ready", "False", "spec.resources.limits.memory" if os.path.isdir("/sys/fs/cgroup/memory") else "OOMKilled")
+    db.change(image=kube.server_image(engine), resources=None, settings={"at_first": 1})
     db.wait_condition("Ready", "False", "at_first")
     db.change(settings=None)
     db.wait_healthy()
