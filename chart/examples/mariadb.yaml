@@ -8,5 +8,6 @@ spec:
   replicas: 2
   antiAffinity: required
   storage: {size: 10Gi}
+  resources: {requests: {cpu: 500m, memory: 1Gi}}
   application: {database: wiki, user: wiki}
   backup: {schedule: "0 3 * * *", keep: 7, claimName: backups}

@@ -7,6 +7,7 @@ spec:
   engine: postgresql
   image: postgres:17
   storage: {size: 20Gi}
+  resources: {requests: {cpu: 500m, memory: 2Gi}}
   settings: {shared_buffers: 512MB}
   networkPolicy:
     clients:

@@ -6,6 +6,7 @@ spec:
   engine: postgresql
   image: postgres:17
   storage: {size: 20Gi}
+  resources: {requests: {cpu: 500m, memory: 2Gi}}
   restore:
     cluster: orders
     to: "2026-12-26T14:15:00Z"
