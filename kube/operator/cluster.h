@@ -40,8 +40,9 @@ struct cluster {
     /* The caller fills these in, and keeps owning them. */
     json_t *resource;
     json_t *objects; /* {KIND: {NAME: object}} */
-    json_t *memory;  /* kept from call to call, {} at first; the ages of reports and figures, and
- * {written: {NAME: the generation in which we left that StatefulSet}} */
+    /* Kept from call to call, {} at first: the ages of reports and figures, and
+     * {written: {NAME: the generation in which we left that StatefulSet}}. */
+    json_t *memory;
     const char *programs_image, *family;
     uint64_t now_us;
     const char *wall_time; /* RFC 3339 */
