@@ -36,7 +36,7 @@ int install_main(int argc, char **argv);
 
 /* Why the server last ended by itself. `server` writes it, and `pod` removes it once the server is up. */
 #define POD_SERVER_FAILURE KUBE_RUN "/server.failure"
-/* Exists from a volume's initialisation until the application has logged in to its server. */
+/* Exists from a volume's initialisation, or the account's recreation, until the application has logged in. */
 #define POD_APPLICATION_PENDING KUBE_DATA "/application.pending"
 
 #endif

@@ -14,6 +14,7 @@
 #include "kube/pod/configure.h"
 #include "kube/pod/output.h"
 #include "kube/pod/server.h"
+#include "kube/pod/volume.h"
 
 #define APPLICATION_TIMEOUT_S 60
 #define COMMAND_WORDS_MAX 16
@@ -155,12 +156,13 @@ static enum error_code repair(const json_t *spec, const char *password, struct e
 
     if (application_obstacle(err->text) == APPLICATION_PASSWORD) {
         if (run_step(spec, CONFIGURE_FIND, password, &missing, err) != ERR_OK ||
+            (missing && volume_write(POD_APPLICATION_PENDING, "", err) != ERR_OK) ||
             run_step(spec, missing ? CONFIGURE_SET_UP : CONFIGURE_PASSWORD, password, NULL, err) != ERR_OK)
             return err->code;
         if (try_login(spec, password, err) == ERR_OK)
             return ERR_OK;
     }
-    /* The first set-up was interrupted, or a restored account is to have another database. */
+    /* A set-up was interrupted, or a restored account is to have another database. */
     if (application_obstacle(err->text) != APPLICATION_BARRED && access(POD_APPLICATION_PENDING, F_OK) == 0)
         return run_step(spec, CONFIGURE_SET_UP, password, NULL, err) ?: try_login(spec, password, err);
     return err->code;
