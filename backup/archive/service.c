@@ -37,8 +37,9 @@ struct service {
     struct survey surveyed;
     uint64_t looked_us;
     unsigned broken_line;
-    bool recount; /* in the next survey */
-    bool leaving; /* the wait for the last round is over */
+    bool recount;    /* in the next survey */
+    bool owes_round; /* it was the primary's when it was told to stop */
+    bool leaving;    /* the wait for the last round is over */
 };
 
 /* ---- in the workers ---- */
@@ -232,7 +233,7 @@ static void wind_up(struct service *service, const struct status_view *view)
 
     if (!service->leaving && !next_delays_stop(next, view, archived_us)) {
         service->leaving = true;
-        if (next->epoch && !next_covers_stop(next, view, archived_us))
+        if (service->owes_round && !next_covers_stop(next, view, archived_us))
             log_warning("stopping, although the last writes may not be archived");
     }
     for (enum job job = 0; job < JOB_COUNT; job++) {
@@ -284,6 +285,7 @@ static void on_signal(evutil_socket_t number, short what, void *context)
     } else if (!service->next.stop_us) {
         notify_manager("STOPPING=1");
         service->next.stop_us = clock_now_us();
+        service->owes_round = service->next.epoch != 0;
     }
     wake(service);
 }
