@@ -175,7 +175,8 @@ struct adapter_call {
  *
  *   close              read-only with all clients gone by call->deadline_us, or writable as before (unless
  *                      a fence or the lease's end forbids it)
- *   freeze             receiver stopped and seen stopped, applier running; at once without replication
+ *   freeze             receiver stopped and seen stopped, applier running; at once without replication.
+ *                      If `was_chosen`, replication whose relay log is gone is forgotten
  *   drain              all that was received is applied
  *   follow             read-only, replicating from host:port: by this node's own account and
  *                      acknowledging, or `standing_by`: by the account of those whose acknowledgements

@@ -31,6 +31,7 @@ void db_order_pack(const struct db_order *order, struct db_order_request *out)
     case DB_OP_FREEZE:
         mha__db_freeze__init(&out->body.freeze);
         out->body.freeze.term = order->epoch;
+        out->body.freeze.was_chosen = order->was_chosen;
         break;
     case DB_OP_DRAIN:
         mha__db_drain__init(&out->body.drain);
@@ -106,6 +107,7 @@ bool db_order_unpack(const Mha__DbRequest *request, struct db_order *out)
     case MHA__DB_REQUEST__BODY_FREEZE:
         out->op = DB_OP_FREEZE;
         out->epoch = request->freeze->term;
+        out->was_chosen = request->freeze->was_chosen;
         return true;
     case MHA__DB_REQUEST__BODY_DRAIN:
         out->op = DB_OP_DRAIN;

@@ -44,6 +44,7 @@ struct db_order {
     char host[DB_TEXT_BYTES];   /* follow */
     uint32_t port;
     bool standing_by;   /* follow: without acknowledging */
+    bool was_chosen;    /* freeze: it is the last primary that was chosen, so it has nothing to apply */
     bool counted_on;    /* follow: what it received is not dropped, even if it cannot be applied */
     const char *reason; /* fence; static, or as long as what the order was made from */
 };

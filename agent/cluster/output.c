@@ -31,6 +31,9 @@ void policy_db_op(const struct policy_input *input, struct policy_output *output
     if (!input->db_busy || op == DB_OP_FENCE)
         output->order.op = op;
     output->order.spare_backups = op == DB_OP_CLOSE && input->state->switchover.id != 0;
+    /* In an old state it may be the primary, although it has followed a later one since. */
+    output->order.was_chosen =
+        op == DB_OP_FREEZE && input->raft->current && input->state->primary.node == input->self->id;
 }
 
 bool policy_freeze(const struct policy_input *input, struct policy_output *output)

@@ -46,6 +46,20 @@ static enum error_code start_applier(struct session *session, struct replica_sta
     return code == ERR_OK ? sql_replica_status(session, status, err) : code;
 }
 
+/* RESET REPLICA ALL removes the relay log before it forgets the applier's place in it. If a fence or a crash
+ * interrupts a promotion there, no applier starts until the statement is repeated (seen on 8.4). A relay log
+ * that was lost with acknowledged writes in it looks the same, so the agent has to vouch for that. */
+static bool relay_log_is_gone(const struct session *session, enum error_code code)
+{
+    return code == ERR_REFUSED && session->last_errno == SESSION_ERRNO_NO_RELAY_LOG_MYSQL;
+}
+
+static enum error_code forget_relay_log(struct session *session, struct error *err)
+{
+    log_notice("the relay log is gone, and nothing in it is needed: resetting replication");
+    return session_run(session, STATEMENT_REPLICA_FORGET, NO_ARGUMENTS, err);
+}
+
 static enum error_code stop_receiver(struct session *session, struct adapter_call *call, struct error *err)
 {
     struct replica_status status;
@@ -80,6 +94,8 @@ enum error_code mysqld_freeze(struct adapter *adapter, struct adapter_call *call
     code = mysqld_release_replica(session, err);
     if (code == ERR_OK)
         code = start_applier(session, &status, err);
+    if (relay_log_is_gone(session, code) && call->order->was_chosen)
+        code = forget_relay_log(session, err);
     return code == ERR_OK ? stop_receiver(session, call, err) : code;
 }
 
@@ -266,6 +282,8 @@ static enum error_code point_to(struct adapter *adapter, struct session *session
     if (!status->configured)
         return begin_to_follow(adapter, session, target, err);
     code = start_applier(session, status, err);
+    if (relay_log_is_gone(session, code) && !target->counted_on)
+        return forget_relay_log(session, err) ?: begin_to_follow(adapter, session, target, err);
     if (code == ERR_OK)
         code = stop_receiver(session, call, err);
     if (code == ERR_OK)

@@ -1,8 +1,11 @@
 """What a replica has received, and its source is gone: it may be the only copy, and is applied however its applier was left."""
 
+from pathlib import Path
+
 import pytest
 
 from clients import Writer, values
+from dbworker import Refused
 
 pytestmark = pytest.mark.kinds("mariadb", "mysql")
 
@@ -106,3 +109,36 @@ def test_where_an_applier_goes_on_in_its_relay_log_must_be_sure(pair, behind):
         second.ask("freeze", term=5)
         second.ask("drain")
         assert second.server.position() == want
+
+
+@pytest.mark.kinds("mysql")
+@pytest.mark.parametrize("then", ["takes over", pytest.param("follows", marks=pytest.mark.full)])
+def test_a_promotion_was_interrupted_while_it_removed_the_relay_log(pair, then):
+    """RESET REPLICA ALL removes the files first, and the applier's place in them last. In between, no applier can start."""
+    first, second = pair
+    for i in range(3):
+        second.server.query("FLUSH LOCAL RELAY LOGS")
+        Writer(first.server, i).join(10)
+    second.catch_up(first.server)
+    relay_log = Path(second.server.query("SELECT @@relay_log_basename AS name")[0]["name"])
+    second.server.query("STOP REPLICA")
+    second.server.kill()
+    for path in relay_log.parent.glob(relay_log.name + ".*"):
+        path.unlink()
+    second.server.start()
+    second.up()
+
+    # For all that it knows itself, the files held acknowledged writes.
+    with pytest.raises(Refused, match="1872"):
+        second.ask("freeze", term=5)
+    with pytest.raises(Refused, match="1872"):
+        second.ask("follow", host=first.server.host, port=first.server.port, epoch=5, counted_on=True)
+    if then == "follows":
+        second.follow(first.server, 5)
+        Writer(first.server, 3).join(10)
+        second.catch_up(first.server)
+    else:
+        assert second.ask("freeze", term=5, was_chosen=True)["observation"]["drained"]
+        second.open(6)
+        Writer(second.server, 3).join(10)
+    assert values(second.server) == set(range(4))

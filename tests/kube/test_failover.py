@@ -172,6 +172,18 @@ def test_one_pod_under_any_user(space, engine):
 
 
 @full
+def test_mysql_returns_after_an_interrupted_promotion(space):
+    """When all pods are deleted, the successor may be stopped inside RESET REPLICA ALL. This is what that leaves."""
+    db = space.start("mysql", replicas=1)
+    db.exec("shop-0", "/mha4rdb/bin/mha4rdb-kube", "sql", "-e",
+            "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1'; SET sql_log_bin = 0; "
+            "UPDATE mysql.slave_relay_log_info SET Relay_log_name = './relay.000009', Relay_log_pos = 700")
+    db.delete_pods("shop-0")
+    db.verify()
+    assert "the relay log is gone" in space.log("shop-0")
+
+
+@full
 def test_an_old_primarys_late_write_to_the_slice(space, engine):
     """Its reporter wakes up with an answer from the agent that still calls it the primary."""
     db = space.start(engine)

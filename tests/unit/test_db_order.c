@@ -27,6 +27,7 @@ static void test_every_order_arrives_whole(void)
     static const struct db_order orders[] = {
         {.op = DB_OP_CLOSE, .timeout_us = 700000, .spare_backups = true},
         {.op = DB_OP_FREEZE, .epoch = 8},
+        {.op = DB_OP_FREEZE, .epoch = 8, .was_chosen = true},
         {.op = DB_OP_DRAIN},
         {.op = DB_OP_FOLLOW, .epoch = 8, .host = "b.example", .port = 3306, .standing_by = true},
         {.op = DB_OP_FOLLOW, .epoch = 8, .host = "b.example", .port = 3306, .counted_on = true},

@@ -556,6 +556,27 @@ static void test_a_member_whose_agent_restarts_goes_on(void)
     }
 }
 
+static bool freezes_as_chosen(uint64_t node, bool current)
+{
+    group_is_well(3, DB_WAITS_COUNT);
+    b_leads_the_next_term();
+    w.raft.role = RAFT_FOLLOWER;
+    w.raft.leader = B;
+    w.raft.current = current;
+    seen_from(C);
+    w.state.primary.node = node;
+    decide();
+    CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FREEZE);
+    return w.out.order.was_chosen;
+}
+
+static void test_only_the_last_primary_needs_no_relay_log(void)
+{
+    CU_ASSERT_TRUE(freezes_as_chosen(C, true));
+    CU_ASSERT_FALSE(freezes_as_chosen(C, false));
+    CU_ASSERT_FALSE(freezes_as_chosen(A, true));
+}
+
 int main(void)
 {
     static const struct policy_test tests[] = {
@@ -577,6 +598,7 @@ int main(void)
         {"an applier that gave up goes on", test_applier_that_gave_up_goes_on},
         {"a member whose agent restarts goes on", test_a_member_whose_agent_restarts_goes_on},
         {"a start takes its time", test_a_start_takes_its_time},
+        {"only the last primary needs no relay log", test_only_the_last_primary_needs_no_relay_log},
     };
 
     return run_policy_tests("policy: follow", tests, sizeof tests / sizeof tests[0]);
