@@ -178,7 +178,7 @@ def test_mysql_returns_after_an_interrupted_promotion(space):
     db.exec("shop-0", "/mha4rdb/bin/mha4rdb-kube", "sql", "-e",
             "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1'; SET sql_log_bin = 0; "
             "UPDATE mysql.slave_relay_log_info SET Relay_log_name = './relay.000009', Relay_log_pos = 700")
-    db.delete_pods("shop-0")
+    db.kill_server("shop-0")  # a shutdown would write that row again
     db.verify()
     assert "the relay log is gone" in space.log("shop-0")
 
