@@ -48,7 +48,7 @@ struct next {
     uint64_t copy_at_us;  /* the caller's: the last scheduled time, wall clock */
     uint64_t overdue_us;  /* the caller's: the one before that */
     bool copying_by_hand; /* the caller's: on this host */
-    uint64_t stop_us;     /* the caller's: when the service was told to stop; 0: it was not */
+    uint64_t stop_us;     /* set by the caller when the stop signal arrives; 0 until then */
 };
 
 /* Call before next_is_due. */

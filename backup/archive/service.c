@@ -38,7 +38,7 @@ struct service {
     uint64_t looked_us;
     unsigned broken_line;
     bool recount;    /* in the next survey */
-    bool owes_round; /* it was the primary's when it was told to stop */
+    bool owes_round; /* this node was the primary when the stop signal arrived */
     bool leaving;    /* the wait for the last round is over */
 };
 
