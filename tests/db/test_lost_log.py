@@ -10,9 +10,12 @@ import pytest
 from clients import Writer, create_orders, values
 
 
-def remove_logs(server):
+def remove_logs(server, replica=None):
     for _ in range(3):
         server.query("FLUSH LOCAL BINARY LOGS")
+    if replica:  # it must have the newest file open, or its receiver stops for good
+        server.query("CREATE DATABASE in_the_newest_file")
+        replica.catch_up(server)
     for path in glob.glob(server.data + "/bin.0*"):
         os.unlink(path)
 
@@ -84,7 +87,7 @@ def test_a_commit_waits_though_the_numbers_went_back(pair):
     """After FLUSH BINARY LOGS, by whoever wants to mend it, semi-sync takes every commit for acknowledged."""
     first, second = pair
     first.ask("set_commit_rule", epoch=3, acks=1)
-    remove_logs(first.server)
+    remove_logs(first.server, second)
     first.server.query("FLUSH BINARY LOGS")
     assert names(first.server)[-1] == "bin.000001"
     wait(lambda: len(set(names(first.server))) > 1 and names(first.server)[-1] == max(names(first.server)))
@@ -102,7 +105,7 @@ def test_a_commit_waits_though_the_numbers_went_back(pair):
 def test_while_a_replica_acknowledges_it_is_named(pair):
     first, second = pair
     first.ask("set_commit_rule", epoch=3, acks=1)
-    remove_logs(first.server)
+    remove_logs(first.server, second)
     seen = first.wait(lambda o: "removed from the disk" in o["trouble"], 20)
     assert "mhactl switchover" in seen["trouble"] and seen["acks_enforced"]
     writer = Writer(first.server, 1)
