@@ -7,7 +7,7 @@ kube-ready: test-deps
 	@$(MAKE) --no-print-directory image-headers GUARD_MAJORS=17
 	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=release image
 
-kube: kube-ready ## the operator's scenarios on a real Kubernetes (as root; TESTS= picks some, as pytest's -k does; needs micromamba)
+kube: kube-ready seaweedfs ## the operator's scenarios on a real Kubernetes (as root; TESTS= picks some, as pytest's -k does; needs micromamba)
 	$(PYTEST) -v --timeout 1800 $(if $(TESTS),-k "$(TESTS)") tests/kube
 
 demo-kubernetes: kube-ready ## show the operator and a failover on a real Kubernetes (as root; SERVER=mariadb|mysql|postgresql; needs micromamba)

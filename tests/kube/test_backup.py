@@ -175,7 +175,7 @@ def test_what_an_abandoned_first_start_leaves_on_the_volume(space):
     db.wait_condition("BackedUp", "False", "belongs to another cluster", 90)
 
 
-def test_a_bucket_and_the_usual_mistakes(space, bucket):
+def test_a_bucket_and_the_usual_mistakes(space, bucket, engine):
     def change_secret(**fields):
         space.patch("secrets", "s3", fields)
         space.patch("pods", "shop-0", {"metadata": {"annotations": {"changed": str(time.time())}}})  # or the kubelet takes a minute
@@ -183,7 +183,7 @@ def test_a_bucket_and_the_usual_mistakes(space, bucket):
     def change_keys(name, secret):
         change_secret(stringData={"AWS_ACCESS_KEY_ID": name, "AWS_SECRET_ACCESS_KEY": secret})
 
-    db = space.database("postgresql", replicas=1, backup=bucket)
+    db = space.database(engine, replicas=1, backup=bucket)
     db.wait_condition("BackedUp", "False", "has no AWS_ACCESS_KEY_ID")
     change_keys("first", "mistyped")
     db.wait_condition("BackedUp", "False", "SignatureDoesNotMatch")
@@ -202,7 +202,7 @@ def test_a_bucket_and_the_usual_mistakes(space, bucket):
     add(db, 2)
     delete(db)
 
-    db = space.database("postgresql", "store", replicas=1, restore={"cluster": "shop", "keySecretName": "store-mha4rdb", **bucket})
+    db = space.database(engine, "store", replicas=1, restore={"cluster": "shop", "keySecretName": "store-mha4rdb", **bucket})
     db.wait_condition("Ready", "False", "spec.restore.keySecretName is the wrong key")
     db.change(restore={"keySecretName": None, "to": "2020-01-01T00:00:00Z"})
     advice = db.wait_condition("Ready", "False", "cannot be reached")["message"]
