@@ -268,6 +268,17 @@ void configure_option(const char *name, const char *value, struct text *out)
     add_quoted(name, value, '"', out);
 }
 
+static bool has_setting(const json_t *spec, const char *pattern)
+{
+    const char *key;
+    json_t *value;
+
+    json_object_foreach (object_at(spec, "settings"), key, value)
+        if (is_listed(pattern, key, false))
+            return true;
+    return false;
+}
+
 static void add_settings(const json_t *spec, const struct pod_server *server, struct text *out)
 {
     const char *key;
@@ -326,7 +337,7 @@ void configure_server(const struct kube_pod *pod, const struct pod_server *serve
     /* Without this the application cannot create triggers or functions. Rows are logged, so replicas never run
      * them. It is loose because MySQL has deprecated it. */
     text_add(out, "loose_log_bin_trust_function_creators = 1\n");
-    if (!object_at(pod->spec, "settings.expire_logs_days")) /* MySQL 8.0 would ignore that */
+    if (!has_setting(pod->spec, "*expire[-_]logs[-_]days")) /* MySQL 8.0 would ignore that */
         text_add(out, "binlog_expire_logs_seconds = %d\n", BINLOG_SECONDS);
     add_settings(pod->spec, server, out);
     text_add(out, "\n[client]\nsocket = " POD_MYSQL_SOCKET "\n");

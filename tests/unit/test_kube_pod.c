@@ -190,10 +190,14 @@ static void test_settings_override_defaults(void)
         HAS(strstr(out.data, "_function_creators = 1\n") ?: "", "_function_creators = \"0\"\n");
         HAS(strstr(out.data, "_logs_seconds = 259200\n") ?: "", "# spec.settings");
     }
-    begin("mysql");
-    object_put(pod.spec, "settings.expire_logs_days", json_integer(9));
-    configure_server(&pod, &server, sample("mysql.cnf"), &out);
-    LACKS(out.data, "binlog_expire_logs_seconds");
+    for (const char *const *path = ARGV("settings.expire_logs_days", "settings.Expire-Logs-Days",
+                                        "settings.loose-expire_logs_days");
+         *path; path++) {
+        begin("mysql");
+        object_put(pod.spec, *path, json_integer(9));
+        configure_server(&pod, &server, sample("mysql.cnf"), &out);
+        LACKS(out.data, "binlog_expire_logs_seconds");
+    }
 }
 
 static void test_tools_for_backups(void)
