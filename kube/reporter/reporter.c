@@ -11,6 +11,7 @@
 #include "common/base/clock.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
+#include "common/base/note.h"
 #include "common/base/program.h"
 #include "common/net/control_client.h"
 #include "kube/api/cache.h"
@@ -21,6 +22,7 @@
 #include "kube/reporter/slice.h"
 #include "kube/reporter/strays.h"
 
+#define TARGETED_FILE KUBE_RUN "/targeted"
 #define MHACTL KUBE_PROGRAMS "/bin/mhactl"
 #define ORDER_RETRY_MS 2000u
 
@@ -118,6 +120,15 @@ static void take_plan(struct orders *orders, json_t *config_maps)
     kube_note_write(KUBE_NOTE_ORDER, "");
 }
 
+/* The slice may leave this pod while no reporter runs, or while it cannot reach the API server. */
+static void remember_strays(const struct strays *strays)
+{
+    if (!strays->targeted && !strays->sweeps_left)
+        unlink(TARGETED_FILE);
+    else if (access(TARGETED_FILE, F_OK) != 0)
+        note_write(TARGETED_FILE, "");
+}
+
 static void sweep_strays(struct strays *strays, struct child *sweeper)
 {
     static const char *const argv[] = {POD_SELF, "disconnect", NULL};
@@ -142,7 +153,7 @@ static _Noreturn void follow_cluster(const struct kube_pod *pod)
         .client = &api, .namespace = pod->namespace, .kinds = kinds, .count = pod->arbiter ? 1 : 2};
     struct orders orders = {.mhactl = CHILD_NONE, .output = -1};
     struct child sweeper = CHILD_NONE;
-    struct strays strays = {0};
+    struct strays strays = {.targeted = access(TARGETED_FILE, F_OK) == 0};
 
     snprintf(slices, sizeof slices, "labelSelector=" KUBE_CLUSTER_LABEL "%%3D%s", pod->cluster);
     snprintf(writers, sizeof writers, "EndpointSlice.%s-primary.endpoints", pod->cluster);
@@ -162,6 +173,7 @@ static _Noreturn void follow_cluster(const struct kube_pod *pod)
                              clock_now_us());
         }
         sweep_strays(&strays, &sweeper);
+        remember_strays(&strays);
         follow_order(&orders, current);
     }
 }

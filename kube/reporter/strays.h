@@ -12,7 +12,7 @@
 /* Readers look the same, so they stay away this long after the slice has left, with a margin for a busy pod. */
 #define STRAYS_GONE_MS 6000
 
-/* Zeroed at first. */
+/* Zeroed at first, except that `targeted` carries over from an earlier reporter. */
 struct strays {
     bool targeted;
     unsigned sweeps_left;

@@ -1,6 +1,7 @@
 """A cluster's first day, and failures within pods."""
 
 import contextlib
+import signal
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -87,7 +88,8 @@ def test_failovers_need_no_operator(space, engine):
 
 
 @full
-def test_a_pool_is_not_left_on_the_old_primary(space, engine):
+@pytest.mark.parametrize("reporter", ["watches", "restarts"])
+def test_a_pool_is_not_left_on_the_old_primary(space, engine, reporter):
     """A pool reconnects at once, before the Service has moved, and keeps a connection that only says "read-only"."""
     db = space.start(engine)
     old, new = db.primary(), db.replicas()[0]
@@ -97,6 +99,9 @@ def test_a_pool_is_not_left_on_the_old_primary(space, engine):
         pooled = db.connect()
         with pytest.raises(SQL_ERRORS, match="read.only"):
             pooled.cursor().execute("INSERT INTO writes VALUES (1)")
+        absent = space.send(signal.SIGSTOP, db.reporter(old)) if reporter == "restarts" else []
+    wait_for("the Service has moved", lambda: db.endpoints() == {db.address(new)}, 30, 0.05)
+    space.send(signal.SIGKILL, absent)
 
     def is_open(connection):
         with contextlib.suppress(*SQL_ERRORS):
