@@ -74,8 +74,10 @@ int sql_main(int argc, char **argv)
 
     if (!engine)
         return PROGRAM_EXIT_USAGE;
+    /* A fence ends the session. After a reconnect, MariaDB's root could write on what is now a replica. */
     return exec_as_superuser(
-        engine, ARGV(engine->client, engine->id == CATALOGUE_POSTGRESQL ? "--no-psqlrc" : NULL), argc, argv);
+        engine, ARGV(engine->client, engine->id == CATALOGUE_POSTGRESQL ? "--no-psqlrc" : "--skip-reconnect"),
+        argc, argv);
 }
 
 int dump_main(int argc, char **argv)

@@ -1,5 +1,7 @@
 """kubectl mha4rdb, as kubectl finds it on the PATH."""
 
+import os
+import pty
 import re
 import signal
 import subprocess
@@ -69,6 +71,32 @@ def test_every_verb_with_and_without_a_primary(kube, space):
         assert part in report
     assert not [secret for secret in (account["password"], *space.secret("shop-mha4rdb").values()) if secret.split()[-1] in report]
     db.verify()
+
+
+def test_a_prompt_on_mariadb_does_not_write_on_the_old_primary(kube, space):
+    """MariaDB lets root write on a read-only server, and its client reconnects by default."""
+    def enter(statement):
+        shown = b""
+        os.write(terminal, statement.encode() + b"\r")
+        while not re.search(rb"Query OK|ERROR 2006", shown):
+            shown += os.read(terminal, 4096)
+        return shown.decode()
+
+    db = space.start("mariadb")
+    old, (terminal, line) = db.primary(), pty.openpty()
+    with subprocess.Popen(command(kube, "sql", "shop", "-n", space.name, "app"), stdin=line, stdout=line, stderr=line) as prompt:
+        try:
+            assert "Query OK" in enter("INSERT INTO writes VALUES (-1);")
+            db.mhactl("switchover")
+            db.primary(but=old)
+            for key in (-2, -3):
+                assert "Query OK" not in enter("INSERT INTO writes VALUES (%d);" % key)
+        finally:
+            prompt.kill()
+            os.close(terminal)
+            os.close(line)
+    db.verify()
+    assert {key for key in db.keys(db.address(old)) if key < 0} == {-1}
 
 
 def test_sql_on_postgresql_which_has_the_guard_if_the_image_does(kube, space):
