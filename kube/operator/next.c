@@ -127,11 +127,21 @@ static bool is_redundant(const struct cluster *cluster)
     return true;
 }
 
-/* The update may be the cure for what keeps the cluster from being redundant. */
-static bool may_update(const struct cluster *cluster, const struct seat *seat)
+/* A pod has the new spec and is not well, so that spec may break the next one too. */
+static bool is_stalled(const struct cluster *cluster, const json_t *plan)
+{
+    FOR_SEATS (seat, cluster)
+        if (seat->member && !seat->arbiter && !render_is_outdated(cluster, plan, seat) && !seat_is_well(seat))
+            return true;
+    return false;
+}
+
+/* The update may be the cure for what keeps the cluster from being redundant. But a replica that only lags still
+ * acknowledges. */
+static bool may_update(const struct cluster *cluster, const json_t *plan, const struct seat *seat)
 {
     if (!seat_is_ready(seat) && !object_flag(seat->member, "well"))
-        return cluster_primary(cluster) && all_others_vote(cluster, seat);
+        return cluster_primary(cluster) && all_others_vote(cluster, seat) && !is_stalled(cluster, plan);
     return may_act(cluster, seat) && (is_redundant(cluster) || !object_is(seat->member, "health", "ok"));
 }
 
@@ -142,10 +152,11 @@ static bool update(const struct cluster *cluster, const json_t *plan, struct nex
 
     FOR_SEATS (seat, cluster) {
         outdated += render_is_outdated(cluster, plan, seat);
-        if (seat != primary && is_to_restart(cluster, plan, seat) && may_update(cluster, seat))
+        if (seat != primary && is_to_restart(cluster, plan, seat) && may_update(cluster, plan, seat))
             return choose(out, NEXT_RESTART, seat, "Updating", "restarting %s", seat->name);
     }
-    if (outdated == 1 && primary && is_to_restart(cluster, plan, primary) && may_update(cluster, primary))
+    if (outdated == 1 && primary && is_to_restart(cluster, plan, primary) &&
+        may_update(cluster, plan, primary))
         return choose(out, NEXT_SWITCHOVER, NULL, "Updating", "moving the primary away from %s",
                       primary->name);
     return outdated && wait_for_others(cluster, "Updating", out);
