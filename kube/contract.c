@@ -1,6 +1,7 @@
 #include "kube/contract.h"
 
 #include <errno.h>
+#include <openssl/hmac.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -41,6 +42,16 @@ json_t *kube_notes_read(void)
             json_object_set_new(notes, note_names[i], text_to_json(text));
     }
     return notes;
+}
+
+void kube_password_proof(const char *cluster_key, const char *password, char proof[KUBE_PROOF_BYTES])
+{
+    uint8_t digest[EVP_MAX_MD_SIZE] = {0};
+
+    HMAC(EVP_sha256(), cluster_key, (int)strlen(cluster_key), (const uint8_t *)password, strlen(password),
+         digest, NULL);
+    for (unsigned i = 0; i < KUBE_PROOF_BYTES / 2; i++)
+        snprintf(proof + 2 * i, 3, "%02x", digest[i]);
 }
 
 enum error_code kube_pod_read(struct kube_pod *out, struct error *err)

@@ -78,6 +78,13 @@ void kube_note_write(enum kube_note note, const char *text);
 /* {"start": "...", ...} without the withdrawn ones; a new reference. */
 json_t *kube_notes_read(void);
 
+/* Tells the operator which of the application's passwords is in effect. It is keyed by the cluster's key, so
+ * whoever can read the reports learns nothing. Both arguments are as the Secrets have them. */
+#define KUBE_PROOF_BYTES 17
+#define KUBE_PROOF_FILE \
+    KUBE_RUN "/password.proof" /* of the last one that worked on this pod as the primary */
+void kube_password_proof(const char *cluster_key, const char *password, char proof[KUBE_PROOF_BYTES]);
+
 /* This pod. The strings are those of the environment: MHA4RDB_CLUSTER, _NAMESPACE, _POD, _POD_UID, _POD_IP
  * and _NODE. */
 struct kube_pod {

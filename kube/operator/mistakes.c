@@ -54,7 +54,7 @@ bool mistakes_in_service(const struct cluster *cluster, bool writers, char text[
 static size_t decode(const json_t *secret, const char *key, char out[SENTENCE_BYTES])
 {
     static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    const char *text = object_text(object_at(secret, "data"), key);
+    const char *text = json_string_value(json_object_get(object_at(secret, "data"), key)) ?: "";
     size_t count = strspn(text, digits), length = 0;
     unsigned bits = 0;
 
@@ -84,6 +84,22 @@ static bool key_differs(const struct cluster *cluster, const json_t *secret, con
     return true;
 }
 
+static bool password_is_pending(const struct cluster *cluster, const char *password,
+                                char text[SENTENCE_BYTES])
+{
+    char key[SENTENCE_BYTES], proof[KUBE_PROOF_BYTES];
+
+    if (!object_at(cluster->report, "passwordProof") ||
+        !decode(cluster_object(cluster, "Secret", "-mha4rdb"), "cluster.key", key))
+        return false;
+    kube_password_proof(key, password, proof);
+    if (object_is(cluster->report, "passwordProof", proof))
+        return false;
+    sentence_append(text, "the primary has not set the Secret's new password yet; the kubelet can take two "
+                          "minutes to update a pod's copy");
+    return true;
+}
+
 bool mistakes_in_credentials(const struct cluster *cluster, char text[SENTENCE_BYTES])
 {
     const json_t *secret = cluster_object(cluster, "Secret", "-app");
@@ -96,7 +112,8 @@ bool mistakes_in_credentials(const struct cluster *cluster, char text[SENTENCE_B
     }
     if (!text_mark_size(password) && strcspn(password, "\r\n") == length)
         return key_differs(cluster, secret, "username", "application.user", text) ||
-               key_differs(cluster, secret, "database", "application.database", text);
+               key_differs(cluster, secret, "database", "application.database", text) ||
+               password_is_pending(cluster, password, text);
     sentence_append(text, "the password in the Secret");
     text_append(
         text, SENTENCE_BYTES,
@@ -114,6 +131,9 @@ bool mistakes_in_claims(const struct cluster *cluster, char text[SENTENCE_BYTES]
     const char *wanted = object_text(cluster->spec, object_at(cluster->spec, "storage.storageClassName")
                                                         ? "storage.storageClassName"
                                                         : "storage.storageClass");
+    const char *shared =
+        object_text(cluster->spec,
+                    object_at(cluster->spec, "backup.claimName") ? "backup.claimName" : "restore.claimName");
     const char *class = NULL;
     char names[SENTENCE_BYTES] = "";
 
@@ -127,6 +147,11 @@ bool mistakes_in_claims(const struct cluster *cluster, char text[SENTENCE_BYTES]
         }
     if (!class)
         return false;
+    /* The scheduler does not say which claim it means, and the data's may only be waiting for the pod. */
+    if (shared[0]) {
+        sentence_append(text, "the claim");
+        text_append(text, SENTENCE_BYTES, " %s must be Bound first", shared);
+    }
     sentence_append(text, "claims are Pending with");
     text_append(text, SENTENCE_BYTES, " %s storage class%s%s", class[0] ? "the" : "no", class[0] ? " " : "",
                 class);

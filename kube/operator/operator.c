@@ -35,7 +35,7 @@ static struct cache_kind kinds[] = {
     {.kind = "PodDisruptionBudget", .selector = OURS, .fields = ""},
     {.kind = "Role", .selector = OURS, .fields = ""},
     {.kind = "RoleBinding", .selector = OURS, .fields = ""},
-    {.kind = "Secret", .selector = OURS, .fields = "data.username data.password data.database"},
+    {.kind = "Secret", .selector = OURS, .fields = "data"},
     {.kind = "Service", .selector = OURS, .fields = "spec.selector spec.ports spec.type"},
     {.kind = "ServiceAccount", .selector = OURS, .fields = ""},
 };

@@ -39,6 +39,11 @@ static json_t *generate(const char *key)
     return make_random(strcmp(key, "cluster.key") == 0 ? KEY_BYTES : PASSWORD_BYTES);
 }
 
+static bool describes_service(const char *key)
+{
+    return strcmp(key, "host") == 0 || strcmp(key, "port") == 0;
+}
+
 enum error_code secrets_complete(json_t *secret, const json_t *existing, bool in_use, struct error *err)
 {
     json_t *data = object_at(secret, "stringData"), *value;
@@ -52,7 +57,7 @@ enum error_code secrets_complete(json_t *secret, const json_t *existing, bool in
     json_object_foreach_safe (data, next, key, value) {
         bool exists = json_string_length(json_object_get(object_at(existing, "data"), key)) > 0;
 
-        if (json_string_length(value) > 0 && !(foreign && exists))
+        if (json_string_length(value) > 0 && (!(foreign && exists) || describes_service(key)))
             continue;
         if (exists)
             json_object_del(data, key);

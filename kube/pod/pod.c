@@ -264,6 +264,8 @@ static void tend_application(struct pod *pod, const struct status_view *view)
 
     if (verb)
         start(pod, APPLICATION, ARGV(POD_SELF, "application", verb));
+    if (role == APPLICATION_REPLICA) /* the password can change without this pod now */
+        unlink(KUBE_PROOF_FILE);
     kube_note_write(KUBE_NOTE_APPLICATION, application_note(&pod->application));
 }
 

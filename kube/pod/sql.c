@@ -7,6 +7,7 @@
 
 #include "common/base/io.h"
 #include "common/base/log.h"
+#include "common/base/note.h"
 #include "common/base/program.h"
 #include "db/password.h"
 #include "kube/api/object.h"
@@ -170,20 +171,33 @@ static enum error_code repair(const json_t *spec, const char *password, struct e
     return err->code;
 }
 
+static void make_proof(char proof[KUBE_PROOF_BYTES])
+{
+    char key[2 * DB_TEXT_BYTES], password[2 * DB_TEXT_BYTES];
+
+    note_read(KUBE_SECRETS "/cluster.key", key, sizeof key);
+    note_read(KUBE_APPLICATION_PASSWORD, password, sizeof password);
+    kube_password_proof(key, password, proof);
+}
+
 int application_main(int argc, char **argv)
 {
     static struct kube_pod pod;
     bool may_write = argc == 2 && strcmp(argv[1], "ensure") == 0;
-    char password[DB_TEXT_BYTES];
+    char password[DB_TEXT_BYTES], proof[KUBE_PROOF_BYTES];
     struct error err;
 
     if (!engine_enter(&pod))
         return PROGRAM_EXIT_USAGE;
     alarm(APPLICATION_TIMEOUT_S);
+    make_proof(proof); /* first: it must never be of a newer password than the one that is tried */
     if (password_read(KUBE_APPLICATION_PASSWORD, password, sizeof password, &err) == ERR_OK &&
         (try_login(pod.spec, password, &err) == ERR_OK ||
-         (may_write && repair(pod.spec, password, &err) == ERR_OK)))
+         (may_write && repair(pod.spec, password, &err) == ERR_OK))) {
+        if (may_write)
+            note_write(KUBE_PROOF_FILE, proof);
         return 0;
+    }
     fprintf(stderr, "%s\n", err.text);
     return PROGRAM_EXIT_FATAL;
 }

@@ -6,6 +6,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/note.h"
 #include "common/net/control_client.h"
 #include "common/status/status.h"
 #include "kube/api/client.h"
@@ -122,9 +123,11 @@ static void write_report(struct publisher *publisher, const struct status_view *
     json_auto_t *sent = NULL;
     json_auto_t *patch = NULL;
     bool whole = object_at(report, "summary") != NULL, failed;
-    char path[API_PATH_BYTES];
+    char path[API_PATH_BYTES], proof[KUBE_PROOF_BYTES];
     struct error err;
 
+    note_read(KUBE_PROOF_FILE, proof, sizeof proof);
+    object_put(report, "passwordProof", proof[0] ? json_string(proof) : NULL);
     object_put(report, "uid", json_string(publisher->pod->uid));
     object_put(report, "formation", json_integer(object_number(publisher->pod->plan, "formation")));
     object_put(report, "notes", kube_notes_read());

@@ -283,6 +283,21 @@ static void test_two_broken_replicas_do_not_wait_for_each_other(void)
     EXPECT("");
 }
 
+static void test_a_stalled_update_spares_a_lagging_replica(void)
+{
+    begin(3);
+    set(cluster.resource, "spec.settings.max_conections", "300");
+    EXPECT("shop-1/eviction");
+    start_pod(1);
+    for (int i = 1; i <= 2; i++) {
+        set(stored("Pod", names[i]), "status.conditions", "[]");
+        set(json_array_get(object_at(leader, "members"), (size_t)i), "well", "false");
+    }
+    EXPECT("");
+    set(cluster.resource, "spec.settings", "{'max_connections': 300}");
+    EXPECT("shop-1");
+}
+
 static void test_a_failover_during_an_update_keeps_its_quorum(void)
 {
     begin(3);
@@ -430,6 +445,52 @@ static void test_secrets_are_generated_once(void)
     CU_ASSERT(json_object_size(data) == 1 && json_string_length(json_object_get(data, "cluster.key")) == 64);
 }
 
+static void test_a_users_secret_follows_the_service(void)
+{
+    json_auto_t *secret = parse("{'stringData': {'username': 'app', 'host': 'new.db.svc', 'port': '3306'}}");
+    json_auto_t *existing = parse("{'data': {'username': 'd2Vi', 'host': 'b2xk', 'port': 'MQ=='}}");
+    json_auto_t *wanted = parse("{'host': 'new.db.svc', 'port': '3306'}");
+    struct error err;
+
+    CU_ASSERT(secrets_complete(secret, existing, true, &err) == ERR_OK);
+    CU_ASSERT(json_equal(object_at(secret, "stringData"), wanted));
+}
+
+static void test_ready_waits_for_a_new_password(void)
+{
+    char proof[KUBE_PROOF_BYTES];
+
+    begin(3);
+    set(stored("Secret", "shop-mha4rdb"), "data", "{'cluster.key': 'a2V5'}");
+    set(stored("Secret", "shop-app"), "data.password", "'bmV3'");
+    kube_password_proof("key", "old", proof);
+    object_put(leader, "passwordProof", json_string(proof));
+    turn();
+    CU_ASSERT(says("Ready", "WrongCredentials", "new password"));
+    kube_password_proof("key", "new", proof);
+    object_put(leader, "passwordProof", json_string(proof));
+    turn();
+    CU_ASSERT(says("Ready", "Serving", ""));
+}
+
+static void test_network_policy(void)
+{
+    const json_t *rules;
+
+    begin(3);
+    set(cluster.resource, "spec.networkPolicy", "{'enabled': true}");
+    EXPECT("");
+    rules = stored("NetworkPolicy", "shop-mha4rdb.spec.ingress");
+    CU_ASSERT(json_array_size(rules) == 3 && object_number(rules, "2.ports.0.port") == 8008);
+    CU_ASSERT(json_equal(object_at(rules, "0.from.0.podSelector"),
+                         stored("NetworkPolicy", "shop-mha4rdb.spec.podSelector")));
+    CU_ASSERT(object_number(rules, "1.ports.0.port") == 3306 && object_at(rules, "1.from.0.podSelector"));
+    set(cluster.resource, "spec.networkPolicy.clients", "[{'ipBlock': {'cidr': '192.0.2.0/24'}}]");
+    EXPECT("");
+    CU_ASSERT(json_equal(stored("NetworkPolicy", "shop-mha4rdb.spec.ingress.1.from"),
+                         object_at(cluster.resource, "spec.networkPolicy.clients")));
+}
+
 static void test_edited_objects_are_explained(void)
 {
     static const struct {
@@ -499,6 +560,10 @@ static void test_only_pending_claims_are_to_be_deleted(void)
     turn();
     CU_ASSERT(says("UpToDate", "PodNotReady",
                    "typo, but the spec asks for fast; run: kubectl delete -n db pvc data-shop-2"));
+    set(cluster.resource, "spec.storage.storageClass", "'typo'");
+    set(cluster.resource, "spec.backup.claimName", "'backups'");
+    turn();
+    CU_ASSERT(says("UpToDate", "Updating", "the claim backups must be Bound first"));
 }
 
 int main(void)
@@ -519,6 +584,10 @@ int main(void)
     CU_ADD_TEST(suite, test_volumes_grow);
     CU_ADD_TEST(suite, test_a_failover_during_an_update_keeps_its_quorum);
     CU_ADD_TEST(suite, test_two_broken_replicas_do_not_wait_for_each_other);
+    CU_ADD_TEST(suite, test_a_stalled_update_spares_a_lagging_replica);
+    CU_ADD_TEST(suite, test_ready_waits_for_a_new_password);
+    CU_ADD_TEST(suite, test_a_users_secret_follows_the_service);
+    CU_ADD_TEST(suite, test_network_policy);
     CU_ADD_TEST(suite, test_scaling_without_a_leader);
     CU_ADD_TEST(suite, test_secrets_are_generated_once);
     CU_ADD_TEST(suite, test_edited_objects_are_explained);
