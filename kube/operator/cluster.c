@@ -194,6 +194,8 @@ static const char *find_trouble(const struct seat *seat)
         return object_text(scheduled, "message");
     if (!seat_is_running(seat))
         return first_text(object_flag(init, "ready") ? container_of(seat) : init);
+    if (object_flag(seat->report, "volumeFull"))
+        return "its volume is full; raise spec.storage.size";
     if (object_at(seat->report, "notes.start"))
         return object_text(seat->report, "notes.start");
     if (object_is_terminating(seat->claim))

@@ -1,5 +1,8 @@
 #include "kube/operator/conditions.h"
 
+#include <string.h>
+
+#include "common/base/text.h"
 #include "common/status/json.h"
 #include "kube/operator/changes.h"
 #include "kube/operator/mistakes.h"
@@ -95,6 +98,15 @@ static struct verdict judge_redundant(const struct cluster *cluster)
             spare += seat_is_ready(seat) && !object_is_terminating(seat->claim) ? 1 : -1;
     if (object_flag(cluster->report, "redundant") && cluster_primary(cluster) && spare >= 2)
         return verdict_of("True", "Redundant", "any one pod can fail");
+    FOR_SEATS (seat, cluster) {
+        const char *health = object_text(seat->member, "health");
+
+        if (!seat->member || seat_is_ready(seat) || strstr(verdict.message, seat->name))
+            continue;
+        sentence_append(verdict.message, seat->name);
+        text_append(verdict.message, sizeof verdict.message, ": %s",
+                    object_flag(seat->member, "well") ? "the pod is not ready" : health);
+    }
     sentence_append(verdict.message, verdict.message[0] ? "" : "not all pods are ready");
     return verdict;
 }

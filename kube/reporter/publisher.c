@@ -9,6 +9,7 @@
 #include "common/base/note.h"
 #include "common/net/control_client.h"
 #include "common/status/status.h"
+#include "db/space.h"
 #include "kube/api/client.h"
 #include "kube/api/object.h"
 #include "kube/reporter/report.h"
@@ -131,6 +132,7 @@ static void write_report(struct publisher *publisher, const struct status_view *
     object_put(report, "uid", json_string(publisher->pod->uid));
     object_put(report, "formation", json_integer(object_number(publisher->pod->plan, "formation")));
     object_put(report, "notes", kube_notes_read());
+    object_put(report, "volumeFull", space_in(KUBE_DATA) == SPACE_FULL ? json_true() : NULL);
     if (whole)
         object_put(report, "quiet",
                    json_boolean(view->now_us >= publisher->quiet_us && !publisher->readers.differs_us));

@@ -4,6 +4,7 @@
  *   uid, formation   the pod's, and the plan's when it started
  *   sequence         differs in each write, which shows that the pod is alive
  *   notes            contract.h
+ *   volumeFull       present if it is
  *   passwordProof    contract.h; missing until the application has logged in to this pod as the primary
  *   member           its agent is in a formed group
  *   redundant        as its own agent sees it

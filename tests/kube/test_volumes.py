@@ -23,7 +23,7 @@ def stays_closed(db):
 
 def test_the_primarys_volume_is_lost(space, engine):
     db = space.start(engine)
-    db.add_ballast(20)
+    db.add_ballast(100)  # so that the copy outlasts several heartbeats, which report its phase
     old, epoch = db.primary(), db.epoch()
     db.lose_volumes(old)
     db.verify()
@@ -45,7 +45,7 @@ def test_the_primarys_volume_is_lost(space, engine):
     db.verify()
     db.mhactl("switchover", "--to", old)
     db.verify()
-    assert db.sql("SELECT COUNT(*) FROM ballast") == [(20 * 1024,)]
+    assert db.sql("SELECT COUNT(*) FROM ballast") == [(100 * 1024,)]
 
 
 def test_two_volumes_are_lost_and_then_all(space, engine):
@@ -86,7 +86,7 @@ def test_a_full_volume_is_made_larger(space, engine):
         db.add_ballast(200)
     db.primary(but=old)
     db.check_rows()
-    db.wait_condition("Redundant", "False", old)
+    db.wait_condition("Redundant", "False", old + ": its volume is full")
 
     db.change(storage={"size": "2Gi"})
     db.verify()

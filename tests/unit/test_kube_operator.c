@@ -360,6 +360,21 @@ static void test_only_a_new_claim_replaces_a_member(void)
     EXPECT("replace shop-1");
 }
 
+static void test_a_pod_that_is_not_ready_is_explained(void)
+{
+    begin(3);
+    set(stored("Pod", "shop-1"), "status.conditions", "[]");
+    EXPECT("");
+    CU_ASSERT(says("Redundant", "NotRedundant", "shop-1: the pod is not ready"));
+    set(object_at(leader, "members.1"), "well", "false");
+    set(object_at(leader, "members.1"), "health", "'database down'");
+    EXPECT("");
+    CU_ASSERT(says("Redundant", "NotRedundant", "shop-1: database down"));
+    set(reports, "shop-1.volumeFull", "true");
+    EXPECT("");
+    CU_ASSERT(says("Redundant", "NotRedundant", "shop-1: its volume is full; raise spec.storage.size"));
+}
+
 static void test_forming_again_takes_the_users_word(void)
 {
     static const char word[] = "{'mha4rdb.io/reform': 'accept-data-loss'}";
@@ -578,6 +593,7 @@ int main(void)
     CU_ADD_TEST(suite, test_image_that_does_not_start);
     CU_ADD_TEST(suite, test_scaling_adds_before_it_removes);
     CU_ADD_TEST(suite, test_only_a_new_claim_replaces_a_member);
+    CU_ADD_TEST(suite, test_a_pod_that_is_not_ready_is_explained);
     CU_ADD_TEST(suite, test_forming_again_takes_the_users_word);
     CU_ADD_TEST(suite, test_made_again_on_its_claims);
     CU_ADD_TEST(suite, test_ready_needs_the_service_and_a_fresh_report);
