@@ -23,7 +23,7 @@ def stays_closed(db):
 
 def test_the_primarys_volume_is_lost(space, engine):
     db = space.start(engine)
-    db.add_ballast(100)  # so that the copy outlasts several heartbeats, which report its phase
+    db.add_ballast(100)  # so that the copy takes long enough to be interrupted
     old, epoch = db.primary(), db.epoch()
     db.lose_volumes(old)
     db.verify()
@@ -35,12 +35,7 @@ def test_the_primarys_volume_is_lost(space, engine):
             db.primary(), "/mha4rdb/bin/mha4rdb-kube", "sql", "-e",
             "FLUSH LOCAL BINARY LOGS; PURGE BINARY LOGS BEFORE NOW(); SHOW BINARY LOGS"), 60, 1)
     db.lose_volumes(old)
-    address = db.address(db.primary())
-
-    def copying():
-        return any(node["name"] == old and node["rebuild"] and "copy" in node["rebuild"]["phase"]
-                   for node in (db.gate(address) or {}).get("nodes", []))
-    wait_for("the copy has begun", copying, 180, 0.05)
+    wait_for("the copy has begun", lambda: ": copying" in space.log(old), 180, 0.05)  # the gate could miss a short phase
     db.kill(old)
     db.verify()
     db.mhactl("switchover", "--to", old)
