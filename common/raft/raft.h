@@ -102,9 +102,10 @@
 #define RAFT_ENTRY_BYTES_MAX 65536 /* one entry's data */
 #define RAFT_APPEND_ENTRIES_MAX 64 /* in one APPEND */
 #define RAFT_INFLIGHT_MAX 32       /* APPENDs with entries on their way to one member */
-#define RAFT_SNAPSHOT_BYTES_MAX (16 * 1024 * 1024)
-#define RAFT_ARBITER_BEHIND 256 /* entries */
-#define RAFT_READS_MAX 64       /* open reads: a further one is refused as busy */
+#define RAFT_SNAPSHOT_BYTES_MAX (1024 * 1024 * 1024)
+#define RAFT_SNAPSHOT_BYTES_DEFAULT (16 * 1024 * 1024) /* raft_config.snapshot_bytes_max */
+#define RAFT_ARBITER_BEHIND 256                        /* entries */
+#define RAFT_READS_MAX 64                              /* open reads: a further one is refused as busy */
 /* Entries that a leader may have open: a further proposal is refused as busy. */
 #define RAFT_UNCOMMITTED_MAX 4096
 
@@ -206,6 +207,8 @@ struct raft_snapshot {
     uint64_t term;
     const void *data; /* the owner's encoding; `decode_snapshot` finds the membership in it */
     size_t size;
+    /* For raft_compact. Not NULL: after RAFT_OK raft uses `data` without a copy, and calls this when done. */
+    void (*release)(const void *data, size_t size);
 };
 
 /* What a raft_read came to. */
@@ -241,9 +244,10 @@ enum raft_role { RAFT_FOLLOWER, RAFT_PRECANDIDATE, RAFT_CANDIDATE, RAFT_LEADER }
 
 struct raft_config {
     uint64_t id;
-    uint64_t heartbeat_us; /* H, 1 ms .. E/3 */
-    uint64_t election_us;  /* E, 30 ms .. 60 s */
-    unsigned chunk_bytes;  /* of a snapshot, 1 .. 65536; 0: 32768 */
+    uint64_t heartbeat_us;     /* H, 1 ms .. E/3 */
+    uint64_t election_us;      /* E, 30 ms .. 60 s */
+    unsigned chunk_bytes;      /* of a snapshot, 1 .. 65536; 0: 32768 */
+    size_t snapshot_bytes_max; /* of one that a leader sends; 0: RAFT_SNAPSHOT_BYTES_DEFAULT */
     /* Pure; false: not a membership. NULL: no MEMBERSHIP entry and no snapshot from a leader is taken. */
     bool (*decode_membership)(const void *data, size_t size, struct raft_membership *out);
     bool (*decode_snapshot)(const void *data, size_t size, struct raft_membership *out);

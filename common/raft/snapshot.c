@@ -12,9 +12,17 @@ bool raft_snapshot_valid(const struct raft_snapshot *snapshot)
            snapshot->size <= RAFT_SNAPSHOT_BYTES_MAX && (snapshot->size == 0 || snapshot->data != NULL);
 }
 
-static void own(struct raft *raft, const struct raft_snapshot *snapshot, void *data)
+static void release(struct raft_snapshot *snapshot)
 {
-    free((void *)raft->snapshot.data);
+    if (snapshot->release)
+        snapshot->release(snapshot->data, snapshot->size);
+    else
+        free((void *)snapshot->data);
+}
+
+static void own(struct raft *raft, const struct raft_snapshot *snapshot, const void *data)
+{
+    release(&raft->snapshot);
     raft->snapshot = *snapshot;
     raft->snapshot.data = data;
 }
@@ -22,6 +30,10 @@ static void own(struct raft *raft, const struct raft_snapshot *snapshot, void *d
 bool raft_snapshot_keep(struct raft *raft, const struct raft_snapshot *snapshot)
 {
     void *data = NULL;
+    if (snapshot->release) {
+        own(raft, snapshot, snapshot->data);
+        return true;
+    }
     if (snapshot->size > 0) {
         data = malloc(snapshot->size);
         if (data == NULL)
@@ -35,7 +47,7 @@ bool raft_snapshot_keep(struct raft *raft, const struct raft_snapshot *snapshot)
 void raft_snapshot_free(struct raft *raft)
 {
     raft_snapshot_forget_incoming(raft);
-    free((void *)raft->snapshot.data);
+    release(&raft->snapshot);
     raft->snapshot = (struct raft_snapshot){0};
 }
 
@@ -89,7 +101,8 @@ static bool is_sane(const struct raft *raft, const struct raft_message *message)
 {
     struct raft_snapshot whole = {.index = message->log_index, .term = message->log_term};
     return raft->config.decode_snapshot != NULL && message->log_index != 0 && raft_snapshot_valid(&whole) &&
-           message->log_term <= message->term && message->total_bytes <= RAFT_SNAPSHOT_BYTES_MAX &&
+           message->log_term <= message->term &&
+           message->total_bytes <= (raft->config.snapshot_bytes_max ?: RAFT_SNAPSHOT_BYTES_DEFAULT) &&
            message->size <= RAFT_CHUNK_BYTES_MAX && message->offset <= message->total_bytes &&
            message->size <= message->total_bytes - message->offset &&
            (message->size == 0 ? message->total_bytes == 0 : message->data != NULL);

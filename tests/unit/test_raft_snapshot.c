@@ -31,6 +31,14 @@ static struct raft_message chunk(const struct raft_snapshot *snapshot, uint64_t 
 
 /* ---- raft_compact ---- */
 
+static unsigned released;
+
+static void count_release(const void *data, size_t size)
+{
+    CU_ASSERT(data != NULL && size > 0);
+    released++;
+}
+
 static void test_compact(void)
 {
     struct raft_restored restored = with_entries(4);
@@ -55,6 +63,7 @@ static void test_compact(void)
     CU_ASSERT_EQUAL(raft_compact(raft, BEGIN_US, &snapshot), RAFT_INVALID); /* nobody could read it */
 
     snapshot = fixture_snapshot(3, 2, NULL);
+    snapshot.release = count_release;
     CU_ASSERT_EQUAL(raft_compact(raft, BEGIN_US, &snapshot), RAFT_OK);
     CU_ASSERT_EQUAL(fixture_status(raft, BEGIN_US).snapshot_index, 3);
     CU_ASSERT_EQUAL(fixture_status(raft, BEGIN_US).last_index, 4);
@@ -70,7 +79,9 @@ static void test_compact(void)
     const struct raft_output *out = fixture_receive(raft, A, BEGIN_US, heartbeat);
     CU_ASSERT_TRUE(fixture_find(out, RAFT_APPEND_REPLY, B)->message.granted);
     CU_ASSERT_EQUAL(fixture_find(out, RAFT_APPEND_REPLY, B)->message.snapshot_index, 3);
+    CU_ASSERT_EQUAL(released, 0);
     raft_free(raft);
+    CU_ASSERT_EQUAL(released, 1);
 }
 
 /* A snapshot of this very term says nothing of what was committed after it, before the restart. */
@@ -232,7 +243,7 @@ static void test_nonsense_is_dropped(void)
     BAD(log_index, UINT64_MAX);
     BAD(log_term, 0);
     BAD(log_term, 4); /* after the sender's own */
-    BAD(total_bytes, (uint64_t)RAFT_SNAPSHOT_BYTES_MAX + 1);
+    BAD(total_bytes, (uint64_t)RAFT_SNAPSHOT_BYTES_DEFAULT + 1);
     BAD(total_bytes, UINT64_MAX);
     BAD(total_bytes, 31); /* the chunk ends beyond it */
     BAD(offset, UINT64_MAX);
