@@ -55,6 +55,36 @@ void codec_hard_state_from_proto(const Mha__HardState *hard_state, struct raft_h
     out->promised_us = hard_state->promised_us;
 }
 
+static bool take_varint(const uint8_t *data, size_t size, size_t *at, uint64_t *value)
+{
+    *value = 0;
+    for (unsigned shift = 0; shift < 64 && *at < size; shift += 7) {
+        uint8_t byte = data[(*at)++];
+        *value |= (uint64_t)(byte & 0x7f) << shift;
+        if (byte < 0x80)
+            return true;
+    }
+    return false;
+}
+
+/* Each of its fields is a tag and then a number, or a length and so many bytes. */
+size_t codec_snapshot_head_bytes(const uint8_t *data, size_t size)
+{
+    enum { STATE_TAG = 4 << 3 | PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED };
+    uint64_t tag, value;
+
+    for (size_t at = 0, field = 0; take_varint(data, size, &at, &tag) && take_varint(data, size, &at, &value);
+         field = at) {
+        if (tag == STATE_TAG && value == size - at)
+            return field;
+        if ((tag & 7) == PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED && value <= size - at)
+            at += value;
+        else if ((tag & 7) != PROTOBUF_C_WIRE_TYPE_VARINT)
+            break;
+    }
+    return size;
+}
+
 static void *budget_alloc(void *context, size_t size)
 {
     struct codec_allocator *allocator = context;

@@ -20,6 +20,10 @@ enum error_code codec_entry_from_proto(const Mha__Entry *entry, struct raft_entr
 void codec_hard_state_to_proto(const struct raft_hard_state *hard_state, Mha__HardState *out);
 void codec_hard_state_from_proto(const Mha__HardState *hard_state, struct raft_hard_state *out);
 
+/* The size of a packed Snapshot without its state, so that the rest can be unpacked without copying that.
+ * `size` itself unless the state is its last field. */
+size_t codec_snapshot_head_bytes(const uint8_t *data, size_t size);
+
 /* malloc with a budget, for protobuf-c's unpack functions: a message is a few times as large as its packed
  * form, and what wants more is hostile. Give the same allocator's `protobuf` to the message's free_unpacked
  * function, or NULL: its memory is malloc's. */

@@ -109,24 +109,54 @@ enum error_code fileio_sync_dir(const struct folder *folder, struct error *err)
                        : error_set(err, ERR_IO, "%s: cannot be synced: %s", folder->path, strerror(-result));
 }
 
-enum error_code fileio_commit(const struct folder *folder, const char *name, struct error *err)
+enum error_code fileio_rename(const struct folder *folder, const char *old_name, const char *name,
+                              struct error *err)
 {
-    char from[FILEIO_PATH_BYTES + sizeof FILEIO_NEW_SUFFIX], to[FILEIO_PATH_BYTES];
+    char from[FILEIO_PATH_BYTES], to[FILEIO_PATH_BYTES];
     int result;
 
+    folder_join(folder, old_name, from);
     folder_join(folder, name, to);
-    snprintf(from, sizeof from, "%s" FILEIO_NEW_SUFFIX, to);
     result = folder->files->rename(folder->files->context, from, to);
     if (result != 0)
         return error_set(err, ERR_IO, "%s: cannot be renamed: %s", from, strerror(-result));
     return fileio_sync_dir(folder, err);
 }
 
+enum error_code fileio_commit(const struct folder *folder, const char *name, struct error *err)
+{
+    char new_name[64];
+
+    snprintf(new_name, sizeof new_name, "%s" FILEIO_NEW_SUFFIX, name);
+    return fileio_rename(folder, new_name, name, err);
+}
+
 #define SEALED_CRC_OFFSET (SEALED_MAGIC_BYTES + 4)
 
-static uint32_t sealed_crc(const uint8_t *bytes, size_t payload_size)
+static uint32_t sealed_crc(const uint8_t *header, const void *payload, size_t size)
 {
-    return crc32c(crc32c(0, bytes, SEALED_CRC_OFFSET), bytes + SEALED_HEADER_BYTES, payload_size);
+    return crc32c(crc32c(0, header, SEALED_CRC_OFFSET), payload, size);
+}
+
+enum error_code sealed_fill(const struct folder *folder, const char *name, int handle,
+                            const char magic[SEALED_MAGIC_BYTES], const void *payload, size_t size,
+                            struct error *err)
+{
+    const struct files *files = folder->files;
+    char path[FILEIO_PATH_BYTES];
+    uint8_t header[SEALED_HEADER_BYTES];
+    uint32_t length = htole32((uint32_t)size), crc;
+    int result;
+
+    memcpy(header, magic, SEALED_MAGIC_BYTES);
+    memcpy(header + SEALED_MAGIC_BYTES, &length, sizeof length);
+    crc = htole32(sealed_crc(header, payload, size));
+    memcpy(header + SEALED_CRC_OFFSET, &crc, sizeof crc);
+    result = fileio_write(files, handle, header, sizeof header, 0)
+                 ?: fileio_write(files, handle, payload, size, sizeof header)
+                 ?: files->sync_data(files->context, handle);
+    folder_join(folder, name, path);
+    return result ? fileio_error(err, "cannot be written", path, result) : ERR_OK;
 }
 
 enum error_code sealed_write(const struct folder *folder, const char *name,
@@ -135,33 +165,16 @@ enum error_code sealed_write(const struct folder *folder, const char *name,
 {
     const struct files *files = folder->files;
     char new_name[64], path[FILEIO_PATH_BYTES];
-    uint8_t *bytes = malloc(SEALED_HEADER_BYTES + size);
-    uint32_t length = htole32((uint32_t)size), crc;
-    enum error_code code = ERR_OK;
-    int handle, result;
-
-    if (!bytes)
-        return error_set(err, ERR_NO_MEMORY, "no memory for a file of %zu bytes", size);
-    memcpy(bytes, magic, SEALED_MAGIC_BYTES);
-    memcpy(bytes + SEALED_MAGIC_BYTES, &length, sizeof length);
-    memcpy(bytes + SEALED_HEADER_BYTES, payload, size);
-    crc = htole32(sealed_crc(bytes, size));
-    memcpy(bytes + SEALED_CRC_OFFSET, &crc, sizeof crc);
+    enum error_code code;
+    int handle;
 
     snprintf(new_name, sizeof new_name, "%s" FILEIO_NEW_SUFFIX, name);
     folder_join(folder, new_name, path);
     handle = files->open(files->context, path, O_RDWR | O_CREAT | O_TRUNC, 0600);
-    if (handle < 0) {
-        free(bytes);
+    if (handle < 0)
         return fileio_error(err, "cannot be created", path, handle);
-    }
-    result = fileio_write(files, handle, bytes, SEALED_HEADER_BYTES + size, 0);
-    free(bytes);
-    if (result == 0)
-        result = files->sync_data(files->context, handle);
+    code = sealed_fill(folder, new_name, handle, magic, payload, size, err);
     files->close(files->context, handle);
-    if (result != 0)
-        code = fileio_error(err, "cannot be written", path, result);
     if (code) {
         fileio_remove(folder, new_name, NULL); /* if not now, then at the next start */
         return code;
@@ -199,7 +212,7 @@ enum error_code sealed_read(const struct folder *folder, const char *name,
         what = "the stored length does not match the file";
         goto damaged;
     }
-    if (le32toh(crc) != sealed_crc(bytes, whole - SEALED_HEADER_BYTES)) {
+    if (le32toh(crc) != sealed_crc(bytes, bytes + SEALED_HEADER_BYTES, whole - SEALED_HEADER_BYTES)) {
         offset = SEALED_CRC_OFFSET;
         what = "the stored checksum does not match the file";
         goto damaged;

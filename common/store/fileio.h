@@ -37,7 +37,10 @@ enum error_code fileio_read_whole(const struct folder *folder, const char *name,
 /* A missing file is fine. Not durable before the directory is synced. */
 enum error_code fileio_remove(const struct folder *folder, const char *name, struct error *err);
 enum error_code fileio_sync_dir(const struct folder *folder, struct error *err);
-/* Renames name.new to name, durably. An error is final, whatever it is: what is on disk is not known. */
+/* Durably. An error is final, whatever it is: what is on disk is not known. */
+enum error_code fileio_rename(const struct folder *folder, const char *old_name, const char *name,
+                              struct error *err);
+/* Renames name.new to name. */
 enum error_code fileio_commit(const struct folder *folder, const char *name, struct error *err);
 
 /* A sealed file is written at one go and replaced as a whole: magic (8 bytes), u32 length, u32 CRC32C over
@@ -48,6 +51,10 @@ enum error_code fileio_commit(const struct folder *folder, const char *name, str
 enum error_code sealed_write(const struct folder *folder, const char *name,
                              const char magic[SEALED_MAGIC_BYTES], const void *payload, size_t size,
                              struct error *err);
+/* Its first step: writes and syncs the empty file `handle`, which is called `name`. ERR_BUSY, ERR_IO. */
+enum error_code sealed_fill(const struct folder *folder, const char *name, int handle,
+                            const char magic[SEALED_MAGIC_BYTES], const void *payload, size_t size,
+                            struct error *err);
 /* The payload, from malloc; a missing file: NULL and ERR_OK. ERR_CORRUPT, ERR_IO, ERR_NO_MEMORY. */
 enum error_code sealed_read(const struct folder *folder, const char *name,
                             const char magic[SEALED_MAGIC_BYTES], size_t most, uint8_t **payload,

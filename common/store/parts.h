@@ -8,6 +8,7 @@
 
 #define IDENTITY_FILE "identity"
 #define SNAPSHOT_FILE "snapshot"
+#define DRAFT_FILE "draft" FILEIO_NEW_SUFFIX
 #define LOCK_FILE "lock"
 
 #define IDENTITY_NAME_BYTES 256
@@ -30,6 +31,9 @@ enum error_code snapshot_read(const struct folder *folder, struct store_snapshot
 /* ERR_INVALID: too large, or its data says another index or term. ERR_BUSY, and ERR_IO, which is final. */
 enum error_code snapshot_write(const struct folder *folder, const struct store_snapshot *snapshot,
                                struct error *err);
+/* Into the empty DRAFT_FILE. The same errors. */
+enum error_code snapshot_write_draft(const struct folder *folder, int handle,
+                                     const struct store_snapshot *snapshot, struct error *err);
 
 /* ERR_BUSY: there is no room for one of this size. ERR_IO. */
 enum error_code snapshot_reserve(const struct folder *folder, size_t size, struct error *err);

@@ -14,6 +14,7 @@ static enum error_code read_position(const uint8_t *data, size_t size, uint64_t 
     struct codec_allocator allocator;
     Mha__Snapshot *message;
 
+    size = codec_snapshot_head_bytes(data, size);
     codec_allocator_init(&allocator, size);
     message = mha__snapshot__unpack(&allocator.protobuf, size, data);
     if (!message)
@@ -42,8 +43,7 @@ enum error_code snapshot_read(const struct folder *folder, struct store_snapshot
     return ERR_OK;
 }
 
-enum error_code snapshot_write(const struct folder *folder, const struct store_snapshot *snapshot,
-                               struct error *err)
+static enum error_code check(const struct store_snapshot *snapshot, struct error *err)
 {
     uint64_t last_index, last_term;
 
@@ -54,7 +54,24 @@ enum error_code snapshot_write(const struct folder *folder, const struct store_s
         last_index != snapshot->last_index || last_term != snapshot->last_term)
         return error_set(err, ERR_INVALID, "a snapshot that is not of index %" PRIu64 " and term %" PRIu64,
                          snapshot->last_index, snapshot->last_term);
-    return sealed_write(folder, SNAPSHOT_FILE, snapshot_magic, snapshot->data, snapshot->size, err);
+    return ERR_OK;
+}
+
+enum error_code snapshot_write(const struct folder *folder, const struct store_snapshot *snapshot,
+                               struct error *err)
+{
+    return check(snapshot, err)
+               ?: sealed_write(folder, SNAPSHOT_FILE, snapshot_magic, snapshot->data, snapshot->size, err);
+}
+
+_Static_assert(STORE_DRAFT_OFFSET == SEALED_HEADER_BYTES, "a draft is a sealed file");
+
+enum error_code snapshot_write_draft(const struct folder *folder, int handle,
+                                     const struct store_snapshot *snapshot, struct error *err)
+{
+    return check(snapshot, err)
+               ?: sealed_fill(folder, DRAFT_FILE, handle, snapshot_magic, snapshot->data, snapshot->size,
+                              err);
 }
 
 /* A file of that size is made and removed: what comes next on this thread is the snapshot itself. */

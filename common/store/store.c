@@ -12,6 +12,7 @@
 #include "common/store/wal.h"
 
 #define COPIED_ENTRY_BYTES 32 /* at most, around the data of an entry that shares its record */
+#define LARGE_SEGMENT_BYTES (4 * 1024 * 1024)
 
 struct store {
     struct folder folder;
@@ -22,6 +23,7 @@ struct store {
     bool has_entries;                 /* in the log on disk */
     bool must_compact; /* the log on disk has not been restarted since the snapshot was saved */
     bool failed;
+    int draft; /* its handle; -1: none */
 
     struct contents contents; /* as opened, until released */
     struct store_recovered recovered;
@@ -192,7 +194,7 @@ static enum error_code open_store(const struct files *files, const char *dir, co
     if (!store)
         return error_set(err, ERR_NO_MEMORY, "no memory for a store");
     store->folder.files = files;
-    store->lock = -1;
+    store->lock = store->draft = -1;
     wal_init(&store->wal, &store->folder, segment_bytes);
     store->wal.fitted = small;
     code = open_folder(store, dir, err);
@@ -223,6 +225,12 @@ enum error_code store_open_small(const struct files *files, const char *dir, con
                                  const char *name, struct store **out, struct error *err)
 {
     return open_store(files, dir, cluster, name, wal_fitting_bytes(0, 0), true, out, err);
+}
+
+enum error_code store_open_large(const struct files *files, const char *dir, const char *cluster,
+                                 const char *name, struct store **out, struct error *err)
+{
+    return store_open_sized(files, dir, cluster, name, LARGE_SEGMENT_BYTES, out, err);
 }
 
 enum error_code store_open(const struct files *files, const char *dir, const char *cluster, const char *name,
@@ -273,27 +281,36 @@ static enum error_code final(struct store *store, enum error_code code)
     return code;
 }
 
+/* Continues in a new segment that begins with `log`, and removes the older ones. */
+static enum error_code restart_with(struct store *store, const struct recovered_log *log, struct restart why,
+                                    struct error *err)
+{
+    uint64_t old_bytes = store->wal.segment_bytes;
+    enum error_code code = fit_segment(store, log, why, err);
+
+    if (!code)
+        code = wal_start(&store->wal, log->last_number + 1, log->last_sequence + 1, &log->hard_state,
+                         log->entries, log->entry_count, err);
+    if (code) {
+        store->wal.segment_bytes = old_bytes;
+        return code;
+    }
+    store_draft_discard(store); /* it would be taken for a leftover */
+    spare_provide(&store->folder, store->wal.number, store->wal.segment_bytes);
+    store->must_compact = false;
+    store->has_entries = log->entry_count > 0;
+    return recover_remove_old(&store->folder, store->wal.number, err);
+}
+
 /* Reads the log back, which is sound as long as no write has failed, and restarts it with what the
  * snapshot leaves. */
 static enum error_code compact(struct store *store, struct restart why, struct error *err)
 {
-    uint64_t old_bytes = store->wal.segment_bytes;
     struct recovered_log log;
     enum error_code code = recover_log(&store->folder, store->wal.id, &store->snapshot, &log, err);
 
     if (!code)
-        code = fit_segment(store, &log, why, err);
-    if (!code)
-        code = wal_start(&store->wal, log.last_number + 1, log.last_sequence + 1, &log.hard_state,
-                         log.entries, log.entry_count, err);
-    if (!code) {
-        spare_provide(&store->folder, store->wal.number, store->wal.segment_bytes);
-        store->must_compact = false;
-        store->has_entries = log.entry_count > 0;
-        code = recover_remove_old(&store->folder, store->wal.number, err);
-    } else {
-        store->wal.segment_bytes = old_bytes;
-    }
+        code = restart_with(store, &log, why, err);
     recover_free(&log);
     return final(store, code);
 }
@@ -376,6 +393,21 @@ enum error_code store_sync(struct store *store, struct error *err)
     return code ? code : final(store, wal_sync(&store->wal, err));
 }
 
+static void note_snapshot(struct store *store, uint64_t last_index, uint64_t last_term)
+{
+    store->snapshot = (struct recover_snapshot){true, last_index, last_term};
+    store->wal.snapshot_next = last_index + 1;
+    if (store->last_index < last_index)
+        store->last_index = last_index;
+    store->must_compact = store->has_entries;
+}
+
+/* The snapshot is saved: without room now, the log restarts before its next entry. */
+static enum error_code after_snapshot(enum error_code restarted)
+{
+    return restarted == ERR_BUSY || restarted == ERR_NO_MEMORY ? ERR_OK : restarted;
+}
+
 enum error_code store_save_snapshot(struct store *store, const struct store_snapshot *snapshot,
                                     struct error *err)
 {
@@ -386,20 +418,70 @@ enum error_code store_save_snapshot(struct store *store, const struct store_snap
     if (store->snapshot.exists && snapshot->last_index < store->snapshot.last_index)
         return error_set(err, ERR_INVALID, "a snapshot of index %" PRIu64 ", older than that of %" PRIu64,
                          snapshot->last_index, store->snapshot.last_index);
+    store_draft_discard(store);
     /* First the log: what was appended before is durable with it. */
     code = wal_sync(&store->wal, err);
     if (!code)
         code = snapshot_write(&store->folder, snapshot, err);
     if (code)
         return final(store, code);
-    store->snapshot = (struct recover_snapshot){true, snapshot->last_index, snapshot->last_term};
-    store->wal.snapshot_next = snapshot->last_index + 1;
-    if (store->last_index < snapshot->last_index)
-        store->last_index = snapshot->last_index;
-    store->must_compact = store->has_entries;
-    code = before_entries(store, err);
-    /* the snapshot is saved: without room now, the log restarts before its next entry */
-    return code == ERR_BUSY || code == ERR_NO_MEMORY ? ERR_OK : code;
+    note_snapshot(store, snapshot->last_index, snapshot->last_term);
+    return after_snapshot(before_entries(store, err));
+}
+
+enum error_code store_draft_begin(struct store *store, int *handle, struct error *err)
+{
+    const struct files *files = store->folder.files;
+    char path[FILEIO_PATH_BYTES];
+
+    assert(store->draft < 0);
+    folder_join(&store->folder, DRAFT_FILE, path);
+    *handle = files->open(files->context, path, O_RDWR | O_CREAT | O_TRUNC, 0600);
+    if (*handle < 0)
+        return fileio_error(err, "cannot be created", path, *handle);
+    store->draft = *handle;
+    return ERR_OK;
+}
+
+enum error_code store_draft_write(const struct store *store, const struct store_snapshot *snapshot,
+                                  struct error *err)
+{
+    return snapshot_write_draft(&store->folder, store->draft, snapshot, err);
+}
+
+bool store_has_draft(const struct store *store)
+{
+    return store->draft >= 0;
+}
+
+enum error_code store_draft_commit(struct store *store, uint64_t last_index, uint64_t last_term,
+                                   const struct raft_entry *entries, unsigned entry_count, struct error *err)
+{
+    struct recovered_log log = {
+        .hard_state = store->hard_state, .entries = (struct raft_entry *)entries, .entry_count = entry_count};
+    enum error_code code;
+
+    assert(store->draft >= 0);
+    assert(last_index > store->snapshot.last_index && last_index + entry_count == store->last_index);
+    store->folder.files->close(store->folder.files->context, store->draft);
+    store->draft = -1;
+    code =
+        store_sync(store, err) ?: final(store, fileio_rename(&store->folder, DRAFT_FILE, SNAPSHOT_FILE, err));
+    if (code)
+        return code;
+    note_snapshot(store, last_index, last_term);
+    log.last_number = store->wal.number;
+    log.last_sequence = store->wal.sequence;
+    return after_snapshot(final(store, restart_with(store, &log, (struct restart){0}, err)));
+}
+
+void store_draft_discard(struct store *store)
+{
+    if (store->draft < 0)
+        return;
+    store->folder.files->close(store->folder.files->context, store->draft);
+    store->draft = -1;
+    fileio_remove(&store->folder, DRAFT_FILE, NULL); /* if not now, then at the next start */
 }
 
 enum error_code store_reserve_snapshot(struct store *store, size_t bytes, struct error *err)
@@ -420,6 +502,7 @@ void store_close(struct store *store)
     if (!store)
         return;
     store_release_recovered(store);
+    store_draft_discard(store);
     wal_close(&store->wal);
     if (store->lock >= 0)
         store->folder.files->close(store->folder.files->context, store->lock);

@@ -45,7 +45,7 @@
 #include "common/raft/raft.h"
 #include "common/store/files.h"
 
-#define STORE_SNAPSHOT_BYTES_MAX (16 * 1024 * 1024)
+#define STORE_SNAPSHOT_BYTES_MAX RAFT_SNAPSHOT_BYTES_MAX
 
 struct store;
 
@@ -78,6 +78,9 @@ enum error_code store_open(const struct files *files, const char *dir, const cha
  * at least 8 KiB for entries, and any number of votes: the log restarts in the spare when they fill it. */
 enum error_code store_open_small(const struct files *files, const char *dir, const char *cluster,
                                  const char *name, struct store **out, struct error *err);
+/* The same, for a log that grows by megabytes a second: its segments are larger. */
+enum error_code store_open_large(const struct files *files, const char *dir, const char *cluster,
+                                 const char *name, struct store **out, struct error *err);
 const struct store_recovered *store_recovered(const struct store *store);
 void store_release_recovered(struct store *store);
 
@@ -103,6 +106,27 @@ enum error_code store_save_snapshot(struct store *store, const struct store_snap
  * ERR_BUSY: no; do without it, or refuse it before Raft has taken it: a log that has not restarted takes no
  * entries, not even a leader's first one. ERR_IO: final. */
 enum error_code store_reserve_snapshot(struct store *store, size_t bytes, struct error *err);
+
+/* A snapshot that takes too long for the caller's loop is written as a *draft*, by a forked process, while
+ * the log goes on. There is one draft at a time. It counts for nothing until it is committed.
+ *
+ * Creates the empty draft. `handle` stays the store's. ERR_BUSY, ERR_IO: neither is final. */
+enum error_code store_draft_begin(struct store *store, int *handle, struct error *err);
+/* Writes and syncs it. Changes nothing in `store` and uses no other handle. The snapshot's bytes begin at
+ * STORE_DRAFT_OFFSET. ERR_INVALID as for store_save_snapshot; ERR_BUSY, ERR_IO: neither is final. */
+enum error_code store_draft_write(const struct store *store, const struct store_snapshot *snapshot,
+                                  struct error *err);
+#define STORE_DRAFT_OFFSET 16
+/* Saving another snapshot discards the draft, and so does a restart of the log. */
+bool store_has_draft(const struct store *store);
+/* After store_draft_write succeeded: like store_save_snapshot, for a snapshot of this store's own log.
+ * `entries` are all that were appended after `last_index`, so that the log need not be read back. Ends the
+ * draft. ERR_IO: final. */
+enum error_code store_draft_commit(struct store *store, uint64_t last_index, uint64_t last_term,
+                                   const struct raft_entry *entries, unsigned entry_count, struct error *err);
+/* Without a draft it does nothing. */
+void store_draft_discard(struct store *store);
+
 /* The log's size since it was last restarted: the caller bounds it by taking snapshots. */
 uint64_t store_log_bytes(const struct store *store);
 void store_close(struct store *store); /* NULL is allowed */

@@ -73,7 +73,24 @@ enum error_code model_sync(struct model *model, struct store *store)
     return code;
 }
 
-enum error_code model_snapshot(struct model *model, struct store *store, uint64_t index, uint64_t term)
+/* `state` is what is left of the log after it. */
+static enum error_code save_draft(const struct model_state *state, struct store *store,
+                                  const struct store_snapshot *snapshot, struct error *err)
+{
+    static uint8_t data[MODEL_ENTRIES_MAX][DATA_BYTES_MAX];
+    struct raft_entry entries[MODEL_ENTRIES_MAX];
+    int handle;
+
+    for (unsigned i = 0; i < state->entry_count; i++)
+        entries[i] =
+            (struct raft_entry){state->first_index + i, state->entries[i].term, RAFT_ENTRY_COMMAND, data[i],
+                                make_data(state->entries[i].tag, state->first_index + i, data[i])};
+    return store_draft_begin(store, &handle, err) ?: store_draft_write(store, snapshot, err)
+           ?: store_draft_commit(store, snapshot->last_index, snapshot->last_term, entries, state->entry_count, err);
+}
+
+static enum error_code take_snapshot(struct model *model, struct store *store, uint64_t index, uint64_t term,
+                                     bool as_draft)
 {
     struct model_state *state = next_state(model);
     Mha__Snapshot message = MHA__SNAPSHOT__INIT;
@@ -99,12 +116,18 @@ enum error_code model_snapshot(struct model *model, struct store *store, uint64_
     message.state.data = data;
     message.state.len = make_data(7, index, data);
     snapshot.size = mha__snapshot__pack(&message, bytes);
-    code = stop(model, store_save_snapshot(store, &snapshot, &model->error));
+    code = stop(model, as_draft ? save_draft(state, store, &snapshot, &model->error)
+                                : store_save_snapshot(store, &snapshot, &model->error));
     if (!code)
         model->acknowledged = model->tried;
     else if (code == ERR_BUSY)
         model->tried--;
     return code;
+}
+
+enum error_code model_snapshot(struct model *model, struct store *store, uint64_t index, uint64_t term)
+{
+    return take_snapshot(model, store, index, term, false);
 }
 
 enum error_code model_open(struct memory_disk *disk, struct store **out, struct error *err)
@@ -243,8 +266,9 @@ static void third_life(struct model *model, struct memory_disk *disk)
         !model_append(model, store, 21, 1, index + 3, 3) && !model_sync(model, store) &&
         !model_snapshot(model, store, index + 4, 22) && !model_append(model, store, 23, 0, index + 5, 2) &&
         !model_append(model, store, 24, 2, 0, 0) && /* not synced but for the snapshot's sake */
-        !model_snapshot(model, store, index + 30, 24))
-        model_append(model, store, 25, 2, index + 31, 4);
+        !model_snapshot(model, store, index + 30, 24) && !model_append(model, store, 25, 2, index + 31, 4) &&
+        !take_snapshot(model, store, index + 32, 25, true))
+        model_append(model, store, 25, 2, index + 35, 1);
     if (!model->stopped_by)
         model_sync(model, store);
     store_close(store);
