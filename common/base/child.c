@@ -37,13 +37,18 @@ static bool place_descriptors(const struct child_order *order)
     return true;
 }
 
+static bool tie_to(pid_t parent)
+{
+    return prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent;
+}
+
 /* Between fork and exec: async-signal-safe calls only (glibc's execvpe, too, allocates nothing). */
 static void become(const struct child_order *order, pid_t parent)
 {
     struct sigaction action = {.sa_handler = SIG_DFL};
     sigset_t none;
 
-    if (order->dies_with_parent && (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent))
+    if (order->dies_with_parent && !tie_to(parent))
         _exit(127);
     if (!order->shares_session)
         setsid();
@@ -60,6 +65,21 @@ static void become(const struct child_order *order, pid_t parent)
     _exit(127);
 }
 
+/* After fork, in the parent. */
+static enum error_code watch(struct child *child, const char *name, struct error *err)
+{
+    if (child->pid < 0) {
+        *child = CHILD_NONE;
+        return error_set(err, ERR_IO, "no process for %s: %s", name, strerror(errno));
+    }
+    child->pidfd = (int)syscall(SYS_pidfd_open, child->pid, 0); /* closed by exec */
+    if (child->pidfd >= 0)
+        return ERR_OK;
+    error_set(err, ERR_IO, "%s cannot be watched: pidfd_open(2): %s", name, strerror(errno));
+    child_discard(child);
+    return ERR_IO;
+}
+
 enum error_code child_start(struct child *child, const struct child_order *order, struct error *err)
 {
     pid_t parent = getpid();
@@ -68,16 +88,24 @@ enum error_code child_start(struct child *child, const struct child_order *order
     child->pid = fork();
     if (child->pid == 0)
         become(order, parent);
-    if (child->pid < 0) {
-        *child = CHILD_NONE;
-        return error_set(err, ERR_IO, "no process for %s: %s", order->argv[0], strerror(errno));
-    }
-    child->pidfd = (int)syscall(SYS_pidfd_open, child->pid, 0); /* closed by exec */
-    if (child->pidfd >= 0)
-        return ERR_OK;
-    error_set(err, ERR_IO, "%s cannot be watched: pidfd_open(2): %s", order->argv[0], strerror(errno));
-    child_discard(child);
-    return ERR_IO;
+    return watch(child, order->argv[0], err);
+}
+
+enum error_code child_fork(struct child *child, const char *name, int fd, bool (*work)(void *context),
+                           void *context, struct error *err)
+{
+    pid_t parent = getpid();
+
+    *child = CHILD_NONE;
+    child->pid = fork();
+    if (child->pid != 0)
+        return watch(child, name, err);
+    if (!tie_to(parent))
+        _exit(127);
+    for (int other = STDERR_FILENO + 1; other < fd; other++)
+        close(other);
+    closefrom(fd + 1);
+    _exit(!work(context));
 }
 
 int child_exit_status(const struct child *child)

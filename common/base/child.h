@@ -34,6 +34,11 @@ struct child_order {
  * error and ends with exit status 127. */
 enum error_code child_start(struct child *child, const struct child_order *order, struct error *err);
 
+/* Runs `work` in a copy of this process, which must have one thread. The copy has standard error and `fd`
+ * open and nothing else, dies with this process, and exits with status 0 if `work` returns true. ERR_IO. */
+enum error_code child_fork(struct child *child, const char *name, int fd, bool (*work)(void *context),
+                           void *context, struct error *err);
+
 /* Call before child_reap. -1: it is still running, or a signal ended it. */
 int child_exit_status(const struct child *child);
 

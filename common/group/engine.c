@@ -405,6 +405,18 @@ enum error_code engine_reserve(struct raft_group *group, unsigned entry_count, s
     return failed;
 }
 
+static size_t snapshot_bytes_max(const struct raft_group *group)
+{
+    return group->large ? RAFT_SNAPSHOT_BYTES_MAX : RAFT_SNAPSHOT_BYTES_DEFAULT;
+}
+
+/* A large snapshot has thousands of chunks, and only the last one is followed by a write. */
+static bool needs_room(const struct raft_group *group, const struct raft_message *chunk)
+{
+    return chunk->total_bytes <= snapshot_bytes_max(group) &&
+           (chunk->offset == 0 || chunk->offset + chunk->size == chunk->total_bytes);
+}
+
 void engine_receive(struct raft_group *group, const struct raft_message *message)
 {
     size_t bytes = 0;
@@ -416,7 +428,7 @@ void engine_receive(struct raft_group *group, const struct raft_message *message
         bytes += message->entries[i].size;
     if (message->entry_count > 0 && engine_reserve(group, message->entry_count, bytes, &err) != ERR_OK)
         return;
-    if (message->kind == RAFT_SNAPSHOT) {
+    if (message->kind == RAFT_SNAPSHOT && needs_room(group, message)) {
         engine_take_output(group); /* what has its room in the log that the snapshot may end */
         if (full_disk(group, store_reserve_snapshot(group->store, message->total_bytes, &err), &err) !=
             ERR_OK)
@@ -454,6 +466,7 @@ enum error_code engine_start(struct raft_group *group, struct error *err)
     struct raft_config config = {.id = group->id,
                                  .heartbeat_us = group->heartbeat_us,
                                  .election_us = group->election_us,
+                                 .snapshot_bytes_max = snapshot_bytes_max(group),
                                  .decode_membership = snapshots_decode_membership,
                                  .decode_snapshot = snapshots_decode};
     struct raft_restored restored = {.hard_state = recovered->hard_state,
@@ -497,6 +510,7 @@ void engine_close(struct raft_group *group)
     loop_free_event(&group->sync);
     timer_free(group->timer);
     free(group->writes);
+    draft_discard(group);
     snapshots_drop_restore(group);
     raft_free(group->raft);
     raft_tracer_end(&group->tracer);

@@ -29,9 +29,11 @@ static enum error_code take_configuration(struct raft_group *group, const struct
 static enum error_code open_store(struct raft_group *group, const struct group_config *config,
                                   struct error *err)
 {
-    enum error_code failed = (group->small ? store_open_small : store_open)(
-        config->files ? config->files : files_posix(), config->data_dir, group->cluster, group->name,
-        &group->store, err);
+    enum error_code failed =
+        (group->small   ? store_open_small
+         : group->large ? store_open_large
+                        : store_open)(config->files ? config->files : files_posix(), config->data_dir,
+                                      group->cluster, group->name, &group->store, err);
     const struct store_recovered *recovered;
 
     if (failed)
@@ -73,6 +75,7 @@ enum error_code group_open(struct event_base *base, struct net *net, const struc
     group->callbacks = *callbacks;
     group->context = context;
     group->small = config->small;
+    group->large = config->large;
     group->trace = config->trace;
     snprintf(group->trace_name, sizeof group->trace_name, "%s/%s", config->cluster, config->name);
     failed = take_configuration(group, config, err);

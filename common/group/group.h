@@ -46,6 +46,8 @@ struct group_config {
         *trace; /* every input and output of raft goes there, too (common/raft/trace.h); NULL: none */
     const struct files *files; /* NULL: the real ones */
     bool small;                /* an arbiter's, which has thousands: store_open_small, timer_new_light */
+    bool
+        large; /* a state of up to GROUP_LARGE_STATE_BYTES_MAX; needs the real files and a process with one thread */
 };
 
 struct group_callbacks {
@@ -80,6 +82,11 @@ struct group_callbacks {
 #define GROUP_COMPACT_ENTRIES 256
 #define GROUP_COMPACT_BYTES (96 * 1024)
 #define GROUP_COMPACT_QUIET_US 1000000u /* nothing was applied for so long */
+/* A `large` group waits until the log is as large as its last snapshot, so that each byte is written about
+ * twice. In a quiet moment an eighth of that will do, which keeps the next start short. pack_state is called in
+ * a forked process, which writes the snapshot while the log goes on. */
+#define GROUP_LARGE_COMPACT_BYTES (16 * 1024 * 1024) /* at least */
+#define GROUP_LARGE_STATE_BYTES_MAX (RAFT_SNAPSHOT_BYTES_MAX - 65536)
 
 struct raft_group;
 

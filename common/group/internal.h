@@ -3,6 +3,7 @@
  *   group.c      the owner's interface: open, close, ask, command
  *   engine.c     raft and store: an input, its output, one sync for all that waits
  *   snapshots.c  snapshots: the owner's, the leader's, the one on disk
+ *   draft.c      a large group's own snapshots, written beside the loop
  *   members.c    the membership that counts, its peers, and removed members
  *   change.c     the membership changed: by an operator, and what the leader does of itself
  *   greeting.c   admission: what a greeting says, and the peers that were refused
@@ -14,6 +15,7 @@
 
 #include <sys/queue.h>
 
+#include "common/base/child.h"
 #include "common/base/repeat.h"
 #include "common/base/trace.h"
 #include "common/group/group.h"
@@ -79,6 +81,15 @@ struct held_message {
 };
 STAILQ_HEAD(held_messages, held_message);
 
+/* A snapshot that a child is writing. */
+struct draft {
+    struct child child;
+    struct event *ended; /* NULL: there is no draft */
+    int handle;          /* the store's */
+    uint64_t index, term;
+    struct group_membership membership;
+};
+
 struct raft_group {
     struct event_base *base;
     struct net *net;
@@ -111,7 +122,7 @@ struct raft_group {
     bool note_again;          /* the last note came soon after the one before */
     uint64_t change_again_us; /* the leader's next try to go on with a change */
 
-    bool small;
+    bool small, large;
     struct store *store;
     struct raft *raft; /* NULL until formed; its inputs and outputs go through the tracer */
     struct raft_tracer tracer;
@@ -142,7 +153,9 @@ struct raft_group {
     struct wire_snapshot restore;               /* takes the state's place before anything else is applied;
                                                    memory NULL: none */
     uint64_t snapshot_index;                    /* of the snapshot on disk */
+    size_t snapshot_bytes;
     struct group_membership snapshot_membership;
+    struct draft draft;
     uint64_t membership_index; /* of the entry that `membership` comes from, or of the snapshot */
     struct group_membership membership_before; /* the one before it, committed as all but the newest are */
     bool membership_dirty;                     /* the log has changed in a way that may have changed it */
@@ -196,6 +209,20 @@ enum error_code snapshots_save(struct raft_group *group, const struct raft_snaps
 void snapshots_restore(struct raft_group *group);
 /* After something was applied: makes one and shortens the log, if it is time. */
 void snapshots_compact(struct raft_group *group);
+
+/* Of what is applied now. */
+enum error_code snapshots_pack(struct raft_group *group, struct wire_bytes *out, struct error *err);
+/* For one of its own that is on disk: shortens raft's log. ERR_NO_MEMORY, ERR_INTERNAL. */
+enum error_code snapshots_adopt(struct raft_group *group, const struct raft_snapshot *snapshot,
+                                const struct group_membership *membership, struct error *err);
+/* None was saved, and the log goes on as it is. */
+void snapshots_postpone(struct raft_group *group, const char *why);
+
+/* ---- draft.c ---- */
+/* Starts a snapshot of what is applied now. */
+void draft_begin(struct raft_group *group);
+/* Without a draft it does nothing. */
+void draft_discard(struct raft_group *group);
 
 /* ---- members.c ---- */
 /* The membership that counts, if it has changed: the newest in the log, or the snapshot's. */

@@ -2,10 +2,12 @@
  * on disk. And the membership as of each: the one that counts is the newest in the log, committed or not. */
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/group/internal.h"
+#include "common/store/codec.h"
 
 #define COMPACT_RETRY_US MS_TO_US(5000)
 
@@ -23,7 +25,7 @@ bool snapshots_decode(const void *data, size_t size, struct raft_membership *out
 {
     struct wire_snapshot snapshot;
 
-    if (wire_unpack_snapshot(data, size, &snapshot, NULL) != ERR_OK)
+    if (wire_unpack_snapshot(data, codec_snapshot_head_bytes(data, size), &snapshot, NULL) != ERR_OK)
         return false;
     group_membership_to_raft(&snapshot.membership, out);
     wire_free_snapshot(&snapshot);
@@ -40,6 +42,7 @@ void snapshots_begin(struct raft_group *group, struct wire_snapshot *snapshot)
 {
     snapshots_drop_restore(group);
     group->snapshot_index = snapshot->last_index;
+    group->snapshot_bytes = snapshot->state_size;
     group->snapshot_membership = snapshot->membership;
     if (snapshot->last_index > 0)
         group->restore = *snapshot;
@@ -60,6 +63,7 @@ enum error_code snapshots_save(struct raft_group *group, const struct raft_snaps
 
     if (code)
         return code;
+    draft_discard(group);
     code = store_save_snapshot(group->store, &stored, err);
     if (code) {
         wire_free_snapshot(&unpacked);
@@ -70,6 +74,7 @@ enum error_code snapshots_save(struct raft_group *group, const struct raft_snaps
     snapshots_drop_restore(group);
     group->restore = unpacked;
     group->snapshot_index = snapshot->index;
+    group->snapshot_bytes = snapshot->size;
     group->snapshot_membership = unpacked.membership;
     return ERR_OK;
 }
@@ -107,17 +112,19 @@ static bool is_due(const struct raft_group *group, uint64_t now_us)
 {
     uint64_t entries = group->applied_index - group->snapshot_index;
     uint64_t bytes = store_log_bytes(group->store);
+    bool quiet = now_us >= group->applied_us + GROUP_COMPACT_QUIET_US;
 
     if (!group->callbacks.pack_state || group->applied_index <= group->snapshot_index ||
-        now_us < group->compact_again_us)
+        now_us < group->compact_again_us || group->draft.ended)
         return false;
+    if (group->large)
+        return bytes >= MAX(group->snapshot_bytes, GROUP_LARGE_COMPACT_BYTES) / (quiet ? 8 : 1);
     if (entries >= 2 * GROUP_COMPACT_ENTRIES || bytes >= 2 * GROUP_COMPACT_BYTES)
         return true;
-    return (entries >= GROUP_COMPACT_ENTRIES || bytes >= GROUP_COMPACT_BYTES) &&
-           now_us >= group->applied_us + GROUP_COMPACT_QUIET_US;
+    return (entries >= GROUP_COMPACT_ENTRIES || bytes >= GROUP_COMPACT_BYTES) && quiet;
 }
 
-static enum error_code make(struct raft_group *group, struct wire_bytes *out, struct error *err)
+enum error_code snapshots_pack(struct raft_group *group, struct wire_bytes *out, struct error *err)
 {
     struct wire_snapshot snapshot = {.last_index = group->applied_index,
                                      .last_term = group->applied_term,
@@ -133,10 +140,36 @@ static enum error_code make(struct raft_group *group, struct wire_bytes *out, st
     return code;
 }
 
-/* On the disk, then in raft. Between the two, and if raft has no memory for it now, the disk's snapshot is
- * ahead of raft's; what raft then has more of its log is committed and does no harm. */
-static enum error_code take(struct raft_group *group, const struct wire_bytes *bytes, uint64_t now_us,
-                            struct error *err)
+/* If raft has no memory for it now, the disk's snapshot is ahead of raft's; what raft then has more of its log
+ * is committed and does no harm. */
+enum error_code snapshots_adopt(struct raft_group *group, const struct raft_snapshot *snapshot,
+                                const struct group_membership *membership, struct error *err)
+{
+    enum raft_code code = raft_trace_compact(&group->tracer, group->raft, clock_now_us(), snapshot);
+
+    if (code == RAFT_NO_MEMORY)
+        return error_set(err, ERR_NO_MEMORY, "no memory for a snapshot of %zu bytes", snapshot->size);
+    if (code != RAFT_OK)
+        return error_set(err, ERR_INTERNAL,
+                         "a snapshot of what was applied is refused: this is a bug, please report it with "
+                         "the log");
+    log_info("cluster \"%s\": snapshot up to entry %" PRIu64 ", %zu bytes; the log is compacted",
+             group->cluster, snapshot->index, snapshot->size);
+    group->snapshot_index = snapshot->index;
+    group->snapshot_bytes = snapshot->size;
+    group->snapshot_membership = *membership;
+    engine_step(group);
+    return ERR_OK;
+}
+
+void snapshots_postpone(struct raft_group *group, const char *why)
+{
+    group->compact_again_us = clock_now_us() + COMPACT_RETRY_US;
+    log_warning("cluster \"%s\": no snapshot can be saved: %s", group->cluster, why);
+}
+
+/* On the disk, then in raft. */
+static enum error_code take(struct raft_group *group, const struct wire_bytes *bytes, struct error *err)
 {
     struct store_snapshot stored = {.last_index = group->applied_index,
                                     .last_term = group->applied_term,
@@ -148,47 +181,29 @@ static enum error_code take(struct raft_group *group, const struct wire_bytes *b
 
     if (!code)
         code = store_save_snapshot(group->store, &stored, err);
-    if (code)
-        return code;
-    switch (raft_trace_compact(&group->tracer, group->raft, now_us, &snapshot)) {
-    case RAFT_OK:
-        return ERR_OK;
-    case RAFT_NO_MEMORY:
-        return error_set(err, ERR_NO_MEMORY, "no memory for a snapshot of %zu bytes", bytes->size);
-    default:
-        return error_set(err, ERR_INTERNAL,
-                         "a snapshot of what was applied is refused: this is a bug, please report it with "
-                         "the log");
-    }
+    return code ? code : snapshots_adopt(group, &snapshot, &group->applied_membership, err);
 }
 
 void snapshots_compact(struct raft_group *group)
 {
-    uint64_t now_us = clock_now_us();
     struct wire_bytes bytes;
     struct error err;
     enum error_code code;
 
-    if (!is_due(group, now_us))
+    if (!is_due(group, clock_now_us()))
         return;
+    if (group->large) {
+        draft_begin(group);
+        return;
+    }
     engine_take_output(group); /* what has its room in the log that ends here */
-    code = make(group, &bytes, &err);
+    code = snapshots_pack(group, &bytes, &err);
     if (!code) {
-        code = take(group, &bytes, now_us, &err);
+        code = take(group, &bytes, &err);
         free(bytes.data);
     }
-    if (code == ERR_BUSY || code == ERR_NO_MEMORY) { /* the log goes on as it is */
-        group->compact_again_us = now_us + COMPACT_RETRY_US;
-        log_warning("cluster \"%s\": no snapshot can be saved: %s", group->cluster, err.text);
-        return;
-    }
-    if (code) {
+    if (code == ERR_BUSY || code == ERR_NO_MEMORY)
+        snapshots_postpone(group, err.text);
+    else if (code)
         engine_fail(group, err.text);
-        return;
-    }
-    log_info("cluster \"%s\": snapshot up to entry %" PRIu64 ", %zu bytes; the log is compacted",
-             group->cluster, group->applied_index, bytes.size);
-    group->snapshot_index = group->applied_index;
-    group->snapshot_membership = group->applied_membership;
-    engine_step(group);
 }
