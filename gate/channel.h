@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "gate/certificate.h"
+#include "common/net/certificate.h"
 
 #define CHANNEL_HANDSHAKE_BYTES_MAX 16384 /* of what a client sends in it, its certificates included */
 

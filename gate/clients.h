@@ -13,8 +13,8 @@
 
 #include <event2/event.h>
 
+#include "common/net/certificate.h"
 #include "common/status/watch.h"
-#include "gate/certificate.h"
 #include "gate/settings.h"
 
 #define CLIENTS_MAX 256

@@ -9,7 +9,7 @@
 #include "common/base/memory.h"
 #include "common/base/notify.h"
 #include "common/base/program.h"
-#include "gate/certificate.h"
+#include "common/net/certificate.h"
 #include "gate/memory.h"
 #include "gate/remote.h"
 #include "gate/server.h"
@@ -31,8 +31,8 @@ static int check(const struct gate_settings *settings)
         struct certificate *certificate = NULL;
         struct error err;
 
-        if (settings->listeners[i].certificate[0] &&
-            certificate_open(&settings->listeners[i], &certificate, &err) != ERR_OK) {
+        if (settings->listeners[i].tls.certificate[0] &&
+            certificate_open(&settings->listeners[i].tls, GATE_USER, &certificate, &err) != ERR_OK) {
             log_error("%s", err.text);
             return PROGRAM_EXIT_USAGE;
         }

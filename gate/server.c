@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "common/base/loop.h"
-#include "gate/certificate.h"
+#include "common/net/certificate.h"
 #include "gate/clients.h"
 #include "gate/listen.h"
 
@@ -84,8 +84,8 @@ static enum error_code open_listener(struct server *server, unsigned index, stru
 
     listener->server = server;
     listener->settings = &server->settings->listeners[index];
-    if (listener->settings->certificate[0] &&
-        (code = certificate_open(listener->settings, &listener->certificate, err)) != ERR_OK)
+    if (listener->settings->tls.certificate[0] &&
+        (code = certificate_open(&listener->settings->tls, GATE_USER, &listener->certificate, err)) != ERR_OK)
         return code;
     if ((code = gate_listen_open(listener->settings, &fd, err)) != ERR_OK)
         return code;

@@ -60,14 +60,14 @@ static void read_listener(struct config_file *file, const config_setting_t *grou
 
     read_address(file, group, out);
     read_routes(file, group, out);
-    config_get_string(file, group, "certificate", "", out->certificate, sizeof out->certificate);
-    config_get_string(file, group, "key", "", out->key, sizeof out->key);
-    config_get_string(file, group, "client_ca", "", out->client_ca, sizeof out->client_ca);
+    config_get_string(file, group, "certificate", "", out->tls.certificate, sizeof out->tls.certificate);
+    config_get_string(file, group, "key", "", out->tls.key, sizeof out->tls.key);
+    config_get_string(file, group, "client_ca", "", out->tls.client_ca, sizeof out->tls.client_ca);
     config_finish_group(file, group, keys);
-    if (!file->failed && (out->certificate[0] == '\0') != (out->key[0] == '\0'))
+    if (!file->failed && (out->tls.certificate[0] == '\0') != (out->tls.key[0] == '\0'))
         config_fail(file, group, "\"%s\" is set without \"%s\"; HTTPS needs both, HTTP neither",
-                    out->key[0] ? "key" : "certificate", out->key[0] ? "certificate" : "key");
-    else if (!file->failed && out->client_ca[0] && !out->certificate[0])
+                    out->tls.key[0] ? "key" : "certificate", out->tls.key[0] ? "certificate" : "key");
+    else if (!file->failed && out->tls.client_ca[0] && !out->tls.certificate[0])
         config_fail(
             file, config_place(group, "client_ca"),
             "\"client_ca\" asks clients for a certificate, which needs HTTPS; add \"certificate\" and "

@@ -6,8 +6,10 @@
 
 #include "common/base/error.h"
 #include "common/base/log.h"
+#include "common/net/certificate.h"
 #include "common/net/client_key.h"
 
+#define GATE_USER "mha4rdb-gate"
 #define GATE_LISTENERS_MAX 16 /* agent checks included */
 #define GATE_TAGS_MAX 32
 #define GATE_PATH_BYTES 256
@@ -15,14 +17,12 @@
 #define GATE_REVOKED_MAX 256
 
 struct gate_listener_settings {
-    char listen[64];                   /* as in the file */
-    char host[64];                     /* a numeric address; "": all */
-    unsigned port;                     /* 1 .. 65535 */
-    bool codes_only;                   /* routes = "health" */
-    char certificate[GATE_PATH_BYTES]; /* PEM; "": plain HTTP */
-    char key[GATE_PATH_BYTES];
-    char client_ca[GATE_PATH_BYTES]; /* "": clients need no certificate */
-    char agent_check[64];            /* the health route of an agent check; "": HTTP */
+    char listen[64];              /* as in the file */
+    char host[64];                /* a numeric address; "": all */
+    unsigned port;                /* 1 .. 65535 */
+    bool codes_only;              /* routes = "health" */
+    struct certificate_files tls; /* none: plain HTTP */
+    char agent_check[64];         /* the health route of an agent check; "": HTTP */
 };
 
 struct gate_settings {

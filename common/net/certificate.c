@@ -1,11 +1,13 @@
-#include "gate/certificate.h"
+#include "common/net/certificate.h"
 
 #include <openssl/err.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
+#include "common/base/log.h"
 #include "common/base/memory.h"
+#include "common/base/text.h"
 
 #define FILES 3
 
@@ -17,12 +19,13 @@ struct mark {
 };
 
 struct certificate {
-    const struct gate_listener_settings *settings;
+    const struct certificate_files *settings;
+    const char *user;
     SSL_CTX *context;
     struct mark marks[FILES];
 };
 
-static void stat_files(const struct gate_listener_settings *settings, struct mark marks[FILES])
+static void stat_files(const struct certificate_files *settings, struct mark marks[FILES])
 {
     const char *const paths[FILES] = {settings->certificate, settings->key, settings->client_ca};
     struct stat facts;
@@ -39,17 +42,19 @@ static bool same(const struct mark *a, const struct mark *b)
            a->inode == b->inode && a->size == b->size;
 }
 
-static enum error_code refuse(struct error *err, const char *path, const char *remedy)
+static enum error_code refuse(struct error *err, const char *path, const char *remedy, const char *user)
 {
     unsigned long code = ERR_peek_error(); /* the cause; what follows are its callers' */
     const char *why = ERR_SYSTEM_ERROR(code) ? strerror(ERR_GET_REASON(code)) : ERR_reason_error_string(code);
 
     error_set(err, ERR_INVALID, "%s: %s; %s", path, why ? why : "it cannot be used", remedy);
+    if (user)
+        text_append(err->text, sizeof err->text, ", that the user %s can read", user);
     ERR_clear_error();
     return ERR_INVALID;
 }
 
-static enum error_code load(const struct gate_listener_settings *settings, SSL_CTX *context,
+static enum error_code load(const struct certificate_files *settings, const char *user, SSL_CTX *context,
                             struct error *err)
 {
     const char *ca = settings->client_ca;
@@ -57,28 +62,25 @@ static enum error_code load(const struct gate_listener_settings *settings, SSL_C
 
     ERR_clear_error();
     if (SSL_CTX_use_certificate_chain_file(context, settings->certificate) != 1)
-        return refuse(
-            err, settings->certificate,
-            "give a PEM file, with the server's certificate first, that the user mha4rdb-gate can read");
+        return refuse(err, settings->certificate, "give a PEM file, with the server's certificate first",
+                      user);
     if (SSL_CTX_use_PrivateKey_file(context, settings->key, SSL_FILETYPE_PEM) != 1 ||
         SSL_CTX_check_private_key(context) != 1)
-        return refuse(
-            err, settings->key,
-            "give the certificate's key in PEM, without a password, that the user mha4rdb-gate may read");
+        return refuse(err, settings->key, "give the certificate's key in PEM, without a password", user);
     if (!ca[0])
         return ERR_OK;
     names = SSL_load_client_CA_file(ca);
     if (!names || SSL_CTX_load_verify_locations(context, ca, NULL) != 1)
-        return refuse(err, ca, "give the CA certificates for client certificates, in PEM");
+        return refuse(err, ca, "give the CA certificates for client certificates, in PEM", NULL);
     SSL_CTX_set_client_CA_list(context, names);
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
     return ERR_OK;
 }
 
-static enum error_code make_context(const struct gate_listener_settings *settings, SSL_CTX **out,
+static enum error_code make_context(const struct certificate_files *settings, const char *user, SSL_CTX **out,
                                     struct error *err)
 {
-    static const unsigned char name[] = "mha4rdb-gate";
+    static const unsigned char name[] = "mha4rdb";
     SSL_CTX *context = SSL_CTX_new(TLS_server_method());
     enum error_code code;
 
@@ -91,7 +93,7 @@ static enum error_code make_context(const struct gate_listener_settings *setting
                                   SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_session_id_context(context, name, sizeof name - 1);
-    code = load(settings, context, err);
+    code = load(settings, user, context, err);
     if (code != ERR_OK) {
         SSL_CTX_free(context);
         return code;
@@ -100,8 +102,8 @@ static enum error_code make_context(const struct gate_listener_settings *setting
     return ERR_OK;
 }
 
-enum error_code certificate_open(const struct gate_listener_settings *settings, struct certificate **out,
-                                 struct error *err)
+enum error_code certificate_open(const struct certificate_files *settings, const char *user,
+                                 struct certificate **out, struct error *err)
 {
     struct certificate *certificate = calloc(1, sizeof *certificate);
     enum error_code code;
@@ -109,8 +111,9 @@ enum error_code certificate_open(const struct gate_listener_settings *settings, 
     if (!certificate)
         return error_set(err, ERR_NO_MEMORY, "no memory for a certificate");
     certificate->settings = settings;
+    certificate->user = user;
     stat_files(settings, certificate->marks);
-    code = make_context(settings, &certificate->context, err);
+    code = make_context(settings, user, &certificate->context, err);
     if (code != ERR_OK) {
         free(certificate);
         return code;
@@ -134,7 +137,7 @@ void certificate_refresh(struct certificate *certificate)
         return;
     memcpy(certificate->marks, now, sizeof now);
     memory_release_startup();
-    code = make_context(certificate->settings, &context, &err);
+    code = make_context(certificate->settings, certificate->user, &context, &err);
     memory_release_startup();
     if (code != ERR_OK) {
         log_warning("%s; the previous certificate stays in use", err.text);

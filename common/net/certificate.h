@@ -3,18 +3,28 @@
  *
  * Files that cannot be used leave the certificate in force that is, with one line in the log: a renewal
  * replaces them one after the other. */
-#ifndef MHA_GATE_CERTIFICATE_H
-#define MHA_GATE_CERTIFICATE_H
+#ifndef MHA_NET_CERTIFICATE_H
+#define MHA_NET_CERTIFICATE_H
 
 #include <openssl/ssl.h>
 
-#include "gate/settings.h"
+#include "common/base/error.h"
+
+#define CERTIFICATE_PATH_BYTES 256
+
+/* In PEM. */
+struct certificate_files {
+    char certificate[CERTIFICATE_PATH_BYTES]; /* "": no TLS */
+    char key[CERTIFICATE_PATH_BYTES];
+    char client_ca[CERTIFICATE_PATH_BYTES]; /* "": clients need no certificate */
+};
 
 struct certificate;
 
-/* `settings` outlives it. ERR_IO, ERR_INVALID, ERR_NO_MEMORY. */
-enum error_code certificate_open(const struct gate_listener_settings *settings, struct certificate **out,
-                                 struct error *err);
+/* `settings` and `user` outlive it; `user` is who must be able to read the files. ERR_IO, ERR_INVALID,
+ * ERR_NO_MEMORY. */
+enum error_code certificate_open(const struct certificate_files *settings, const char *user,
+                                 struct certificate **out, struct error *err);
 /* Looks at the files' times; to be called now and then. */
 void certificate_refresh(struct certificate *certificate);
 /* For one connection, as its server; NULL: no memory. */
