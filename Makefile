@@ -61,6 +61,7 @@ ARBITER_LIB := $(BUILD)/libarbiter.a
 CLIENT_LIB := $(BUILD)/libclient.a
 GATE_LIB := $(BUILD)/libgate.a
 HOOKS_LIB := $(BUILD)/libhooks.a
+JOBS_LIB := $(BUILD)/libjobs.a
 KUBE_LIB := $(BUILD)/libkube.a
 # libmha4rdb, for applications: here for its tests, in $(BUILD)/library as it is installed
 LIBRARY_LIB := $(BUILD)/liblibrary.a
@@ -68,7 +69,8 @@ SIM_LIB := $(BUILD)/libsim.a
 
 PROGRAMS := mha4rdb-agent mha4rdb-dbworker mha4rdb-rebuild mha4rdb-vipd mha4rdb-arbiter mha4rdb-gate mha4rdb-hooks mhactl mariadb-trim-binlog
 PROGRAMS += mha4rdb-backup mha4rdb-dbworker-postgresql mha4rdb-rebuild-postgresql mha4rdb-backup-postgresql
-BINARIES := $(PROGRAMS:%=$(BUILD)/%)
+# The job queue is in no package yet.
+BINARIES := $(PROGRAMS:%=$(BUILD)/%) $(BUILD)/mha4rdb-jobs
 
 UNIT_TESTS := $(patsubst tests/unit/%.c,$(BUILD)/tests/unit/%,$(wildcard tests/unit/test_*.c))
 SIM_TESTS := $(patsubst tests/sim/%.c,$(BUILD)/tests/sim/%,$(wildcard tests/sim/test_*.c))
@@ -103,7 +105,7 @@ $(BUILD)/vipd/%.o: ALL_CFLAGS += $(NL_CFLAGS)
 $(BUILD)/tests/unit/%.o: ALL_CFLAGS += $(NL_CFLAGS) $(MYSQL_CFLAGS)
 
 # What says the version is compiled again once that is another one.
-SAY_VERSION := $(shell grep -rl --include=*.c MHA_VERSION common agent arbiter vipd client gate hooks db dbworker rebuild backup kube)
+SAY_VERSION := $(shell grep -rl --include=*.c MHA_VERSION common agent arbiter vipd client gate hooks db dbworker rebuild backup kube jobs)
 $(SAY_VERSION:%.c=$(BUILD)/%.o): $(BUILD)/version
 $(BUILD)/version: FORCE
 	@mkdir -p $(@D)
@@ -147,6 +149,7 @@ $(ARBITER_LIB): $(call library_of,arbiter)
 $(CLIENT_LIB): $(BUILD)/db/postgres/rule.o $(call library_of,client/ctl client/setup)
 $(GATE_LIB): $(call library_of,gate)
 $(HOOKS_LIB): $(call library_of,hooks)
+$(JOBS_LIB): $(call library_of,jobs jobs/*)
 $(KUBE_LIB): $(call library_of,kube kube/*)
 $(LIBRARY_LIB): $(call objects,client/lib)
 $(SIM_LIB): $(patsubst %.c,$(BUILD)/%.o,$(filter-out tests/sim/test_%,$(wildcard tests/sim/*.c)) tests/unit/memory_files.c tests/unit/memory_crash.c)
@@ -181,6 +184,8 @@ $(BUILD)/mha4rdb-gate: $(BUILD)/gate/main.o $(GATE_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson
 $(BUILD)/mha4rdb-hooks: $(BUILD)/hooks/main.o $(HOOKS_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) -ljansson
+$(BUILD)/mha4rdb-jobs: $(BUILD)/jobs/main.o $(JOBS_LIB) $(COMMON_LIB)
+	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 # Not among the PROGRAMS: it goes into the image alone, so the packages build without libcurl.
 $(BUILD)/mha4rdb-kube: $(BUILD)/kube/main.o $(KUBE_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) -lcurl -lcrypto -ljansson -pthread
@@ -234,6 +239,8 @@ $(BUILD)/tests/unit/test_%: $(BUILD)/tests/unit/test_%.o $(BACKUP_LIB) $(REBUILD
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(NL_LIBS) $(MYSQL_LIBS) -lcap-ng -ljansson -lz -lzstd -pthread
 $(filter $(BUILD)/tests/unit/test_kube_%,$(UNIT_TESTS)): %: %.o $(KUBE_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lcurl -ljansson -pthread
+$(filter $(BUILD)/tests/unit/test_jobs_%,$(UNIT_TESTS)): %: %.o $(JOBS_LIB) $(COMMON_LIB)
+	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 # These need common/ alone.
 COMMON_TESTS := $(patsubst tests/unit/%.c,%,$(wildcard tests/unit/test_net*.c tests/unit/test_group*.c))
 $(COMMON_TESTS:%=$(BUILD)/tests/unit/%): %: %.o $(COMMON_LIB)
@@ -248,7 +255,7 @@ $(BUILD)/tests/unit/test_postgres_values: %: %.o $(POSTGRES_VALUES_O) $(DB_LIB) 
 WAL_READER_O := $(patsubst %,$(BUILD)/backup/postgres/%.o,wal entries names history) $(BUILD)/db/postgres/timeline.o $(BUILD)/tests/unit/wal_stream.o
 $(BUILD)/tests/unit/test_postgres_wal: %: %.o $(WAL_READER_O) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit
-$(BUILD)/tests/sim/test_%: $(BUILD)/tests/sim/test_%.o $(BUILD)/vipd/lease.o $(PERMIT_O) $(POSTGRES_VALUES_O) $(SIM_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
+$(BUILD)/tests/sim/test_%: $(BUILD)/tests/sim/test_%.o $(BUILD)/vipd/lease.o $(PERMIT_O) $(POSTGRES_VALUES_O) $(SIM_LIB) $(JOBS_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz -Wl,--wrap=getrandom
 
 tests: $(UNIT_TESTS) $(SIM_TESTS)

@@ -23,6 +23,7 @@ USES = {
     "vipd": ("common",),
     "gate": ("common",),
     "hooks": ("common",),
+    "jobs": ("common",),
     "kube": ("common", "db"),
     "client": ("common", "db"),
 }

@@ -46,6 +46,7 @@ SUITES = {
              "cluster/scenarios/*::test_3[23]_"),
     "gate": ("cluster/test_gate", "cluster/test_haproxy.py", "cluster/test_page.py", "cluster/test_prometheus.py", "cluster/test_remote.py"),
     "backup": ("cluster/backup/",),
+    "jobs": ("cluster/jobs/",),
     "hooks": ("cluster/test_hooks.py",),
     "client": ("cluster/test_operator.py", "cluster/test_remedies", "cluster/test_join.py", "cluster/test_config.py", "cluster/test_history.py",
                "cluster/test_members.py", "cluster/test_remote.py", "cluster/upgrade/test_scripts.py"),
@@ -63,10 +64,10 @@ ALL = " ".join(SUITES)
 # The suites that a change selects: the first pattern that matches counts. A path that none matches selects all.
 PATHS = {
     "common/base/*": ALL,
-    "common/net/*": "group gate",
-    "common/raft/*": "sim group",
-    "common/store/*": "sim group",
-    "common/group/*": "sim group",
+    "common/net/*": "group gate jobs",
+    "common/raft/*": "sim group jobs",
+    "common/store/*": "sim group jobs",
+    "common/group/*": "sim group jobs",
     "common/status/*": "client gate hooks",
     "db/mysql/*": "mysql",
     "db/postgres/*": "postgres",
@@ -89,6 +90,7 @@ PATHS = {
     "vipd/*": "vipd",
     "gate/*": "gate",
     "hooks/*": "hooks",
+    "jobs/*": "jobs",
     "kube/*": "",  # its unit tests are in the core, and Kubernetes itself is in the slices kube-*
     "chart/*": "",
     "mha4rdb.yaml": "",
@@ -112,6 +114,7 @@ PATHS = {
     "tests/cluster/test_*": "",  # a changed file of tests always runs its own quick ones
     "tests/cluster/scenarios/test_*": "",
     "tests/cluster/backup/*": "backup",
+    "tests/cluster/jobs/*": "jobs",
     "tests/cluster/upgrade/*": "agent",
     "tests/unit/*": "sim",  # it has the slow unit tests
     "tests/sim/*": "sim",

@@ -12,12 +12,14 @@ import sys
 # target: (file, what stands there, what is planted)
 PLANTED = {
     "agent": ("agent/cluster/follow.c", 'policy_shut(input, output, "this node is not the leader");', "policy_db_op(input, output, DB_OP_OPEN);"),
+    "beanstalk": ("jobs/beanstalk/parse.c", "if (parser->in_long_line || line_size", "if (line_size"),
     "binlog": ("backup/base/span.h", "bool overrun = size > span->size;", "bool overrun = false;"),
     "cluster": ("agent/cluster/codec_parts.c", "|| message->n_members > CLUSTER_SYNC_MAX", ""),
     "config": ("common/base/config.c", "if (strlen(text) >= size) {", "if (strlen(text) > size) {"),
     "dbworker": ("agent/dbworker.c", "    waiting->id = 0;\n", ""),
     "frames": ("common/net/frames.c", "length == 0 || length > frame_max", "length > frame_max"),
     "gate": ("common/status/view.c", "if (view->now_us >= view->status->primary_until_us)", "if (0)"),
+    "jobs": ("jobs/queue/snapshot.c", "if (!tube || record.narrow[STATE]", "if (record.narrow[STATE]"),
     "join": ("agent/join/admission.c", "if (admission->host[0] && strcmp(admission->host, host) != 0)", "if (0)"),
     "membership": ("common/group/membership.c", "if (group_membership_by_id(membership, member->id))", "if (0)"),
     "peer": ("common/group/wire.c", "if (message->n_entries > RAFT_APPEND_ENTRIES_MAX)", "if (0)"),
@@ -27,7 +29,7 @@ PLANTED = {
     "rebuild": ("rebuild/chunks.c", "    if (length == FAILED)\n        return read_failure(stream, err);\n    if (length > size || length > CHUNK_BYTES_MAX)", "    if (length > size || length > CHUNK_BYTES_MAX)\n        return ERR_OK;\n    if (0)"),
     "reply": ("common/status/status.c", "DOMAINS_SHOWN_MAX * DOMAIN_END_BYTES", "DOMAINS_SHOWN_MAX * 48"),
     "repository": ("backup/repository/chain.c", "return piece->epoch == next->previous_epoch;", "return true;"),
-    "sealed": ("common/store/fileio.c", "if (le32toh(crc) != sealed_crc(bytes, whole - SEALED_HEADER_BYTES))", "if (0)"),
+    "sealed": ("common/store/fileio.c", "if (le32toh(crc) != sealed_crc(bytes, bytes + SEALED_HEADER_BYTES, whole - SEALED_HEADER_BYTES))", "if (0)"),
     "tls": ("common/net/net.c", "return strcmp(a, b);", "return strncmp(a, b, strlen(b));"),
     "vip": ("agent/vip/vip.c", "if (strcmp(message->address, vip->address) != 0)", "if (0)"),
     "vipd": ("vipd/lease.c", "if (epoch == 0 || epoch < lease->epoch)", "if (epoch == 0)"),

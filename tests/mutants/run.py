@@ -42,6 +42,7 @@ import time
 PROGRAMS = {
     "raft": ("tests/sim/test_raft_random", False),
     "cluster": ("tests/sim/test_policy_random", False),
+    "jobs": ("tests/sim/test_jobs_random", False),
     "raft-story": ("tests/sim/test_stories", True),
     "cluster-story": ("tests/sim/test_policy_stories", True),
 }

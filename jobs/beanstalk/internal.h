@@ -1,0 +1,56 @@
+/* internal.h - what port.c, which admits connections, shares with connection.c, which serves one. */
+#ifndef MHA_JOBS_BEANSTALK_INTERNAL_H
+#define MHA_JOBS_BEANSTALK_INTERNAL_H
+
+#include <event2/bufferevent.h>
+
+#include "common/base/repeat.h"
+#include "jobs/beanstalk/parse.h"
+#include "jobs/beanstalk/port.h"
+
+#define PORT_HOST_STATS_BYTES 768
+
+/* It keeps its number, and stays after its socket is closed, until the queue has forgotten that client. */
+struct connection {
+    struct port *port;
+    uint32_t number;
+    struct bufferevent *socket; /* NULL: closed */
+    struct beanstalk_parser parser;
+    struct text replies; /* for the next step to write */
+    unsigned open;       /* commands without a reply yet */
+    size_t open_bytes;   /* of bodies, since there was last none */
+    bool barred;         /* nothing may follow the last of them before its reply */
+    bool may_wait;       /* that one is a reserve that may wait for a job */
+    bool known;          /* to the queue: it has submitted a command */
+    bool input_ended, failed;
+    bool due; /* in port->due */
+    TAILQ_ENTRY(connection) entry;
+};
+
+struct port {
+    const struct port_settings *settings;
+    struct member *member;
+    struct event *work, *refresh;
+    struct evconnlistener *listener;
+    struct certificate *certificate; /* NULL: no TLS */
+    struct connection **connections; /* by number */
+    uint32_t *free_numbers, free_count;
+    TAILQ_HEAD(, connection) due;
+    bool draining;
+    uint64_t opened_us, id;
+    struct repeat turned_away, full, limit, handshake; /* as last logged */
+};
+
+/* ---- port.c ---- */
+void port_describe_host(const struct port *port, char text[PORT_HOST_STATS_BYTES]);
+
+/* ---- connection.c ---- */
+/* Takes `socket`. A number must be free. */
+void connection_new(struct port *port, struct bufferevent *socket);
+/* Without telling the queue. */
+void connection_free(struct connection *connection);
+void connection_replied(struct connection *connection, const struct reply *reply);
+/* Takes it out of port->due. May free it. */
+void connection_step(struct connection *connection);
+
+#endif

@@ -1,0 +1,187 @@
+#include <errno.h>
+#include <event2/bufferevent_ssl.h>
+#include <event2/listener.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "common/base/loop.h"
+#include "common/net/sockets.h"
+#include "jobs/beanstalk/internal.h"
+#include "jobs/queue/memory.h"
+
+#define OTHER_DESCRIPTORS 256 /* for members, their handshakes, and files */
+#define SILENCE_MS 30000      /* then a client's host counts as dead, and its jobs are released */
+#define REFRESH_US 5000000
+
+static bool is_allowed(const struct port_settings *settings, const struct sockaddr *address)
+{
+    for (unsigned i = 0; i < settings->network_count; i++)
+        if (network_contains(&settings->networks[i], address))
+            return true;
+    return settings->network_count == 0;
+}
+
+static struct bufferevent *new_socket(const struct port *port, int fd)
+{
+    struct event_base *base = evconnlistener_get_base(port->listener);
+
+    sockets_prepare(fd, SILENCE_MS);
+    if (!port->certificate)
+        return bufferevent_socket_new(base, fd, BEV_OPT_CLOSE_ON_FREE);
+    return bufferevent_openssl_socket_new(base, fd,
+                                          memory_or_exit(certificate_new_connection(port->certificate)),
+                                          BUFFEREVENT_SSL_ACCEPTING, BEV_OPT_CLOSE_ON_FREE);
+}
+
+static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struct sockaddr *address, int size,
+                      void *context)
+{
+    static const char full[] = "OUT_OF_MEMORY\r\n"; /* the protocol's word for "try again later" */
+    struct port *port = context;
+    char from[SOCKETS_ADDRESS_BYTES];
+
+    (void)listener;
+    if (!is_allowed(port->settings, address)) {
+        sockets_address_text(address, (socklen_t)size, from);
+        if (repeat_is_due(&port->turned_away, clock_now_us(), "network"))
+            log_warning("a client at %s was refused: its network is not in \"allow\"", from);
+    } else if (port->free_count == 0) {
+        if (repeat_is_due(&port->full, clock_now_us(), "full"))
+            log_warning("a client was refused: %u are connected already; raise max_connections",
+                        port->settings->connections_max);
+        if (!port->certificate)
+            send(fd, full, sizeof full - 1, MSG_NOSIGNAL);
+    } else {
+        connection_new(port, memory_or_exit(new_socket(port, fd)));
+        return;
+    }
+    close(fd);
+}
+
+static void on_refresh(evutil_socket_t fd, short what, void *context)
+{
+    (void)fd;
+    (void)what;
+    certificate_refresh(context);
+}
+
+/* Otherwise clients could use up the descriptors that the log needs. */
+static enum error_code make_room_for_descriptors(unsigned connections, struct error *err)
+{
+    struct rlimit limit = {0};
+
+    getrlimit(RLIMIT_NOFILE, &limit);
+    limit.rlim_cur = limit.rlim_max;
+    if (limit.rlim_max < connections + OTHER_DESCRIPTORS || setrlimit(RLIMIT_NOFILE, &limit) != 0)
+        return error_set(
+            err, ERR_INVALID,
+            "max_connections = %u needs %u open files, and the limit is %llu; lower it, or raise the limit",
+            connections, connections + OTHER_DESCRIPTORS, (unsigned long long)limit.rlim_max);
+    return ERR_OK;
+}
+
+static enum error_code start(struct port *port, struct event_base *base, struct error *err)
+{
+    const struct port_settings *settings = port->settings;
+
+    if (make_room_for_descriptors(settings->connections_max, err) != ERR_OK)
+        return err->code;
+    if (settings->tls.certificate[0]) {
+        if (certificate_open(&settings->tls, JOBS_USER, &port->certificate, err) != ERR_OK)
+            return err->code;
+        port->refresh = memory_or_exit(event_new(base, -1, EV_PERSIST, on_refresh, port->certificate));
+        loop_add_after(port->refresh, REFRESH_US);
+    }
+    port->listener = evconnlistener_new_bind(
+        base, on_accept, port, LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC | LEV_OPT_REUSEABLE, SOMAXCONN,
+        (const struct sockaddr *)&settings->address, settings->address_size);
+    return port->listener ? ERR_OK
+                          : error_set(err, ERR_IO, "cannot listen for clients on %s: %s", settings->listen,
+                                      strerror(errno));
+}
+
+enum error_code port_open(struct event_base *base, const struct port_settings *settings,
+                          struct member *member, struct event *work, struct port **out, struct error *err)
+{
+    struct port *port = memory_or_exit(malloc(sizeof *port));
+
+    *port = (struct port){.settings = settings, .member = member, .work = work, .opened_us = clock_now_us()};
+    TAILQ_INIT(&port->due);
+    evutil_secure_rng_get_bytes(&port->id, sizeof port->id);
+    port->connections = memory_or_exit(calloc(settings->connections_max, sizeof *port->connections));
+    port->free_numbers = memory_or_exit(calloc(settings->connections_max, sizeof *port->free_numbers));
+    for (uint32_t number = settings->connections_max; number-- > 0;) /* the lowest is used first */
+        port->free_numbers[port->free_count++] = number;
+    if (start(port, base, err) != ERR_OK) {
+        port_close(port);
+        return err->code;
+    }
+    *out = port;
+    return ERR_OK;
+}
+
+void port_close(struct port *port)
+{
+    if (!port)
+        return;
+    for (uint32_t number = 0; number < port->settings->connections_max; number++)
+        if (port->connections[number])
+            connection_free(port->connections[number]);
+    if (port->listener)
+        evconnlistener_free(port->listener);
+    loop_free_event(&port->refresh);
+    certificate_free(port->certificate);
+    free(port->connections);
+    free(port->free_numbers);
+    free(port);
+}
+
+void port_step(struct port *port)
+{
+    while (!TAILQ_EMPTY(&port->due))
+        connection_step(TAILQ_FIRST(&port->due));
+}
+
+void port_replied(struct port *port, const struct reply *reply)
+{
+    connection_replied(port->connections[reply->client->number], reply);
+}
+
+void port_session_lost(struct port *port, const char *why)
+{
+    unsigned count = 0;
+
+    for (uint32_t number = 0; number < port->settings->connections_max; number++)
+        if (port->connections[number] && port->connections[number]->known) {
+            count += port->connections[number]->socket != NULL;
+            connection_free(port->connections[number]);
+        }
+    if (count)
+        log_warning("%s, so its clients were disconnected (%u)", why, count);
+}
+
+void port_drain(struct port *port)
+{
+    port->draining = true;
+}
+
+void port_describe_host(const struct port *port, char text[PORT_HOST_STATS_BYTES])
+{
+    struct rusage usage = {0};
+    struct utsname system = {0};
+
+    getrusage(RUSAGE_SELF, &usage);
+    uname(&system);
+    snprintf(text, PORT_HOST_STATS_BYTES,
+             "pid: %d\nversion: \"mha4rdb " MHA_VERSION
+             "\"\nrusage-utime: %ld.%06ld\nrusage-stime: %ld.%06ld\nuptime: %" PRIu64
+             "\ndraining: %s\nid: \"%016" PRIx64 "\"\nhostname: \"%s\"\nos: \"%s\"\nplatform: \"%s\"\n",
+             (int)getpid(), (long)usage.ru_utime.tv_sec, (long)usage.ru_utime.tv_usec,
+             (long)usage.ru_stime.tv_sec, (long)usage.ru_stime.tv_usec,
+             (clock_now_us() - port->opened_us) / 1000000, port->draining ? "true" : "false", port->id,
+             system.nodename, system.version, system.machine);
+}

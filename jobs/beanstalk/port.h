@@ -1,0 +1,27 @@
+/* port.h - the port on which applications speak beanstalkd's protocol. It admits connections, submits their
+ * commands to the member, and writes the replies. */
+#ifndef MHA_JOBS_BEANSTALK_PORT_H
+#define MHA_JOBS_BEANSTALK_PORT_H
+
+#include <event2/event.h>
+
+#include "jobs/member.h"
+#include "jobs/settings.h"
+
+struct port;
+
+/* Activates `work` whenever port_step has something to do. All arguments outlive it. ERR_IO, ERR_INVALID,
+ * ERR_NO_MEMORY. */
+enum error_code port_open(struct event_base *base, const struct port_settings *settings,
+                          struct member *member, struct event *work, struct port **out, struct error *err);
+void port_close(struct port *port); /* NULL is allowed */
+
+/* Writes replies and submits commands. Call member_step after it. */
+void port_step(struct port *port);
+/* The member's callbacks. */
+void port_replied(struct port *port, const struct reply *reply);
+void port_session_lost(struct port *port, const char *why);
+/* From now on a put is answered with DRAINING. */
+void port_drain(struct port *port);
+
+#endif

@@ -1,0 +1,49 @@
+/* main.c - mha4rdb-jobs: a replicated job queue. It has a process, a Raft group and a log of its own, so that
+ * a flood of jobs never delays a failover of the database. */
+#include "common/base/program.h"
+#include "common/group/verify.h"
+#include "jobs/service.h"
+
+#define DEFAULT_CONFIG "/etc/mha4rdb/jobs.conf"
+
+static const char usage[] = "usage: mha4rdb-jobs [-c FILE] [-t | -T] [--verify-store DIR] [-V] [-h]\n"
+                            "  -c FILE  configuration (default " DEFAULT_CONFIG ")\n"
+                            "  -t       check the configuration and the certificate, and exit\n"
+                            "  -T       the same, and print the settings in force, defaults included\n"
+                            "  --verify-store DIR  check a stopped member's data_dir, and exit\n"
+                            "  -V       print the version and exit\n"
+                            "  -h       this text\n";
+
+static enum error_code check_certificate(const struct certificate_files *tls, struct error *err)
+{
+    struct certificate *certificate = NULL;
+    enum error_code code = tls->certificate[0] ? certificate_open(tls, JOBS_USER, &certificate, err) : ERR_OK;
+
+    certificate_free(certificate);
+    return code;
+}
+
+int main(int argc, char **argv)
+{
+    static struct jobs_settings settings;
+    struct program program = {.name = "mha4rdb-jobs",
+                              .usage = usage,
+                              .config_path = DEFAULT_CONFIG,
+                              .verify_store = group_verify_store};
+    struct error err;
+    int status;
+
+    if (!program_read_options(&program, argc, argv, &status))
+        return status;
+    log_open(program.name, LOG_LEVEL_INFO);
+    if (jobs_settings_read(program.config_path, &settings, &err) != ERR_OK ||
+        check_certificate(&settings.beanstalk.tls, &err) != ERR_OK) {
+        log_error("%s", err.text);
+        return PROGRAM_EXIT_USAGE;
+    }
+    if (program.check_only)
+        return 0;
+    log_set_level(settings.log_level);
+    log_never_wait();
+    return jobs_service_run(&settings);
+}

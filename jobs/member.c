@@ -1,0 +1,295 @@
+#include "jobs/member.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#include "common/base/clock.h"
+#include "jobs/outbox.h"
+#include "jobs/queue/memory.h"
+
+#define STEPS_PER_ELECTION 4 /* how often what may have been lost is sent again */
+/* The steady clock stands still from a leader's last entry until its successor's first. While something counts
+ * on that clock, no entry is older than this, so a failover prolongs a reservation by little. */
+#define STEADY_ENTRY_MS 1000
+#define STAMP_BYTES 56 /* five numbers and their tags */
+
+struct member {
+    struct member_config config;
+    struct member_callbacks callbacks;
+    void *context;
+    struct queue *queue;
+    uint64_t applied_index;
+
+    /* As a host. */
+    uint64_t nonce;
+    uint64_t session; /* its number; 0: not open */
+    bool nonce_sent;
+    struct outbox outbox;
+    uint64_t sent_term;   /* whose leader got what was sent */
+    bool advanced;        /* since the last step */
+    uint64_t advanced_us; /* when it last advanced, or had a leader and nothing to wait for */
+    uint64_t resend_us;
+
+    /* As the leader. */
+    uint64_t clock_term;
+    uint64_t clock_began_us, clock_began_ms; /* this host's clock and the steady one, at the same moment */
+    uint64_t own_index;                      /* of its last entry that came from no host */
+
+    uint8_t entry[RAFT_ENTRY_BYTES_MAX];
+};
+
+static uint64_t patience_us(const struct member *member)
+{
+    return MEMBER_PATIENCE * member->config.election_us;
+}
+
+/* ---- as the leader ---- */
+
+/* A new leader continues from the last entry. That was stamped no later than now, so the clock cannot gain. */
+static bool leads(struct member *member, const struct raft_status *raft, uint64_t now_us)
+{
+    if (raft->ready && member->clock_term != raft->term) {
+        member->clock_term = raft->term;
+        member->clock_began_us = now_us;
+        member->clock_began_ms = member->queue->steady_ms;
+        member->own_index = 0;
+    }
+    return raft->ready;
+}
+
+static uint64_t steady_ms(const struct member *member, uint64_t now_us)
+{
+    return member->clock_began_ms + (now_us - member->clock_began_us) / 1000;
+}
+
+/* The first `size` bytes of member->entry are a host's part of it. Returns its index; 0: refused. */
+static uint64_t stamp_and_propose(struct member *member, size_t size, struct member_time time,
+                                  uint64_t ended_session)
+{
+    Mha__JobEntry stamp = MHA__JOB_ENTRY__INIT;
+
+    stamp.steady_ms = steady_ms(member, time.now_us);
+    stamp.wall_ms = time.wall_us / 1000;
+    stamp.jobs_max = member->config.jobs_max;
+    stamp.bytes_max = member->config.bytes_max;
+    stamp.ended_session = ended_session;
+    size += mha__job_entry__pack(&stamp, member->entry + size);
+    return member->callbacks.propose(member->context, member->entry, size);
+}
+
+void member_receive(struct member *member, const struct raft_status *raft, struct member_time time,
+                    const void *data, size_t size)
+{
+    if (size == 0 || size > sizeof member->entry - STAMP_BYTES || !leads(member, raft, time.now_us))
+        return;
+    memcpy(member->entry, data, size);
+    stamp_and_propose(member, size, time, 0);
+}
+
+static bool is_silent(const struct member *member, const struct raft_status *raft, uint64_t host,
+                      uint64_t now_us)
+{
+    uint64_t heard_us = raft->leader_since_us;
+
+    for (unsigned i = 0; i < raft->peer_count; i++)
+        if (raft->peers[i].id == host)
+            heard_us = MAX(heard_us, raft->peers[i].heard_us);
+    return host != member->config.id && now_us >= heard_us + patience_us(member);
+}
+
+/* Returns in how many milliseconds it has something to do. */
+static uint64_t lead(struct member *member, const struct raft_status *raft, struct member_time time)
+{
+    const struct queue *queue = member->queue;
+    const struct session *silent = TAILQ_FIRST(&queue->sessions);
+    uint64_t now_ms = steady_ms(member, time.now_us);
+    uint64_t due_in_ms = queue_due_in_ms(queue, now_ms, time.wall_us / 1000);
+
+    while (silent && !is_silent(member, raft, silent->host, time.now_us))
+        silent = TAILQ_NEXT(silent, entry);
+    if (queue->client_timers.count && now_ms >= queue->steady_ms + STEADY_ENTRY_MS)
+        due_in_ms = 0;
+    if (!silent && due_in_ms > 0)
+        return due_in_ms;
+    if (member->own_index <= member->applied_index) /* one at a time */
+        member->own_index = stamp_and_propose(member, 0, time, silent ? silent->number : 0);
+    return QUEUE_NEVER;
+}
+
+/* ---- as a host ---- */
+
+static void begin_session(struct member *member)
+{
+    member->nonce = member->nonce + 1 ?: 1;
+    member->session = 0;
+    member->nonce_sent = false;
+    member->advanced = true;
+    outbox_clear(&member->outbox);
+}
+
+static void lose_session(struct member *member, const char *why)
+{
+    begin_session(member);
+    member->callbacks.session_lost(member->context, why);
+}
+
+static void follow_session(struct member *member)
+{
+    const struct session *session = queue_session_of(member->queue, member->config.id);
+
+    if (member->session && (!session || session->number != member->session)) {
+        lose_session(member, "the other members have ended this host's session");
+    } else if (!member->session && session && session->nonce == member->nonce) {
+        member->session = session->number;
+        member->advanced = true;
+    } else if (member->session) {
+        member->advanced |= outbox_applied(&member->outbox, session->sequence);
+    }
+}
+
+static void on_reply(void *context, const struct reply *reply)
+{
+    struct member *member = context;
+
+    if (reply->client->session->number == member->session)
+        member->callbacks.replied(member->context, reply);
+}
+
+/* `batch` NULL: asks for the session. */
+static void send_to_leader(struct member *member, const struct raft_status *raft, struct member_time time,
+                           const struct batch *batch)
+{
+    Mha__JobEntry head = MHA__JOB_ENTRY__INIT;
+    size_t size;
+
+    head.host = member->config.id;
+    head.nonce = batch ? 0 : member->nonce;
+    head.session = member->session;
+    head.sequence = batch ? batch->sequence : 0;
+    size = mha__job_entry__pack(&head, member->entry);
+    if (batch) {
+        memcpy(member->entry + size, batch->bytes, batch->size);
+        size += batch->size;
+    }
+    if (raft->leader == member->config.id)
+        stamp_and_propose(member, size, time, 0);
+    else
+        member->callbacks.send(member->context, raft->leader, member->entry, size);
+}
+
+static void host(struct member *member, const struct raft_status *raft, struct member_time time,
+                 bool has_leader)
+{
+    uint64_t resend_after_us = member->config.election_us / STEPS_PER_ELECTION;
+    const struct batch *batch;
+
+    if (member->advanced || (has_leader && member->session && outbox_is_empty(&member->outbox))) {
+        member->advanced = false;
+        member->advanced_us = time.now_us;
+        member->resend_us = time.now_us + resend_after_us;
+    }
+    if (time.now_us >= member->advanced_us + patience_us(member))
+        lose_session(member,
+                     has_leader ? "the leader commits nothing from this host" : "the queue has no leader");
+    if (!has_leader)
+        return;
+    if (member->sent_term != raft->term || time.now_us >= member->resend_us) {
+        member->sent_term = raft->term;
+        member->resend_us = time.now_us + resend_after_us;
+        member->nonce_sent = false;
+        outbox_rewind(&member->outbox);
+    }
+    if (!member->session && !member->nonce_sent)
+        send_to_leader(member, raft, time, NULL);
+    member->nonce_sent = true;
+    while (member->session && (batch = outbox_take(&member->outbox)))
+        send_to_leader(member, raft, time, batch);
+}
+
+/* ---- inputs ---- */
+
+uint64_t member_step(struct member *member, const struct raft_status *raft, struct member_time time)
+{
+    uint64_t next_us = member->config.election_us / STEPS_PER_ELECTION;
+    bool is_leader = leads(member, raft, time.now_us);
+
+    /* A follower is `current` once its leader is ready; before that, the leader would drop what it is sent. */
+    host(member, raft, time,
+         is_leader || (raft->current && raft->leader && raft->leader != member->config.id));
+    if (is_leader) {
+        uint64_t due_in_ms = lead(member, raft, time);
+
+        if (due_in_ms < next_us / 1000)
+            next_us = MS_TO_US(due_in_ms);
+    }
+    return time.now_us + next_us;
+}
+
+void member_submit(struct member *member, const Mha__JobCommand *command)
+{
+    outbox_add(&member->outbox, command);
+}
+
+enum error_code member_apply(struct member *member, uint64_t index, const void *data, size_t size,
+                             struct error *err)
+{
+    enum error_code code = queue_apply(member->queue, data, size, err);
+
+    if (code)
+        return code;
+    member->applied_index = index;
+    follow_session(member);
+    return ERR_OK;
+}
+
+enum error_code member_restore(struct member *member, uint64_t index, const void *state, size_t size,
+                               struct error *err)
+{
+    struct queue *queue;
+    enum error_code code = queue_unpack(state, size, on_reply, member, &queue, err);
+
+    if (code)
+        return code;
+    queue_free(member->queue);
+    member->queue = queue;
+    member->applied_index = index;
+    if (member->session) /* its clients' replies were in the entries that the snapshot replaces */
+        lose_session(member, "this host has fallen too far behind the leader");
+    else
+        follow_session(member);
+    return ERR_OK;
+}
+
+struct member *member_new(const struct member_config *config, const struct member_callbacks *callbacks,
+                          void *context)
+{
+    struct member *member = memory_or_exit(calloc(1, sizeof *member));
+
+    member->config = *config;
+    member->callbacks = *callbacks;
+    member->context = context;
+    member->queue = queue_new(on_reply, member);
+    member->nonce = config->seed;
+    outbox_init(&member->outbox);
+    begin_session(member);
+    return member;
+}
+
+void member_free(struct member *member)
+{
+    if (!member)
+        return;
+    outbox_clear(&member->outbox);
+    queue_free(member->queue);
+    free(member);
+}
+
+const struct queue *member_queue(const struct member *member)
+{
+    return member->queue;
+}
+
+bool member_is_serving(const struct member *member)
+{
+    return member->session != 0;
+}

@@ -1,0 +1,72 @@
+/* internal.h - what the files of jobs/queue share.
+ *
+ *   queue.c     entries and sessions          commands.c  what each verb does
+ *   jobs.c      a job's states                tubes.c     tubes, their delays and pauses
+ *   clients.c   watching, waiting, timeouts   snapshot.c  the state as bytes */
+#ifndef MHA_JOBS_QUEUE_INTERNAL_H
+#define MHA_JOBS_QUEUE_INTERNAL_H
+
+#include "jobs/queue/memory.h"
+#include "jobs/queue/queue.h"
+
+#define SECONDS_TO_MS(s) ((uint64_t)(s)*1000)
+#define DEFAULT_TUBE "default"
+#define TIME_MAX_MS (UINT64_MAX / 2) /* any delay can be added to it */
+
+/* ---- queue.c ---- */
+struct queue *queue_new_without_tubes(queue_replied replied, void *context);
+struct session *session_new(struct queue *queue, uint64_t host, uint64_t nonce, uint64_t number);
+
+/* ---- commands.c ---- */
+void command_run(struct queue *queue, struct client *client, const Mha__JobCommand *command);
+
+/* ---- jobs.c ---- */
+struct job *job_find(const struct queue *queue, uint64_t id); /* NULL: none */
+/* It has no state until job_move gives it one. */
+struct job *job_new(struct queue *queue, uint64_t id, struct tube *tube, const void *body, uint32_t size);
+void job_free(struct queue *queue, struct job *job);
+/* The only way to change a job's state. `holder` is NULL unless it is reserved. */
+void job_move(struct queue *queue, struct job *job, enum job_state state, uint64_t key,
+              struct client *holder);
+void job_make_ready(struct queue *queue, struct job *job);
+/* Delayed by its delay_s, or ready. */
+void job_enqueue(struct queue *queue, struct job *job);
+/* For its ttr_s from now. */
+void job_hold(struct queue *queue, struct job *job, struct client *holder);
+/* Holds it, and replies. */
+void job_reserve(struct queue *queue, struct job *job, struct client *holder);
+/* Sizes the index for so many jobs. */
+void jobs_make_room(struct queue *queue, uint64_t count);
+
+/* ---- tubes.c ---- */
+struct tube *tube_find(const struct queue *queue, const char *name); /* NULL: none */
+struct tube *tube_new(struct queue *queue, const char *name, uint64_t number);
+void tube_free(struct queue *queue, struct tube *tube);
+/* After any change of it; tubes_settle does what follows from that. */
+void tube_touch(struct queue *queue, struct tube *tube);
+/* Gives ready jobs to waiting clients, sets the tubes' timers, and frees those that are unused. */
+void tubes_settle(struct queue *queue);
+void tubes_expire(struct queue *queue);
+
+/* ---- clients.c ---- */
+struct client *client_find(const struct session *session, uint32_t number); /* NULL: none */
+/* It watches nothing yet. */
+struct client *client_new(struct session *session, uint32_t number, struct tube *used);
+/* Its jobs become ready. */
+void client_free(struct queue *queue, struct client *client);
+void client_reply(struct queue *queue, const struct client *client, struct reply reply);
+void client_use(struct queue *queue, struct client *client, struct tube *tube);
+struct watch *client_find_watch(const struct client *client, const struct tube *tube); /* NULL: none */
+void client_watch(struct client *client, struct tube *tube);
+void client_ignore(struct queue *queue, struct watch *watch);
+/* The most urgent job of its tubes that are not paused; NULL: none. */
+struct job *client_next_job(const struct client *client);
+/* One of its jobs is in its last second, in which beanstalkd lets no client wait. */
+bool client_deadline_is_soon(const struct queue *queue, const struct client *client);
+void client_wait(struct queue *queue, struct client *client, uint64_t order, uint64_t until_ms);
+void client_stop_waiting(struct queue *queue, struct client *client);
+/* After a change of its reserved jobs. */
+void client_set_timer(struct queue *queue, struct client *client);
+void clients_expire(struct queue *queue);
+
+#endif

@@ -1,0 +1,137 @@
+/* Jobs: found by their ids, and each in the one heap that its state names. */
+#include <string.h>
+
+#include "jobs/queue/internal.h"
+
+#define URGENT_BELOW 1024
+#define BUCKETS_MIN 1024
+
+/* Ids are consecutive, so their low bits spread evenly. */
+static struct job **bucket_of(const struct queue *queue, uint64_t id)
+{
+    return &queue->buckets[id & (queue->bucket_count - 1)];
+}
+
+static void index_job(struct queue *queue, struct job *job)
+{
+    job->next = *bucket_of(queue, job->id);
+    *bucket_of(queue, job->id) = job;
+}
+
+void jobs_make_room(struct queue *queue, uint64_t count)
+{
+    struct job **old = queue->buckets;
+    uint64_t old_count = queue->bucket_count;
+
+    if (old && count <= old_count)
+        return;
+    for (queue->bucket_count = BUCKETS_MIN; queue->bucket_count < count;)
+        queue->bucket_count *= 2;
+    queue->buckets = memory_or_exit(calloc(queue->bucket_count, sizeof *queue->buckets));
+    for (uint64_t i = 0; old && i < old_count; i++)
+        for (struct job *job = old[i], *next; job; job = next) {
+            next = job->next;
+            index_job(queue, job);
+        }
+    free(old);
+}
+
+struct job *job_find(const struct queue *queue, uint64_t id)
+{
+    struct job *job = *bucket_of(queue, id);
+
+    while (job && job->id != id)
+        job = job->next;
+    return job;
+}
+
+struct job *job_new(struct queue *queue, uint64_t id, struct tube *tube, const void *body, uint32_t size)
+{
+    struct job *job = memory_or_exit(malloc(sizeof *job + size));
+
+    *job = (struct job){.id = id, .tube = tube, .size = size};
+    if (size)
+        memcpy(job->body, body, size);
+    jobs_make_room(queue, ++queue->job_count);
+    index_job(queue, job);
+    queue->body_bytes += size;
+    return job;
+}
+
+static struct heap *heap_of(const struct job *job)
+{
+    return job->holder ? &job->holder->reserved : &job->tube->jobs[job->state];
+}
+
+static void count(struct job_counts *counts, const struct job *job, int change)
+{
+    counts->by_state[job->state] += change;
+    if (job->state == JOB_READY && job->key < URGENT_BELOW)
+        counts->urgent += change;
+}
+
+/* After it has entered (1) or left (-1) its heap. */
+static void account(struct queue *queue, const struct job *job, int change)
+{
+    count(&queue->counts, job, change);
+    count(&job->tube->counts, job, change);
+    tube_touch(queue, job->tube);
+    if (job->holder)
+        client_set_timer(queue, job->holder);
+}
+
+static void leave(struct queue *queue, struct job *job)
+{
+    if (!job->node.place)
+        return;
+    heap_remove(heap_of(job), &job->node);
+    account(queue, job, -1);
+}
+
+void job_move(struct queue *queue, struct job *job, enum job_state state, uint64_t key, struct client *holder)
+{
+    leave(queue, job);
+    job->state = state;
+    job->key = key;
+    job->holder = holder;
+    heap_set(heap_of(job), &job->node, key, job->id);
+    account(queue, job, 1);
+}
+
+void job_free(struct queue *queue, struct job *job)
+{
+    struct job **link = bucket_of(queue, job->id);
+
+    leave(queue, job);
+    while (*link != job)
+        link = &(*link)->next;
+    *link = job->next;
+    queue->job_count--;
+    queue->body_bytes -= job->size;
+    free(job);
+}
+
+void job_make_ready(struct queue *queue, struct job *job)
+{
+    job_move(queue, job, JOB_READY, job->priority, NULL);
+}
+
+void job_enqueue(struct queue *queue, struct job *job)
+{
+    if (job->delay_s)
+        job_move(queue, job, JOB_DELAYED, queue->wall_ms + SECONDS_TO_MS(job->delay_s), NULL);
+    else
+        job_make_ready(queue, job);
+}
+
+void job_hold(struct queue *queue, struct job *job, struct client *holder)
+{
+    job_move(queue, job, JOB_RESERVED, queue->steady_ms + SECONDS_TO_MS(job->ttr_s), holder);
+}
+
+void job_reserve(struct queue *queue, struct job *job, struct client *holder)
+{
+    job->reserves++;
+    job_hold(queue, job, holder);
+    client_reply(queue, holder, (struct reply){REPLY_RESERVED, .job = job});
+}

@@ -1,0 +1,152 @@
+"""The job queue on hosts of the bed, and a plain client of beanstalkd's protocol."""
+
+import contextlib
+import glob
+import os
+import re
+import socket
+import subprocess
+
+from . import wal, wire
+from .host import BedError, Host, Switch, wait_for
+
+SERVICE = "jobs"
+PORT, MEMBER_PORT = 11300, 7410
+ALLOW = 'allow = ["192.0.2.0/24"];'
+WITH_DATA = (b"RESERVED", b"FOUND", b"OK")
+
+
+class Client:
+    """One connection from `host`. A reply is its line, or (line, data). ConnectionError: the server has closed it."""
+
+    def __init__(self, host, address, port=PORT, timeout_s=30, tls=None):
+        self.socket = wire.socket_in(host.pid)
+        self.socket.settimeout(timeout_s)
+        self.socket.connect((address, port))
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket)
+        self.input = self.socket.makefile("rb")
+
+    def close(self):
+        self.input.close()
+        self.socket.close()
+
+    def send(self, line):
+        self.socket.sendall(line if isinstance(line, bytes) else line.encode() + b"\r\n")
+
+    def reply(self):
+        line = self.input.readline()
+        if not line.endswith(b"\r\n"):
+            raise ConnectionError("closed after %r" % line)
+        if line.split()[0] not in WITH_DATA:
+            return line[:-2].decode()
+        data = self.input.read(int(line.split()[-1]) + 2)
+        if not data.endswith(b"\r\n"):
+            raise ConnectionError("closed within the data")
+        return line[:-2].decode(), data[:-2]
+
+    def ask(self, line):
+        self.send(line)
+        return self.reply()
+
+    def put(self, body, **options):
+        """The job's id."""
+        reply = self.ask(put(body, **options))
+        assert reply.startswith("INSERTED "), reply
+        return int(reply.split()[1])
+
+    def put_many(self, bodies):
+        for first in range(0, len(bodies), 2000):
+            self.send(b"".join(map(put, bodies[first:first + 2000])))
+            for _ in bodies[first:first + 2000]:
+                assert self.reply().startswith("INSERTED ")
+
+    def stats(self, command="stats"):
+        return {key: int(value) if value.isdigit() else value
+                for key, value in re.findall(r"(?m)^([\w-]+): (.*)$", self.ask(command)[1].decode())}
+
+    def bodies(self):
+        """Of all open jobs, by id."""
+        numbers = range(1, self.stats()["total-jobs"] + 1)
+        replies = ((number, self.ask("peek %d" % number)) for number in numbers)
+        return {number: reply[1] for number, reply in replies if reply != "NOT_FOUND"}
+
+
+def put(body, priority=0, delay_s=0, ttr_s=600):
+    return b"put %d %d %d %d\r\n%s\r\n" % (priority, delay_s, ttr_s, len(body), body)
+
+
+def start_beanstalkd(host, *options):
+    """Debian's, on the next port."""
+    host.service("beanstalkd", ["beanstalkd", "-p", str(PORT + 1), *options])
+    host.start("beanstalkd")
+    wait_for("beanstalkd listens", lambda: host.run_command("ss", "-Hltn", "sport", str(PORT + 1)).stdout)
+
+
+class Queue:
+    """mha4rdb-jobs on `hosts`, with clients on `app`. extra, port: lines for jobs.conf, outside and inside the group `beanstalk`."""
+
+    def __init__(self, run, hosts, app, extra="", port=ALLOW, powercut=False, nice=0):
+        self.run, self.hosts, self.app = run, list(hosts), app
+        key = os.path.join(run.dir, "jobs.key")
+        subprocess.run([run.program("mhactl"), "key", "generate", "-o", key], check=True, capture_output=True)
+        nodes = ", ".join('{ name = "%s"; address = "%s:%d"; }' % (host.name, host.address, MEMBER_PORT) for host in self.hosts)
+        for host in self.hosts:
+            uid = run.users.agent
+            with open(key) as f:
+                text = 'cluster = "shop"; node = "%s"; key_file = "%s";\ndata_dir = "%s";\nnodes = ( %s );\nbeanstalk = { %s };\n%s\n' % (
+                    host.name, host.file("etc/jobs.key", f.read(), uid, 0o600), host.directory(SERVICE, uid, 0o700), nodes, port, extra)
+            env = {"ASAN_OPTIONS": "verify_asan_link_order=0", "UBSAN_OPTIONS": "print_stacktrace=1"}
+            if powercut:
+                env.update(LD_PRELOAD=run.program("tests/cluster/powercut.so"), POWERCUT_DELAY_US="5000", POWERCUT_DIR=host.directory("undo", uid))
+            host.service(SERVICE, [run.program("mha4rdb-jobs"), "-c", host.file("etc/jobs.conf", text)], uid, env=env, before=["nice", "-n", str(nice)])
+
+    @classmethod
+    def on_new_hosts(cls, run, count=3, **options):
+        switch = Switch(run)
+        return cls(run, [Host(run, "db%d" % (i + 1), 11 + i, switch) for i in range(count)], Host(run, "app", 100, switch), **options)
+
+    def start(self, *hosts):
+        """Until each one serves."""
+        before = {host: len(host.log(SERVICE)) for host in hosts or self.hosts}
+        for host in before:
+            host.start(SERVICE)
+        try:
+            wait_for("they serve", lambda: all("serving;" in host.log(SERVICE)[size:] for host, size in before.items()), 60, 0.005)
+        except BedError as e:
+            raise BedError("%s\n%s" % (e, self.logs())) from None
+        return self
+
+    def client(self, host=None, **options):
+        return Client(self.app, (host or self.hosts[0]).address, **options)
+
+    def leader(self):
+        """Of the highest term in any log."""
+        found = [(int(term), name) for host in self.hosts for name, term in re.findall(r"serving; (\S+) leads in term (\d+)", host.log(SERVICE))]
+        return self.run.hosts[max(found)[1]]
+
+    def followers(self):
+        leader = self.leader()
+        return [host for host in self.hosts if host is not leader]
+
+    def power_cut(self):
+        """All at once, and what was not synced is gone. Needs powercut=True."""
+        for host in self.hosts:
+            with contextlib.suppress(BedError):
+                host.signal(SERVICE, 9)
+        for host in self.hosts:
+            host.kill(SERVICE)
+            for path in glob.glob(os.path.join(host.dir, "undo", "*.undo")):
+                wal.undo(path, os.path.join(host.dir, SERVICE, os.path.basename(path).removesuffix(".undo")))
+                os.unlink(path)
+
+    def logs(self):
+        return "".join("---- %s\n%s" % (host.name, host.log(SERVICE)[-3000:]) for host in self.hosts)
+
+    def stop(self):
+        """In order, so that the sanitisers look for leaks."""
+        for host in self.hosts:
+            if host.pid and host.running(SERVICE):
+                host.stop(SERVICE)
+        assert not any(re.search("Sanitizer|runtime error|Assertion", host.log(SERVICE)) for host in self.hosts), self.logs()
