@@ -91,6 +91,7 @@ struct agent {
     struct verdict_findings findings; /* of all members (api/regular.h) */
     struct settled settled;
     struct backups *backups; /* api/backups.h; the api owns it */
+    struct jobs_link *jobs;  /* api/jobs.h; likewise */
     bool makes_backups;
     const char *archived,
         *archive_error; /* this host's BackupState.position and its error; NULL: no backups */

@@ -4,6 +4,7 @@
 #include "agent/api/check.h"
 #include "agent/api/deferred.h"
 #include "agent/api/donor.h"
+#include "agent/api/jobs.h"
 #include "agent/api/listeners.h"
 #include "agent/api/switchover_hooks.h"
 
@@ -567,6 +568,9 @@ static void on_request(void *context, struct control_request *request, enum role
         backups_take_own(api->agent->backups, asked->backup);
         answer_text(api, request, "", "noted");
         break;
+    case MHA__CONTROL_REQUEST__BODY_JOBS:
+        jobs_link_ask(api->agent->jobs, request, role, asked);
+        break;
     case MHA__CONTROL_REQUEST__BODY_INVITE:
         join_invite(api->join, &requester, asked->invite);
         break;
@@ -593,7 +597,9 @@ enum error_code api_start(struct agent *agent, struct api **out, struct error *e
     api->join = join_new(agent, &api->forwards, api->checks);
     api->watch = watch_new(agent);
     agent->backups = backups_new(agent);
-    if (api->checks && api->switchover_hooks && api->donor && api->join && api->watch && agent->backups)
+    agent->jobs = jobs_link_new(agent);
+    if (api->checks && api->switchover_hooks && api->donor && api->join && api->watch && agent->backups &&
+        agent->jobs)
         code = listeners_new(agent, on_request, api, &api->listeners, err);
     else
         code = error_set(err, ERR_NO_MEMORY, "no memory for the control socket");
@@ -623,6 +629,8 @@ void api_free(struct api *api)
     deferred_stop(&api->deferred, api->agent);
     donor_free(api->donor);
     join_free(api->join);
+    jobs_link_free(api->agent->jobs);
+    api->agent->jobs = NULL;
     watch_free(api->watch);
     listeners_free(api->listeners);
     backups_free(api->agent->backups);

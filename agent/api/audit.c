@@ -81,6 +81,29 @@ static void describe_config(const Mha__ConfigRequest *config, char *text, size_t
     text_append(text, size, ")");
 }
 
+static void describe_jobs(const Mha__JobsRequest *jobs, char *text, size_t size)
+{
+    static const char *const changes[] = {[MHA__JOBS_ACTION__JOBS_CANCEL] = "the cancellation",
+                                          [MHA__JOBS_ACTION__JOBS_RETRY] = "a retry",
+                                          [MHA__JOBS_ACTION__JOBS_SET] = "a new version",
+                                          [MHA__JOBS_ACTION__JOBS_PAUSE] = "a pause",
+                                          [MHA__JOBS_ACTION__JOBS_RESUME] = "the resumption",
+                                          [MHA__JOBS_ACTION__JOBS_REMOVE] = "the removal"};
+    size_t action = (size_t)jobs->action;
+    const char *change =
+        action < sizeof changes / sizeof changes[0] && changes[action] ? changes[action] : "a change";
+
+    if (jobs->n_orders == 1 && jobs->orders[0]->verb[0])
+        snprintf(text, size, "a job: %s%s%s", jobs->orders[0]->verb, jobs->orders[0]->n_args ? " " : "",
+                 jobs->orders[0]->n_args ? jobs->orders[0]->args[0] : "");
+    else if (jobs->action == MHA__JOBS_ACTION__JOBS_ADD)
+        snprintf(text, size, "new jobs (%zu)", jobs->n_orders);
+    else if (jobs->id)
+        snprintf(text, size, "%s of job %llu", change, (unsigned long long)jobs->id);
+    else
+        snprintf(text, size, "%s of schedule %s", change, jobs->schedule ? jobs->schedule->name : jobs->name);
+}
+
 void audit_describe(const Mha__ControlRequest *asked, char *text, size_t size)
 {
     const char *to = "";
@@ -138,6 +161,9 @@ void audit_describe(const Mha__ControlRequest *asked, char *text, size_t size)
         break;
     case MHA__CONTROL_REQUEST__BODY_BACKUP:
         snprintf(text, size, "an update of the backup status");
+        break;
+    case MHA__CONTROL_REQUEST__BODY_JOBS:
+        describe_jobs(asked->jobs, text, size);
         break;
     case MHA__CONTROL_REQUEST__BODY_KEY:
         snprintf(text, size, "a change of the cluster's keys");

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/status/jobs.h"
+
 static const char *const names[] = {
     [ROLE_OBSERVER] = "observer", [ROLE_OPERATOR] = "operator", [ROLE_ADMIN] = "admin"};
 
@@ -17,6 +19,8 @@ enum role role_needed(const Mha__ControlRequest *asked)
         return ROLE_OBSERVER;
     case MHA__CONTROL_REQUEST__BODY_KEY:
         return asked->key && !asked->key->reload ? ROLE_OBSERVER : ROLE_ADMIN;
+    case MHA__CONTROL_REQUEST__BODY_JOBS: /* mha4rdb-jobs knows which jobs need an admin */
+        return asked->jobs && jobs_request_only_reads(asked->jobs) ? ROLE_OBSERVER : ROLE_OPERATOR;
     case MHA__CONTROL_REQUEST__BODY_SWITCHOVER:
     case MHA__CONTROL_REQUEST__BODY_PAUSE:
     case MHA__CONTROL_REQUEST__BODY_RESUME:

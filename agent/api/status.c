@@ -2,6 +2,7 @@
 
 #include "agent/api/api.h"
 #include "agent/api/backups.h"
+#include "agent/api/jobs.h"
 #include "agent/api/config.h"
 #include "agent/api/lasting.h"
 #include "agent/cluster/vip.h"
@@ -114,6 +115,7 @@ static void fill_host(struct agent *agent, Mha__StatusReply *out)
     out->disk_stalls = stalls.disk;
     out->tells_host = agent->disk_known;
     out->disk_free_mb = agent->disk_free_mb;
+    out->jobs = agent->jobs ? jobs_link_summary(agent->jobs) : NULL;
 }
 
 Mha__StatusReply *api_status_make(struct agent *agent)

@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "common/base/text.h"
+#include "common/status/jobs.h"
 #include "common/status/status.h"
 #include "common/status/writes_hang.h"
 
@@ -356,5 +357,7 @@ bool request_is_read_only(const Mha__ControlRequest *request)
     return request->body_case == MHA__CONTROL_REQUEST__BODY_STATUS ||
            request->body_case == MHA__CONTROL_REQUEST__BODY_WATCH ||
            request->body_case == MHA__CONTROL_REQUEST__BODY_CHECK ||
-           request->body_case == MHA__CONTROL_REQUEST__BODY_VERSION;
+           request->body_case == MHA__CONTROL_REQUEST__BODY_VERSION ||
+           (request->body_case == MHA__CONTROL_REQUEST__BODY_JOBS && request->jobs &&
+            jobs_request_only_reads(request->jobs));
 }

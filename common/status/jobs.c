@@ -1,0 +1,22 @@
+#include "common/status/jobs.h"
+
+#include <string.h>
+
+const struct jobs_verb_rules jobs_verbs[JOBS_VERBS] = {
+    [JOBS_FOR_WORKER] = {"", "", 5, 60},
+    [JOBS_SCRIPT] = {"script", "primary", 1, 3600, .for_admin = true},
+    [JOBS_SWITCHOVER] = {"switchover", "any", 1, 300, .disruptive = true},
+    [JOBS_RESTART] = {"restart", "each", 1, 3600, .disruptive = true},
+    [JOBS_BACKUP] = {"backup", "replica", 3, 86400, .for_admin = true},
+    [JOBS_VERIFY] = {"verify", "replica", 1, 86400, .for_admin = true},
+    [JOBS_PRUNE] = {"prune", "primary", 3, 86400, .for_admin = true},
+};
+
+enum jobs_verb jobs_verb_of(const char *name)
+{
+    enum jobs_verb verb = 0;
+
+    while (verb < JOBS_VERBS && strcmp(jobs_verbs[verb].name, name) != 0)
+        verb++;
+    return verb;
+}
