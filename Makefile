@@ -185,7 +185,7 @@ $(BUILD)/mha4rdb-gate: $(BUILD)/gate/main.o $(GATE_LIB) $(COMMON_LIB)
 $(BUILD)/mha4rdb-hooks: $(BUILD)/hooks/main.o $(HOOKS_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) -ljansson
 $(BUILD)/mha4rdb-jobs: $(BUILD)/jobs/main.o $(JOBS_LIB) $(COMMON_LIB)
-	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
+	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson -lz
 # Not among the PROGRAMS: it goes into the image alone, so the packages build without libcurl.
 $(BUILD)/mha4rdb-kube: $(BUILD)/kube/main.o $(KUBE_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) -lcurl -lcrypto -ljansson -pthread
@@ -240,7 +240,7 @@ $(BUILD)/tests/unit/test_%: $(BUILD)/tests/unit/test_%.o $(BACKUP_LIB) $(REBUILD
 $(filter $(BUILD)/tests/unit/test_kube_%,$(UNIT_TESTS)): %: %.o $(KUBE_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lcurl -ljansson -pthread
 $(filter $(BUILD)/tests/unit/test_jobs_%,$(UNIT_TESTS)): %: %.o $(JOBS_LIB) $(COMMON_LIB)
-	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
+	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson -lz
 # These need common/ alone.
 COMMON_TESTS := $(patsubst tests/unit/%.c,%,$(wildcard tests/unit/test_net*.c tests/unit/test_group*.c))
 $(COMMON_TESTS:%=$(BUILD)/tests/unit/%): %: %.o $(COMMON_LIB)

@@ -12,8 +12,8 @@
 
 #include "common/base/notify.h"
 #include "common/base/program.h"
+#include "common/base/trust.h"
 #include "hooks/runner.h"
-#include "hooks/trust.h"
 
 #define DEFAULT_CONFIG "/etc/mha4rdb/hooks.conf"
 

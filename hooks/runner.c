@@ -9,11 +9,11 @@
 #include "common/base/clock.h"
 #include "common/base/loop.h"
 #include "common/base/repeat.h"
+#include "common/base/trust.h"
 #include "common/status/view.h"
 #include "common/status/watch.h"
 #include "hooks/process.h"
 #include "hooks/question.h"
-#include "hooks/trust.h"
 
 struct runner {
     struct event_base *base;

@@ -1,7 +1,11 @@
 /* main.c - mha4rdb-jobs: a replicated job queue. It has a process, a Raft group and a log of its own, so that
  * a flood of jobs never delays a failover of the database. */
+#include <string.h>
+
 #include "common/base/program.h"
 #include "common/group/verify.h"
+#include "jobs/run/restart.h"
+#include "jobs/run/supervisor.h"
 #include "jobs/service.h"
 
 #define DEFAULT_CONFIG "/etc/mha4rdb/jobs.conf"
@@ -23,6 +27,26 @@ static enum error_code check_certificate(const struct certificate_files *tls, st
     return code;
 }
 
+/* The processes that the service and mha4rdb-script.socket start. false: this is none of them. */
+static bool run_part(int argc, char **argv, struct jobs_settings *settings, int *status)
+{
+    bool in_place = argc == 3 && strcmp(argv[1], "--restart-in-place") == 0;
+    struct error err;
+
+    if (argc == 2 && strcmp(argv[1], "--run-program") == 0)
+        supervisor_run(NULL);
+    if (argc == 3 && strcmp(argv[1], "--run-script") == 0)
+        supervisor_run(argv[2]);
+    if (!in_place && (argc != 3 || strcmp(argv[1], "--restart-server") != 0))
+        return false;
+    *status = PROGRAM_EXIT_USAGE;
+    if (jobs_settings_read(argv[2], settings, &err) == ERR_OK)
+        *status = restart_server(settings, in_place);
+    else
+        puts(err.text);
+    return true;
+}
+
 int main(int argc, char **argv)
 {
     static struct jobs_settings settings;
@@ -33,9 +57,9 @@ int main(int argc, char **argv)
     struct error err;
     int status;
 
-    if (!program_read_options(&program, argc, argv, &status))
-        return status;
     log_open(program.name, LOG_LEVEL_INFO);
+    if (run_part(argc, argv, &settings, &status) || !program_read_options(&program, argc, argv, &status))
+        return status;
     if (jobs_settings_read(program.config_path, &settings, &err) != ERR_OK ||
         check_certificate(&settings.beanstalk.tls, &err) != ERR_OK) {
         log_error("%s", err.text);

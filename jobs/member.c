@@ -151,7 +151,7 @@ static void on_reply(void *context, const struct reply *reply)
 {
     struct member *member = context;
 
-    if (reply->client->session->number == member->session)
+    if (!reply->session || reply->session->number == member->session)
         member->callbacks.replied(member->context, reply);
 }
 

@@ -20,7 +20,7 @@ struct member_callbacks {
     uint64_t (*propose)(void *context, const void *data, size_t size);
     /* For member_receive on that member. May be lost, repeated or reordered. */
     void (*send)(void *context, uint64_t to, const void *data, size_t size);
-    /* For a client of this host. */
+    /* For a client or a request of this host, and every REPLY_RESULT. */
     queue_replied replied;
     /* No client that has submitted a command gets any more replies, and their numbers are free. */
     void (*session_lost)(void *context, const char *why);

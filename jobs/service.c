@@ -2,6 +2,8 @@
 
 #include <inttypes.h>
 #include <signal.h>
+#include <string.h>
+#include <sys/param.h>
 
 #include "common/base/clock.h"
 #include "common/base/loop.h"
@@ -10,7 +12,14 @@
 #include "common/base/repeat.h"
 #include "common/base/timer.h"
 #include "jobs/beanstalk/port.h"
+#include "jobs/desk/desk.h"
 #include "jobs/queue/memory.h"
+#include "jobs/run/calendar.h"
+#include "jobs/run/launches.h"
+#include "jobs/run/supervisor.h"
+
+#define LEASE_MS 15000 /* at least */
+#define LEASE_ELECTIONS (3 * MEMBER_PATIENCE)
 
 struct service {
     const struct jobs_settings *settings;
@@ -19,6 +28,11 @@ struct service {
     struct raft_group *group;
     struct member *member;
     struct port *port; /* NULL: closed */
+    struct jobs_cluster cluster;
+    /* NULL on an arbiter's host, which runs no tasks. */
+    struct runner *runner;
+    struct launches *launches;
+    struct desk *desk;
     struct event *work, *drain;
     struct timer *timer;
     struct program_signals signals;
@@ -56,8 +70,12 @@ static void replied(void *context, const struct reply *reply)
 {
     struct service *service = context;
 
-    if (service->port)
+    if (reply->client && service->port)
         port_replied(service->port, reply);
+    else if (reply->kind == REPLY_ANSWER && reply->ticket < DESK_FIRST_TICKET)
+        runner_answered(service->runner);
+    else if (!reply->client && service->desk)
+        desk_replied(service->desk, reply);
 }
 
 static void session_lost(void *context, const char *why)
@@ -66,6 +84,44 @@ static void session_lost(void *context, const char *why)
 
     if (service->port)
         port_session_lost(service->port, why);
+    if (service->desk) {
+        desk_session_lost(service->desk, why);
+        runner_session_lost(service->runner);
+    }
+}
+
+/* ---- the runner's callbacks ---- */
+
+static void submit_step(void *context, const Mha__JobStep *step)
+{
+    Mha__JobCommand command = MHA__JOB_COMMAND__INIT;
+
+    command.step = (Mha__JobStep *)step;
+    member_submit(((struct service *)context)->member, &command);
+}
+
+static enum error_code launch(void *context, unsigned slot, const struct job *task, uint64_t until_us,
+                              struct error *err)
+{
+    return launches_start(((struct service *)context)->launches, slot, task, until_us, err);
+}
+
+static void extend(void *context, unsigned slot, uint64_t until_us)
+{
+    launches_extend(((struct service *)context)->launches, slot, until_us);
+}
+
+static void stop(void *context, unsigned slot)
+{
+    launches_stop(((struct service *)context)->launches, slot);
+}
+
+static uint64_t next_instant(void *context, const Mha__Schedule *schedule, uint64_t after_ms)
+{
+    uint64_t next_ms;
+
+    (void)context;
+    return calendar_next(schedule->cron, schedule->zone, after_ms, &next_ms, NULL) == ERR_OK ? next_ms : 0;
 }
 
 /* ---- the group's callbacks ---- */
@@ -110,46 +166,51 @@ static void on_fatal(void *context, const char *why)
 
 /* ---- a turn ---- */
 
-static void log_state(struct service *service, const struct raft_status *raft)
+static void note_state(struct service *service, const struct raft_status *raft)
 {
     uint64_t leader = member_is_serving(service->member) && raft->current ? raft->leader : 0;
+    const char *leader_name = "";
     struct group_member member;
     char trouble[ERROR_TEXT_BYTES] = "";
 
     for (unsigned i = 0; i < group_member_count(service->group); i++) {
         group_member_at(service->group, i, &member);
-        if (leader && leader != service->logged_leader && member.id == leader)
-            log_notice("serving; %s leads in term %" PRIu64 "; open jobs: %" PRIu64, member.name, raft->term,
-                       member_queue(service->member)->job_count);
+        if (leader && member.id == leader)
+            leader_name = member.name;
         if (!member.connected)
             text_append(trouble, sizeof trouble, "%s%s: %s", trouble[0] ? "; " : "", member.name,
                         member.trouble);
     }
+    if (leader_name[0] && leader != service->logged_leader)
+        log_notice("serving; %s leads in term %" PRIu64 "; open jobs: %" PRIu64, leader_name, raft->term,
+                   member_queue(service->member)->job_count);
     service->logged_leader = leader;
+    if (service->desk)
+        desk_note_leader(service->desk, leader_name);
     if (!trouble[0])
         repeat_forget(&service->trouble);
     else if (repeat_is_due(&service->trouble, clock_now_us(), trouble) && service->trouble.count > 1)
         log_warning("not connected to %s", trouble);
 }
 
-/* So that the others' clients need not wait for an election. false: there is nobody to take over. */
-static bool hand_over(struct service *service, const struct raft_status *raft)
+/* First its tasks end and are reported. Then it hands over, so that the others' clients need not wait for an
+ * election. */
+static bool may_exit(struct service *service, const struct raft_status *raft)
 {
-    const struct raft_peer_status *best = NULL;
+    uint64_t now_us = clock_now_us(), election_us = service->settings->group.election_us;
 
-    for (const struct raft_peer_status *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++)
-        if (peer->id != group_id(service->group) &&
-            peer->heard_us + service->settings->group.election_us > clock_now_us() &&
-            (!best || peer->match_index > best->match_index))
-            best = peer;
-    if (best)
-        group_transfer(service->group, best->id, NULL);
-    return best != NULL;
+    if (service->runner && !runner_is_idle(service->runner) && now_us + election_us < service->stop_by_us)
+        return false;
+    service->stop_by_us = MIN(service->stop_by_us, now_us + election_us);
+    return now_us >= service->stop_by_us ||
+           (raft->role == RAFT_LEADER ? !jobs_cluster_hand_over(&service->cluster, raft)
+                                      : group_sent(service->group));
 }
 
 static void on_work(evutil_socket_t fd, short what, void *context)
 {
     struct service *service = context;
+    struct runner_facts facts;
     struct raft_status raft;
 
     (void)fd;
@@ -161,11 +222,15 @@ static void on_work(evutil_socket_t fd, short what, void *context)
     }
     if (service->port)
         port_step(service->port);
+    if (service->runner) {
+        jobs_cluster_facts(&service->cluster, &facts);
+        runner_step(service->runner, member_queue(service->member), &facts, raft.ready, now());
+    }
+    jobs_cluster_follow(&service->cluster, &raft);
     timer_set(service->timer, member_step(service->member, &raft, now()));
     if (!service->stop_by_us)
-        log_state(service, &raft);
-    else if (clock_now_us() >= service->stop_by_us ||
-             !(raft.role == RAFT_LEADER ? hand_over(service, &raft) : !group_sent(service->group)))
+        note_state(service, &raft);
+    else if (may_exit(service, &raft))
         event_base_loopbreak(service->base);
 }
 
@@ -178,8 +243,11 @@ static void on_stop(evutil_socket_t number, short what, void *context)
     notify_manager("STOPPING=1");
     port_close(service->port);
     service->port = NULL;
+    if (service->runner)
+        runner_wind_down(service->runner);
     if (!service->stop_by_us)
-        service->stop_by_us = clock_now_us() + service->settings->group.election_us;
+        service->stop_by_us =
+            clock_now_us() + MS_TO_US(SUPERVISOR_TERM_MS) + 2 * service->settings->group.election_us;
     wake(service);
 }
 
@@ -205,6 +273,7 @@ static enum error_code open_group(struct service *service, struct error *err)
                                                      .pack_state = pack_state,
                                                      .restore_state = restore_state};
     const struct group_settings *group = &service->settings->group;
+    struct group_node nodes[GROUP_NODES_MAX];
     struct group_config config = {.cluster = group->cluster,
                                   .name = group->node,
                                   .key = group->keyring.keys[0],
@@ -213,12 +282,34 @@ static enum error_code open_group(struct service *service, struct error *err)
                                   .heartbeat_us = group->heartbeat_us,
                                   .election_us = group->election_us,
                                   .node_count = group->node_count,
-                                  .nodes = group->nodes,
+                                  .nodes = nodes,
                                   .large = true};
 
+    /* The arbiter's host keeps the queue like any other, which takes less room than storing its log. And the
+     * queue forms only if every node is new to it, whenever that node came to the cluster. */
+    for (unsigned i = 0; i < group->node_count; i++) {
+        nodes[i] = group->nodes[i];
+        nodes[i].arbiter = nodes[i].joins = false;
+    }
     return net_new(service->base, &service->net, err)
                ?: net_listen(service->net, service->settings->listen, err)
                ?: group_open(service->base, service->net, &config, &callbacks, service, &service->group, err);
+}
+
+static enum error_code start_for_operators(struct service *service, struct error *err)
+{
+    static const struct runner_callbacks callbacks = {submit_step, launch, extend, stop, next_instant};
+    const struct jobs_settings *settings = service->settings;
+    uint64_t id;
+
+    evutil_secure_rng_get_bytes(&id, sizeof id);
+    service->cluster.watch = memory_or_exit(status_watch_new(service->base, settings->agent_socket));
+    status_watch_on_news(service->cluster.watch, wake, service);
+    service->runner =
+        runner_new(id, (uint32_t)MAX(LEASE_MS, LEASE_ELECTIONS * settings->group.election_us / 1000),
+                   &callbacks, service);
+    service->launches = launches_new(service->base, settings, service->runner, service->work);
+    return desk_open(service->base, &service->cluster, service->member, service->work, &service->desk, err);
 }
 
 static enum error_code start(struct service *service, struct error *err)
@@ -241,6 +332,11 @@ static enum error_code start(struct service *service, struct error *err)
     config.id = group_id(service->group);
     evutil_secure_rng_get_bytes(&config.seed, sizeof config.seed);
     service->member = member_new(&config, &callbacks, service);
+    service->cluster.group = service->group;
+    if (settings->on_arbiter)
+        group_set_campaign_delay(service->group, settings->group.election_us / 2);
+    else if (start_for_operators(service, err) != ERR_OK)
+        return err->code;
     if (!settings->beanstalk.listen[0])
         return ERR_OK;
     return port_open(service->base, &settings->beanstalk, service->member, service->work, &service->port,
@@ -249,7 +345,8 @@ static enum error_code start(struct service *service, struct error *err)
 
 int jobs_service_run(const struct jobs_settings *settings)
 {
-    struct service service = {.settings = settings};
+    struct service service = {.settings = settings,
+                              .cluster = {.settings = settings, .started_us = clock_now_us()}};
     struct error err;
 
     if (start(&service, &err) == ERR_OK) {
@@ -261,6 +358,11 @@ int jobs_service_run(const struct jobs_settings *settings)
         service.exit_status = err.code == ERR_INVALID ? PROGRAM_EXIT_USAGE : PROGRAM_EXIT_FATAL;
     }
     port_close(service.port);
+    desk_close(service.desk);
+    launches_free(service.launches);
+    runner_free(service.runner);
+    if (service.cluster.watch)
+        status_watch_free(service.cluster.watch);
     group_close(service.group);
     member_free(service.member);
     if (service.net)

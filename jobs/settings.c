@@ -3,10 +3,12 @@
 #include <event2/util.h>
 #include <string.h>
 
+#include "common/net/control_client.h"
 #include "jobs/queue/queue.h"
 
 #define GROUP_SUFFIX ".jobs"
-/* With these, and 84 bytes for each job's record, a snapshot stays far below GROUP_LARGE_STATE_BYTES_MAX. */
+#define ARBITER_FILE_MB_MAX 64
+/* With these, and 88 bytes for each job's record, a snapshot stays far below GROUP_LARGE_STATE_BYTES_MAX. */
 #define JOBS_MOST 4000000
 #define MB_MOST 512
 
@@ -60,43 +62,112 @@ static void read_port(struct config_file *file, const config_setting_t *group, s
     read_networks(file, group, out);
 }
 
-static void read_group(struct config_file *file, const config_setting_t *root, struct jobs_settings *out)
+static void name_beside(const char *path, const char *name, char out[GROUP_PATH_BYTES])
+{
+    snprintf(out, GROUP_PATH_BYTES, "%.*s%s", (int)(basename(path) - path), path, name);
+}
+
+static void read_arbiters_cluster(struct config_file *file, struct jobs_settings *out)
+{
+    const config_setting_t *clusters =
+        config_get_list(file, config_root_setting(&file->config), "clusters", true);
+    const char *name;
+
+    for (int i = 0; clusters && i < config_setting_length(clusters); i++) {
+        const config_setting_t *cluster = config_setting_get_elem(clusters, (unsigned)i);
+
+        if (config_setting_lookup_string(cluster, "cluster", &name) && strcmp(name, out->cluster) == 0) {
+            group_settings_read(file, cluster, &out->group);
+            return;
+        }
+    }
+    config_fail(file, clusters, "this arbiter has no cluster \"%s\"; correct \"cluster\" in %s", out->cluster,
+                out->path);
+}
+
+static void read_agents_cluster(struct config_file *file, struct jobs_settings *out)
+{
+    const config_setting_t *root = config_root_setting(&file->config);
+    const config_setting_t *database = config_get_group(file, root, "database", false);
+
+    group_settings_read(file, root, &out->group);
+    memcpy(out->cluster, out->group.cluster, sizeof out->cluster);
+    config_get_string(file, root, "control_socket", CONTROL_SOCKET, out->agent_socket,
+                      sizeof out->agent_socket);
+    name_beside(out->agent_socket, JOBS_SOCKET_NAME, out->socket);
+    name_beside(out->path, "backup.conf", out->backup_path);
+    if (database)
+        config_get_string(file, database, "stop", NULL, out->stop_command, sizeof out->stop_command);
+}
+
+static void set_port(char address[GROUP_ADDRESS_BYTES], unsigned port)
+{
+    char *colon = strrchr(address, ':');
+
+    snprintf(colon, (size_t)(address + GROUP_ADDRESS_BYTES - colon), ":%u", port);
+}
+
+/* Its other settings are for the agent or the arbiter to judge. */
+static enum error_code read_members_file(unsigned port, struct jobs_settings *out, struct error *err)
 {
     struct group_settings *group = &out->group;
+    char path[GROUP_PATH_BYTES], listen[GROUP_ADDRESS_BYTES] = "";
+    struct config_file file;
 
-    group_settings_read(file, root, group);
+    name_beside(out->path, out->on_arbiter ? "arbiter.conf" : "agent.conf", path);
+    if (config_file_open_large(&file, path, ARBITER_FILE_MB_MAX, err) != ERR_OK)
+        return config_file_close(&file);
+    (out->on_arbiter ? read_arbiters_cluster : read_agents_cluster)(&file, out);
+    config_get_string(&file, config_root_setting(&file.config), "listen", "", listen, sizeof listen);
     if (strlen(group->cluster) + sizeof GROUP_SUFFIX > sizeof group->cluster)
-        config_fail(file, config_place(root, "cluster"),
-                    "a cluster with jobs has a name of at most %zu characters",
+        config_fail(&file, NULL, "a cluster with jobs has a name of at most %zu characters",
                     sizeof group->cluster - sizeof GROUP_SUFFIX);
     text_append(group->cluster, sizeof group->cluster, GROUP_SUFFIX);
-    config_get_string(file, root, "listen", "", out->listen, sizeof out->listen);
-    for (unsigned i = 0; i < group->node_count; i++) {
-        group->nodes[i].arbiter = false;
-        if (!out->listen[0] && strcmp(group->nodes[i].name, group->node) == 0)
-            memcpy(out->listen, group->nodes[i].address, sizeof out->listen);
+    for (unsigned i = 0; i < group->node_count && !file.failed; i++) {
+        set_port(group->nodes[i].address, port);
+        if (!strchr(listen, ':') && strcmp(group->nodes[i].name, group->node) == 0)
+            memcpy(listen, group->nodes[i].address, sizeof listen);
     }
-    config_show_default(file, root, "listen", out->listen);
+    if (!out->listen[0] && !file.failed)
+        set_port(memcpy(out->listen, listen, sizeof listen), port);
+    return config_file_close(&file);
+}
+
+static void read_root(struct config_file *file, struct jobs_settings *out, unsigned *port)
+{
+    static const char *const keys[] = {"cluster",  "port",   "listen",        "data_dir",  "log_level",
+                                       "max_jobs", "max_mb", "script_socket", "beanstalk", NULL};
+    const config_setting_t *root = config_root_setting(&file->config), *group;
+    char data_dir[GROUP_PATH_BYTES];
+
+    config_get_string(file, root, "cluster", "", out->cluster, sizeof out->cluster);
+    out->on_arbiter = out->cluster[0];
+    snprintf(data_dir, sizeof data_dir, "/var/lib/mha4rdb/jobs%s%s", out->on_arbiter ? "-" : "",
+             out->cluster);
+    *port = config_get_unsigned(file, root, "port", 7423, 1, 65535);
+    config_get_string(file, root, "listen", "", out->listen, sizeof out->listen);
+    config_get_string(file, root, "data_dir", data_dir, out->data_dir, sizeof out->data_dir);
+    config_get_log_level(file, root, &out->log_level);
+    out->jobs_max = config_get_unsigned(file, root, "max_jobs", 1000000, 1, JOBS_MOST);
+    out->bytes_max = (uint64_t)config_get_unsigned(file, root, "max_mb", 256, 1, MB_MOST) * 1024 * 1024;
+    config_get_string(file, root, "script_socket", "/run/mha4rdb-script.sock", out->script_socket,
+                      sizeof out->script_socket);
+    if ((group = config_get_group(file, root, "beanstalk", false)))
+        read_port(file, group, &out->beanstalk);
+    config_finish_group(file, root, keys);
 }
 
 enum error_code jobs_settings_read(const char *path, struct jobs_settings *out, struct error *err)
 {
-    static const char *const keys[] = {GROUP_SETTINGS_KEYS, "listen", "data_dir",  "log_level",
-                                       "max_jobs",          "max_mb", "beanstalk", NULL};
-    const config_setting_t *root, *port;
     struct config_file file;
+    unsigned port = 0;
 
     memset(out, 0, sizeof *out);
-    if (config_file_open(&file, path, err) != ERR_OK)
-        return config_file_close(&file);
-    root = config_root_setting(&file.config);
-    read_group(&file, root, out);
-    config_get_string(&file, root, "data_dir", "/var/lib/mha4rdb/jobs", out->data_dir, sizeof out->data_dir);
-    config_get_log_level(&file, root, &out->log_level);
-    out->jobs_max = config_get_unsigned(&file, root, "max_jobs", 1000000, 1, JOBS_MOST);
-    out->bytes_max = (uint64_t)config_get_unsigned(&file, root, "max_mb", 256, 1, MB_MOST) * 1024 * 1024;
-    if ((port = config_get_group(&file, root, "beanstalk", false)))
-        read_port(&file, port, &out->beanstalk);
-    config_finish_group(&file, root, keys);
-    return config_file_close(&file);
+    snprintf(out->path, sizeof out->path, "%s", path);
+    if (config_file_open(&file, path, err) == ERR_OK)
+        read_root(&file, out, &port);
+    if (config_file_close(&file) != ERR_OK)
+        return err->code;
+    config_show(NULL); /* -T is about jobs.conf */
+    return read_members_file(port, out, err);
 }

@@ -1,4 +1,5 @@
-/* settings.h - jobs.conf, read whole before anything is opened; docs/jobs.md documents every key. */
+/* settings.h - jobs.conf, and what the queue takes from agent.conf or arbiter.conf beside it. mha4rdb.conf(5)
+ * documents every key. */
 #ifndef MHA_JOBS_SETTINGS_H
 #define MHA_JOBS_SETTINGS_H
 
@@ -20,14 +21,23 @@ struct port_settings {
 };
 
 struct jobs_settings {
-    /* Its name is the cluster's with ".jobs", so that no agent is ever taken for a member. None of its nodes is
-     * an arbiter: that host keeps the queue like any other, which takes less memory than storing its log. */
+    char path[GROUP_PATH_BYTES]; /* of jobs.conf */
+    char cluster[GROUP_NAME_BYTES];
+    bool on_arbiter;
+    /* The cluster's, with the queue's port in each address. Its name ends in ".jobs", so that no agent is ever
+     * taken for a member. */
     struct group_settings group;
     char listen[GROUP_ADDRESS_BYTES];
     char data_dir[GROUP_PATH_BYTES];
     enum log_level log_level;
     uint64_t jobs_max, bytes_max;
     struct port_settings beanstalk;
+
+    /* On a database host. */
+    char script_socket[GROUP_PATH_BYTES];
+    char socket[GROUP_PATH_BYTES], agent_socket[GROUP_PATH_BYTES];
+    char backup_path[GROUP_PATH_BYTES];
+    char stop_command[1024]; /* of the database server */
 };
 
 /* ERR_INVALID or ERR_IO with "file:line: problem; remedy". */

@@ -160,6 +160,8 @@ void beanstalk_reply(const struct queue *queue, const struct reply *reply, const
 
     switch (reply->kind) {
     case REPLY_CLOSED:
+    case REPLY_ANSWER:
+    case REPLY_RESULT:
         return;
     case REPLY_INSERTED:
         text_add(out, "INSERTED %" PRIu64, reply->job->id);

@@ -34,7 +34,7 @@ void client_free(struct queue *queue, struct client *client)
 {
     client_stop_waiting(queue, client);
     while (client->reserved.count)
-        job_make_ready(queue, heap_first(&client->reserved));
+        job_fail(queue, heap_first(&client->reserved), "its worker has disconnected", 0, "failed");
     while (client->watch_count)
         client_ignore(queue, TAILQ_FIRST(&client->watches));
     client->used->users--;
@@ -46,6 +46,7 @@ void client_free(struct queue *queue, struct client *client)
 
 void client_reply(struct queue *queue, const struct client *client, struct reply reply)
 {
+    reply.session = client->session;
     reply.client = client;
     queue->replied(queue->context, &reply);
 }
@@ -150,7 +151,7 @@ void clients_expire(struct queue *queue)
 
             job->timeouts++;
             queue->timeouts++;
-            job_make_ready(queue, job);
+            job_fail(queue, job, "its worker has run out of time", 0, "failed");
         }
     }
 }

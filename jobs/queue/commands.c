@@ -100,7 +100,10 @@ static void delete_job(struct call *call)
 {
     call->job->tube->deletes++;
     answer(call, REPLY_DELETED);
-    job_free(call->queue, call->job);
+    if (call->job->holder)
+        job_complete(call->queue, call->job);
+    else
+        job_cancel(call->queue, call->job, "an application has deleted it");
 }
 
 static void release(struct call *call)
@@ -108,15 +111,18 @@ static void release(struct call *call)
     call->job->priority = call->command->priority;
     call->job->delay_s = call->command->seconds;
     call->job->releases++;
-    job_enqueue(call->queue, call->job);
-    answer(call, REPLY_RELEASED);
+    if (call->job->info)
+        job_fail(call->queue, call->job, "its worker has released it", call->job->delay_s, "failed");
+    else
+        job_enqueue(call->queue, call->job);
+    answer(call, call->job->state == JOB_BURIED ? REPLY_BURIED : REPLY_RELEASED);
 }
 
 static void bury(struct call *call)
 {
     call->job->priority = call->command->priority;
-    call->job->buries++;
-    job_move(call->queue, call->job, JOB_BURIED, ++call->queue->last_number, NULL);
+    call->queue->board->counters->failed++;
+    job_bury(call->queue, call->job, "its worker has buried it", "failed");
     answer(call, REPLY_BURIED);
 }
 
@@ -168,12 +174,6 @@ static void peek_first(struct call *call)
     answer(call, call->job ? REPLY_FOUND : REPLY_NOT_FOUND);
 }
 
-static void kick_one(struct queue *queue, struct job *job)
-{
-    job->kicks++;
-    job_make_ready(queue, job);
-}
-
 static void kick(struct call *call)
 {
     const struct tube *tube = call->client->used;
@@ -181,13 +181,13 @@ static void kick(struct call *call)
     uint32_t count = MIN(call->command->count, jobs->count);
 
     for (uint32_t i = 0; i < count; i++)
-        kick_one(call->queue, heap_first(jobs));
+        job_revive(call->queue, heap_first(jobs));
     client_reply(call->queue, call->client, (struct reply){REPLY_KICKED, .count = count});
 }
 
 static void kick_job(struct call *call)
 {
-    kick_one(call->queue, call->job);
+    job_revive(call->queue, call->job);
     answer(call, REPLY_KICKED_JOB);
 }
 
@@ -264,7 +264,8 @@ static bool find_job(struct call *call, unsigned wanted)
 {
     struct job *job = job_find(call->queue, call->command->job);
 
-    if (job && wanted & (job->holder == call->client ? OWN : 1u << job->state))
+    if (job && job->tube != call->queue->tasks &&
+        wanted & (job->holder == call->client ? OWN : 1u << job->state))
         call->job = job;
     return call->job != NULL;
 }

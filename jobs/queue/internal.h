@@ -2,11 +2,14 @@
  *
  *   queue.c     entries and sessions          commands.c  what each verb does
  *   jobs.c      a job's states                tubes.c     tubes, their delays and pauses
- *   clients.c   watching, waiting, timeouts   snapshot.c  the state as bytes */
+ *   clients.c   watching, waiting, timeouts   snapshot.c  the state as bytes
+ *   requests.c  what mhactl asks for          orders.c    how orders become jobs
+ *   results.c   tries, retries, dead letters  leases.c    tasks on their hosts
+ *   schedules.c schedules and their instants */
 #ifndef MHA_JOBS_QUEUE_INTERNAL_H
 #define MHA_JOBS_QUEUE_INTERNAL_H
 
-#include "jobs/queue/memory.h"
+#include "jobs/queue/owned.h"
 #include "jobs/queue/queue.h"
 
 #define SECONDS_TO_MS(s) ((uint64_t)(s)*1000)
@@ -20,10 +23,67 @@ struct session *session_new(struct queue *queue, uint64_t host, uint64_t nonce, 
 /* ---- commands.c ---- */
 void command_run(struct queue *queue, struct client *client, const Mha__JobCommand *command);
 
+/* ---- requests.c ---- */
+void request_run(struct queue *queue, const struct session *session, const Mha__JobCommand *command);
+void uploads_expire(struct queue *queue);
+/* Sets its error, and returns false. */
+bool answer_refuse(Mha__JobsReply *answer, const char *format, ...) __attribute__((format(printf, 2, 3)));
+bool role_may(const Mha__JobsRequest *request, const Mha__JobOrder *order, Mha__JobsReply *answer);
+
+/* ---- orders.c ---- */
+/* Who asks for a job. */
+struct origin {
+    const char *by, *schedule;
+    uint64_t instant_ms;
+    char **hosts;
+    size_t host_count;
+};
+bool order_check(const Mha__JobOrder *order, const Mha__JobsRequest *request, Mha__JobsReply *answer);
+bool order_name_is_valid(const char *name); /* of a script or a schedule */
+/* Where a task is to run, with the default filled in. */
+const char *order_place(const Mha__JobOrder *order, const struct origin *origin);
+bool order_is_for_each_host(const Mha__JobOrder *order);
+/* What a job of this order starts with. The caller's. */
+Mha__JobInfo *order_make_info(const Mha__JobOrder *order, const char *place, const struct origin *origin);
+/* Takes `info`. A worker's tube must exist. */
+struct job *order_admit(struct queue *queue, const Mha__JobOrder *order, Mha__JobInfo *info);
+/* All of them, or none. They have passed order_check. */
+void orders_add(struct queue *queue, Mha__JobOrder **orders, size_t count, const struct origin *origin,
+                Mha__JobsReply *answer);
+
+/* ---- results.c ---- */
+/* Takes `result`: for the audit files, and for the list where it belongs. */
+void result_keep(struct queue *queue, Mha__JobInfo *result, const char *state);
+void job_begin_try(struct queue *queue, struct job *job);
+/* These two free it. */
+void job_complete(struct queue *queue, struct job *job);
+void job_cancel(struct queue *queue, struct job *job, const char *outcome);
+/* A try has failed. A job that an application has put is ready again. One with an order waits for `delay_s` or,
+ * if that is 0, for its backoff; after its last try it becomes a dead letter in `dead_state`. */
+void job_fail(struct queue *queue, struct job *job, const char *outcome, uint32_t delay_s,
+              const char *dead_state);
+void job_bury(struct queue *queue, struct job *job, const char *outcome, const char *state);
+/* Ready now, with all its tries. */
+void job_revive(struct queue *queue, struct job *job);
+
+/* ---- leases.c ---- */
+void lease_step(struct queue *queue, const Mha__JobStep *step);
+void leases_expire(struct queue *queue);
+
+/* ---- schedules.c ---- */
+Mha__Schedule *schedule_find(const struct queue *queue, const char *name); /* NULL: none */
+void schedule_set(struct queue *queue, const Mha__JobsRequest *request, Mha__JobsReply *answer);
+/* Pauses, resumes or removes it. */
+void schedule_change(struct queue *queue, const Mha__JobsRequest *request, Mha__JobsReply *answer);
+void schedule_fire(struct queue *queue, const Mha__JobStep *step);
+
 /* ---- jobs.c ---- */
 struct job *job_find(const struct queue *queue, uint64_t id); /* NULL: none */
 /* It has no state until job_move gives it one. */
 struct job *job_new(struct queue *queue, uint64_t id, struct tube *tube, const void *body, uint32_t size);
+/* Takes `info`, whose key no other job may have. */
+void job_set_info(struct queue *queue, struct job *job, Mha__JobInfo *info);
+struct job *job_find_key(const struct queue *queue, const char *key); /* NULL: none */
 void job_free(struct queue *queue, struct job *job);
 /* The only way to change a job's state. `holder` is NULL unless it is reserved. */
 void job_move(struct queue *queue, struct job *job, enum job_state state, uint64_t key,
@@ -35,12 +95,15 @@ void job_enqueue(struct queue *queue, struct job *job);
 void job_hold(struct queue *queue, struct job *job, struct client *holder);
 /* Holds it, and replies. */
 void job_reserve(struct queue *queue, struct job *job, struct client *holder);
+/* All at once, without any bookkeeping. */
+void jobs_free(struct queue *queue);
 /* Sizes the index for so many jobs. */
 void jobs_make_room(struct queue *queue, uint64_t count);
 
 /* ---- tubes.c ---- */
 struct tube *tube_find(const struct queue *queue, const char *name); /* NULL: none */
 struct tube *tube_new(struct queue *queue, const char *name, uint64_t number);
+struct tube *tube_new_for_tasks(void);
 void tube_free(struct queue *queue, struct tube *tube);
 /* After any change of it; tubes_settle does what follows from that. */
 void tube_touch(struct queue *queue, struct tube *tube);

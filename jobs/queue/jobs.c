@@ -1,4 +1,5 @@
 /* Jobs: found by their ids, and each in the one heap that its state names. */
+#include <search.h>
 #include <string.h>
 
 #include "jobs/queue/internal.h"
@@ -58,6 +59,51 @@ struct job *job_new(struct queue *queue, uint64_t id, struct tube *tube, const v
     return job;
 }
 
+const struct job *queue_job(const struct queue *queue, uint64_t id)
+{
+    return job_find(queue, id);
+}
+
+static int by_key(const void *a, const void *b)
+{
+    return strcmp(((const Mha__JobInfo *)a)->order->key, ((const Mha__JobInfo *)b)->order->key);
+}
+
+struct job *job_find_key(const struct queue *queue, const char *key)
+{
+    Mha__JobInfo wanted = {.order = &(Mha__JobOrder){.key = (char *)key}};
+    Mha__JobInfo **found = tfind(&wanted, &queue->jobs_by_key, by_key);
+
+    return found ? job_find(queue, (*found)->id) : NULL;
+}
+
+void job_set_info(struct queue *queue, struct job *job, Mha__JobInfo *info)
+{
+    job->info = info;
+    info->id = job->id;
+    if (info->order->key[0])
+        memory_or_exit(tsearch(info, &queue->jobs_by_key, by_key));
+}
+
+static void release_memory(struct queue *queue, struct job *job)
+{
+    if (job->info) {
+        tdelete(job->info, &queue->jobs_by_key, by_key);
+        owned_free(job->info);
+    }
+    free(job);
+}
+
+void jobs_free(struct queue *queue)
+{
+    for (uint64_t i = 0; i < queue->bucket_count; i++)
+        for (struct job *job = queue->buckets[i], *next; job; job = next) {
+            next = job->next;
+            release_memory(queue, job);
+        }
+    free(queue->buckets);
+}
+
 static struct heap *heap_of(const struct job *job)
 {
     return job->holder ? &job->holder->reserved : &job->tube->jobs[job->state];
@@ -73,7 +119,8 @@ static void count(struct job_counts *counts, const struct job *job, int change)
 /* After it has entered (1) or left (-1) its heap. */
 static void account(struct queue *queue, const struct job *job, int change)
 {
-    count(&queue->counts, job, change);
+    if (job->tube != queue->tasks)
+        count(&queue->counts, job, change);
     count(&job->tube->counts, job, change);
     tube_touch(queue, job->tube);
     if (job->holder)
@@ -108,7 +155,7 @@ void job_free(struct queue *queue, struct job *job)
     *link = job->next;
     queue->job_count--;
     queue->body_bytes -= job->size;
-    free(job);
+    release_memory(queue, job);
 }
 
 void job_make_ready(struct queue *queue, struct job *job)
@@ -131,7 +178,7 @@ void job_hold(struct queue *queue, struct job *job, struct client *holder)
 
 void job_reserve(struct queue *queue, struct job *job, struct client *holder)
 {
-    job->reserves++;
+    job_begin_try(queue, job);
     job_hold(queue, job, holder);
     client_reply(queue, holder, (struct reply){REPLY_RESERVED, .job = job});
 }

@@ -13,14 +13,20 @@ struct queue *queue_new_without_tubes(queue_replied replied, void *context)
     TAILQ_INIT(&queue->sessions);
     STAILQ_INIT(&queue->touched);
     jobs_make_room(queue, 0);
+    queue->tasks = tube_new_for_tasks();
     return queue;
 }
 
 struct queue *queue_new(queue_replied replied, void *context)
 {
     struct queue *queue = queue_new_without_tubes(replied, context);
+    Mha__JobsCounters *counters;
 
     tube_new(queue, DEFAULT_TUBE, ++queue->last_number);
+    queue->board = owned_new(&mha__job_board__descriptor);
+    counters = queue->board->counters = owned_new(&mha__jobs_counters__descriptor);
+    counters->n_latency = JOBS_LATENCY_BUCKETS;
+    counters->latency = owned_array(JOBS_LATENCY_BUCKETS, sizeof *counters->latency);
     return queue;
 }
 
@@ -43,22 +49,26 @@ static void session_free(struct queue *queue, struct session *session)
     free(session);
 }
 
+static void say_nothing(void *context, const struct reply *reply)
+{
+    (void)context;
+    (void)reply;
+}
+
 void queue_free(struct queue *queue)
 {
     if (!queue)
         return;
+    queue->replied = say_nothing; /* of the jobs that its clients give back */
     while (!TAILQ_EMPTY(&queue->sessions))
         session_free(queue, TAILQ_FIRST(&queue->sessions));
-    for (uint64_t i = 0; i < queue->bucket_count; i++)
-        for (struct job *job = queue->buckets[i], *next; job; job = next) {
-            next = job->next;
-            free(job);
-        }
+    jobs_free(queue);
+    tube_free(queue, queue->tasks);
     while (!TAILQ_EMPTY(&queue->tubes))
         tube_free(queue, TAILQ_FIRST(&queue->tubes));
     heap_free(&queue->tube_timers);
     heap_free(&queue->client_timers);
-    free(queue->buckets);
+    owned_free(queue->board);
     free(queue);
 }
 
@@ -85,7 +95,10 @@ static uint64_t due_in_ms(const struct heap *timers, uint64_t now_ms)
 
 uint64_t queue_due_in_ms(const struct queue *queue, uint64_t steady_ms, uint64_t wall_ms)
 {
-    return MIN(due_in_ms(&queue->client_timers, steady_ms), due_in_ms(&queue->tube_timers, wall_ms));
+    uint64_t steady_in_ms = MIN(due_in_ms(&queue->client_timers, steady_ms),
+                                due_in_ms(&queue->tasks->jobs[JOB_RESERVED], steady_ms));
+
+    return MIN(steady_in_ms, due_in_ms(&queue->tube_timers, wall_ms));
 }
 
 static void end_session(struct queue *queue, uint64_t number)
@@ -130,9 +143,12 @@ static void run_commands(struct queue *queue, const Mha__JobEntry *entry)
         return;
     session->sequence = entry->sequence;
     for (size_t i = 0; i < entry->n_commands; i++) {
-        if (entry->commands[i]->client >= QUEUE_CLIENTS_MAX)
-            continue;
-        command_run(queue, find_or_connect(queue, session, entry->commands[i]->client), entry->commands[i]);
+        const Mha__JobCommand *command = entry->commands[i];
+
+        if (command->request || command->step)
+            request_run(queue, session, command);
+        else if (command->client < QUEUE_CLIENTS_MAX)
+            command_run(queue, find_or_connect(queue, session, command->client), command);
         tubes_settle(queue);
     }
 }
@@ -145,6 +161,8 @@ static void apply(struct queue *queue, const Mha__JobEntry *entry)
     queue->bytes_max = entry->bytes_max;
     tubes_expire(queue);
     clients_expire(queue);
+    leases_expire(queue);
+    uploads_expire(queue);
     end_session(queue, entry->ended_session);
     if (entry->nonce)
         open_session(queue, entry->host, entry->nonce);
@@ -152,12 +170,37 @@ static void apply(struct queue *queue, const Mha__JobEntry *entry)
     run_commands(queue, entry);
 }
 
+static bool has_unknown_fields(const void *message)
+{
+    return message && ((const ProtobufCMessage *)message)->n_unknown_fields > 0;
+}
+
+static bool request_is_newer(const Mha__JobsRequest *request)
+{
+    for (size_t i = 0; i < request->n_orders; i++)
+        if (has_unknown_fields(request->orders[i]))
+            return true;
+    return has_unknown_fields(request) || (unsigned)request->action > MHA__JOBS_ACTION__JOBS_REMOVE ||
+           (request->schedule &&
+            (has_unknown_fields(request->schedule) || has_unknown_fields(request->schedule->order)));
+}
+
+bool queue_command_is_newer(const Mha__JobCommand *command)
+{
+    const Mha__JobStep *step = command->step;
+
+    return (unsigned)command->verb >= QUEUE_VERBS || has_unknown_fields(command) ||
+           (command->request && request_is_newer(command->request)) ||
+           (step && ((unsigned)step->kind > MHA__JOB_STEP_KIND__STEP_FIRE || has_unknown_fields(step) ||
+                     has_unknown_fields(step->ending)));
+}
+
 static bool is_newer(const Mha__JobEntry *entry)
 {
     for (size_t i = 0; i < entry->n_commands; i++)
-        if ((unsigned)entry->commands[i]->verb >= QUEUE_VERBS || entry->commands[i]->base.n_unknown_fields)
+        if (queue_command_is_newer(entry->commands[i]))
             return true;
-    return entry->base.n_unknown_fields > 0;
+    return has_unknown_fields(entry);
 }
 
 /* With it, a failure to unpack always means bad bytes, which every member sees alike. */

@@ -1,4 +1,5 @@
-/* queue.h - the replicated job queue: beanstalkd's semantics as a state machine. Pure.
+/* queue.h - the replicated job queue as a state machine: beanstalkd's semantics for applications, and schedules
+ * and jobs with a verb for operators. Pure.
  *
  * Every member applies the same entries (proto/jobs.proto) and so computes every reply, also those for other
  * hosts' clients. A host passes on the ones for its own. So no reply travels between members, none is given
@@ -11,6 +12,9 @@
  * TIME comes from the leader, in each entry. Reservations and timeouts count on the steady clock, which
  * nobody can set. Delays and pauses count on the wall clock, which also runs while all members are down.
  *
+ * A TASK is a job with a verb, which a host's runner carries out under a lease. Tasks are in a tube of their
+ * own, which no application can name.
+ *
  * Memory that cannot be had ends the process (memory.h). */
 #ifndef MHA_JOBS_QUEUE_H
 #define MHA_JOBS_QUEUE_H
@@ -19,6 +23,7 @@
 #include <sys/queue.h>
 
 #include "common/base/error.h"
+#include "common/status/jobs.h"
 #include "jobs.pb-c.h"
 #include "jobs/queue/heap.h"
 
@@ -28,6 +33,9 @@
 #define QUEUE_TUBES_MAX 10000
 #define QUEUE_WATCHED_MAX 1000  /* by one client */
 #define QUEUE_CLIENTS_MAX 65536 /* in one session */
+
+#define QUEUE_LATE_MS 600000  /* a disruptive task that has been due for longer is never started */
+#define QUEUE_MISSED_MS 60000 /* an instant of a schedule counts as missed after this */
 
 #define QUEUE_VERBS (MHA__JOB_VERB__JOB_PAUSE_TUBE + 1)
 #define QUEUE_NEVER HEAP_NO_KEY
@@ -43,7 +51,8 @@ struct job {
     uint64_t key;
     uint64_t created_ms; /* wall clock */
     struct tube *tube;
-    struct client *holder; /* NULL unless reserved */
+    struct client *holder; /* NULL unless an application has reserved it */
+    Mha__JobInfo *info;    /* with its order, but not the payload; NULL: an application has put it */
     struct job *next;      /* in its bucket */
     uint32_t priority, delay_s, ttr_s;
     uint32_t reserves, timeouts, releases, buries, kicks;
@@ -61,7 +70,7 @@ struct tube {
     struct heap_node node; /* in queue->tube_timers */
     uint64_t number;
     const char *name;
-    struct heap jobs[JOB_RESERVED];
+    struct heap jobs[JOB_STATES]; /* reserved jobs are here only if they are tasks */
     struct job_counts counts;
     struct heap waiting; /* of struct watch, the longest waiting first */
     uint32_t users, watchers;
@@ -131,15 +140,22 @@ enum reply_kind {
     REPLY_TOO_MANY_BYTES,
     REPLY_TOO_MANY_TUBES,
     REPLY_TOO_MANY_WATCHED,
+    /* These have no client. */
+    REPLY_ANSWER, /* to a request or a step */
+    REPLY_RESULT, /* for all members' audit files */
 };
 
 /* Each command has one, except JOB_STOP_WAITING. A reserve's may come with a later entry. */
 struct reply {
     enum reply_kind kind;
+    const struct session *session; /* NULL for a RESULT */
     const struct client *client;
     const struct job *job;   /* INSERTED, RESERVED, DELETED, FOUND, STATS_JOB */
     const struct tube *tube; /* STATS_TUBE */
     uint32_t count;          /* KICKED */
+    uint64_t ticket;         /* ANSWER: JobCommand.job */
+    const Mha__JobsReply *answer;
+    const Mha__JobInfo *result;
 };
 
 /* What `reply` points to is valid during the call, which must not change the queue. */
@@ -152,7 +168,7 @@ struct queue {
     uint64_t last_job;
     uint64_t last_number; /* for tubes, sessions, burials and waits */
     uint64_t job_count, body_bytes;
-    struct job_counts counts;
+    struct job_counts counts; /* without tasks */
     uint64_t commands[QUEUE_VERBS], timeouts, total_clients;
 
     struct job **buckets; /* by id */
@@ -160,6 +176,9 @@ struct queue {
     TAILQ_HEAD(, tube) tubes; /* by ascending number; the first is "default" */
     void *tubes_by_name;      /* tsearch(3) */
     uint32_t tube_count;
+    struct tube *tasks;
+    void *jobs_by_key; /* tsearch(3) */
+    Mha__JobBoard *board;
     TAILQ_HEAD(, session) sessions;
     struct heap tube_timers;   /* wall clock */
     struct heap client_timers; /* steady clock */
@@ -183,6 +202,39 @@ const struct session *queue_session_of(const struct queue *queue, uint64_t host)
  * milliseconds until one would, or QUEUE_NEVER. */
 uint64_t queue_due_in_ms(const struct queue *queue, uint64_t steady_ms, uint64_t wall_ms);
 bool queue_name_is_valid(const char *name);
+/* It would make every member of this version stop applying. */
+bool queue_command_is_newer(const Mha__JobCommand *command);
+
+const struct job *queue_job(const struct queue *queue, uint64_t id);              /* NULL: none is open */
+const Mha__Schedule *queue_schedule(const struct queue *queue, const char *name); /* NULL: none */
+/* The caller's, to be freed as an unpacked message. It has no payload. */
+Mha__JobInfo *queue_describe(const struct queue *queue, const struct job *job);
+const char *queue_state_name(const struct job *job);
+/* The running task that keeps this one from starting; NULL: none. */
+const struct job *queue_task_in_the_way(const struct queue *queue, const struct job *task);
+bool queue_task_is_late(const struct job *task, uint64_t wall_ms);
+/* A holder may count on `lease_ms` from when it asked. The queue waits so much longer: for clocks that differ by
+ * a tenth, and for the holder's processes to die. */
+static inline uint64_t queue_lease_margin_ms(uint64_t lease_ms)
+{
+    return lease_ms / 4 + 2000;
+}
+
+static inline enum jobs_verb queue_verb_of(const struct job *job)
+{
+    return job->info ? jobs_verb_of(job->info->order->verb) : JOBS_FOR_WORKER;
+}
+
+static inline struct job *queue_task_at(const struct queue *queue, enum job_state state, uint32_t i)
+{
+    return i < queue->tasks->jobs[state].count ? (struct job *)queue->tasks->jobs[state].items[i].node : NULL;
+}
+
+static inline uint64_t queue_count(const struct job_counts *counts)
+{
+    return counts->by_state[JOB_READY] + counts->by_state[JOB_DELAYED] + counts->by_state[JOB_BURIED] +
+           counts->by_state[JOB_RESERVED];
+}
 
 /* The whole state, from malloc. Jobs that were deleted leave nothing but counts. false: no memory. */
 bool queue_pack(const struct queue *queue, uint8_t **state, size_t *size);

@@ -1,5 +1,5 @@
-/* The state as bytes: a u32 length, a JobQueueState of that length, and then each job as a flat record and its
- * body. Flat records load three times as fast as protobuf messages. Numbers are little-endian. */
+/* The state as bytes: a u32 length, a JobQueueState of that length, and then each job as a flat record, its
+ * body and its JobInfo, if it has one. Flat records load three times as fast as protobuf messages. Numbers are little-endian. */
 #include <endian.h>
 #include <string.h>
 
@@ -20,6 +20,7 @@ enum {
     BURIES,
     KICKS,
     SIZE,
+    INFO_SIZE,
     NARROW_FIELDS
 };
 
@@ -40,23 +41,9 @@ static void swap_to_or_from_disk(struct record *record)
 
 /* ---- packing ---- */
 
-/* Messages are built as protobuf-c unpacks them, so that it can free them. */
-static void *new_message(const ProtobufCMessageDescriptor *descriptor)
-{
-    void *message = memory_or_exit(malloc(descriptor->sizeof_message));
-
-    protobuf_c_message_init(descriptor, message);
-    return message;
-}
-
-static void *new_array(size_t count, size_t size)
-{
-    return memory_or_exit(calloc(count + 1, size));
-}
-
 static Mha__JobTubeState *describe_tube(const struct tube *tube)
 {
-    Mha__JobTubeState *out = new_message(&mha__job_tube_state__descriptor);
+    Mha__JobTubeState *out = owned_new(&mha__job_tube_state__descriptor);
 
     out->number = tube->number;
     out->name = memory_or_exit(strdup(tube->name));
@@ -70,11 +57,11 @@ static Mha__JobTubeState *describe_tube(const struct tube *tube)
 
 static Mha__JobClientState *describe_client(const struct client *client)
 {
-    Mha__JobClientState *out = new_message(&mha__job_client_state__descriptor);
+    Mha__JobClientState *out = owned_new(&mha__job_client_state__descriptor);
 
     out->number = client->number;
     out->used = client->used->number;
-    out->watched = new_array(client->watch_count, sizeof *out->watched);
+    out->watched = owned_array(client->watch_count, sizeof *out->watched);
     for (const struct watch *watch = TAILQ_FIRST(&client->watches); watch; watch = TAILQ_NEXT(watch, entry))
         out->watched[out->n_watched++] = watch->tube->number;
     out->wait_order = client->wait_order;
@@ -86,13 +73,13 @@ static Mha__JobClientState *describe_client(const struct client *client)
 
 static Mha__JobSessionState *describe_session(const struct session *session)
 {
-    Mha__JobSessionState *out = new_message(&mha__job_session_state__descriptor);
+    Mha__JobSessionState *out = owned_new(&mha__job_session_state__descriptor);
 
     out->host = session->host;
     out->nonce = session->nonce;
     out->number = session->number;
     out->sequence = session->sequence;
-    out->clients = new_array(session->client_room, sizeof *out->clients);
+    out->clients = owned_array(session->client_room, sizeof *out->clients);
     for (uint32_t number = 0; number < session->client_room; number++)
         if (session->clients[number])
             out->clients[out->n_clients++] = describe_client(session->clients[number]);
@@ -101,7 +88,7 @@ static Mha__JobSessionState *describe_session(const struct session *session)
 
 static Mha__JobQueueState *describe(const struct queue *queue)
 {
-    Mha__JobQueueState *out = new_message(&mha__job_queue_state__descriptor);
+    Mha__JobQueueState *out = owned_new(&mha__job_queue_state__descriptor);
     const struct session *session;
     size_t session_count = 0;
 
@@ -113,18 +100,34 @@ static Mha__JobQueueState *describe(const struct queue *queue)
     out->timeouts = queue->timeouts;
     out->total_clients = queue->total_clients;
     out->job_count = queue->job_count;
+    out->board = owned_copy(queue->board);
     out->n_commands = QUEUE_VERBS;
     out->commands =
-        memcpy(new_array(QUEUE_VERBS, sizeof *out->commands), queue->commands, sizeof queue->commands);
-    out->tubes = new_array(queue->tube_count, sizeof *out->tubes);
+        memcpy(owned_array(QUEUE_VERBS, sizeof *out->commands), queue->commands, sizeof queue->commands);
+    out->tubes = owned_array(queue->tube_count, sizeof *out->tubes);
     for (const struct tube *tube = TAILQ_FIRST(&queue->tubes); tube; tube = TAILQ_NEXT(tube, entry))
         out->tubes[out->n_tubes++] = describe_tube(tube);
     for (session = TAILQ_FIRST(&queue->sessions); session; session = TAILQ_NEXT(session, entry))
         session_count++;
-    out->sessions = new_array(session_count, sizeof *out->sessions);
+    out->sessions = owned_array(session_count, sizeof *out->sessions);
     for (session = TAILQ_FIRST(&queue->sessions); session; session = TAILQ_NEXT(session, entry))
         out->sessions[out->n_sessions++] = describe_session(session);
     return out;
+}
+
+static uint32_t info_size(const struct job *job)
+{
+    return job->info ? (uint32_t)mha__job_info__get_packed_size(job->info) : 0;
+}
+
+static size_t size_of_jobs(const struct queue *queue)
+{
+    size_t size = queue->job_count * RECORD_BYTES + queue->body_bytes;
+
+    for (uint64_t i = 0; i < queue->bucket_count; i++)
+        for (const struct job *job = queue->buckets[i]; job; job = job->next)
+            size += info_size(job);
+    return size;
 }
 
 static uint8_t *pack_job(uint8_t *at, const struct job *job)
@@ -144,10 +147,12 @@ static uint8_t *pack_job(uint8_t *at, const struct job *job)
                                        [RELEASES] = job->releases,
                                        [BURIES] = job->buries,
                                        [KICKS] = job->kicks,
-                                       [SIZE] = job->size}};
+                                       [SIZE] = job->size,
+                                       [INFO_SIZE] = info_size(job)}};
 
     swap_to_or_from_disk(&record);
-    return mempcpy(mempcpy(at, &record, RECORD_BYTES), job->body, job->size);
+    at = mempcpy(mempcpy(at, &record, RECORD_BYTES), job->body, job->size);
+    return job->info ? at + mha__job_info__pack(job->info, at) : at;
 }
 
 bool queue_pack(const struct queue *queue, uint8_t **state, size_t *size)
@@ -157,7 +162,7 @@ bool queue_pack(const struct queue *queue, uint8_t **state, size_t *size)
     uint32_t length = htole32((uint32_t)head_size);
     uint8_t *at;
 
-    *size = sizeof length + head_size + queue->job_count * RECORD_BYTES + queue->body_bytes;
+    *size = sizeof length + head_size + size_of_jobs(queue);
     at = *state = malloc(*size);
     if (at) {
         at = mempcpy(at, &length, sizeof length);
@@ -200,7 +205,8 @@ static bool load_tube(struct loader *loader, const Mha__JobTubeState *state)
     struct tube *tube;
 
     if (!queue_name_is_valid(state->name) || tube_find(queue, state->name) ||
-        (i == 0 ? strcmp(state->name, DEFAULT_TUBE) != 0 : state->number <= loader->tubes[i - 1]->number))
+        (i == 0 ? strcmp(state->name, DEFAULT_TUBE) != 0 || !state->number
+                : state->number <= loader->tubes[i - 1]->number))
         return false;
     tube = loader->tubes[i] = tube_new(queue, state->name, state->number);
     tube->total_jobs = state->total_jobs;
@@ -248,6 +254,47 @@ static bool load_session(struct loader *loader, const Mha__JobSessionState *stat
     return true;
 }
 
+static bool load_info(struct loader *loader, struct job *job, uint32_t size)
+{
+    struct queue *queue = loader->queue;
+    bool is_task = job->tube == queue->tasks;
+    Mha__JobInfo *info;
+
+    if (size == 0 || size > (size_t)(loader->end - loader->at))
+        return size == 0 && !is_task;
+    info = mha__job_info__unpack(NULL, size, loader->at);
+    loader->at += size;
+    if (!info || !info->order || jobs_verb_of(info->order->verb) == JOBS_VERBS ||
+        is_task != (info->order->verb[0] != '\0') || job_find_key(queue, info->order->key)) {
+        owned_free(info);
+        return false;
+    }
+    job_set_info(queue, job, info);
+    return true;
+}
+
+static bool have_orders(Mha__JobInfo **results, size_t count)
+{
+    while (count > 0 && results[count - 1]->order)
+        count--;
+    return count == 0;
+}
+
+static bool board_is_sound(const Mha__JobBoard *board)
+{
+    for (size_t i = 0; board && i < board->n_schedules; i++) {
+        const Mha__Schedule *schedule = board->schedules[i];
+
+        if (!schedule->order || !schedule->order->verb[0] ||
+            jobs_verb_of(schedule->order->verb) == JOBS_VERBS ||
+            !have_orders(schedule->results, schedule->n_results))
+            return false;
+    }
+    return board && board->counters && board->counters->n_latency == JOBS_LATENCY_BUCKETS &&
+           have_orders(board->results, board->n_results) &&
+           have_orders(board->worker_results, board->n_worker_results);
+}
+
 static bool load_job(struct loader *loader)
 {
     struct queue *queue = loader->queue;
@@ -262,16 +309,19 @@ static bool load_job(struct loader *loader)
     memcpy(&record, loader->at, RECORD_BYTES);
     swap_to_or_from_disk(&record);
     loader->at += RECORD_BYTES;
-    tube = numbered_tube(loader, record.wide[TUBE]);
+    tube = record.wide[TUBE] ? numbered_tube(loader, record.wide[TUBE]) : queue->tasks;
     if (!tube || record.narrow[STATE] >= JOB_STATES || record.wide[KEY] == HEAP_NO_KEY ||
         record.narrow[SIZE] > (size_t)(loader->end - loader->at) || record.wide[ID] > queue->last_job ||
         job_find(queue, record.wide[ID]))
         return false;
-    if (record.narrow[STATE] == JOB_RESERVED && (!(session = queue_session_of(queue, record.wide[HOST])) ||
-                                                 !(holder = client_find(session, record.narrow[CLIENT]))))
+    if (record.narrow[STATE] == JOB_RESERVED && tube != queue->tasks &&
+        (!(session = queue_session_of(queue, record.wide[HOST])) ||
+         !(holder = client_find(session, record.narrow[CLIENT]))))
         return false;
     job = job_new(queue, record.wide[ID], tube, loader->at, record.narrow[SIZE]);
     loader->at += job->size;
+    if (!load_info(loader, job, record.narrow[INFO_SIZE]))
+        return false;
     job->created_ms = record.wide[CREATED_MS];
     job->priority = record.narrow[PRIORITY];
     job->delay_s = record.narrow[DELAY_S];
@@ -288,11 +338,12 @@ static bool load_job(struct loader *loader)
 static bool load(struct loader *loader, const Mha__JobQueueState *head)
 {
     struct queue *queue = loader->queue;
-    bool sound = head->n_tubes > 0 && head->n_commands == QUEUE_VERBS &&
+    bool sound = head->n_tubes > 0 && head->n_commands == QUEUE_VERBS && board_is_sound(head->board) &&
                  head->job_count <= (size_t)(loader->end - loader->at) / RECORD_BYTES;
 
     if (!sound)
         return false;
+    queue->board = owned_copy(head->board);
     queue->steady_ms = head->steady_ms;
     queue->wall_ms = head->wall_ms;
     queue->last_job = head->last_job;
@@ -336,7 +387,7 @@ enum error_code queue_unpack(const void *state, size_t size, queue_replied repli
     if (!head)
         return error_set(err, ERR_CORRUPT, "the queue's snapshot cannot be read");
     loader.queue = queue_new_without_tubes(replied, context);
-    loader.tubes = new_array(head->n_tubes, sizeof *loader.tubes);
+    loader.tubes = owned_array(head->n_tubes, sizeof *loader.tubes);
     if (head->format > FORMAT)
         code = error_set(err, ERR_NEWER, "the queue's snapshot is of a newer version; upgrade this host");
     else if (!load(&loader, head))

@@ -36,13 +36,23 @@ struct tube *tube_new(struct queue *queue, const char *name, uint64_t number)
     return tube;
 }
 
+struct tube *tube_new_for_tasks(void)
+{
+    struct tube *tube = memory_or_exit(calloc(1, sizeof *tube));
+
+    tube->name = "-";
+    return tube;
+}
+
 void tube_free(struct queue *queue, struct tube *tube)
 {
     heap_remove(&queue->tube_timers, &tube->node);
-    tdelete(tube, &queue->tubes_by_name, by_name);
-    TAILQ_REMOVE(&queue->tubes, tube, entry);
-    queue->tube_count--;
-    for (enum job_state state = 0; state < JOB_RESERVED; state++)
+    if (tube != queue->tasks) {
+        tdelete(tube, &queue->tubes_by_name, by_name);
+        TAILQ_REMOVE(&queue->tubes, tube, entry);
+        queue->tube_count--;
+    }
+    for (enum job_state state = 0; state < JOB_STATES; state++)
         heap_free(&tube->jobs[state]);
     heap_free(&tube->waiting);
     free(tube);
@@ -57,10 +67,8 @@ void tube_touch(struct queue *queue, struct tube *tube)
 
 static bool is_unused(const struct queue *queue, const struct tube *tube)
 {
-    for (enum job_state state = 0; state < JOB_STATES; state++)
-        if (tube->counts.by_state[state])
-            return false;
-    return !tube->users && !tube->watchers && tube != TAILQ_FIRST(&queue->tubes);
+    return !queue_count(&tube->counts) && !tube->users && !tube->watchers &&
+           tube != TAILQ_FIRST(&queue->tubes) && tube != queue->tasks;
 }
 
 static void serve_waiting(struct queue *queue, const struct tube *tube)

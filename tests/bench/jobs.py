@@ -88,7 +88,7 @@ def failover(note, rounds):
     with host.Run("release", "bench") as run:
         cluster = Cluster(run)
         cluster.begin(pace_ms=2)
-        queue = Queue(run, [node.host for node in cluster.nodes.values()], cluster.client, nice=LOW_WEIGHT).start()
+        queue = Queue.on_cluster(cluster, nice=LOW_WEIGHT)
         for name in ("quiet_ms", "flooded_ms") * rounds:
             flood = run.spawn(["nice", "-n", str(LOW_WEIGHT), *load(queue, 600, PORT, queue.hosts)]) if name == "flooded_ms" else None
             sleep_ms(3000)

@@ -2,8 +2,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/trust.h"
 #include "hooks/settings.h"
-#include "hooks/trust.h"
 #include "tests/unit/gate_fixture.h"
 
 static struct hook_event event;

@@ -5,13 +5,13 @@ import glob
 import os
 import re
 import socket
-import subprocess
+import sys
 
 from . import wal, wire
 from .host import BedError, Host, Switch, wait_for
 
-SERVICE = "jobs"
-PORT, MEMBER_PORT = 11300, 7410
+SERVICE, SCRIPTS = "jobs", "scripts"
+PORT = 11300
 ALLOW = 'allow = ["192.0.2.0/24"];'
 WITH_DATA = (b"RESERVED", b"FOUND", b"OK")
 
@@ -85,27 +85,68 @@ def start_beanstalkd(host, *options):
 
 
 class Queue:
-    """mha4rdb-jobs on `hosts`, with clients on `app`. extra, port: lines for jobs.conf, outside and inside the group `beanstalk`."""
+    """mha4rdb-jobs on `hosts`, with clients on `app`. extra, port: lines for jobs.conf, outside and inside the group `beanstalk`.
+
+    Each host has an agent.conf, or an arbiter.conf of the cluster "shop"."""
 
     def __init__(self, run, hosts, app, extra="", port=ALLOW, powercut=False, nice=0):
-        self.run, self.hosts, self.app = run, list(hosts), app
-        key = os.path.join(run.dir, "jobs.key")
-        subprocess.run([run.program("mhactl"), "key", "generate", "-o", key], check=True, capture_output=True)
-        nodes = ", ".join('{ name = "%s"; address = "%s:%d"; }' % (host.name, host.address, MEMBER_PORT) for host in self.hosts)
-        for host in self.hosts:
-            uid = run.users.agent
-            with open(key) as f:
-                text = 'cluster = "shop"; node = "%s"; key_file = "%s";\ndata_dir = "%s";\nnodes = ( %s );\nbeanstalk = { %s };\n%s\n' % (
-                    host.name, host.file("etc/jobs.key", f.read(), uid, 0o600), host.directory(SERVICE, uid, 0o700), nodes, port, extra)
-            env = {"ASAN_OPTIONS": "verify_asan_link_order=0", "UBSAN_OPTIONS": "print_stacktrace=1"}
-            if powercut:
-                env.update(LD_PRELOAD=run.program("tests/cluster/powercut.so"), POWERCUT_DELAY_US="5000", POWERCUT_DIR=host.directory("undo", uid))
-            host.service(SERVICE, [run.program("mha4rdb-jobs"), "-c", host.file("etc/jobs.conf", text)], uid, env=env, before=["nice", "-n", str(nice)])
+        self.run, self.hosts, self.app = run, [], app
+        self.extra, self.port, self.powercut, self.nice = extra, port, powercut, nice
+        for host in hosts:
+            self.add(host)
+
+    def add(self, host, env=None):
+        """As `mhactl job on` does, but nothing is started."""
+        run, on_arbiter = self.run, os.path.exists(host.dir + "/etc/arbiter.conf")
+        uid = run.users.arbiter if on_arbiter else run.users.agent
+        program = run.program("mha4rdb-jobs") if on_arbiter else host.program("mha4rdb-jobs")
+        env = {"ASAN_OPTIONS": "verify_asan_link_order=0", "UBSAN_OPTIONS": "print_stacktrace=1", **(env or {})}
+        text = 'data_dir = "%s";\nbeanstalk = { %s };\n%s\n' % (host.directory(SERVICE, uid, 0o700), self.port, self.extra)
+        text += 'cluster = "shop";\n' if on_arbiter else 'script_socket = "%s/script.sock";\n' % host.directory("script-run", run.users.client)
+        spawner = run.copy(os.path.join(os.path.dirname(__file__), "spawner.py"))
+        host.service(SCRIPTS, [sys.executable, spawner, host.dir + "/script-run/script.sock", program, "--run-script", host.directory("scripts", 0)],
+                     run.users.client, env=env)
+        if self.powercut:
+            env.update(LD_PRELOAD=run.program("tests/cluster/powercut.so"), POWERCUT_DELAY_US="5000", POWERCUT_DIR=host.directory("undo", uid))
+        host.service(SERVICE, [program, "-c", host.file("etc/jobs.conf", text)], uid, env=env, before=["nice", "-n", str(self.nice)])
+        self.hosts += [host] * (host not in self.hosts)
 
     @classmethod
     def on_new_hosts(cls, run, count=3, **options):
-        switch = Switch(run)
-        return cls(run, [Host(run, "db%d" % (i + 1), 11 + i, switch) for i in range(count)], Host(run, "app", 100, switch), **options)
+        """Without agents or databases."""
+        switch, uid, key = Switch(run), run.users.agent, os.urandom(32).hex()
+        hosts = [Host(run, "db%d" % (i + 1), 11 + i, switch) for i in range(count)]
+        nodes = ", ".join('{ name = "%s"; address = "%s:7420"; }' % (host.name, host.address) for host in hosts)
+        for host in hosts:
+            host.file("etc/agent.conf", 'cluster = "shop"; node = "%s"; key_file = "%s"; control_socket = "%s/agent.sock";\nnodes = ( %s );\n' % (
+                host.name, host.file("etc/cluster.key", key, uid, 0o600), host.directory("agent-run", uid), nodes))
+        return cls(run, hosts, Host(run, "app", 100, switch), **options)
+
+    @classmethod
+    def on_cluster(cls, cluster, **options):
+        """Started, on all its members, and with the socket for scripts."""
+        queue = cls(cluster.run, [node.host for node in cluster.nodes.values()], cluster.client, **options)
+        queue.cluster = cluster
+        for node in cluster.data:
+            node.host.start(SCRIPTS)
+        return queue.start()
+
+    def script(self, name, text):
+        """For `sh`, on every host. $SHARED is a directory that it may write."""
+        for host in self.hosts:
+            host.file("scripts/" + name, "#!/bin/sh\nSHARED=%s\n%s\n" % (self.app.directory("shared", 0, 0o777), text), mode=0o755)
+
+    def shared(self, name):
+        """The lines of a file there."""
+        with contextlib.suppress(FileNotFoundError), open(os.path.join(self.app.dir, "shared", name)) as f:
+            return f.read().splitlines()
+        return []
+
+    def mhactl(self, *arguments, node=None, status=0, timeout_s=60):
+        """What it prints, on a database host of `on_cluster`."""
+        result = self.cluster.mhactl(*arguments, node=node or next(n for n in self.cluster.data if n.host.pid), timeout_s=timeout_s)
+        assert result.returncode == status, result.stdout + result.stderr + self.logs()
+        return result.stdout + result.stderr * bool(status)
 
     def start(self, *hosts):
         """Until each one serves."""

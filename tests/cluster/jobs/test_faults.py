@@ -174,7 +174,7 @@ def test_client_libraries_follow_the_virtual_ip(run, make_cluster):
 
     cluster = make_cluster()
     primary = cluster.begin(writer=False)
-    queue = Queue(run, [node.host for node in cluster.nodes.values()], cluster.client).start()
+    queue = Queue.on_cluster(cluster)
     with open(run.dir + "/accepted", "w") as accepted, open(run.dir + "/done", "w") as done:
         producer = run.spawn(queue.app.enter("ruby", HERE + "/producer.rb", VIP), stdout=accepted)
         run.spawn(queue.app.enter("php", HERE + "/worker.php", VIP), stdout=done)

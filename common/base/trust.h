@@ -1,7 +1,7 @@
-/* trust.h - may this file be run as a hook? Only root can have written it, or put another one in its place.
+/* trust.h - may this file be run as a hook or a job? Only root can have written it, or put another one in its place.
  */
-#ifndef MHA_HOOKS_TRUST_H
-#define MHA_HOOKS_TRUST_H
+#ifndef MHA_BASE_TRUST_H
+#define MHA_BASE_TRUST_H
 
 #include <stdbool.h>
 

@@ -1,0 +1,30 @@
+/* cluster.h - what the queue takes from the database cluster: its members, its key, and who is the primary. */
+#ifndef MHA_JOBS_CLUSTER_H
+#define MHA_JOBS_CLUSTER_H
+
+#include "common/base/repeat.h"
+#include "common/status/watch.h"
+#include "jobs/run/runner.h"
+#include "jobs/settings.h"
+
+struct jobs_cluster {
+    const struct jobs_settings *settings;
+    struct raft_group *group;
+    struct status_watch *watch; /* of this host's agent; NULL on an arbiter's host */
+    char *hosts[GROUP_NODES_MAX];
+    uint64_t started_us; /* of this process */
+    uint64_t next_us;
+    struct repeat trouble;
+};
+
+/* Valid until the loop goes on. Until the agent has answered, the hosts are those of its configuration. */
+void jobs_cluster_facts(struct jobs_cluster *cluster, struct runner_facts *out);
+/* NULL: the agent does not know now who the members are. */
+const Mha__StatusReply *jobs_cluster_status(const struct jobs_cluster *cluster);
+/* Once a second, it reads the key files. On the leader it also makes the next change that brings the queue's
+ * members into line with the cluster's, or hands the leadership to a host that can. */
+void jobs_cluster_follow(struct jobs_cluster *cluster, const struct raft_status *raft);
+/* To the voter with the longest log. false: none is within reach. */
+bool jobs_cluster_hand_over(const struct jobs_cluster *cluster, const struct raft_status *raft);
+
+#endif

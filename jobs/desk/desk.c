@@ -1,0 +1,207 @@
+#include "jobs/desk/desk.h"
+
+#include <stdio.h>
+
+#include "common/base/clock.h"
+#include "common/net/control.h"
+#include "jobs/desk/audit.h"
+#include "jobs/desk/summary.h"
+#include "jobs/desk/views.h"
+#include "jobs/outbox.h"
+#include "jobs/queue/owned.h"
+#include "jobs/run/calendar.h"
+
+struct desk {
+    struct jobs_cluster *cluster;
+    struct member *member;
+    struct event *work;
+    struct control *control;
+    struct control_request *waiting[CONTROL_SHARED_CLIENTS_MAX]; /* by ticket */
+    struct audit_file audit;
+    struct summary_search search;
+    char leader[GROUP_NAME_BYTES];
+    uint64_t served_us, recovery_ms;
+};
+
+static struct member_time now(void)
+{
+    return (struct member_time){clock_now_us(), clock_wall_us()};
+}
+
+/* "": it serves, or may at any moment. */
+static const char *why_stopped(const struct desk *desk)
+{
+    const struct raft_group *group = desk->cluster->group;
+
+    if (!group_formed(group))
+        return group_forming(group);
+    if (group_removed(group)[0])
+        return "this host has been removed from the queue's members";
+    if (group_cannot_apply(group)[0])
+        return group_cannot_apply(group);
+    return clock_now_us() > desk->served_us + MEMBER_PATIENCE * desk->cluster->settings->group.election_us
+               ? "this host has no leader of the queue, or has not caught up with it"
+               : "";
+}
+
+static void read_state(struct desk *desk, const struct runner_facts *facts, const Mha__JobsRequest *request,
+                       Mha__JobsReply *answer)
+{
+    const struct queue *queue = member_queue(desk->member);
+    const struct summary_input input = {
+        queue,        desk->cluster,     &desk->search,       desk->recovery_ms,
+        desk->leader, why_stopped(desk), desk->audit.trouble, now()};
+
+    if (request->action == MHA__JOBS_ACTION__JOBS_SUMMARY)
+        answer->summary = summary_make(&input);
+    else if (!desk->recovery_ms && !desk->leader[0] && !queue->last_job && !queue->board->n_schedules)
+        owned_print(&answer->error, "the queue is not ready: %s",
+                    input.stopped[0] ? input.stopped : "it is starting");
+    else if (request->action == MHA__JOBS_ACTION__JOBS_SCHEDULES)
+        view_schedules(queue, request, answer);
+    else
+        view_jobs(queue, facts, request, answer);
+    for (size_t i = 0; i < answer->n_schedules; i++)
+        summary_judge_schedule(queue, input.time.wall_us / 1000, answer->schedules[i]);
+    if (!desk->leader[0])
+        owned_set(&answer->warning,
+                  "this host is not in touch with a leader of the queue, so this may be out of date");
+    if (strcmp(request->role, "observer") == 0)
+        view_hide_secrets(answer);
+}
+
+static enum error_code find_next_instant(const struct desk *desk, Mha__JobsRequest *request,
+                                         struct error *err)
+{
+    const Mha__Schedule *schedule = request->action == MHA__JOBS_ACTION__JOBS_SET ? request->schedule
+                                    : request->action == MHA__JOBS_ACTION__JOBS_RESUME
+                                        ? queue_schedule(member_queue(desk->member), request->name)
+                                        : NULL;
+
+    request->next_ms = 0;
+    return schedule
+               ? calendar_next(schedule->cron, schedule->zone, clock_wall_us() / 1000, &request->next_ms, err)
+               : ERR_OK;
+}
+
+static enum error_code submit(struct desk *desk, const struct runner_facts *facts, Mha__JobsRequest request,
+                              struct control_request *asker, struct error *err)
+{
+    Mha__JobCommand command = MHA__JOB_COMMAND__INIT;
+    size_t place = 0;
+
+    while (place < CONTROL_SHARED_CLIENTS_MAX && desk->waiting[place])
+        place++;
+    request.hosts = facts->hosts;
+    request.n_hosts = facts->host_count;
+    command.request = &request;
+    command.job = DESK_FIRST_TICKET + place;
+    if (why_stopped(desk)[0])
+        return error_set(err, ERR_BUSY,
+                         "nothing was changed, as the queue is not serving: %s; see mhactl status",
+                         why_stopped(desk));
+    if (place == CONTROL_SHARED_CLIENTS_MAX)
+        return error_set(err, ERR_BUSY, "too many requests are under way; try again");
+    if (queue_command_is_newer(&command))
+        return error_set(err, ERR_NEWER,
+                         "this version of mha4rdb-jobs does not know that request; upgrade all members");
+    if (find_next_instant(desk, &request, err) != ERR_OK)
+        return err->code;
+    if (mha__job_command__get_packed_size(&command) > RAFT_ENTRY_BYTES_MAX - 2 * OUTBOX_SPARE_BYTES)
+        return error_set(err, ERR_INVALID, "the request is too large; a payload can have at most %d bytes",
+                         JOBS_PAYLOAD_BYTES_MAX);
+    desk->waiting[place] = asker;
+    member_submit(desk->member, &command);
+    event_active(desk->work, EV_TIMEOUT, 0);
+    return ERR_OK;
+}
+
+static void on_request(void *context, struct control_request *asker, const uint8_t *data, size_t size)
+{
+    struct desk *desk = context;
+    Mha__JobsRequest *request = mha__jobs_request__unpack(NULL, size, data);
+    Mha__JobsReply *answer = owned_new(&mha__jobs_reply__descriptor);
+    struct error err = {.text = "the request cannot be read; is the agent the same version?"};
+    struct runner_facts facts;
+
+    jobs_cluster_facts(desk->cluster, &facts);
+    if (request && jobs_request_only_reads(request))
+        read_state(desk, &facts, request, answer);
+    else if (!request || submit(desk, &facts, *request, asker, &err) != ERR_OK)
+        owned_set(&answer->error, err.text);
+    else
+        asker = NULL;
+    answer->answered = true;
+    if (asker)
+        control_reply_message(asker, &answer->base);
+    owned_free(answer);
+    owned_free(request);
+}
+
+static void finish(struct desk *desk, size_t place, Mha__JobsReply answer)
+{
+    struct control_request *asker = desk->waiting[place];
+
+    desk->waiting[place] = NULL;
+    answer.answered = true;
+    if (asker)
+        control_reply_message(asker, &answer.base);
+}
+
+void desk_replied(struct desk *desk, const struct reply *reply)
+{
+    if (reply->kind == REPLY_RESULT)
+        audit_file_add(&desk->audit, reply->result);
+    else
+        finish(desk, reply->ticket - DESK_FIRST_TICKET, *reply->answer);
+}
+
+void desk_session_lost(struct desk *desk, const char *why)
+{
+    Mha__JobsReply answer = MHA__JOBS_REPLY__INIT;
+    char text[256];
+
+    snprintf(text, sizeof text, "%s, and the command may have been carried out or not; see mhactl job list",
+             why);
+    answer.error = text;
+    for (size_t place = 0; place < CONTROL_SHARED_CLIENTS_MAX; place++)
+        finish(desk, place, answer);
+}
+
+void desk_note_leader(struct desk *desk, const char *leader)
+{
+    snprintf(desk->leader, sizeof desk->leader, "%s", leader);
+    if (!leader[0])
+        return;
+    desk->served_us = clock_now_us();
+    if (!desk->recovery_ms)
+        desk->recovery_ms = (desk->served_us - desk->cluster->started_us) / 1000 + 1;
+}
+
+enum error_code desk_open(struct event_base *base, struct jobs_cluster *cluster, struct member *member,
+                          struct event *work, struct desk **out, struct error *err)
+{
+    struct desk *desk = memory_or_exit(calloc(1, sizeof *desk));
+
+    desk->cluster = cluster;
+    desk->member = member;
+    desk->work = work;
+    desk->served_us = cluster->started_us;
+    audit_file_open(&desk->audit, cluster->settings->data_dir);
+    if (control_new_shared(base, cluster->settings->socket, on_request, desk, &desk->control, err) !=
+        ERR_OK) {
+        free(desk);
+        return err->code;
+    }
+    *out = desk;
+    return ERR_OK;
+}
+
+void desk_close(struct desk *desk)
+{
+    if (!desk)
+        return;
+    desk_session_lost(desk, "mha4rdb-jobs is being stopped");
+    control_free(desk->control);
+    free(desk);
+}

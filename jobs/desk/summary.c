@@ -1,0 +1,231 @@
+#include "jobs/desk/summary.h"
+
+#include <inttypes.h>
+#include <sys/param.h>
+
+#include "common/status/status.h"
+#include "jobs/queue/owned.h"
+#include "jobs/run/calendar.h"
+
+#define GRACE_US 5000000u /* so that a member's restart raises no alarm */
+#define BUCKETS_AT_ONCE 32768
+
+static Mha__JobsFault *add_fault(Mha__JobsSummary *summary, const char *name, const char *subject,
+                                 const char *remedy)
+{
+    Mha__JobsFault *fault = owned_new(&mha__jobs_fault__descriptor);
+
+    owned_set(&fault->name, name);
+    owned_set(&fault->subject, subject);
+    owned_set(&fault->remedy, remedy);
+    OWNED_ADD(summary, faults, fault);
+    return fault;
+}
+
+/* ---- members ---- */
+
+static bool has_member(const Mha__JobsSummary *summary, const char *name)
+{
+    for (size_t i = 0; i < summary->n_members; i++)
+        if (strcmp(summary->members[i]->name, name) == 0)
+            return true;
+    return false;
+}
+
+static void add_members(Mha__JobsSummary *summary, const struct summary_input *input)
+{
+    static const char remedy[] = "run on that host: mhactl job on";
+    const Mha__StatusReply *status = jobs_cluster_status(input->cluster);
+    const struct raft_group *group = input->cluster->group;
+    struct group_member member;
+
+    for (unsigned i = 0; i < group_member_count(group); i++) {
+        Mha__JobsMember *shown = owned_new(&mha__jobs_member__descriptor);
+
+        group_member_at(group, i, &member);
+        owned_set(&shown->name, member.name);
+        shown->voter = member.voter;
+        shown->connected = member.self || member.connected;
+        OWNED_ADD(summary, members, shown);
+        if (!shown->connected &&
+            input->time.now_us > MAX(member.heard_us, input->cluster->started_us) + GRACE_US)
+            owned_print(&add_fault(summary, "jobs-member", member.name, remedy)->problem,
+                        "mha4rdb-jobs on %s is not connected: %s", member.name, member.trouble);
+    }
+    for (size_t i = 0; status && i < status->n_nodes; i++)
+        if (!has_member(summary, status->nodes[i]->name))
+            owned_print(&add_fault(summary, "jobs-member", status->nodes[i]->name, remedy)->problem,
+                        "%s has not joined the job queue", status->nodes[i]->name);
+}
+
+/* ---- jobs ---- */
+
+static void search_oldest(const struct queue *queue, struct summary_search *search)
+{
+    uint64_t end = MIN(search->bucket + BUCKETS_AT_ONCE, queue->bucket_count);
+
+    for (; search->bucket < end; search->bucket++)
+        for (const struct job *job = queue->buckets[search->bucket]; job; job = job->next)
+            if (job->state == JOB_READY)
+                search->so_far_ms =
+                    MIN(search->so_far_ms ?: UINT64_MAX,
+                        job->info ? job->info->due_ms : job->created_ms + job->delay_s * 1000ull);
+    if (search->bucket >= queue->bucket_count)
+        *search = (struct summary_search){.found_ms = search->so_far_ms};
+}
+
+static uint64_t count(const struct queue *queue, enum job_state state)
+{
+    return queue->counts.by_state[state] + queue->tasks->counts.by_state[state];
+}
+
+static void add_figures(Mha__JobsSummary *summary, const struct summary_input *input)
+{
+    const struct jobs_settings *settings = input->cluster->settings;
+    const struct queue *queue = input->queue;
+
+    summary->waiting = count(queue, JOB_DELAYED);
+    summary->ready = count(queue, JOB_READY);
+    summary->running = count(queue, JOB_RESERVED);
+    summary->dead_letters = count(queue, JOB_BURIED);
+    summary->bytes = queue->body_bytes;
+    summary->jobs_max = queue->jobs_max ?: settings->jobs_max;
+    summary->bytes_max = queue->bytes_max ?: settings->bytes_max;
+    summary->counters = owned_copy(queue->board->counters);
+    summary->counters->enqueued = queue->last_job;
+    search_oldest(queue, input->search);
+    if (summary->ready && input->search->found_ms)
+        summary->oldest_ready_ms = summary->now_ms - MIN(input->search->found_ms, summary->now_ms);
+    if (queue->job_count * 10 >= summary->jobs_max * 9 || summary->bytes * 10 >= summary->bytes_max * 9)
+        owned_print(
+            &add_fault(summary, "jobs-full", "",
+                       "let the workers catch up, or raise max_jobs and max_mb in jobs.conf on all members")
+                 ->problem,
+            "the job queue is nearly full: %" PRIu64 " of %" PRIu64 " jobs, %" PRIu64 " of %" PRIu64 " MB",
+            queue->job_count, summary->jobs_max, summary->bytes >> 20, summary->bytes_max >> 20);
+}
+
+/* Those of a schedule are its own fault. */
+static void add_dead_letters(Mha__JobsSummary *summary, const struct queue *queue)
+{
+    const struct job *task, *last = NULL;
+    Mha__JobsFault *fault;
+    unsigned found = 0;
+
+    for (uint32_t i = 0; (task = queue_task_at(queue, JOB_BURIED, i)); i++)
+        if (!queue_schedule(queue, task->info->schedule)) {
+            found++;
+            last = last && last->key > task->key ? last : task;
+        }
+    if (!last)
+        return;
+    fault = add_fault(summary, "jobs-failed", "", "");
+    owned_print(&fault->problem, "job %" PRIu64 " (%s) has not succeeded: %.300s", last->id,
+                last->info->order->verb, last->info->outcome);
+    if (found > 1)
+        owned_print(&fault->problem, "%s; %u more have not either", fault->problem, found - 1);
+    owned_print(&fault->remedy,
+                "see mhactl job show %" PRIu64 "; then mhactl job retry %" PRIu64
+                ", or mhactl job cancel %" PRIu64,
+                last->id, last->id, last->id);
+}
+
+/* ---- schedules ---- */
+
+static bool has_state(const Mha__JobInfo *result, const char *state)
+{
+    return strcmp(result->state, state) == 0;
+}
+
+/* The last one that no later success in the same place has made good; NULL: none. */
+static const Mha__JobInfo *last_failure(const Mha__Schedule *schedule)
+{
+    for (size_t i = schedule->n_results; i-- > 0;) {
+        const Mha__JobInfo *result = schedule->results[i];
+        bool forgiven = result->number <= schedule->resumed_after || has_state(result, "done") ||
+                        has_state(result, "skipped") || has_state(result, "cancelled");
+
+        for (size_t later = i + 1; later < schedule->n_results; later++)
+            forgiven |= has_state(schedule->results[later], "done") &&
+                        (strcmp(schedule->order->on, "each") != 0 ||
+                         strcmp(schedule->results[later]->order->on, result->order->on) == 0);
+        if (!forgiven)
+            return result;
+    }
+    return NULL;
+}
+
+void summary_judge_schedule(const struct queue *queue, uint64_t wall_ms, Mha__Schedule *shown)
+{
+    const Mha__Schedule *schedule = queue_schedule(queue, shown->name);
+    const Mha__JobInfo *failure = last_failure(schedule);
+    char when[STATUS_TIME_BYTES];
+    struct error err;
+    uint64_t latest_ms;
+
+    status_wall_time((failure ? failure->instant_ms : schedule->next_ms) * 1000, when);
+    if (when[0])
+        strcpy(strrchr(when, ':'), "Z");
+    if (schedule->paused)
+        return;
+    if (calendar_next(schedule->cron, schedule->zone, wall_ms + QUEUE_MISSED_MS, &latest_ms, &err) != ERR_OK)
+        owned_set(&shown->trouble, err.text);
+    else if (failure && has_state(failure, "missed"))
+        owned_print(&shown->trouble, "its run of %s was missed: %.300s", when, failure->outcome);
+    else if (failure)
+        owned_print(&shown->trouble, "its run of %s has not succeeded%s%s: %.300s", when,
+                    failure->host[0] ? " on " : "", failure->host, failure->outcome);
+    else if (schedule->next_ms + QUEUE_MISSED_MS < wall_ms)
+        owned_print(&shown->trouble, "its run of %s is overdue", when);
+    else if (schedule->next_ms > latest_ms)
+        owned_print(&shown->trouble,
+                    "it will not run before %s, which is later than this host's clock suggests", when);
+}
+
+static void add_schedule(Mha__JobsSummary *summary, const struct queue *queue, const Mha__Schedule *schedule)
+{
+    Mha__JobOrder order = MHA__JOB_ORDER__INIT;
+    Mha__Schedule bare = *schedule, *shown;
+    Mha__JobsFault *fault;
+
+    order.verb = schedule->order->verb;
+    bare.order = &order;
+    bare.n_results = 0;
+    OWNED_ADD(summary, schedules, shown = owned_copy(&bare));
+    summary_judge_schedule(queue, summary->now_ms, shown);
+    if (!shown->trouble[0])
+        return;
+    fault = add_fault(summary, "schedule-failing", shown->name, "");
+    owned_print(&fault->problem, "schedule %s: %s", shown->name, shown->trouble);
+    owned_print(
+        &fault->remedy,
+        "see mhactl schedule show %s; its next success clears this, as does mhactl schedule resume %s",
+        shown->name, shown->name);
+}
+
+Mha__JobsSummary *summary_make(const struct summary_input *input)
+{
+    Mha__JobsSummary *summary = owned_new(&mha__jobs_summary__descriptor);
+
+    summary->serving = input->leader[0];
+    summary->recovery_ms = input->recovery_ms;
+    summary->now_ms = input->time.wall_us / 1000;
+    owned_set(&summary->leader, input->leader);
+    owned_set(&summary->listen, input->cluster->settings->beanstalk.listen);
+    if (input->stopped[0])
+        owned_print(
+            &add_fault(summary, "jobs-stopped", "",
+                       "bring the other members back, or run on each host that lacks it: mhactl job on")
+                 ->problem,
+            "no jobs run: %s", input->stopped);
+    add_members(summary, input);
+    add_figures(summary, input);
+    add_dead_letters(summary, input->queue);
+    for (size_t i = 0; i < input->queue->board->n_schedules; i++)
+        add_schedule(summary, input->queue, input->queue->board->schedules[i]);
+    if (input->audit_trouble[0])
+        owned_set(&add_fault(summary, "jobs-audit", "", "free some disk space, or correct the file's owner")
+                       ->problem,
+                  input->audit_trouble);
+    return summary;
+}
