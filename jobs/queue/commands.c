@@ -93,6 +93,7 @@ static void reserve(struct call *call)
 
 static void reserve_job(struct call *call)
 {
+    call->client->worker = true;
     job_reserve(call->queue, call->job, call->client);
 }
 

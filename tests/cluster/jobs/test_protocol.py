@@ -52,7 +52,7 @@ def random_request(dice, last_id):
         "kick %d" % dice.randint(0, 3), "pause-tube %s %d" % (tube, dice.choice((0, 0, 5000))),
         "peek-ready", "peek-delayed", "peek-buried", "stats", "list-tubes", "list-tube-used", "list-tubes-watched",
         dice.choice(["nonsense", "", "PUT 1", "delete x", "delete -1", "bury 1", "put 1 2 3", "put 4294967296 0 1 1", "use -a", "use a*", "watch " + "t" * 201,
-                     "peek-ready 1", "touch 18446744073709551616", "x" * 300, b"put 0 0 1 3\r\nabcde", put(b"x" * 70000)]),
+                     "peek-ready 1", "touch 18446744073709551616", "x" * 300, put(b"x" * 70000)]),
     ])
 
 
@@ -81,7 +81,8 @@ def test_the_same_replies_as_beanstalkd(make_queue, seed):
         seen.add(word)
         last_id += word == "INSERTED"
     assert seen >= {"INSERTED", "USING", "RESERVED", "TIMED_OUT", "DELETED", "RELEASED", "BURIED", "TOUCHED", "WATCHING", "NOT_IGNORED", "FOUND",
-                    "NOT_FOUND", "KICKED", "PAUSED", "OK", "BAD_FORMAT", "UNKNOWN_COMMAND", "EXPECTED_CRLF", "JOB_TOO_BIG"}
+                    "NOT_FOUND", "KICKED", "PAUSED", "OK", "BAD_FORMAT", "UNKNOWN_COMMAND", "JOB_TOO_BIG"}
+    assert [client.ask(b"put 0 0 1 3\r\nabcde") for client in pairs[0]] == ["EXPECTED_CRLF"] * 2  # last, as beanstalkd spends an id on it
     assert set(pairs[0][0].stats()) >= set(pairs[0][1].stats())
 
 
@@ -179,7 +180,7 @@ def test_tls_with_client_certificates(run, make_queue):
     ('allow = "::1"; listen = "11300";', "numeric address with a port"),
     ('client_ca = "/ca.pem";', 'both "certificate" and "key"'),
     ('allow = "::1"; certificate = "/missing"; key = "/missing";', "No such file"),
-    ('alow = "::1";', '"allow"'),
+    ('alow = "::1";', "not a known setting"),
 ])
 def test_mistakes_in_the_file(run, port, remedy):
     host = Queue.on_new_hosts(run, 1, port=port).hosts[0]
