@@ -6,12 +6,12 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "backup/base/moment.h"
 #include "backup/base/task.h"
 #include "backup/repository/chain.h"
 #include "backup/suspects.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
+#include "common/base/moment.h"
 
 struct search {
     const struct command *command;

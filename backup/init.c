@@ -10,13 +10,13 @@
 #include <unistd.h>
 
 #include "backup/adopt.h"
-#include "backup/base/moment.h"
 #include "backup/base/task.h"
 #include "backup/base/tool.h"
 #include "backup/host.h"
 #include "backup/kind.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
+#include "common/base/moment.h"
 #include "common/base/note.h"
 #include "common/base/program_path.h"
 #include "common/base/shell.h"

@@ -3,9 +3,9 @@
 
 #include <jansson.h>
 
-#include "backup/base/moment.h"
 #include "backup/repository/inventory.h"
 #include "backup/repository/names.h"
+#include "common/base/moment.h"
 
 static const char *const states[] = {[COPY_UNFINISHED] = "unfinished",
                                      [COPY_DAMAGED] = "damaged",

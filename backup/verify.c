@@ -8,13 +8,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "backup/base/moment.h"
 #include "backup/base/task.h"
 #include "backup/repository/inventory.h"
 #include "backup/repository/names.h"
 #include "backup/restore/target.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
+#include "common/base/moment.h"
 
 #define WORK_FOLDER "mha4rdb-verify"
 

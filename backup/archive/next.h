@@ -5,8 +5,8 @@
 #ifndef MHA_BACKUP_ARCHIVE_NEXT_H
 #define MHA_BACKUP_ARCHIVE_NEXT_H
 
-#include "backup/base/moment.h"
 #include "backup/repository/repository.h"
+#include "common/base/moment.h"
 #include "common/status/view.h"
 
 #define SECONDS(count) ((uint64_t)(count)*SECOND_US)

@@ -2,8 +2,8 @@
 #ifndef MHA_BACKUP_REPOSITORY_NAMES_H
 #define MHA_BACKUP_REPOSITORY_NAMES_H
 
-#include "backup/base/moment.h"
 #include "backup/repository/repository.h"
+#include "common/base/moment.h"
 
 #define COMPARE(a, b) (((a) > (b)) - ((a) < (b)))
 #define MANIFEST_FILE "manifest.json"

@@ -12,11 +12,11 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "backup/base/moment.h"
 #include "backup/base/task.h"
 #include "backup/restore/feed.h"
 #include "backup/restore/target.h"
 #include "common/base/io.h"
+#include "common/base/moment.h"
 
 #define MOUNT_LEFTOVER "lost+found"
 

@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "backup/base/moment.h"
 #include "backup/base/task.h"
 #include "backup/restore/over.h"
 #include "common/base/io.h"
+#include "common/base/moment.h"
 
 struct loss {
     const struct position *kept; /* NULL: nothing of this line */

@@ -9,11 +9,11 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "backup/base/moment.h"
 #include "backup/base/task.h"
 #include "backup/restore/over.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
+#include "common/base/moment.h"
 #include "common/net/control_client.h"
 #include "common/status/status.h"
 #include "db/restore_note.h"

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "backup/base/moment.h"
 #include "backup/repository/chain.h"
 #include "backup/restore/target.h"
+#include "common/base/moment.h"
 
 /* Every suggestion is planned first, so it is known to be within reach. */
 struct nearest {

@@ -3,9 +3,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "backup/base/moment.h"
 #include "backup/repository/inventory.h"
 #include "common/base/io.h"
+#include "common/base/moment.h"
 
 /* A transaction is settled within this time of its stamp, if it was acknowledged promptly. */
 #define SETTLES_WITHIN_US 5000000u

@@ -1,4 +1,4 @@
-#include "backup/base/moment.h"
+#include "common/base/moment.h"
 
 #include <ctype.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* moment.h - times as people type and read them, in microseconds since 1970. Pure. */
-#ifndef MHA_BACKUP_BASE_MOMENT_H
-#define MHA_BACKUP_BASE_MOMENT_H
+#ifndef MHA_BASE_MOMENT_H
+#define MHA_BASE_MOMENT_H
 
 #include <stdbool.h>
 #include <stdint.h>

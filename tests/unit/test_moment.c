@@ -2,7 +2,7 @@
 #include <CUnit/Basic.h>
 #include <stdlib.h>
 
-#include "backup/base/moment.h"
+#include "common/base/moment.h"
 
 #define QUARTER_PAST_US 1798290900000000ull /* 2026-12-26T13:15:00Z */
 
