@@ -1,6 +1,7 @@
 /* Times as people type them. */
 #include <CUnit/Basic.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/base/moment.h"
 
@@ -63,6 +64,51 @@ static void test_spans(void)
               !moment_parse_span("2 months", &us));
 }
 
+/* As UTC, or the complaint. */
+static bool future_is(const char *now, const char *text, const char *expected)
+{
+    struct error err;
+    uint64_t us;
+
+    return strstr(moment_parse_future(text, parsed(now), &us, &err) == ERR_OK ? moment_format(us).text
+                                                                              : err.text,
+                  expected);
+}
+
+static void test_times_to_come(void)
+{
+    static const char *const cases[][2] = {
+        {"+10m", "2026-12-26T13:25:00Z"},
+        {"now", "2026-12-26T13:15:00Z"},
+        {"2:00", "2026-12-27T01:00:00Z"},
+        {"14:15", "2026-12-27T13:15:00Z"},
+        {"14:15:01", "2026-12-26T13:15:01Z"},
+        {"14:00 UTC", "2026-12-26T14:00:00Z"},
+        {"01:00+12:00", "2026-12-27T13:00:00Z"},
+        {"2027-01-03 02:00", "2027-01-03T01:00:00Z"},
+        {"2027-07-03T02:00", "2027-07-03T00:00:00Z"},
+        {"2027-03-28 03:00", "2027-03-28T01:00:00Z"},
+        {"2027-10-31T02:30+01:00", "2027-10-31T01:30:00Z"},
+        {"2027-03-28 02:30", "does not exist"},
+        {"2027-10-31 02:30", "comes twice"},
+        {"2026-12-26 14:14", "in the past"},
+        {"27-01-03 02:00", "in the past"},
+        {"2027-02-30 02:00", "not a time"},
+        {"2027-01-03", "not a time"},
+        {"2:00 pm", "not a time"},
+        {"24:00", "not a time"},
+        {"+10", "not a time"},
+        {"", "not a time"},
+    };
+
+    setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
+    for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++)
+        CU_assertImplementation(future_is("2026-12-26T13:15Z", cases[i][0], cases[i][1]), __LINE__,
+                                cases[i][0], __FILE__, "", CU_FALSE);
+    CU_ASSERT(future_is("2027-03-27T12:00Z", "04:00", "2027-03-28T02:00:00Z"));
+    CU_ASSERT(future_is("2027-03-28T12:00Z", "02:30", "2027-03-29T00:30:00Z"));
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -70,7 +116,8 @@ int main(void)
 
     if (CU_initialize_registry() != CUE_SUCCESS || !(suite = CU_add_suite("moment", NULL, NULL)) ||
         !CU_ADD_TEST(suite, test_forms_of_one_moment) || !CU_ADD_TEST(suite, test_nothing_is_guessed) ||
-        !CU_ADD_TEST(suite, test_spans) || !CU_ADD_TEST(suite, test_the_local_offset_is_suggested))
+        !CU_ADD_TEST(suite, test_spans) || !CU_ADD_TEST(suite, test_times_to_come) ||
+        !CU_ADD_TEST(suite, test_the_local_offset_is_suggested))
         return 2;
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
