@@ -45,6 +45,18 @@ const struct ctl_verb ctl_verbs[] = {
      "--to TARGET [--line NUMBER] [--into DIR] [--over] [--yes] [--from REPOSITORY] [--key FILE] "
      "[--cluster NAME] [--rclone-config FILE]",
      "restore a backup into a directory, or over the cluster", ctl_restore},
+    {"job",
+     "run script|switchover|restart|backup|verify|prune [--on primary|replica|each|NODE] [--at TIME] "
+     "[--key KEY] [--tries N] [--priority N] [--time-limit SPAN] [--input FILE] [--to NODE] "
+     "[--primary-first] [--wait] [ARGUMENT...] | enqueue --file FILE [--tube NAME] | "
+     "list [--state STATE] [--tube NAME] [--after ID] | show ID | watch ID | cancel ID | retry ID",
+     "run, list and follow jobs", ctl_job},
+    {"schedule",
+     "set NAME CRON [--zone ZONE] [--missed once|skip] [--overlap skip|queue] JOB... | list | show NAME | "
+     "pause NAME | resume NAME | remove NAME",
+     "run a job regularly; JOB is what follows job run", ctl_schedule},
+    {"restart", "[--at TIME] [--primary-first] [--no-wait]", "restart the database servers one by one",
+     ctl_restart},
     {"history", "", "list the changes of primary and how long they took", ctl_history},
     {"member", "list [--cluster NAME] | add NODE | remove NODE [--drain] | replace NODE [--drain] | save",
      "list or change the members", ctl_member},
@@ -133,7 +145,13 @@ static const struct ctl_option *find_option(const struct ctl_option *options, co
 
 bool ctl_read_options(struct ctl *ctl, int argc, char **argv, const struct ctl_option *options)
 {
+    return ctl_read_words(ctl, argc, argv, options, NULL);
+}
+
+bool ctl_read_words(struct ctl *ctl, int argc, char **argv, const struct ctl_option *options, int *count)
+{
     const char *output = NULL;
+    bool only_words = false;
     const struct ctl_option common[] = {
         {.name = "socket", .letter = 's', .value = &ctl->socket},
         {.name = "output", .letter = 'o', .value = &output},
@@ -147,6 +165,14 @@ bool ctl_read_options(struct ctl *ctl, int argc, char **argv, const struct ctl_o
     for (int i = 1; i < argc; i++) {
         const char *value;
         const struct ctl_option *option = find_option(options, argv[i], &value);
+        if (count && (only_words || argv[i][0] != '-')) {
+            argv[++*count] = argv[i];
+            continue;
+        }
+        if (count && strcmp(argv[i], "--") == 0) {
+            only_words = true;
+            continue;
+        }
         if (!option)
             option = find_option(common, argv[i], &value);
         if (!option) {

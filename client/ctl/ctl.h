@@ -73,6 +73,9 @@ enum ctl_exit ctl_invite(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_backup(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_restore(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_job(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_schedule(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_restart(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_history(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_priority(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_maintenance(struct ctl *ctl, int argc, char **argv);
@@ -105,6 +108,9 @@ struct ctl_option {
     bool *flag;
 };
 bool ctl_read_options(struct ctl *ctl, int argc, char **argv, const struct ctl_option *options);
+/* The same, among other words. Those, and all after "--", are moved to argv[1...]; *count, 0 at first, says
+ * how many. */
+bool ctl_read_words(struct ctl *ctl, int argc, char **argv, const struct ctl_option *options, int *count);
 /* false: `text` is not a whole number from 1 to `most`. */
 bool ctl_parse_number(const char *text, uint32_t most, uint32_t *out);
 bool ctl_read_ms(struct ctl *ctl, const char *option, const char *text, uint32_t *ms);

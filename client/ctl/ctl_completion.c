@@ -46,10 +46,15 @@ static void print_cases(FILE *out, const char *files)
         out,
         "case $before in\n"
         "--to|--candidate|--node|--donor|--primary|--replace|reinit|maintenance|priority|remove|replace)\n"
-        "\tfound=$(" NODES ") ;;\n"
+        "\t[[ $verb = schedule && $before = remove ]] || found=$(" NODES ") ;;\n"
         "--output|-o) if [[ $verb = key ]]; then %s; return; fi; found='table json' ;;\n"
         "--role) found='observer operator admin' ;;\n"
-        "--key|--socket|-s|--from) %s; return ;;\n"
+        "--on) found=\"primary replica each $(" NODES ")\" ;;\n"
+        "--state) found='waiting ready running failed unclear closed' ;;\n"
+        "--missed) found='once skip' ;;\n"
+        "--overlap) found='skip queue' ;;\n"
+        "--at|--tries|--priority|--time-limit|--tube|--after|--zone|--allow|--port) ;;\n"
+        "--key|--socket|-s|--from|--file|--input) %s; return ;;\n"
         "--timeout|--reason|--endpoints|--name|--cluster|--code|--length|--wait|--rate|--vip|--address) ;;\n"
         "*)\n"
         "\tcase $verb in\n"
@@ -131,6 +136,7 @@ static void print_fish(FILE *out)
                  "complete -c mhactl -n '__fish_prev_arg_in --to --candidate --node --donor --primary reinit "
                  "maintenance priority remove replace --replace' -a '(__mhactl_nodes)'\n"
                  "complete -c mhactl -n '__fish_prev_arg_in --role' -a 'observer operator admin'\n"
+                 "complete -c mhactl -n '__fish_prev_arg_in --file --input' -F\n"
                  "complete -c mhactl -s o -l output -x -a 'table json'\n");
 }
 

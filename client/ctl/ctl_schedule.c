@@ -1,0 +1,224 @@
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/ctl/jobs.h"
+
+/* $TZ and the link may each be a path. Where /etc/localtime is a copy, Debian has the name beside it. */
+static const char *host_zone(char buffer[PATH_MAX])
+{
+    const char *name = getenv("TZ"), *below;
+    FILE *file;
+
+    name = !name ? "/etc/localtime" : name + (name[0] == ':');
+    memset(buffer, 0, PATH_MAX);
+    if (name[0] == '/' && !strstr(name, "zoneinfo/")) {
+        if (readlink(name, buffer, PATH_MAX - 1) < 0 && (file = fopen("/etc/timezone", "re"))) {
+            if (fgets(buffer, PATH_MAX, file))
+                buffer[strcspn(buffer, " \r\n")] = '\0';
+            fclose(file);
+        }
+        name = buffer;
+    }
+    below = strstr(name, "zoneinfo/");
+    return below ? below + strlen("zoneinfo/") : name[0] ? name : "UTC";
+}
+
+/* From here on, times are printed in the schedule's zone. */
+static void enter_zone(const Mha__Schedule *schedule)
+{
+    setenv("TZ", schedule->zone, 1);
+}
+
+static void print_next(const struct ctl *ctl, const Mha__Schedule *schedule)
+{
+    enter_zone(schedule);
+    if (schedule->paused)
+        job_print_field(ctl, "Next run", "none: it is paused");
+    else
+        job_print_field(ctl, "Next run", "%s (%s)", job_time(schedule->next_ms).text, schedule->zone);
+}
+
+static void print_schedule(const struct ctl *ctl, const Mha__Schedule *schedule)
+{
+    job_print_field(ctl, "Name", "%s", schedule->name);
+    job_print_field(ctl, "When", "%s", schedule->cron);
+    print_next(ctl, schedule);
+    job_print_field(ctl, "Last success", "%s", job_time(schedule->last_success_ms).text);
+    job_print_field(ctl, "Trouble", "%s", schedule->trouble);
+    job_print_order(ctl, schedule->order);
+    job_print_field(ctl, "Missed", "%s", schedule->missed);
+    job_print_field(ctl, "Overlap", "%s", schedule->overlap);
+    job_print_field(ctl, "By", "%s", schedule->by);
+    if (schedule->order)
+        job_print_block(ctl, "\nInput:\n", (const char *)schedule->order->payload.data,
+                        schedule->order->payload.len);
+    if (schedule->n_results > 0) {
+        fputc('\n', ctl->out);
+        job_print_list(ctl, schedule->results, schedule->n_results);
+    }
+}
+
+/* For the requests whose reply has one schedule. */
+static enum ctl_exit ask_for_one(struct ctl *ctl, const Mha__JobsRequest *request)
+{
+    Mha__ControlReply *reply;
+    enum ctl_exit result = job_ask(ctl, request, &reply);
+
+    if (result != CTL_OK)
+        return result;
+    if (reply->jobs->n_schedules != 1) {
+        result = ctl_fail(ctl, CTL_REFUSED, "mhactl: the response has no such schedule\n");
+    } else if (ctl->json) {
+        result = ctl_print_json(ctl, job_schedule_to_json(reply->jobs->schedules[0]));
+    } else if (jobs_request_only_reads(request)) {
+        print_schedule(ctl, reply->jobs->schedules[0]);
+    } else {
+        job_print_line(ctl->out, "", reply->jobs->message);
+        print_next(ctl, reply->jobs->schedules[0]);
+    }
+    control_client_reply_free(reply);
+    return result;
+}
+
+static bool is_one_cron(const char *word)
+{
+    return word[0] == '@' || strpbrk(word, " \t");
+}
+
+static enum ctl_exit set(struct ctl *ctl, int argc, char **argv)
+{
+    const char *zone = NULL, *missed = "", *overlap = "";
+    const struct ctl_option options[] = {{.name = "zone", .value = &zone},
+                                         {.name = "missed", .value = &missed},
+                                         {.name = "overlap", .value = &overlap},
+                                         {0}};
+    Mha__JobsRequest request = MHA__JOBS_REQUEST__INIT;
+    Mha__Schedule schedule = MHA__SCHEDULE__INIT;
+    struct job_order typed = {0};
+    enum ctl_exit result = CTL_USAGE;
+    char buffer[PATH_MAX];
+    int count;
+
+    if (!job_order_read(ctl, argc, argv, options, &typed, &count))
+        return CTL_USAGE;
+    if (count < 2 || is_one_cron(argv[1]) || !is_one_cron(argv[2]))
+        return ctl_fail(ctl, CTL_USAGE,
+                        "mhactl schedule set: %s, as in: mhactl schedule set nightly \"30 2 * * *\" backup\n",
+                        count >= 7 && !is_one_cron(argv[1]) ? "put the five cron fields in quotes"
+                                                            : "give a name, the time and the job");
+    schedule.name = argv[1];
+    schedule.cron = argv[2];
+    schedule.zone = (char *)(zone ? zone : host_zone(buffer));
+    schedule.missed = (char *)missed;
+    schedule.overlap = (char *)overlap;
+    schedule.order = &typed.order;
+    request.action = MHA__JOBS_ACTION__JOBS_SET;
+    request.schedule = &schedule;
+    if (job_order_make(ctl, argv[0], argv + 3, count - 2, &typed))
+        result = ask_for_one(ctl, &request);
+    text_free(&typed.input);
+    return result;
+}
+
+static void print_list(const struct ctl *ctl, const Mha__JobsReply *reply)
+{
+    static const char *const headings[] = {"NAME",         "WHEN", "ZONE",   "NEXT RUN",
+                                           "LAST SUCCESS", "JOB",  "TROUBLE"};
+    static struct table table;
+
+    table_start(&table, 7, headings);
+    for (size_t i = 0; i < reply->n_schedules; i++) {
+        const Mha__Schedule *schedule = reply->schedules[i];
+
+        enter_zone(schedule);
+        job_add_row(ctl, &table);
+        job_set_cell(&table, 0, JOBS_NAME_BYTES_MAX, schedule->name);
+        job_set_cell(&table, 1, 40, schedule->cron);
+        job_set_cell(&table, 2, 40, schedule->zone);
+        table_set(&table, 3, schedule->paused ? CTL_YELLOW : CTL_PLAIN, "%s",
+                  schedule->paused ? "paused" : job_time(schedule->next_ms).text);
+        table_set(&table, 4, CTL_PLAIN, "%s", job_time(schedule->last_success_ms).text);
+        job_set_cell(&table, 5, 40, job_title(schedule->order).text);
+        job_set_cell(&table, 6, 100, schedule->trouble);
+    }
+    table_print(&table, ctl);
+}
+
+static enum ctl_exit list(struct ctl *ctl, int argc, char **argv)
+{
+    Mha__JobsRequest request = MHA__JOBS_REQUEST__INIT;
+    Mha__ControlReply *reply;
+    enum ctl_exit result;
+
+    if (!ctl_read_options(ctl, argc, argv, NULL))
+        return CTL_USAGE;
+    request.action = MHA__JOBS_ACTION__JOBS_SCHEDULES;
+    result = job_ask(ctl, &request, &reply);
+    if (result != CTL_OK)
+        return result;
+    if (ctl->json) {
+        json_t *json = json_array();
+
+        for (size_t i = 0; i < reply->jobs->n_schedules; i++)
+            json_array_append_new(json, job_schedule_to_json(reply->jobs->schedules[i]));
+        result = ctl_print_json(ctl, json);
+    } else if (reply->jobs->n_schedules == 0) {
+        fprintf(ctl->out, "No schedules.\n");
+    } else {
+        print_list(ctl, reply->jobs);
+    }
+    control_client_reply_free(reply);
+    return result;
+}
+
+static enum ctl_exit by_name(struct ctl *ctl, int argc, char **argv, Mha__JobsAction action)
+{
+    Mha__JobsRequest request = MHA__JOBS_REQUEST__INIT;
+    int count = 0;
+
+    if (!ctl_read_words(ctl, argc, argv, NULL, &count))
+        return CTL_USAGE;
+    if (count != 1 || !argv[1][0])
+        return ctl_fail(ctl, CTL_USAGE, "mhactl %s: give one name; `mhactl schedule list` shows them\n",
+                        argv[0]);
+    request.action = action;
+    request.name = argv[1];
+    if (action == MHA__JOBS_ACTION__JOBS_PAUSE || action == MHA__JOBS_ACTION__JOBS_REMOVE)
+        return job_command(ctl, &request);
+    return ask_for_one(ctl, &request);
+}
+
+static enum ctl_exit show(struct ctl *ctl, int argc, char **argv)
+{
+    return by_name(ctl, argc, argv, MHA__JOBS_ACTION__JOBS_SCHEDULES);
+}
+
+static enum ctl_exit pause_one(struct ctl *ctl, int argc, char **argv)
+{
+    return by_name(ctl, argc, argv, MHA__JOBS_ACTION__JOBS_PAUSE);
+}
+
+static enum ctl_exit resume_one(struct ctl *ctl, int argc, char **argv)
+{
+    return by_name(ctl, argc, argv, MHA__JOBS_ACTION__JOBS_RESUME);
+}
+
+static enum ctl_exit remove_one(struct ctl *ctl, int argc, char **argv)
+{
+    return by_name(ctl, argc, argv, MHA__JOBS_ACTION__JOBS_REMOVE);
+}
+
+enum ctl_exit ctl_schedule(struct ctl *ctl, int argc, char **argv)
+{
+    static const struct job_command commands[] = {{"schedule set", set},
+                                                  {"schedule list", list},
+                                                  {"schedule show", show},
+                                                  {"schedule pause", pause_one},
+                                                  {"schedule resume", resume_one},
+                                                  {"schedule remove", remove_one},
+                                                  {0}};
+
+    return job_dispatch(ctl, commands, argc, argv);
+}

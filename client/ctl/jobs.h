@@ -1,0 +1,95 @@
+/* jobs.h - what `mhactl job`, `schedule` and `restart` share. mha4rdb-jobs checks all orders and fills in
+ * their defaults (proto/jobs_control.proto). */
+#ifndef MHA_CLIENT_CTL_JOBS_H
+#define MHA_CLIENT_CTL_JOBS_H
+
+#include "client/ctl/ctl.h"
+#include "client/ctl/table.h"
+#include "common/base/text.h"
+#include "common/status/jobs.h"
+
+/* ---- asking (job_ask.c) ---- */
+
+struct job_command {
+    const char *name; /* "job run", which becomes its argv[0]; NULL: the end of the list */
+    enum ctl_exit (*run)(struct ctl *ctl, int argc, char **argv);
+};
+enum ctl_exit job_dispatch(struct ctl *ctl, const struct job_command *commands, int argc, char **argv);
+
+/* As ctl_ask_whole. With CTL_OK (*reply)->jobs is set. */
+enum ctl_exit job_ask_whole(struct ctl *ctl, const Mha__JobsRequest *request, Mha__ControlReply **reply);
+/* As ctl_ask; it also prints the reply's warning. */
+enum ctl_exit job_ask(struct ctl *ctl, const Mha__JobsRequest *request, Mha__ControlReply **reply);
+enum ctl_exit job_ask_add(struct ctl *ctl, Mha__JobOrder *order, Mha__ControlReply **reply);
+/* Asks, and prints the reply's message. */
+enum ctl_exit job_command(struct ctl *ctl, const Mha__JobsRequest *request);
+
+/* ---- orders from arguments (ctl_job_order.c); false: a mistake, explained on ctl->err ---- */
+
+struct job_order {
+    Mha__JobOrder order; /* points into argv and `input` */
+    const char *at, *key, *on, *tries, *priority, *time_limit, *file, *to;
+    bool primary_first;
+    struct text input; /* the caller frees it */
+};
+/* As ctl_read_words, with the options of an order and at most four `own` ones. */
+bool job_order_read(struct ctl *ctl, int argc, char **argv, const struct ctl_option *own,
+                    struct job_order *out, int *count);
+/* `words` are the verb and its arguments; they are changed. */
+bool job_order_make(struct ctl *ctl, const char *command, char **words, int count, struct job_order *out);
+bool job_parse_number(const char *text, uint64_t most, uint64_t *out); /* from 0; explains nothing */
+bool job_read_time(const struct ctl *ctl, const char *command, const char *text, uint64_t *at_ms);
+/* "-" is ctl->in. */
+bool job_read_file(const struct ctl *ctl, const char *path, size_t most, struct text *out);
+
+/* ---- waiting (job_watch.c) ---- */
+
+/* Follows the jobs of `reply` until none can go on by itself, and prints their changes and ends. CTL_OK: all
+ * are done. As JSON it prints the reply with their last states, or if `bare` that of its one job. */
+enum ctl_exit job_watch(struct ctl *ctl, const Mha__JobsReply *reply, bool bare);
+bool job_is_dead_letter(const Mha__JobInfo *job);
+void job_print_choices(FILE *out, const Mha__JobInfo *job); /* what can be done with a dead letter */
+
+/* ---- users' text (job_text.c) ---- */
+
+enum job_text_use { JOB_TEXT_LINE, JOB_TEXT_LINES, JOB_TEXT_JSON };
+/* Appends valid UTF-8: what is not becomes U+FFFD, and so do control characters, unless it is for JSON.
+ * false: something was replaced. */
+bool job_text_add(struct text *out, const char *bytes, size_t size, enum job_text_use use);
+void job_text_print(FILE *out, const char *bytes, size_t size, enum job_text_use use);
+/* `before`, `text` as one line, and a newline. */
+void job_print_line(FILE *out, const char *before, const char *text);
+/* As table_set, for at most `most` characters of a user's text. */
+void job_set_cell(struct table *table, unsigned column, unsigned most, const char *text);
+
+/* ---- tables and details (job_print.c) ---- */
+
+struct job_time {
+    char text[40];
+};
+struct job_time job_time(uint64_t ms); /* "2027-01-03 02:00:00 +01:00", in this process's zone; "-" for 0 */
+struct job_title {
+    char text[JOBS_ARGS_BYTES_MAX + 256];
+};
+struct job_title job_title(const Mha__JobOrder *order); /* "script vacuum --all", "tube mail" */
+/* As table_add_row, but a full table is printed and begun again. */
+void job_add_row(const struct ctl *ctl, struct table *table);
+/* A line of details; nothing if the value is empty. */
+void job_print_field(const struct ctl *ctl, const char *name, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+void job_print_order(const struct ctl *ctl, const Mha__JobOrder *order);
+void job_print_block(const struct ctl *ctl, const char *heading, const char *bytes, size_t size);
+void job_print(const struct ctl *ctl, const Mha__JobInfo *job);
+void job_print_list(const struct ctl *ctl, Mha__JobInfo *const *jobs, size_t count);
+void job_print_added(const struct ctl *ctl, const Mha__JobsReply *reply);
+
+/* ---- JSON (job_json.c); new references ---- */
+
+json_t *job_to_json(const Mha__JobInfo *job);
+json_t *job_list_to_json(Mha__JobInfo *const *jobs, size_t count);
+json_t *job_added_to_json(const Mha__JobsReply *reply);
+json_t *job_schedule_to_json(const Mha__Schedule *schedule);
+
+enum ctl_exit ctl_job_enqueue(struct ctl *ctl, int argc, char **argv);
+
+#endif
