@@ -19,6 +19,7 @@ PLANTED = {
     "dbworker": ("agent/dbworker.c", "    waiting->id = 0;\n", ""),
     "frames": ("common/net/frames.c", "length == 0 || length > frame_max", "length > frame_max"),
     "gate": ("common/status/view.c", "if (view->now_us >= view->status->primary_until_us)", "if (0)"),
+    "job_file": ("client/ctl/json_scan.c", "if (!skip_one_of(&at, end, \"0\") && !skip_digits(&at, end))", "if (!skip_digits(&at, end))"),
     "jobs": ("jobs/queue/snapshot.c", "if (!tube || record.narrow[STATE]", "if (record.narrow[STATE]"),
     "join": ("agent/join/admission.c", "if (admission->host[0] && strcmp(admission->host, host) != 0)", "if (0)"),
     "membership": ("common/group/membership.c", "if (group_membership_by_id(membership, member->id))", "if (0)"),
