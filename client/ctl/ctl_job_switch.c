@@ -1,0 +1,130 @@
+#include "client/ctl/ctl_job_switch.h"
+
+#include <limits.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/setup/jobs_host.h"
+#include "common/base/text.h"
+
+struct request {
+    const char *word; /* "on" or "off" */
+    const char *cluster, *allow, *port;
+    bool delete_data;
+};
+
+/* "a, b" becomes ["a", "b"]. mha4rdb-jobs judges each network; here it only must not break the file. */
+static bool list_networks(const char *networks, struct text *list)
+{
+    for (const char *at = networks;; at++) {
+        size_t size;
+
+        at += strspn(at, " ");
+        if ((size = strspn(at, "0123456789abcdefABCDEF.:/")) == 0)
+            return false;
+        text_add(list, "%s\"%.*s\"", list->size ? ", " : "[", (int)size, at);
+        at += size + strspn(at + size, " ");
+        if (*at != ',') {
+            text_add(list, "]");
+            return !*at && !list->failed;
+        }
+    }
+}
+
+static void say_what_is_next(const struct jobs_host *host, const struct request *request, struct text *said)
+{
+    char value[4096];
+
+    text_add(said, "Jobs of \"%s\" are on here; their settings are in %s.", host->cluster, host->file);
+    if (host->arbiter && request->allow)
+        text_add(said, "\nAn arbiter serves no applications, so --allow has no effect here.");
+    if (!host->arbiter && jobs_host_get(host, "beanstalk.allow", value, sizeof value))
+        text_add(said, "\nApplications may connect from %s.", value);
+    if (!host->others[0])
+        return;
+    text_add(said, "\nThe queue forms once all members have jobs on. If you have not yet, run this on %s:\n",
+             host->others);
+    text_add(said, "    mhactl job on --cluster %s", host->cluster);
+    if (jobs_host_get(host, "port", value, sizeof value))
+        text_add(said, " --port %s", value);
+    if (request->allow)
+        text_add(said, strchr(request->allow, ' ') ? " --allow '%s'" : " --allow %s", request->allow);
+}
+
+static enum error_code switch_on(const struct request *request, struct text *said, struct error *err)
+{
+    struct text allow = {0};
+    struct jobs_host host;
+    uint32_t port = 0;
+    enum error_code code;
+
+    if (request->port && !ctl_parse_number(request->port, 65535, &port))
+        code = error_set(err, ERR_INVALID, "--port takes a number from 1 to 65535");
+    else if (request->allow && !list_networks(request->allow, &allow))
+        code = error_set(err, ERR_INVALID,
+                         "--allow takes networks, separated by commas: 192.0.2.0/24,198.51.100.7");
+    else if ((code = jobs_host_find(request->cluster, &host, err)) == ERR_OK &&
+             (code = jobs_host_switch_on(&host, host.arbiter ? NULL : allow.data, port, err)) == ERR_OK)
+        say_what_is_next(&host, request, said);
+    text_free(&allow);
+    return code;
+}
+
+static enum error_code switch_off(const struct request *request, struct text *said, struct error *err)
+{
+    struct jobs_host host;
+    char data_dir[PATH_MAX];
+
+    if (jobs_host_find(request->cluster, &host, err) ||
+        jobs_host_switch_off(&host, request->delete_data, err))
+        return err->code;
+    jobs_host_data_dir(&host, data_dir, sizeof data_dir);
+    text_add(said, "Jobs of \"%s\" are off here.", host.cluster);
+    if (access(host.aside, F_OK) != 0)
+        return ERR_OK;
+    text_add(said, request->delete_data ? " Their data in %s is deleted." : " Their data stays in %s.",
+             data_dir);
+    if (host.others[0])
+        text_add(said,
+                 "\nTo switch them off everywhere, also run this on %s:\n    mhactl job off --cluster %s%s",
+                 host.others, host.cluster, request->delete_data ? " --delete" : "");
+    return ERR_OK;
+}
+
+enum ctl_exit ctl_job_switch(struct ctl *ctl, int argc, char **argv)
+{
+    struct request request = {.word = argv[0]};
+    const struct ctl_option on_options[] = {{.name = "cluster", .value = &request.cluster},
+                                            {.name = "allow", .value = &request.allow},
+                                            {.name = "port", .value = &request.port},
+                                            {0}};
+    const struct ctl_option off_options[] = {{.name = "cluster", .value = &request.cluster},
+                                             {.name = "delete", .flag = &request.delete_data},
+                                             {0}};
+    bool on = strcmp(request.word, "on") == 0;
+    enum ctl_exit result = CTL_OK;
+    struct text said = {0};
+    struct error err;
+
+    argv[0] = (char *)(on ? "job on" : "job off");
+    if (!ctl_read_options(ctl, argc, argv, on ? on_options : off_options))
+        return CTL_USAGE;
+    if (ctl->endpoints || strcmp(ctl->socket, CONTROL_SOCKET) != 0)
+        return ctl_fail(ctl, CTL_USAGE,
+                        "mhactl job %s: this acts on the local host's files and services; run it on each "
+                        "member, without --socket, --endpoints or MHACTL_ENDPOINTS\n",
+                        request.word);
+    if (geteuid() != 0)
+        return ctl_fail(ctl, CTL_REFUSED,
+                        "mhactl job %s: this changes the host's files and services: run this as root\n",
+                        request.word);
+    if ((on ? switch_on : switch_off)(&request, &said, &err) != ERR_OK)
+        result = ctl_fail(ctl, err.code == ERR_INVALID ? CTL_USAGE : CTL_REFUSED, "mhactl job %s: %s\n",
+                          request.word, err.text);
+    else if (ctl->json)
+        result = ctl_print_json(ctl, json_pack("{s:o}", "message", text_to_json(said.data ?: "")));
+    else
+        fprintf(ctl->out, "%s\n", said.data ?: "");
+    text_free(&said);
+    return result;
+}

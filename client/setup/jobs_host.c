@@ -1,0 +1,298 @@
+#include "client/setup/jobs_host.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "client/setup/arbiter.h"
+#include "client/setup/files.h"
+#include "client/setup/run.h"
+#include "client/setup/units.h"
+#include "common/base/io.h"
+#include "common/group/membership.h"
+#include "common/status/jobs.h"
+
+#define COMMAND_MS (6 * 60 * 1000) /* more than the unit may take to stop and start */
+#define AS_MHA4RDB "env", "--chdir=/", "runuser", "-u", "mha4rdb", "--"
+
+static bool exists(const char *path)
+{
+    return access(path, F_OK) == 0;
+}
+
+/* ---- which cluster ---- */
+
+static void name_parts(struct jobs_host *host, const char *cluster, bool arbiter)
+{
+    *host = (struct jobs_host){
+        .arbiter = arbiter, .file = FILES_CONFIGURATION "/" JOBS_FILE_NAME, .unit = "mha4rdb-jobs.service"};
+    snprintf(host->cluster, sizeof host->cluster, "%s", cluster);
+    if (arbiter) {
+        snprintf(host->file, sizeof host->file, FILES_CONFIGURATION "/jobs-%s.conf", cluster);
+        snprintf(host->unit, sizeof host->unit, "mha4rdb-jobs@%s.service", cluster);
+    }
+    text_append(host->aside, sizeof host->aside, "%s.off", host->file);
+}
+
+/* `settings` is agent.conf, or an entry of arbiter.conf. Returns whether it is the wanted cluster. */
+static bool take_cluster(const char *settings, bool arbiter, const char *wanted, struct jobs_host *host)
+{
+    char cluster[SETUP_NAME_BYTES], self[SETUP_NAME_BYTES] = "", name[SETUP_NAME_BYTES];
+    struct conf_element node = {0};
+
+    if (!conf_get(settings, "cluster", cluster, sizeof cluster) || !group_name_valid(cluster) ||
+        (wanted && strcmp(cluster, wanted) != 0))
+        return false;
+    name_parts(host, cluster, arbiter);
+    conf_get(settings, "node", self, sizeof self);
+    while (conf_next_element(settings, "nodes", &node))
+        if (conf_get(settings + node.begin + 1, "name", name, sizeof name) && strcmp(name, self) != 0)
+            text_append(host->others, sizeof host->others, "%s%s", host->others[0] ? ", " : "", name);
+    return true;
+}
+
+enum error_code jobs_host_find(const char *cluster, struct jobs_host *host, struct error *err)
+{
+    struct text agent = {0}, arbiter = {0};
+    struct conf_element entry = {0};
+    unsigned found = 0;
+
+    if (file_read(FILES_AGENT, &agent, NULL) == ERR_OK)
+        found += take_cluster(agent.data, false, cluster, host);
+    if (file_read(FILES_ARBITER, &arbiter, NULL) == ERR_OK)
+        while (found < (cluster ? 1 : 2) && conf_next_element(arbiter.data, "clusters", &entry))
+            found += take_cluster(arbiter.data + entry.begin + 1, true, cluster, host);
+    text_free(&agent);
+    text_free(&arbiter);
+    if (found > 1)
+        return error_set(err, ERR_INVALID, "this host is in several clusters; name one with --cluster NAME");
+    if (!found && cluster)
+        return error_set(err, ERR_INVALID, "there is no cluster \"%s\" on this host", cluster);
+    return found ? ERR_OK
+                 : error_set(err, ERR_REFUSED,
+                             "neither " FILES_AGENT " nor " FILES_ARBITER
+                             " names a cluster; first run `mhactl setup` or `mhactl join`");
+}
+
+/* ---- settings ---- */
+
+bool jobs_host_get(const struct jobs_host *host, const char *name, char *value, size_t size)
+{
+    struct text text = {0};
+    bool set = file_read(exists(host->file) ? host->file : host->aside, &text, NULL) == ERR_OK &&
+               conf_get(text.data, name, value, size);
+
+    text_free(&text);
+    return set;
+}
+
+void jobs_host_data_dir(const struct jobs_host *host, char *path, size_t size)
+{
+    if (!jobs_host_get(host, "data_dir", path, size))
+        snprintf(path, size, "/var/lib/mha4rdb/jobs%s%s", host->arbiter ? "-" : "",
+                 host->arbiter ? host->cluster : "");
+}
+
+static enum error_code render(const struct jobs_host *host, const char *allow, unsigned port,
+                              struct text *text, struct error *err)
+{
+    const char *source = exists(host->file) ? host->file : exists(host->aside) ? host->aside : NULL;
+    char value[8192];
+
+    if (source ? file_read(source, text, err) : file_read_sample(JOBS_FILE_NAME, text, err))
+        return err->code;
+    if (host->arbiter)
+        conf_set_string(text, "cluster", host->cluster);
+    snprintf(value, sizeof value, "%u", port);
+    if (port)
+        conf_set(text, "port", value);
+    if (allow && !conf_get(text->data, "beanstalk", value, sizeof value))
+        conf_set(text, "beanstalk", "{\n    listen = \"0.0.0.0:11300\";\n}");
+    if (allow)
+        conf_set(text, "beanstalk.allow", allow);
+    return text->failed ? error_set(err, ERR_NO_MEMORY, "out of memory for %s", host->file) : ERR_OK;
+}
+
+static enum error_code check_file(const struct jobs_host *host, struct error *err)
+{
+    struct error whole;
+
+    if (run(RUN(AS_MHA4RDB, "/usr/sbin/mha4rdb-jobs", "-t", "-c", host->file), NULL, COMMAND_MS, NULL,
+            &whole) == ERR_OK)
+        return ERR_OK;
+    /* Without the beginning of its log line. */
+    return error_set(err, ERR_REFUSED, "%s", strstr(whole.text, FILES_CONFIGURATION "/") ?: whole.text);
+}
+
+/* ---- the unit ---- */
+
+static int64_t to_us(struct timespec time)
+{
+    return (int64_t)time.tv_sec * 1000000 + time.tv_nsec / 1000;
+}
+
+/* A restart ends the jobs that run here, so it needs a reason. */
+static bool runs_with_file(const struct jobs_host *host)
+{
+    struct timespec wall, monotonic;
+    struct stat file;
+    char started_us[32];
+
+    unit_property(host->unit, "ExecMainStartTimestampMonotonic", started_us, sizeof started_us);
+    clock_gettime(CLOCK_REALTIME, &wall);
+    clock_gettime(CLOCK_MONOTONIC, &monotonic);
+    return unit_is(host->unit, "ActiveState", "active") && stat(host->file, &file) == 0 &&
+           to_us(wall) - to_us(file.st_ctim) > to_us(monotonic) - strtoll(started_us, NULL, 10);
+}
+
+static enum error_code systemctl(const char *verb, const struct jobs_host *host, struct error *err)
+{
+    return run(RUN("systemctl", verb, host->unit), NULL, COMMAND_MS, NULL, err);
+}
+
+/* systemctl only says that it failed. */
+static void take_cause(const struct jobs_host *host, time_t begun, struct error *err)
+{
+    char since[32], unit[sizeof host->unit + 16];
+    struct text said = {0};
+
+    snprintf(since, sizeof since, "--since=@%lld", (long long)begun);
+    snprintf(unit, sizeof unit, "_SYSTEMD_UNIT=%s", host->unit);
+    run(RUN("journalctl", "--sync"), NULL, RUN_QUERY_MS, NULL, NULL);
+    if (run(RUN("journalctl", "--quiet", "--output=cat", "--priority=err", "--lines=1", since, unit), NULL,
+            RUN_QUERY_MS, &said, NULL) == ERR_OK &&
+        said.size)
+        error_set(err, ERR_REFUSED, "%s did not start: %.*s", host->unit, (int)strcspn(said.data, "\n"),
+                  said.data);
+    text_free(&said);
+}
+
+static enum error_code start(const struct jobs_host *host, struct error *err)
+{
+    time_t begun = time(NULL);
+
+    if (!runs_with_file(host) && systemctl("restart", host, err) != ERR_OK) {
+        systemctl("stop", host, NULL); /* or it keeps trying */
+        systemctl("reset-failed", host, NULL);
+        take_cause(host, begun, err);
+        return err->code;
+    }
+    return unit_is(host->unit, "UnitFileState", "enabled") ? ERR_OK : systemctl("enable", host, err);
+}
+
+/* ---- on ---- */
+
+/* `old` NULL: there is no file. */
+static enum error_code put_into_force(const struct jobs_host *host, const char *old, const char *text,
+                                      struct error *err)
+{
+    bool changes = !old || strcmp(old, text) != 0, ran = unit_is(host->unit, "ActiveState", "active");
+
+    if (changes && file_write(host->file, text, FILE_PUBLIC, err) != ERR_OK)
+        return err->code;
+    if (check_file(host, err) == ERR_OK && start(host, err) == ERR_OK) {
+        if (!old)
+            unlink(host->aside);
+        return ERR_OK;
+    }
+    if (!old)
+        unlink(host->file);
+    else if (changes)
+        file_write(host->file, old, FILE_PUBLIC, NULL);
+    systemctl(ran ? "start" : "stop", host, NULL);
+    if (!old && exists(host->aside))
+        text_append(err->text, sizeof err->text, "\nThe settings came from %s.", host->aside);
+    text_append(err->text, sizeof err->text, "\n%s",
+                unit_is(host->unit, "ActiveState", "active") ? "Jobs run here as before."
+                                                             : "Jobs do not run on this host.");
+    return err->code;
+}
+
+enum error_code jobs_host_switch_on(const struct jobs_host *host, const char *allow, unsigned port,
+                                    struct error *err)
+{
+    int lock = file_lock(FILES_CONFIGURATION);
+    struct text old = {0}, text = {0};
+    enum error_code code = exists(host->file) ? file_read(host->file, &old, err) : ERR_OK;
+
+    if (code == ERR_OK)
+        code = render(host, allow, port, &text, err);
+    if (code == ERR_OK)
+        code = put_into_force(host, old.data, text.data, err);
+    text_free(&old);
+    text_free(&text);
+    io_close(&lock);
+    return code;
+}
+
+/* ---- off ---- */
+
+/* A directory without a store is not ours to empty. */
+static bool has_store(const char *data_dir)
+{
+    char lock[PATH_MAX + 8];
+
+    snprintf(lock, sizeof lock, "%s/lock", data_dir);
+    return data_dir[0] == '/' && exists(lock);
+}
+
+/* The lock goes last: it shows that something is left. */
+static enum error_code delete_store(const char *data_dir, struct error *err)
+{
+    if (has_store(data_dir) &&
+        (run(RUN(AS_MHA4RDB, "find", "-H", data_dir, "-maxdepth", "1", "-type", "f", "!", "-name", "lock",
+                 "-delete"),
+             NULL, COMMAND_MS, NULL, err) ||
+         run(RUN(AS_MHA4RDB, "find", "-H", data_dir, "-maxdepth", "1", "-type", "f", "-delete"), NULL,
+             COMMAND_MS, NULL, err)))
+        return error_prefix(err, "%s cannot be emptied", data_dir);
+    return ERR_OK;
+}
+
+enum error_code jobs_host_switch_off(const struct jobs_host *host, bool delete_data, struct error *err)
+{
+    int lock = file_lock(FILES_CONFIGURATION);
+    enum error_code code = ERR_OK;
+    char data_dir[PATH_MAX];
+
+    if (exists(host->file) || unit_is_in_use(host->unit))
+        code = run(RUN("systemctl", "disable", "--now", host->unit), NULL, COMMAND_MS, NULL, err);
+    systemctl("reset-failed", host, NULL);
+    if (code == ERR_OK && rename(host->file, host->aside) != 0 && errno != ENOENT)
+        code = error_set(err, ERR_IO, "%s cannot be renamed: %s", host->file, strerror(errno));
+    io_sync_folder_of(host->aside);
+    jobs_host_data_dir(host, data_dir, sizeof data_dir);
+    if (code == ERR_OK && delete_data)
+        code = delete_store(data_dir, err);
+    io_close(&lock);
+    return code;
+}
+
+enum error_code jobs_host_leave(const char *cluster, bool dry_run, FILE *out, struct error *err)
+{
+    struct jobs_host host;
+    char data_dir[PATH_MAX];
+
+    if (cluster && !group_name_valid(cluster))
+        return ERR_OK;
+    name_parts(&host, cluster ?: "", cluster != NULL);
+    jobs_host_data_dir(&host, data_dir, sizeof data_dir);
+    if (!exists(host.file) && !exists(host.aside) && !has_store(data_dir))
+        return ERR_OK;
+    fprintf(out, "%s%s: switch jobs off, and delete their data in %s\n", dry_run ? "# " : "", host.unit,
+            data_dir);
+    fflush(out);
+    if (dry_run)
+        return ERR_OK;
+    if (jobs_host_switch_off(&host, true, err) != ERR_OK)
+        return err->code;
+    if (host.arbiter) { /* it keeps nothing of a cluster that has gone */
+        rmdir(data_dir);
+        unlink(host.aside);
+    }
+    return ERR_OK;
+}
