@@ -49,8 +49,9 @@ const struct ctl_verb ctl_verbs[] = {
      "run script|switchover|restart|backup|verify|prune [--on primary|replica|each|NODE] [--at TIME] "
      "[--key KEY] [--tries N] [--priority N] [--time-limit SPAN] [--input FILE] [--to NODE] "
      "[--primary-first] [--wait] [ARGUMENT...] | enqueue --file FILE [--tube NAME] | "
-     "list [--state STATE] [--tube NAME] [--after ID] | show ID | watch ID | cancel ID | retry ID",
-     "run, list and follow jobs", ctl_job},
+     "list [--state STATE] [--tube NAME] [--after ID] | show ID | watch ID | cancel ID | retry ID | "
+     "on [--allow NETWORKS] [--port PORT] [--cluster NAME] | off [--cluster NAME] [--delete]",
+     "run and follow jobs; switch them on or off on this host", ctl_job},
     {"schedule",
      "set NAME CRON [--zone ZONE] [--missed once|skip] [--overlap skip|queue] JOB... | list | show NAME | "
      "pause NAME | resume NAME | remove NAME",

@@ -1,6 +1,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "client/ctl/ctl_job_switch.h"
 #include "client/ctl/jobs.h"
 
 static enum ctl_exit run(struct ctl *ctl, int argc, char **argv)
@@ -125,6 +126,12 @@ static enum ctl_exit retry(struct ctl *ctl, int argc, char **argv)
                                                                             : CTL_USAGE;
 }
 
+static enum ctl_exit on_or_off(struct ctl *ctl, int argc, char **argv)
+{
+    argv[0] += strlen("job ");
+    return ctl_job_switch(ctl, argc, argv);
+}
+
 enum ctl_exit ctl_job(struct ctl *ctl, int argc, char **argv)
 {
     static const struct job_command commands[] = {{"job run", run},
@@ -134,6 +141,8 @@ enum ctl_exit ctl_job(struct ctl *ctl, int argc, char **argv)
                                                   {"job watch", show_or_watch},
                                                   {"job cancel", cancel},
                                                   {"job retry", retry},
+                                                  {"job on", on_or_off},
+                                                  {"job off", on_or_off},
                                                   {0}};
 
     return job_dispatch(ctl, commands, argc, argv);

@@ -126,6 +126,8 @@ int main(int argc, char **argv)
     }
     ctl.local = verb->run == ctl_setup || verb->run == ctl_join || verb->run == ctl_leave ||
                 verb->run == ctl_key || verb->run == ctl_backup || verb->run == ctl_restore;
+    if (verb->run == ctl_job && optind + 1 < argc)
+        ctl.local = strcmp(argv[optind + 1], "on") == 0 || strcmp(argv[optind + 1], "off") == 0;
     if (!ctl.endpoints && !ctl.local)
         ctl.endpoints = from_environment("MHACTL_ENDPOINTS");
     if (!ctl.key)
