@@ -152,6 +152,13 @@ static bool is_in_own_maintenance(const struct restart *restart)
     return false;
 }
 
+/* A PostgreSQL standby must have replayed the primary's last start before it can take lower limits. */
+static bool follows(const Mha__StatusReply *status, const Mha__DbObservation *database)
+{
+    return database && database->state == MHA__DB_STATE__DB_UP && database->receiving && database->applying &&
+           (database->written_epoch >= status_epoch(status) || database->applier_delay_s);
+}
+
 /* Stricter than redundancy: three hosts are still redundant with one server down. */
 static enum verdict all_is_well(struct restart *restart, char why[WHY_BYTES])
 {
@@ -159,15 +166,14 @@ static enum verdict all_is_well(struct restart *restart, char why[WHY_BYTES])
 
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
-        const Mha__DbObservation *database = node->database;
+        bool replicates = node->kind != MHA__MEMBER_KIND__MEMBER_ARBITER && node != status_primary(status);
 
         snprintf(why, WHY_BYTES, "%s: %s", node->name,
-                 node_is_drained(status, node) ? "out of service" : node->health);
-        if (!node->self && !node->reachable)
-            return WAIT;
-        if (node->kind != MHA__MEMBER_KIND__MEMBER_ARBITER && node != status_primary(status) &&
-            (node_is_drained(status, node) || !database || database->state != MHA__DB_STATE__DB_UP ||
-             !database->receiving || !database->applying))
+                 node_is_drained(status, node)     ? "out of service"
+                 : strcmp(node->health, "ok") == 0 ? "it is catching up"
+                                                   : node->health);
+        if ((!node->self && !node->reachable) ||
+            (replicates && (node_is_drained(status, node) || !follows(status, node->database))))
             return WAIT;
     }
     snprintf(why, WHY_BYTES, "%s", status->summary);

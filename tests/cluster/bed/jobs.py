@@ -2,6 +2,7 @@
 
 import contextlib
 import glob
+import json
 import os
 import re
 import socket
@@ -95,12 +96,12 @@ class Queue:
         for host in hosts:
             self.add(host)
 
-    def add(self, host, env=None):
+    def add(self, host, clock=None):
         """As `mhactl job on` does, but nothing is started."""
         run, on_arbiter = self.run, os.path.exists(host.dir + "/etc/arbiter.conf")
         uid = run.users.arbiter if on_arbiter else run.users.agent
         program = run.program("mha4rdb-jobs") if on_arbiter else host.program("mha4rdb-jobs")
-        env = {"ASAN_OPTIONS": "verify_asan_link_order=0", "UBSAN_OPTIONS": "print_stacktrace=1", **(env or {})}
+        env = {"ASAN_OPTIONS": "verify_asan_link_order=0", "UBSAN_OPTIONS": "print_stacktrace=1", **(clock.environment() if clock else {})}
         text = 'data_dir = "%s";\nbeanstalk = { %s };\n%s\n' % (host.directory(SERVICE, uid, 0o700), self.port, self.extra)
         text += 'cluster = "shop";\n' if on_arbiter else 'script_socket = "%s/script.sock";\n' % host.directory("script-run", run.users.client)
         spawner = run.copy(os.path.join(os.path.dirname(__file__), "spawner.py"))
@@ -125,9 +126,10 @@ class Queue:
     @classmethod
     def on_cluster(cls, cluster, **options):
         """Started, on all its members, and with the socket for scripts."""
-        queue = cls(cluster.run, [node.host for node in cluster.nodes.values()], cluster.client, **options)
+        queue = cls(cluster.run, [], cluster.client, **options)
         queue.cluster = cluster
-        for node in cluster.data:
+        for node in cluster.nodes.values():
+            queue.add(node.host, node.clock)
             node.host.start(SCRIPTS)
         return queue.start()
 
@@ -147,6 +149,19 @@ class Queue:
         result = self.cluster.mhactl(*arguments, node=node or next(n for n in self.cluster.data if n.host.pid), timeout_s=timeout_s)
         assert result.returncode == status, result.stdout + result.stderr + self.logs()
         return result.stdout + result.stderr * bool(status)
+
+    def json(self, *arguments, **options):
+        return json.JSONDecoder().raw_decode(self.mhactl("-o", "json", *arguments, **options))[0]
+
+    def run_job(self, *arguments):
+        """The id of the first job that it adds."""
+        return str(self.json("job", "run", *arguments)["jobs"][0]["id"])
+
+    def wait_state(self, job, state, timeout_s=30, **options):
+        def reached():
+            shown = self.json("job", "show", job, **options)
+            return shown["state"] == state and shown
+        return wait_for("job %s is %s" % (job, state), reached, timeout_s, 0.05)
 
     def start(self, *hosts):
         """Until each one serves."""
@@ -190,4 +205,4 @@ class Queue:
         for host in self.hosts:
             if host.pid and host.running(SERVICE):
                 host.stop(SERVICE)
-        assert not any(re.search("Sanitizer|runtime error|Assertion", host.log(SERVICE)) for host in self.hosts), self.logs()
+        assert not any(re.search("Sanitizer|runtime error|Assertion", host.log(SERVICE) + host.log(SCRIPTS)) for host in self.hosts), self.logs()

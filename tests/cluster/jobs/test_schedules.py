@@ -1,0 +1,99 @@
+"""Schedules on hosts whose wall clocks are set by the test."""
+
+import calendar
+import json
+import time
+
+import pytest
+
+from bed.backup import Backups
+from bed.host import wait_for
+from bed.jobs import SERVICE, Queue
+from steps import history
+
+pytestmark = pytest.mark.separate_users
+
+
+def set_clocks(cluster, utc):
+    for node in cluster.data:
+        node.clock.jump(calendar.timegm(time.strptime(utc, "%Y-%m-%d %H:%M:%S")) - int(time.time()))
+
+
+def begin(make_cluster, utc):
+    cluster = make_cluster(clocks=True)
+    cluster.begin(writer=False)
+    queue = Queue.on_cluster(cluster)
+    wait_for("a database host leads", lambda: queue.leader() is not cluster.arbiter.host)
+    queue.script("note", 'echo "$MHA4RDB_SCHEDULE ${MHA4RDB_SCHEDULE_TIME%:*} $MHA4RDB_NODE" >>$SHARED/runs')
+    set_clocks(cluster, utc)
+    return cluster, queue
+
+
+def wait_next(queue, name, utc):
+    """Until its earlier instants have fired, and their jobs have ended."""
+    wait_for("%s is next due at %s" % (name, utc), lambda: queue.json("schedule", "show", name)["next_at"].startswith(utc))
+    wait_for("no job is open", lambda: not queue.json("job", "list")["jobs"])
+
+
+def test_summer_time_a_clock_set_back_and_a_new_leader(make_cluster):
+    cluster, queue = begin(make_cluster, "2031-03-29 12:00:00")
+    queue.mhactl("schedule", "set", "nightly", "30 2 * * *", "--zone", "Europe/Berlin", "script", "note")
+    set_clocks(cluster, "2031-03-30 00:59:59")  # 02:30 does not exist
+    wait_next(queue, "nightly", "2031-03-31T00:30")
+    queue.mhactl("schedule", "pause", "nightly")
+    set_clocks(cluster, "2031-10-25 12:00:00")
+    queue.mhactl("schedule", "resume", "nightly")
+    set_clocks(cluster, "2031-10-26 00:30:00")  # the first of two
+    wait_next(queue, "nightly", "2031-10-27T01:30")
+
+    set_clocks(cluster, "2031-10-25 23:30:00")
+    queue.mhactl("schedule", "resume", "nightly")
+    leader = queue.leader()
+    leader.kill(SERVICE)
+    queue.start(leader)
+    set_clocks(cluster, "2031-10-26 01:30:00")
+    wait_next(queue, "nightly", "2031-10-27T01:30")
+    assert [line.split()[1] for line in queue.shared("runs")] == ["2031-03-30T01:00", "2031-10-26T00:30"]
+
+    for words, cause in ((["30 25 * * *"], "hour"), (["@daily", "--zone", "Europe/Berln"], "no time zone"), (["@daily", "--missed", "all"], "once or skip")):
+        assert cause in cluster.mhactl("schedule", "set", "wrong", *words, "script", "note", node=cluster.data[0]).stderr
+    assert [schedule["name"] for schedule in queue.json("schedule", "list")] == ["nightly"]
+    queue.stop()
+
+
+@pytest.mark.full
+def test_all_hosts_are_down_over_an_instant(make_cluster):
+    cluster, queue = begin(make_cluster, "2031-01-01 12:00:00")
+    queue.mhactl("schedule", "set", "each", "@daily", "--zone", "UTC", "script", "note", "--on", "each")
+    queue.mhactl("schedule", "set", "move", "@daily", "--zone", "UTC", "switchover")
+    first, changes = cluster.primary(), len(history(cluster))
+    for host in queue.hosts:
+        host.kill(SERVICE)
+    set_clocks(cluster, "2031-01-04 12:00:00")
+    queue.start()
+    wait_next(queue, "each", "2031-01-05T00:00")
+    assert sorted(queue.shared("runs")) == ["each 2031-01-02T00:00 db1", "each 2031-01-02T00:00 db2"]
+    assert "was missed" in queue.json("schedule", "show", "move")["trouble"] and len(history(cluster)) == changes
+
+    set_clocks(cluster, "2031-01-05 00:00:00")
+    wait_next(queue, "move", "2031-01-06T00:00")
+    assert cluster.wait_primary(but=first) and len(history(cluster)) == changes + 1 and "job " in json.dumps(history(cluster))
+    assert not queue.json("schedule", "show", "move")["trouble"]
+    queue.stop()
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("kind", ["mariadb", "mysql", "postgresql"])
+def test_backup_jobs(make_cluster, kind):
+    cluster = make_cluster(kind=kind)
+    backups = Backups(cluster)
+    primary = cluster.begin()
+    queue = Queue.on_cluster(cluster)
+    assert "backup init" in queue.mhactl("job", "run", "backup", "--tries", "1", "--wait", status=1)
+    backups.begin()
+    copies = len(backups.copies())
+    assert queue.wait_state(queue.run_job("backup"), "done", 120)["host"] == cluster.other(primary).name
+    assert len(backups.copies()) == copies + 1
+    for verb in ("verify", "prune"):
+        queue.mhactl("job", "run", verb, "--tries", "1", "--wait")
+    queue.stop()
