@@ -20,14 +20,16 @@ enum ctl_exit job_dispatch(struct ctl *ctl, const struct job_command *commands, 
 
 enum ctl_exit job_ask_whole(struct ctl *ctl, const Mha__JobsRequest *request, Mha__ControlReply **reply)
 {
+    struct ctl raw = *ctl;
     enum ctl_exit result;
 
+    raw.json = true; /* ctl_make_printable would take the tabs out of a job's output */
     *reply = NULL;
     if (mha__jobs_request__get_packed_size(request) > JOBS_REQUEST_BYTES_MAX)
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl: the arguments and the input together have more than %d bytes\n",
                         JOBS_REQUEST_BYTES_MAX);
-    result = ctl_ask_whole(ctl, &request->base,
+    result = ctl_ask_whole(&raw, &request->base,
                            jobs_request_only_reads(request) ? CTL_TIMEOUT_MS : CTL_COMMAND_TIMEOUT_MS, reply);
     if (result != CTL_OK || (*reply)->jobs)
         return result;

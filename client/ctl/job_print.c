@@ -96,7 +96,8 @@ void job_print_order(const struct ctl *ctl, const Mha__JobOrder *order)
     job_print_field(ctl, "Priority", "%u", order->priority);
     if (order->tries)
         job_print_field(ctl, "Tries", "%u", order->tries);
-    job_print_field(ctl, "Time limit", "%u s", order->timeout_s);
+    if (order->timeout_s)
+        job_print_field(ctl, "Time limit", "%u s", order->timeout_s);
 }
 
 void job_print(const struct ctl *ctl, const Mha__JobInfo *job)
@@ -171,12 +172,13 @@ void job_print_added(const struct ctl *ctl, const Mha__JobsReply *reply)
             text_append(title.text, sizeof title.text, ", on %s", job->order->on);
         if (strcmp(job->state, "waiting") == 0)
             text_append(title.text, sizeof title.text, ", at %s", job_time(job->due_ms).text);
-        if (reply->added)
-            fprintf(ctl->out, "Job %" PRIu64 ": ", job->id);
-        else
-            fprintf(ctl->out, "Not added: job %" PRIu64 " has the same key, and is %s: ", job->id,
-                    job->state);
-        job_print_line(ctl->out, "", title.text);
+        if (reply->added) {
+            fprintf(ctl->out, "Job %" PRIu64, job->id);
+        } else {
+            fprintf(ctl->out, "Not added: job %" PRIu64 " has the same key, and is ", job->id);
+            job_text_print(ctl->out, job->state, strlen(job->state), JOB_TEXT_LINE);
+        }
+        job_print_line(ctl->out, ": ", title.text);
     }
     if (reply->added && reply->duplicates)
         fprintf(ctl->out, "Of these, %" PRIu64 " had the same key already.\n", reply->duplicates);

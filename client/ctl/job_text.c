@@ -35,9 +35,10 @@ bool job_text_add(struct text *out, const char *bytes, size_t size, enum job_tex
     for (size_t at = 0; at < size;) {
         uint32_t code;
         size_t length = decode((const uint8_t *)bytes + at, size - at, &code);
+        bool ends_line = bytes[at] == '\r' && at + 1 < size && bytes[at + 1] == '\n';
 
         if (length && (use == JOB_TEXT_JSON || !is_control(code) ||
-                       (use == JOB_TEXT_LINES && (code == '\n' || code == '\t')))) {
+                       (use == JOB_TEXT_LINES && (code == '\n' || code == '\t' || ends_line)))) {
             text_add_bytes(out, bytes + at, length);
         } else {
             text_add(out, "\ufffd");

@@ -16,7 +16,8 @@ struct job_command {
 };
 enum ctl_exit job_dispatch(struct ctl *ctl, const struct job_command *commands, int argc, char **argv);
 
-/* As ctl_ask_whole. With CTL_OK (*reply)->jobs is set. */
+/* As ctl_ask_whole, but the texts are as they came: print them by job_text.c. With CTL_OK (*reply)->jobs is
+ * set. */
 enum ctl_exit job_ask_whole(struct ctl *ctl, const Mha__JobsRequest *request, Mha__ControlReply **reply);
 /* As ctl_ask; it also prints the reply's warning. */
 enum ctl_exit job_ask(struct ctl *ctl, const Mha__JobsRequest *request, Mha__ControlReply **reply);

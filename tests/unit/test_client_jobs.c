@@ -163,7 +163,7 @@ static void test_users_text_stays_text(void)
     setenv("TZ", "CET-1", 1);
     order.tube = s("mail");
     order.payload = (ProtobufCBinaryData){job.payload_bytes = 8, (uint8_t *)s("\033[2J\0\xff\n!")};
-    job.output = s("\xa9 cut é\n");
+    job.output = s("\xa9 cut\té\r\033[1m\n");
     job.created_ms = job.ended_ms = NOON_MS;
     answer_job(&job, "failed", 0);
     CU_ASSERT_EQUAL(RUN(ctl_job, "job", "show", "7"), CTL_OK);
