@@ -7,6 +7,7 @@
 #include "common/base/text.h"
 #include "common/status/backup.h"
 #include "common/status/drained.h"
+#include "common/status/jobs_verdict.h"
 #include "common/status/priority.h"
 
 #define POSITION_WIDTH 32
@@ -230,6 +231,22 @@ static void show_backups(struct table *facts, const Mha__StatusReply *status)
             heading(facts, "backup task");
             table_set(facts, 1, CTL_PLAIN, "%s: %s", status->nodes[i]->name, text);
         }
+}
+
+static void show_jobs(struct table *facts, const Mha__JobsSummary *jobs)
+{
+    bool faulty = jobs_find_faults(jobs, NULL, NULL) > 0;
+    char text[JOBS_LINE_BYTES];
+
+    if (!jobs)
+        return;
+    jobs_describe_queue(jobs, text);
+    heading(facts, "jobs");
+    table_set(facts, 1, faulty ? CTL_YELLOW : CTL_PLAIN, "%s%s", text, faulty ? "; see the notes" : "");
+    if (jobs_describe_schedules(jobs, text)) {
+        heading(facts, "schedules");
+        table_set(facts, 1, CTL_PLAIN, "%s", text);
+    }
 }
 
 static void show_members(struct table *facts, const Mha__StatusReply *status)
@@ -474,6 +491,7 @@ static void note_faults(const struct ctl *ctl, bool *any, const Mha__NodeStatus 
 struct notes {
     const struct ctl *ctl;
     bool *any;
+    const char *self;
 };
 
 static void note_backup(void *context, const struct backup_fault *fault)
@@ -485,9 +503,21 @@ static void note_backup(void *context, const struct backup_fault *fault)
     show_note(notes->ctl, notes->any, name, "  remedy: %s", fault->remedy);
 }
 
+static void note_jobs(void *context, const struct jobs_fault *fault)
+{
+    const struct notes *notes = context;
+    const char *name = fault->scope == JOBS_OF_HOST     ? notes->self
+                       : fault->scope == JOBS_OF_MEMBER ? fault->subject
+                                                        : "the cluster";
+
+    show_note(notes->ctl, notes->any, name, "jobs: %s", fault->problem);
+    show_note(notes->ctl, notes->any, name, "  remedy: %s", fault->remedy);
+}
+
 static void print_notes(const struct ctl *ctl, const Mha__StatusReply *status)
 {
     bool any = false;
+    struct notes notes = {ctl, &any, status->self};
 
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
@@ -505,7 +535,8 @@ static void print_notes(const struct ctl *ctl, const Mha__StatusReply *status)
             (!primary || !status_is_serving(status)))
             note_waiting(ctl, &any, node);
     }
-    backup_find_faults(status, note_backup, &(struct notes){ctl, &any});
+    backup_find_faults(status, note_backup, &notes);
+    jobs_find_faults(status->jobs, note_jobs, &notes);
 }
 
 static void print_lines(const struct ctl *ctl, const char *text)
@@ -545,6 +576,7 @@ void status_print(const struct ctl *ctl, const Mha__StatusReply *status)
     show_members(&table, status);
     show_upgrade(&table, status);
     show_backups(&table, status);
+    show_jobs(&table, status->jobs);
     if (status->confirmed) {
         heading(&table, "confirmed");
         table_set(&table, 1, CTL_GREEN, "by a majority, after this request was made");

@@ -9,6 +9,7 @@
 #include "common/base/hint.h"
 #include "common/base/text.h"
 #include "common/status/drained.h"
+#include "common/status/span.h"
 
 #define HOUR_S UINT64_C(3600)
 #define DAY_S (24 * HOUR_S)
@@ -19,25 +20,6 @@
 #define COPY_NOW "mhactl backup now"
 #define VERIFY_NOW "mhactl backup verify"
 #define AFTER_THE_CAUSE "   (once the cause is removed)"
-
-struct span {
-    char text[32];
-};
-
-static struct span span(uint64_t seconds)
-{
-    struct span out;
-
-    if (seconds < 100)
-        snprintf(out.text, sizeof out.text, "%" PRIu64 " s", seconds);
-    else if (seconds < 100 * 60)
-        snprintf(out.text, sizeof out.text, "%" PRIu64 " min", seconds / 60);
-    else if (seconds < 2 * DAY_S)
-        snprintf(out.text, sizeof out.text, "%" PRIu64 " h", seconds / HOUR_S);
-    else
-        snprintf(out.text, sizeof out.text, "%" PRIu64 " days", seconds / DAY_S);
-    return out;
-}
 
 static bool is_heard(const Mha__NodeStatus *node)
 {

@@ -347,8 +347,7 @@ json_t *status_to_json(const Mha__StatusReply *status)
                         text_or_null(status->vip_holder), "change", vip_change_to_json(status));
     return json_pack(
         "{s:o s:o s:o s:o s:b s:b s:b s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o "
-        "s:o "
-        "s:o s:o s:o s:o s:o s:o s:o s:o s:o}",
+        "s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o}",
         "cluster", text_to_json(status->cluster), "self", text_to_json(status->self), "serving",
         status_is_arbiters(status) ? json_null() : json_boolean(status_is_serving(status)), "writes_hang",
         status_is_arbiters(status) ? json_null() : json_boolean(status_writes_hang(status)), "formed",
@@ -367,5 +366,6 @@ json_t *status_to_json(const Mha__StatusReply *status)
         non_members_to_json(status), "changing", text_or_null(status->changing), "removed",
         text_or_null(status->removed), "history", history_to_json(status), "feature_level",
         status->feature_level ? number(status->feature_level) : json_null(), "upgrade",
-        text_or_null(status->upgrade), "backup", backup_to_json(status));
+        text_or_null(status->upgrade), "backup", backup_to_json(status), "jobs",
+        jobs_summary_to_json(status->jobs));
 }
