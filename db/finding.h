@@ -39,6 +39,14 @@
     FINDING(BACKUP_COPY, "backup-copy", "backups") \
     FINDING(BACKUP_VERIFY, "backup-verify", "backups") \
     FINDING(BACKUP_PRUNE, "backup-prune", "backups") \
+    /* jobs: common/status/jobs_verdict.h */ \
+    FINDING(JOBS_SILENT, "jobs-silent", "jobs") \
+    FINDING(JOBS_STOPPED, "jobs-stopped", "jobs") \
+    FINDING(JOBS_MEMBER, "jobs-member", "jobs") \
+    FINDING(JOBS_FULL, "jobs-full", "jobs") \
+    FINDING(JOBS_FAILED, "jobs-failed", "jobs") \
+    FINDING(JOBS_AUDIT, "jobs-audit", "jobs") \
+    FINDING(SCHEDULE_FAILING, "schedule-failing", NULL) \
     /* the virtual IP */ \
     FINDING(VIPD_MISSING, "vipd-missing", "VIP") \
     FINDING(VIP_TROUBLE, "vip-trouble", "VIP") \

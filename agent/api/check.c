@@ -7,6 +7,7 @@
 
 #include "agent/api/api.h"
 #include "agent/api/compare.h"
+#include "agent/api/jobs_check.h"
 #include "agent/api/local_check.h"
 #include "agent/api/regular.h"
 #include "agent/api/server_places.h"
@@ -177,7 +178,8 @@ static void take_findings(const struct gathering *gathering, struct findings *ou
     for (unsigned i = 0; i < gathering->count; i++) {
         const struct part *part = &gathering->parts[i];
         for (size_t k = 0; part->reply && k < part->reply->n_findings; k++)
-            findings_take(out, part->name, part->reply->findings[k]);
+            if (!jobs_check_merge(out, part->name, part->reply->findings[k]))
+                findings_take(out, part->name, part->reply->findings[k]);
     }
 }
 

@@ -8,6 +8,8 @@
 #include "agent/api/compare.h"
 #include "agent/api/findings.h"
 #include "agent/api/hooks_check.h"
+#include "agent/api/jobs.h"
+#include "agent/api/jobs_check.h"
 #include "agent/api/reach.h"
 #include "agent/api/rebuild_check.h"
 #include "agent/api/server_places.h"
@@ -435,6 +437,8 @@ bool local_check_step(struct local_check *check)
     hooks_check(agent->config_path, &check->findings);
     if (!check->switchover)
         judge_rebuild(check);
+    if (!check->switchover && agent->jobs)
+        jobs_check(jobs_link_summary(agent->jobs), &check->findings);
     if (check->switchover && check->target)
         server_places_check(agent, check->target, &check->findings);
     answer(check);
