@@ -282,6 +282,32 @@ function showBackups(backup) {
   fill(at("backup-notes"), [...faults, ...tasks], ([className, text]) => make("li", className, text));
 }
 
+// ---- jobs ----
+
+function scheduleOf(schedule) {
+  const next = schedule.paused ? "Paused. " : schedule.next ? "Next run: " + when(Date.parse(schedule.next)) + ". " : "";
+  return {
+    name: schedule.name, failing: schedule.failing,
+    order: ": " + (schedule.verb || "a worker's job") + " at ", cron: schedule.cron, zone: schedule.zone ? " (" + schedule.zone + ")" : "",
+    times: next + "Last success: " + (schedule.last_success ? when(Date.parse(schedule.last_success)) : "none yet") + ".",
+  };
+}
+
+function buildSchedule(schedule) {
+  const head = make("p", "", make("b", "", schedule.name), schedule.order, make("code", "", schedule.cron), schedule.zone);
+  return make("li", "", head, make("p", "soft", schedule.failing ? make("span", "warning", "Failing. ") : null, schedule.times));
+}
+
+function showJobs(jobs) {
+  at("jobs").hidden = !jobs;
+  at("jobs-alarm").hidden = !jobs || jobs.faults.length === 0;
+  if (!jobs)
+    return;
+  put(at("queue"), jobs.summary.replace(/^./, (letter) => letter.toUpperCase()) + ".");
+  fill(at("jobs-notes"), jobs.faults.map((fault) => fault.problem), (text) => make("li", "trouble", text));
+  fill(at("schedules"), jobs.schedules.map(scheduleOf), buildSchedule);
+}
+
 // ---- findings ----
 
 async function copy(button, text) {
@@ -392,6 +418,7 @@ function show(status) {
   fill(at("next"), status.if_one_fails.length ? status.if_one_fails : ["Not known while clients cannot write."], (text) => make("li", "", text));
   showMembers(status);
   showBackups(status.backup);
+  showJobs(status.jobs);
   showFindings(status);
   showChanges(status);
 }
