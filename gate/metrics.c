@@ -7,6 +7,7 @@
 
 #include "common/status/backup.h"
 #include "common/status/drained.h"
+#include "common/status/jobs_verdict.h"
 #include "common/status/status.h"
 
 struct writer {
@@ -30,10 +31,11 @@ static void put_value(FILE *out, const char *text)
 static void begin(struct writer *writer, const char *metric, const char *type, const char *help)
 {
     writer->metric = metric;
-    fprintf(writer->out, "# HELP mha4rdb_%s %s\n# TYPE mha4rdb_%s %s\n", metric, help, metric, type);
+    if (help)
+        fprintf(writer->out, "# HELP mha4rdb_%s %s\n# TYPE mha4rdb_%s %s\n", metric, help, metric, type);
 }
 
-/* Begin a metric; samples follow. */
+/* Begin a metric; samples follow. `help` NULL: it is a part of the histogram that has begun. */
 static void gauge(struct writer *writer, const char *metric, const char *help)
 {
     begin(writer, metric, "gauge", help);
@@ -232,6 +234,105 @@ static void write_backups(struct writer *writer, const Mha__StatusReply *status,
            "Estimated size of that task; 0 if none is running, or unknown.");
 }
 
+/* ---- jobs ---- */
+
+static void sample_jobs_fault(void *context, const struct jobs_fault *fault)
+{
+    struct writer *writer = context;
+
+    begin_labels(writer);
+    put_label(writer->out, "cause", fault->name);
+    put_label(writer->out, "subject", fault->subject);
+    fputs("\"} 1\n", writer->out);
+}
+
+static void write_queue(struct writer *writer, const Mha__JobsSummary *jobs)
+{
+    gauge(writer, "jobs_open", "Open jobs by their state.");
+    sample(writer, "state", "waiting", (int64_t)jobs->waiting);
+    sample(writer, "state", "ready", (int64_t)jobs->ready);
+    sample(writer, "state", "running", (int64_t)jobs->running);
+    sample(writer, "state", "dead", (int64_t)jobs->dead_letters);
+    simple(writer, "jobs_open_limit", (int64_t)jobs->jobs_max, "How many jobs may be open.");
+    simple(writer, "jobs_size_bytes", (int64_t)jobs->bytes, "Size of the open jobs.");
+    simple(writer, "jobs_size_limit_bytes", (int64_t)jobs->bytes_max, "How large they may be in all.");
+    gauge(writer, "jobs_oldest_ready_seconds",
+          "How long the oldest ready job has been due; 0 if there is none.");
+    sample_us(writer, NULL, NULL, jobs->oldest_ready_ms * 1000);
+}
+
+static void write_latency(struct writer *writer, const Mha__JobsCounters *counters)
+{
+    static const unsigned bounds_ms[JOBS_LATENCY_BUCKETS - 1] = {JOBS_LATENCY_MS};
+    uint64_t count = 0;
+
+    begin(writer, "jobs_latency_seconds", "histogram", "Time from enqueueing a job to its completion.");
+    counter(writer, "jobs_latency_seconds_bucket", NULL);
+    for (size_t i = 0; i < JOBS_LATENCY_BUCKETS; i++) {
+        char bound[16] = "+Inf";
+        if (i < JOBS_LATENCY_BUCKETS - 1)
+            snprintf(bound, sizeof bound, "%g", bounds_ms[i] / 1000.0);
+        count += i < counters->n_latency ? counters->latency[i] : 0;
+        sample(writer, "le", bound, (int64_t)count);
+    }
+    counter(writer, "jobs_latency_seconds_sum", NULL);
+    sample_us(writer, NULL, NULL, counters->latency_sum_ms * 1000);
+    counter(writer, "jobs_latency_seconds_count", NULL);
+    sample(writer, NULL, NULL, (int64_t)count);
+}
+
+static void write_job_counters(struct writer *writer, const Mha__JobsCounters *counters)
+{
+    counter(writer, "jobs_enqueued_total", "Jobs that were added.");
+    sample(writer, NULL, NULL, (int64_t)counters->enqueued);
+    counter(writer, "jobs_dispatched_total", "Tries that began.");
+    sample(writer, NULL, NULL, (int64_t)counters->dispatched);
+    counter(writer, "jobs_completed_total", "Jobs that succeeded.");
+    sample(writer, NULL, NULL, (int64_t)counters->completed);
+    counter(writer, "jobs_failed_total", "Tries that failed.");
+    sample(writer, NULL, NULL, (int64_t)counters->failed);
+    counter(writer, "jobs_dead_total", "Jobs that became dead letters.");
+    sample(writer, NULL, NULL, (int64_t)counters->dead);
+    write_latency(writer, counters);
+}
+
+static void write_schedules(struct writer *writer, Mha__Schedule *const *list, size_t count)
+{
+    gauge(writer, "schedule_last_success_timestamp_seconds", "Unix time of its last success; 0 if never.");
+    for (size_t i = 0; i < count; i++)
+        sample(writer, "schedule", list[i]->name, (int64_t)(list[i]->last_success_ms / 1000));
+    gauge(writer, "schedule_next_run_timestamp_seconds",
+          "Unix time of its next run; absent if there is none.");
+    for (size_t i = 0; i < count; i++)
+        if (!list[i]->paused && list[i]->next_ms)
+            sample(writer, "schedule", list[i]->name, (int64_t)(list[i]->next_ms / 1000));
+    gauge(writer, "schedule_paused", "Whether the schedule is paused.");
+    for (size_t i = 0; i < count; i++)
+        sample(writer, "schedule", list[i]->name, list[i]->paused);
+    gauge(writer, "schedule_failing", "Whether its last run failed or was missed, or it cannot run.");
+    for (size_t i = 0; i < count; i++)
+        sample(writer, "schedule", list[i]->name, list[i]->trouble[0] != '\0');
+}
+
+static void write_jobs(struct writer *writer, const Mha__JobsSummary *jobs)
+{
+    simple(writer, "jobs_serving", jobs->serving, "Whether the job queue serves on this host.");
+    gauge(writer, "jobs_fault", "1 for each finding about jobs.");
+    jobs_find_faults(jobs, sample_jobs_fault, writer);
+    if (!jobs_have_figures(jobs))
+        return;
+    write_queue(writer, jobs);
+    write_schedules(writer, jobs->schedules, jobs->n_schedules);
+    /* While the log is replayed the counters are behind, which Prometheus would take for a reset. */
+    if (!jobs->recovery_ms)
+        return;
+    gauge(writer, "jobs_recovery_seconds",
+          "How long mha4rdb-jobs took to load its state when it last started.");
+    sample_us(writer, NULL, NULL, jobs->recovery_ms * 1000);
+    if (jobs->counters)
+        write_job_counters(writer, jobs->counters);
+}
+
 /* ---- the node ---- */
 
 static void write_node(struct writer *writer, const struct status_view *view, const Mha__NodeStatus *self)
@@ -309,6 +410,8 @@ char *metrics_write(const struct status_view *view, size_t *size)
         write_node(&writer, view, self);
         write_backups(&writer, view->status, self);
     }
+    if (view->status->jobs)
+        write_jobs(&writer, view->status->jobs);
     if (view->status->tells_host)
         write_host(&writer, view->status);
     if (view->hooks)

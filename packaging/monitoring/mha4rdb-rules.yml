@@ -135,6 +135,52 @@ groups:
       summary: '{{ $labels.scope }} has a new primary after a {{ $labels.kind }}'
       description: '"mhactl history" says when, why, and for how long nobody served.'
 
+# A host whose queue does not serve knows only how things were, so it is not asked about the others.
+- name: mha4rdb-jobs
+  rules:
+  - alert: Mha4rdbJobsDown
+    expr: max by (scope) (mha4rdb_jobs_serving) == 0
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: The job queue of {{ $labels.scope }} is down
+      description: 'No job is taken or run, and no schedule. "mhactl check" says why.'
+  - alert: Mha4rdbJobsMemberMissing
+    expr: max by (scope, subject) (mha4rdb_jobs_fault{cause="jobs-member"} and on (scope, name) mha4rdb_jobs_serving == 1)
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: The job queue of {{ $labels.scope }} lacks {{ $labels.subject }}
+      description: 'See "systemctl status mha4rdb-jobs" there.'
+  - alert: Mha4rdbJobsNearlyFull
+    expr: max by (scope) (mha4rdb_jobs_fault{cause="jobs-full"} and on (scope, name) mha4rdb_jobs_serving == 1)
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: The job queue of {{ $labels.scope }} is nearly full
+      description: 'At its limit it refuses new jobs. "mhactl job list" shows what is open.'
+  - alert: Mha4rdbJobsFailed
+    expr: max by (scope) (mha4rdb_jobs_fault{cause="jobs-failed"} and on (scope, name) mha4rdb_jobs_serving == 1)
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: An operator's job has failed in {{ $labels.scope }}
+      description: 'It stays until it is retried or cancelled. "mhactl status" has the details.'
+  - alert: Mha4rdbJobsNotAudited
+    expr: max by (scope, name) (mha4rdb_jobs_fault{cause="jobs-audit"})
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.name }} cannot write the audit file of jobs'
+      description: '"mhactl status" there says why.'
+  - alert: Mha4rdbScheduleFailing
+    expr: max by (scope, schedule) (mha4rdb_schedule_failing and on (scope, name) mha4rdb_jobs_serving == 1) == 1
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: The schedule {{ $labels.schedule }} of {{ $labels.scope }} has not succeeded
+      description: 'Its last run failed or was missed, or it cannot run. "mhactl schedule list" says which.'
+
 # What dashboards and alerts made for Patroni ask for.
 - name: mha4rdb_as_patroni
   rules:

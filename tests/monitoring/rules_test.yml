@@ -74,6 +74,46 @@ tests:
     eval_time: 16m
     exp_samples: [{labels: 'ALERTS{alertname="Mha4rdbArchiveStalled",alertstate="firing",scope="shop",severity="critical"}', value: 1}]
 
+- name: a fault of the job queue is one alert, however many hosts report it
+  interval: 15s
+  input_series:
+  - {series: 'mha4rdb_jobs_serving{scope="down",name="db1"}', values: '0x40'}
+  - {series: 'mha4rdb_jobs_serving{scope="down",name="db2"}', values: '0x40'}
+  - {series: 'mha4rdb_jobs_serving{scope="shop",name="db1"}', values: '1x40'}
+  - {series: 'mha4rdb_jobs_serving{scope="shop",name="db2"}', values: '1x40'}
+  - {series: 'mha4rdb_jobs_fault{scope="shop",name="db1",cause="jobs-full"}', values: '1x40'}
+  - {series: 'mha4rdb_schedule_failing{scope="shop",name="db1",schedule="nightly"}', values: '1x40'}
+  - {series: 'mha4rdb_jobs_fault{scope="shop",name="db2",cause="jobs-full"}', values: '1x40'}
+  - {series: 'mha4rdb_schedule_failing{scope="shop",name="db2",schedule="nightly"}', values: '1x40'}
+  - {series: 'mha4rdb_schedule_failing{scope="shop",name="db1",schedule="mended"}', values: '1x4 0x35'}
+  - {series: 'mha4rdb_jobs_fault{scope="shop",name="db1",cause="jobs-failed"}', values: '1x40'}
+  - {series: 'mha4rdb_jobs_fault{scope="shop",name="db2",cause="jobs-audit"}', values: '1x40'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertstate="firing"}', eval_time: 1m, exp_samples: []}
+  - expr: ALERTS{alertstate="firing"}
+    eval_time: 3m
+    exp_samples:
+    - {labels: 'ALERTS{alertname="Mha4rdbJobsDown",alertstate="firing",scope="down",severity="critical"}', value: 1}
+    - {labels: 'ALERTS{alertname="Mha4rdbJobsNearlyFull",alertstate="firing",scope="shop",severity="warning"}', value: 1}
+    - {labels: 'ALERTS{alertname="Mha4rdbJobsFailed",alertstate="firing",scope="shop",severity="warning"}', value: 1}
+    - {labels: 'ALERTS{alertname="Mha4rdbJobsNotAudited",alertstate="firing",name="db2",scope="shop",severity="warning"}', value: 1}
+    - {labels: 'ALERTS{alertname="Mha4rdbScheduleFailing",alertstate="firing",schedule="nightly",scope="shop",severity="warning"}', value: 1}
+
+- name: a host that is cut off from the job queue is missing, and is not believed
+  interval: 15s
+  input_series:
+  - {series: 'mha4rdb_jobs_serving{scope="shop",name="db1"}', values: '1x40'}
+  - {series: 'mha4rdb_jobs_fault{scope="shop",name="db1",cause="jobs-member",subject="db2"}', values: '1x40'}
+  - {series: 'mha4rdb_schedule_failing{scope="shop",name="db1",schedule="nightly"}', values: '0x40'}
+  - {series: 'mha4rdb_jobs_serving{scope="shop",name="db2"}', values: '0x40'}
+  - {series: 'mha4rdb_jobs_fault{scope="shop",name="db2",cause="jobs-member",subject="db1"}', values: '1x40'}
+  - {series: 'mha4rdb_schedule_failing{scope="shop",name="db2",schedule="nightly"}', values: '1x40'}
+  promql_expr_test:
+  - expr: ALERTS{alertstate="firing"}
+    eval_time: 6m
+    exp_samples:
+    - {labels: 'ALERTS{alertname="Mha4rdbJobsMemberMissing",alertstate="firing",scope="shop",subject="db2",severity="warning"}', value: 1}
+
 - name: maintenance silences the alerts about that server, but not the loss of redundancy
   interval: 15s
   input_series:
