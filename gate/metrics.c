@@ -323,11 +323,7 @@ static void write_jobs(struct writer *writer, const Mha__JobsSummary *jobs)
         return;
     write_queue(writer, jobs);
     write_schedules(writer, jobs->schedules, jobs->n_schedules);
-    /* While the log is replayed the counters are behind, which Prometheus would take for a reset. */
-    if (!jobs->recovery_ms)
-        return;
-    gauge(writer, "jobs_recovery_seconds",
-          "How long mha4rdb-jobs took to load its state when it last started.");
+    gauge(writer, "jobs_recovery_seconds", "Time from the last start of mha4rdb-jobs until it served.");
     sample_us(writer, NULL, NULL, jobs->recovery_ms * 1000);
     if (jobs->counters)
         write_job_counters(writer, jobs->counters);

@@ -50,7 +50,7 @@ static json_t *schedules_to_json(const Mha__JobsSummary *jobs)
 {
     json_t *list = json_array();
 
-    for (size_t i = 0; i < jobs->n_schedules; i++) {
+    for (size_t i = 0; i < jobs->n_schedules && jobs_have_figures(jobs); i++) {
         const Mha__Schedule *schedule = jobs->schedules[i];
         json_array_append_new(
             list, json_pack("{s:o s:o s:o s:o s:b s:b s:o s:o}", "name", text_to_json(schedule->name), "cron",

@@ -55,6 +55,8 @@ unsigned jobs_find_faults(const Mha__JobsSummary *summary, jobs_fault_found foun
         report(&search, "jobs-silent", "", summary->silent, "systemctl status mha4rdb-jobs");
     for (size_t i = 0; i < summary->n_faults; i++) {
         const Mha__JobsFault *fault = summary->faults[i];
+        if (jobs_scope_of(fault->name) == JOBS_OF_CLUSTER && !jobs_have_figures(summary))
+            continue;
         if (strcmp(fault->name, SCHEDULE_FAILING) != 0 || ++failing <= JOBS_FAILING_SCHEDULES_NAMED)
             report(&search, fault->name, fault->subject, fault->problem, fault->remedy);
     }
@@ -73,7 +75,7 @@ const char *jobs_state_name(const Mha__JobsSummary *summary)
         return "silent";
     if (summary->serving)
         return "serving";
-    return jobs_have_figures(summary) || summary->n_faults ? "stopped" : "starting";
+    return jobs_have_figures(summary) || jobs_find_faults(summary, NULL, NULL) ? "stopped" : "starting";
 }
 
 void jobs_describe_queue(const Mha__JobsSummary *summary, char text[JOBS_LINE_BYTES])
@@ -98,7 +100,7 @@ bool jobs_describe_schedules(const Mha__JobsSummary *summary, char text[JOBS_LIN
     const Mha__Schedule *next = NULL;
     size_t paused = 0, failing = 0;
 
-    if (!summary->n_schedules)
+    if (!summary->n_schedules || !jobs_have_figures(summary))
         return false;
     for (size_t i = 0; i < summary->n_schedules; i++) {
         const Mha__Schedule *schedule = summary->schedules[i];

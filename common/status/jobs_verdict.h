@@ -28,10 +28,10 @@ typedef void (*jobs_fault_found)(void *context, const struct jobs_fault *fault);
 unsigned jobs_find_faults(const Mha__JobsSummary *summary, jobs_fault_found found, void *context);
 enum jobs_scope jobs_scope_of(const char *fault_name);
 
-/* Without them the zeros in a summary mean nothing. */
+/* Until the process has served it has not replayed its log, so what it says of jobs and schedules is wrong. */
 static inline bool jobs_have_figures(const Mha__JobsSummary *summary)
 {
-    return summary->now_ms != 0;
+    return summary->serving || summary->recovery_ms;
 }
 
 /* "serving", "stopped", "starting" or "silent" */

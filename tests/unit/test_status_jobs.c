@@ -137,8 +137,11 @@ static void test_no_zeros_for_what_is_unknown(void)
     expect_text("/metrics", 200, "cause=\"jobs-silent\",subject=\"\"} 1\n");
     serve();
     jobs.serving = false;
-    jobs.recovery_ms = 0;
     expect_text("/status", 200, "\"summary\": \"stopped; last known: 3 waiting");
+    jobs.recovery_ms = 0;
+    add_schedule("nightly", 0, "overdue, by an old snapshot");
+    expect_text("/status", 200, "\"state\": \"starting\"");
+    CU_ASSERT(size_without("/status", "nightly"));
     CU_ASSERT(size_without("/metrics", "jobs_enqueued_total"));
 }
 
