@@ -51,7 +51,7 @@ static void on_event(struct bufferevent *socket, short what, void *context)
     make_due(connection);
 }
 
-void connection_new(struct port *port, struct bufferevent *socket)
+void connection_open(struct port *port, struct bufferevent *socket)
 {
     struct connection *connection = memory_or_exit(malloc(sizeof *connection));
     const struct timeval handshake = {.tv_sec = HANDSHAKE_S};

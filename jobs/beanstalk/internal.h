@@ -46,7 +46,7 @@ void port_describe_host(const struct port *port, char text[PORT_HOST_STATS_BYTES
 
 /* ---- connection.c ---- */
 /* Takes `socket`. A number must be free. */
-void connection_new(struct port *port, struct bufferevent *socket);
+void connection_open(struct port *port, struct bufferevent *socket);
 /* Without telling the queue. */
 void connection_free(struct connection *connection);
 void connection_replied(struct connection *connection, const struct reply *reply);

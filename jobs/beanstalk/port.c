@@ -56,7 +56,7 @@ static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struc
         if (!port->certificate)
             send(fd, full, sizeof full - 1, MSG_NOSIGNAL);
     } else {
-        connection_new(port, memory_or_exit(new_socket(port, fd)));
+        connection_open(port, memory_or_exit(new_socket(port, fd)));
         return;
     }
     close(fd);

@@ -271,7 +271,7 @@ static bool find_job(struct call *call, unsigned wanted)
     return call->job != NULL;
 }
 
-void command_run(struct queue *queue, struct client *client, const Mha__JobCommand *command)
+void client_run_command(struct queue *queue, struct client *client, const Mha__JobCommand *command)
 {
     struct call call = {queue, client, command, NULL};
     Mha__JobVerb verb = command->verb;

@@ -21,7 +21,7 @@ struct queue *queue_new_without_tubes(queue_replied replied, void *context);
 struct session *session_new(struct queue *queue, uint64_t host, uint64_t nonce, uint64_t number);
 
 /* ---- commands.c ---- */
-void command_run(struct queue *queue, struct client *client, const Mha__JobCommand *command);
+void client_run_command(struct queue *queue, struct client *client, const Mha__JobCommand *command);
 
 /* ---- requests.c ---- */
 void request_run(struct queue *queue, const struct session *session, const Mha__JobCommand *command);

@@ -148,7 +148,7 @@ static void run_commands(struct queue *queue, const Mha__JobEntry *entry)
         if (command->request || command->step)
             request_run(queue, session, command);
         else if (command->client < QUEUE_CLIENTS_MAX)
-            command_run(queue, find_or_connect(queue, session, command->client), command);
+            client_run_command(queue, find_or_connect(queue, session, command->client), command);
         tubes_settle(queue);
     }
 }

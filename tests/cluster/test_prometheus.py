@@ -114,16 +114,16 @@ class Prometheus:
 
 
 def expect_documented_names(prometheus):
-    """Without hooks or backups there are no metrics of them, and without a fault there is no series of one."""
+    """Without hooks, backups or jobs there are no metrics of them, and without a fault there is no series of one."""
     documented = set(re.findall(r"^\.It Cm (\w+)", read("man", "mha4rdb-metrics.7"), re.M))
     scraped = {name for name in prometheus.api("label/__name__/values") if name.startswith("mha4rdb_")}
-    assert scraped == {name for name in documented if not name.startswith(("mha4rdb_hook_", "mha4rdb_fault", "mha4rdb_backup_"))}
+    assert scraped == {name for name in documented if not re.match("mha4rdb_(hook_|fault|backup_|jobs_|schedule_)", name)}
 
 
 def expect_dashboard(prometheus):
-    """No panel is empty, except those of backups, which this cluster does not make."""
+    """No panel is empty, except those of backups and jobs, which this cluster lacks."""
     for panel in json.loads(read("packaging", "monitoring", "grafana-dashboard.json"))["panels"]:
-        for target in (t for t in panel["targets"] if "mha4rdb_backup_" not in t["expr"]):
+        for target in (t for t in panel["targets"] if not re.search("mha4rdb_(backup|jobs|schedule)_", t["expr"])):
             wait_for("there are data for " + target["expr"], lambda: prometheus.query(target["expr"].replace("$scope", "shop")), 20, 0.1)
 
 

@@ -1,5 +1,6 @@
 /* The job queue on simulated groups of 1, 3 and 5, under crashes, cuts, pauses, lost messages and wall clocks that
- * are set. Each host runs the product's member (jobs/member.h), with clients that send random commands.
+ * are set. Each host runs the product's member (jobs/member.h), with clients that send random commands, and its
+ * runner (jobs_tasks.h).
  *
  *   SEEDS=5000 FIRST=1000 test_jobs_random   more seeds, from that one on; TRACE=1 shows the faults */
 #include <CUnit/Basic.h>
@@ -11,6 +12,7 @@
 #include "common/base/digest.h"
 #include "jobs/member.h"
 #include "tests/sim/chaos.h"
+#include "tests/sim/jobs_tasks.h"
 
 #define CLIENTS 3
 #define TUBES 2
@@ -118,7 +120,7 @@ static uint64_t digest_queue(const struct queue *queue)
                 sum += digest_job((struct job *)client->reserved.items[i].node);
         }
     }
-    return sum | 1;
+    return (sum + tasks_digest(queue)) | 1;
 }
 
 static void check_clock(const struct queue *queue, const struct raft_entry *entry)
@@ -144,9 +146,10 @@ static void check_entry(const struct host *host, const struct raft_entry *entry)
 {
     uint64_t digest = digest_queue(member_queue(host->member));
 
-    if (!run.digests[entry->index])
+    if (!run.digests[entry->index]) {
         check_clock(member_queue(host->member), entry);
-    else if (run.digests[entry->index] != digest)
+        tasks_check_entry(member_queue(host->member));
+    } else if (run.digests[entry->index] != digest)
         world_violate(run.world, "I1: %s has another queue after entry %" PRIu64,
                       run.world->nodes[host->node].name, entry->index);
     run.digests[entry->index] = digest;
@@ -176,14 +179,20 @@ static void check_end(const struct host *host)
     if (queue->counts.by_state[JOB_RESERVED] || queue->counts.by_state[JOB_DELAYED])
         world_violate(run.world, "I8: jobs are still %s",
                       queue->counts.by_state[JOB_RESERVED] ? "reserved" : "delayed");
+    tasks_check_end(queue);
 }
 
 /* ---- clients ---- */
 
 static void on_reply(void *context, const struct reply *reply)
 {
-    struct user *user = &((struct host *)context)->users[reply->client->number];
+    struct host *host = context;
+    struct user *user = reply->client ? &host->users[reply->client->number] : NULL;
 
+    if (!user) {
+        tasks_replied(host->node, reply);
+        return;
+    }
     if (reply->kind == REPLY_CLOSED && user->closing) {
         *user = (struct user){0};
         return;
@@ -213,6 +222,7 @@ static void on_session_lost(void *context, const char *why)
 
     world_trace(run.world, host->node, "loses its session: %s", why);
     memset(host->users, 0, sizeof host->users);
+    tasks_session_lost(host->node);
     totals.sessions_lost++;
 }
 
@@ -342,6 +352,7 @@ static void turn(struct world *world, void *context)
         }
     if (world_chance(world, 500))
         act(host, &host->users[one_of(CLIENTS)]);
+    host->dirty |= tasks_turn(host->node, raft.ready, time, run.closing_time);
     if (host->dirty || time.now_us >= host->next_us)
         host->next_us = member_step(host->member, &raft, time);
     host->dirty = false;
@@ -356,7 +367,7 @@ static void on_started(struct world *world, unsigned node, void *context)
     struct host *host = context;
 
     if (!host->member) /* its snapshot comes first */
-        host->member = member_new(&config, &callbacks, host);
+        tasks_host_started(node, host->member = member_new(&config, &callbacks, host));
 }
 
 static void on_stopped(struct world *world, unsigned node, void *context)
@@ -364,7 +375,7 @@ static void on_stopped(struct world *world, unsigned node, void *context)
     struct host *host = context;
 
     (void)world;
-    (void)node;
+    tasks_host_stopped(node);
     member_free(host->member);
     host->member = NULL;
     host->applied_term = 0;
@@ -459,7 +470,8 @@ static void settle(struct world *world)
     if (dead < world->node_count)
         world_crash(world, dead, 0);
     run.closing_time = true;
-    for (int step = 0; step < 2; step++) { /* the second wall clock ends the delays that began on the first */
+    /* Each later wall clock ends the delays that began on the one before. */
+    for (int step = 0; step < 2 || (step < 20 && !tasks_are_idle(member_queue(run.hosts[dead == 0].member))); step++) {
         for (unsigned i = 0; i < world->node_count; i++)
             run.hosts[i].wall_offset_us = (2 + step) * HOUR_US;
         world_run(world, world->now_us + 25 * world->config.election_us);
@@ -482,6 +494,7 @@ static bool run_seed(uint64_t seed)
     config.compact_every *= 4;
     memset(&run, 0, sizeof run);
     world = run.world = world_new(&config);
+    tasks_begin(world);
     world->trace = getenv("TRACE") != NULL;
     for (unsigned i = 0; i < world->node_count; i++) {
         run.hosts[i].node = i;
@@ -517,6 +530,9 @@ static void test_seeds(void)
            " reservations timed out, %" PRIu64 " sessions lost, %" PRIu64 " snapshots loaded\n",
            seeds, totals.acknowledged, totals.deleted, totals.timeouts, totals.sessions_lost,
            totals.snapshots);
+    printf("  %" PRIu64 " processes launched, %" PRIu64 " tasks done, %" PRIu64 " unclear, %" PRIu64 " instants fired\n",
+           tasks_totals.launched, tasks_totals.done, tasks_totals.unclear, tasks_totals.fired);
+    CU_ASSERT(seeds < 20 || (tasks_totals.done && tasks_totals.unclear && tasks_totals.fired));
     CU_ASSERT(seeds < 20 || (totals.acknowledged && totals.deleted && totals.timeouts &&
                              totals.sessions_lost && totals.snapshots));
 }
