@@ -83,6 +83,9 @@ install-mha4rdb: programs
 	$(call put,644,packaging/systemd/mha4rdb-gate.service,$(UNITDIR)/mha4rdb-gate.service)
 	$(call put,644,packaging/systemd/mha4rdb-hooks.service,$(UNITDIR)/mha4rdb-hooks.service)
 	$(call put,644,packaging/systemd/mha4rdb-backup.service,$(UNITDIR)/mha4rdb-backup.service)
+	$(call put,644,packaging/systemd/mha4rdb-jobs.service,$(UNITDIR)/mha4rdb-jobs.service)
+	$(call put,644,packaging/systemd/mha4rdb-script.socket,$(UNITDIR)/mha4rdb-script.socket)
+	$(call put,644,packaging/systemd/mha4rdb-script@.service,$(UNITDIR)/mha4rdb-script@.service)
 	$(call put,644,packaging/systemd/mha4rdb-remote.service,$(UNITDIR)/mha4rdb-remote.service)
 	$(call put,644,packaging/systemd/mha4rdb-mariadb-follow.service,$(UNITDIR)/mha4rdb-mariadb-follow.service)
 	$(call put,644,packaging/systemd/mha4rdb-member.service,$(UNITDIR)/mha4rdb-member.service)
@@ -121,7 +124,7 @@ install-mha4rdb: programs
 	$(call put_man,mha4rdb-hooks,8)
 	$(call put_man,mha4rdb-backup,8)
 	$(call put_man,mha4rdb-metrics,7)
-	$(Q)install -d "$(DESTDIR)$(SYSCONFDIR)/mha4rdb"
+	$(Q)install -d "$(DESTDIR)$(SYSCONFDIR)/mha4rdb/scripts"
 
 install-arbiter: programs
 	$(call put_program,mha4rdb-arbiter,$(SBINDIR))
@@ -134,9 +137,10 @@ install-arbiter: programs
 	$(call put_man,mha4rdb-arbiter,8)
 	$(Q)install -d "$(DESTDIR)$(SYSCONFDIR)/mha4rdb"
 
-# Any host: mhactl, and the manual pages that all others name.
+# Any host: mhactl, and the manual pages that all others name. Also the job queue's program, which database hosts and arbiters share.
 install-client: programs
 	$(call put_program,mhactl,$(BINDIR))
+	$(call put_program,mha4rdb-jobs,$(SBINDIR))
 	$(call put,755,client/kubectl-mha4rdb,$(BINDIR)/kubectl-mha4rdb)
 	$(Q)sed -i 's/^version=.*/version=$(VERSION)/' "$(DESTDIR)$(BINDIR)/kubectl-mha4rdb"
 	$(call put_completion,bash,$(BASHDIR),mhactl)
@@ -144,10 +148,13 @@ install-client: programs
 	$(call put_completion,fish,$(FISHDIR),mhactl.fish)
 	$(call put,644,packaging/systemd/mha4rdb-nodes.path,$(UNITDIR)/mha4rdb-nodes.path)
 	$(call put,644,packaging/systemd/mha4rdb-nodes.service,$(UNITDIR)/mha4rdb-nodes.service)
+	$(call put,644,packaging/systemd/mha4rdb-jobs@.service,$(UNITDIR)/mha4rdb-jobs@.service)
+	$(call put_sample,mha4rdb-client,jobs.conf)
 	$(call put,644,packaging/copyright,$(DOCDIR)/mha4rdb-client/copyright)
 	$(call put,644,LICENSE,$(DOCDIR)/mha4rdb-client/LICENSE)
 	$(call put_man,mhactl,1)
 	$(call put_man,kubectl-mha4rdb,1)
+	$(call put_man,mha4rdb-jobs,8)
 	$(call put_man,mha4rdb-kube,8)
 	$(call put_man,mha4rdb.conf,5)
 	$(call put_man,mha4rdb,7)

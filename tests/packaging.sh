@@ -32,6 +32,7 @@ same() {
 host_files() {
 	cat <<-END
 		/etc/mha4rdb
+		/etc/mha4rdb/scripts
 		/usr/lib/systemd/system-generators/mha4rdb-generator
 		/usr/lib/systemd/system/mha4rdb-agent.service
 		/usr/lib/systemd/system/mha4rdb-backup.service
@@ -41,11 +42,14 @@ host_files() {
 		/usr/lib/systemd/system/mha4rdb-donate@.service
 		/usr/lib/systemd/system/mha4rdb-gate.service
 		/usr/lib/systemd/system/mha4rdb-hooks.service
+		/usr/lib/systemd/system/mha4rdb-jobs.service
 		/usr/lib/systemd/system/mha4rdb-mariadb-follow.service
 		/usr/lib/systemd/system/mha4rdb-member.service
 		/usr/lib/systemd/system/mha4rdb-receive.socket
 		/usr/lib/systemd/system/mha4rdb-receive@.service
 		/usr/lib/systemd/system/mha4rdb-remote.service
+		/usr/lib/systemd/system/mha4rdb-script.socket
+		/usr/lib/systemd/system/mha4rdb-script@.service
 		/usr/lib/systemd/system/mha4rdb-vip.socket
 		/usr/lib/systemd/system/mha4rdb-vip@.service
 		/usr/lib/systemd/system/mha4rdb-vipd.service
@@ -124,17 +128,22 @@ client_files() {
 	cat <<-END
 		/usr/bin/kubectl-mha4rdb
 		/usr/bin/mhactl
+		/usr/lib/systemd/system/mha4rdb-jobs@.service
 		/usr/lib/systemd/system/mha4rdb-nodes.path
 		/usr/lib/systemd/system/mha4rdb-nodes.service
+		/usr/sbin/mha4rdb-jobs
 		/usr/share/bash-completion/completions/mhactl
 		/usr/share/doc/mha4rdb-client/LICENSE
 		/usr/share/doc/mha4rdb-client/copyright
+		/usr/share/doc/mha4rdb-client/samples/jobs.conf
 		/usr/share/fish/vendor_completions.d/mhactl.fish
 		/usr/share/man/man1/kubectl-mha4rdb.1.gz
 		/usr/share/man/man1/mhactl.1.gz
 		/usr/share/man/man5/mha4rdb.conf.5.gz
 		/usr/share/man/man7/mha4rdb.7.gz
+		/usr/share/man/man8/mha4rdb-jobs.8.gz
 		/usr/share/man/man8/mha4rdb-kube.8.gz
+		/usr/share/mha4rdb/samples/jobs.conf
 		/usr/share/zsh/$1/_mhactl
 	END
 }
@@ -178,7 +187,7 @@ check_deb() {
 	root=$work/$(basename "$1" .deb)
 	dpkg-deb -x "$1" "$root" || fail "$1: cannot be unpacked"
 	dpkg-deb -e "$1" "$root/DEBIAN" || fail "$1: has no control files"
-	(cd "$root" && find . -path ./DEBIAN -prune -o ! -type d -print -o -path ./etc/mha4rdb -print) |
+	(cd "$root" && find . -path ./DEBIAN -prune -o ! -type d -print -o -path './etc/mha4rdb*' -print) |
 		sed 's/^\.//' | LC_ALL=C sort >"$work/actual"
 	package=$(dpkg-deb -f "$1" Package)
 	printf '%s\n' "/usr/share/doc/$package/changelog.gz" "/usr/share/lintian/overrides/$package" | LC_ALL=C sort - "$2" >"$work/expected"
@@ -264,10 +273,10 @@ unset PKG_CONFIG_SYSROOT_DIR PKG_CONFIG_PATH
 # ---- the units, users and folders ----
 
 if command -v systemd-analyze >/dev/null; then
-	# Verified as units of one host. Both packages go into one tree, with a server's unit as Debian has it.
+	# Verified as units of one host. The packages go into one tree, with a server's unit as Debian has it.
 	mkdir -p "$work/all" "$work/all/usr/bin"
 	cp -a "$host/usr" "$host/etc" "$work/all/"
-	cp -a "$arbiter/usr" "$arbiter/etc" "$work/all/"
+	cp -a "$arbiter/usr" "$arbiter/etc" "$client/usr" "$work/all/"
 	cp -aL /bin/sh "$work/all/usr/bin/true"
 	# shellcheck disable=SC2016 # systemd expands it
 	printf '[Unit]\nDescription=server\n[Service]\nType=notify\nExecStart=/usr/bin/true $MYSQLD_OPTS\nRestart=on-abnormal\n' \
@@ -301,12 +310,12 @@ if command -v systemd-analyze >/dev/null; then
 		install -D -m 644 "$host$dropin" "$work/all/usr/lib/systemd/system/$unit.d/50-mha4rdb.conf" || fail "mha4rdb-generator: $unit is not under the agent"
 	done
 
-	for unit in mha4rdb-copy mha4rdb-donate mha4rdb-receive; do
+	for unit in mha4rdb-copy mha4rdb-donate mha4rdb-receive mha4rdb-script; do
 		# a template is verified as an instance of it
 		said=$(systemd-analyze verify --man=no --recursive-errors=no --root="$work/all" "$unit.socket" "$unit@1.service" 2>&1)
 		[ -z "$said" ] || fail "$unit.socket: $said"
 	done
-	for unit in mha4rdb-agent mha4rdb-backup mha4rdb-member mha4rdb-vipd mha4rdb-gate mha4rdb-remote mha4rdb-hooks mha4rdb-arbiter mha4rdb-mariadb-follow mariadb mysql mysqld; do
+	for unit in mha4rdb-agent mha4rdb-backup mha4rdb-jobs mha4rdb-jobs@shop mha4rdb-member mha4rdb-vipd mha4rdb-gate mha4rdb-remote mha4rdb-hooks mha4rdb-arbiter mha4rdb-mariadb-follow mariadb mysql mysqld; do
 		said=$(systemd-analyze verify --man=no --recursive-errors=no --root="$work/all" "$unit.service" 2>&1)
 		[ -z "$said" ] || fail "$unit.service: $said"
 	done
@@ -341,7 +350,7 @@ dpkg-deb -f build/deb/mha4rdb_*.deb Recommends | grep -q 'zstd, age' || fail "mh
 # ---- the version ----
 
 version=$(dpkg-deb -f build/deb/mha4rdb_*.deb Version)
-for program in "$host"/usr/sbin/mha4rdb-agent "$host"/usr/sbin/mha4rdb-rebuild "$host"/usr/sbin/mha4rdb-vipd "$host"/usr/sbin/mha4rdb-gate "$host"/usr/sbin/mha4rdb-hooks "$host"/usr/sbin/mha4rdb-backup "$arbiter"/usr/sbin/* "$client"/usr/bin/*; do
+for program in "$host"/usr/sbin/mha4rdb-agent "$host"/usr/sbin/mha4rdb-rebuild "$host"/usr/sbin/mha4rdb-vipd "$host"/usr/sbin/mha4rdb-gate "$host"/usr/sbin/mha4rdb-hooks "$host"/usr/sbin/mha4rdb-backup "$arbiter"/usr/sbin/* "$client"/usr/*bin/*; do
 	[ "$("$program" -V)" = "$(basename "$program") $version" ] || fail "$program says \"$("$program" -V)\", its package is $version"
 done
 make -s VERSION=9.8.7 build/release/mhactl >/dev/null
@@ -373,14 +382,15 @@ done
 echo "password one" >"$work/db.password"
 echo "password two" >"$work/replication.password"
 chmod 640 "$work"/*.password
-# mha4rdb-backup also reads the agent.conf beside its own file.
+# mha4rdb-backup and mha4rdb-jobs also read the agent.conf beside their own file.
 sed "s|/etc/mha4rdb/|$work/|" "$host/usr/share/mha4rdb/samples/agent.conf" >"$work/agent.conf"
-for sample in "$host"/usr/share/doc/mha4rdb/samples/*.conf "$arbiter"/usr/share/doc/mha4rdb-arbiter/samples/*.conf; do
+for sample in "$host"/usr/share/doc/mha4rdb/samples/*.conf "$arbiter"/usr/share/doc/mha4rdb-arbiter/samples/*.conf "$client"/usr/share/doc/mha4rdb-client/samples/*.conf; do
 	# The samples name an administrator's files and the packages' users: those of this test stand in.
 	sed -e "s|/etc/mha4rdb/|$work/|" -e "s|peer_user = \"mha4rdb\"|peer_user = \"$(id -u)\"|" "$sample" >"$work/sample.conf"
 	name=$(basename "$sample" .conf)
 	program=$host/usr/sbin/mha4rdb-$name
 	[ "$name" != arbiter ] || program=$arbiter/usr/sbin/mha4rdb-arbiter
+	[ "$name" != jobs ] || program=$client/usr/sbin/mha4rdb-jobs
 	"$program" -t -c "$work/sample.conf" || fail "$sample: its program does not accept it"
 	# What is in force is printed as a file that means the same, without passwords.
 	"$program" -T -c "$work/sample.conf" >"$work/shown.conf" || fail "$sample: -T"
@@ -434,10 +444,10 @@ fi
 
 # check_rpm FILE EXPECTED
 check_rpm() {
-	# Folders are listed too; only /etc/mha4rdb counts.
+	# Folders are listed too; only those in /etc count.
 	rpm -qp --dbpath "$work/rpmdb" --queryformat '[%{FILEMODES:perms} %{FILEUSERNAME} %{FILENAMES}\n]' "$1" >"$work/listed" ||
 		fail "$1: cannot be read"
-	awk '$3 == "/etc/mha4rdb" || $1 !~ /^d/ {print $3}' "$work/listed" | LC_ALL=C sort >"$work/actual"
+	awk '$3 ~ /^\/etc\/mha4rdb/ || $1 !~ /^d/ {print $3}' "$work/listed" | LC_ALL=C sort >"$work/actual"
 	same "$1" "$2" "$work/actual"
 	strange=$(awk '$2 != "root"' "$work/listed")
 	[ -z "$strange" ] || fail "$1: files belong to others than root: $strange"

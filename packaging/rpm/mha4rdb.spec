@@ -29,6 +29,7 @@ Group: Applications/Databases
 Packager: mha4rdb developers
 Requires: systemd
 Requires: polkit
+Requires: tzdata
 Requires: mha4rdb-client >= %{mha_version}
 # For backups. Red Hat has age and rclone only in EPEL.
 Recommends: zstd, age, tar
@@ -64,7 +65,8 @@ Conflicts: mha4rdb < %{mha_version}
 
 %description client
 This package holds mhactl, which shows the cluster's state and moves the
-primary, and the manual. It is small, and for every host of a cluster.
+primary, the manual, and the program of the optional job queue. It is small,
+and for every host of a cluster.
 
 %package libs
 Group: System Environment/Libraries
@@ -119,7 +121,7 @@ fi
 
 %preun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
-    systemctl disable --now mha4rdb-backup.service mha4rdb-remote.service mha4rdb-hooks.service mha4rdb-gate.service mha4rdb-agent.service mha4rdb-vipd.service mha4rdb-donate.socket mha4rdb-receive.socket
+    systemctl disable --now mha4rdb-jobs.service mha4rdb-backup.service mha4rdb-remote.service mha4rdb-hooks.service mha4rdb-gate.service mha4rdb-agent.service mha4rdb-vipd.service mha4rdb-donate.socket mha4rdb-receive.socket
     systemctl disable --now mha4rdb-nodes.path 2>/dev/null || :
 fi
 [ "$1" != 0 ] || %{_libexecdir}/mha4rdb/leave-server
@@ -133,6 +135,18 @@ systemd-tmpfiles --create mha4rdb-arbiter.conf
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
     systemctl disable --now mha4rdb-arbiter.service
     systemctl disable --now mha4rdb-nodes.path 2>/dev/null || :
+    systemctl disable mha4rdb-jobs@.service 2>/dev/null || :
+    systemctl stop 'mha4rdb-jobs@*.service'
+fi
+
+%posttrans client
+[ ! -d /run/systemd/system ] || systemctl daemon-reload
+[ ! -d /run/systemd/system ] || systemctl try-restart --no-block 'mha4rdb-jobs*.service' || :
+
+%preun client
+if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
+    systemctl disable mha4rdb-jobs@.service
+    systemctl stop 'mha4rdb-jobs@*.service'
 fi
 
 %post libs -p /sbin/ldconfig
@@ -140,6 +154,7 @@ fi
 
 %files
 %dir %{_sysconfdir}/mha4rdb
+%dir %{_sysconfdir}/mha4rdb/scripts
 %{_sbindir}/mha4rdb-agent
 %{_sbindir}/mha4rdb-dbworker
 %{_sbindir}/mha4rdb-gate
@@ -155,6 +170,9 @@ fi
 %{_unitdir}/mha4rdb-gate.service
 %{_unitdir}/mha4rdb-hooks.service
 %{_unitdir}/mha4rdb-backup.service
+%{_unitdir}/mha4rdb-jobs.service
+%{_unitdir}/mha4rdb-script.socket
+%{_unitdir}/mha4rdb-script@.service
 %{_unitdir}/mha4rdb-remote.service
 %{_unitdir}/mha4rdb-donate.socket
 %{_unitdir}/mha4rdb-copy.socket
@@ -205,14 +223,20 @@ fi
 %files client
 %{_bindir}/kubectl-mha4rdb
 %{_bindir}/mhactl
+%{_sbindir}/mha4rdb-jobs
+%{_unitdir}/mha4rdb-jobs@.service
 %{_unitdir}/mha4rdb-nodes.path
 %{_unitdir}/mha4rdb-nodes.service
 %{_docdir}/mha4rdb-client
+%dir %{_datadir}/mha4rdb
+%dir %{_datadir}/mha4rdb/samples
+%{_datadir}/mha4rdb/samples/jobs.conf
 %{_datadir}/bash-completion/completions/mhactl
 %{_datadir}/fish/vendor_completions.d/mhactl.fish
 %{_datadir}/zsh/site-functions/_mhactl
 %{_mandir}/man1/kubectl-mha4rdb.1.gz
 %{_mandir}/man1/mhactl.1.gz
+%{_mandir}/man8/mha4rdb-jobs.8.gz
 %{_mandir}/man8/mha4rdb-kube.8.gz
 %{_mandir}/man5/mha4rdb.conf.5.gz
 %{_mandir}/man7/mha4rdb.7.gz

@@ -58,7 +58,7 @@ def test_small_wal_segments_and_leftovers_in_a_tablespace(hosts):
     db1.shell(SETUP)
     join, leftover = invitation(db1), f"/srv/more/PG_{db1.major}_1"
     db2.shell("install -d -o postgres /srv/more " + leftover)
-    assert leftover in refusal(db2, join) and not db2.shell("ls /etc/mha4rdb")
+    assert leftover in refusal(db2, join) and not db2.shell("find /etc/mha4rdb -type f")
     db2.shell(f"rmdir {leftover}; {join}")
     assert db2.sql("SHOW wal_segment_size") == "4MB"
     assert "wal_size" not in db1.try_("mhactl", "check").stdout
