@@ -6,12 +6,14 @@
 #include "client/ctl/ctl.h"
 #include "client/setup/arbiter.h"
 #include "client/setup/files.h"
+#include "client/setup/jobs_host.h"
 #include "client/setup/setup.h"
 #include "client/setup/units.h"
 #include "common/base/clock.h"
 #include "common/base/text.h"
 
-#define NEWS_US MS_TO_US(5000) /* for an arbiter to learn that it has just been removed */
+#define NEWS_US MS_TO_US(5000)   /* for an arbiter to learn that it has just been removed */
+#define QUEUE_US MS_TO_US(20000) /* for the job queue to remove this host too */
 #define ASK_INTERVAL_US 200000
 
 struct leaving {
@@ -154,6 +156,32 @@ static bool has_backlog(const struct ctl *ctl)
     return backlog;
 }
 
+static bool is_in_queue(const Mha__StatusReply *status)
+{
+    for (size_t i = 0; status->jobs && i < status->jobs->n_members; i++)
+        if (strcmp(status->jobs->members[i]->name, status->self) == 0)
+            return status->n_nodes > 1 || status->removed[0];
+    return false;
+}
+
+/* The queue follows the cluster's members a moment later, and may need this host's vote for that. */
+static void wait_for_queue(const struct ctl *ctl)
+{
+    uint64_t begun_us = clock_now_us(), served_us = begun_us;
+    bool member;
+
+    do {
+        Mha__ControlReply *reply = ctl_try_status(ctl, "");
+
+        member = reply && is_in_queue(reply->status);
+        if (member && reply->status->jobs->serving)
+            served_us = clock_now_us();
+        control_client_reply_free(reply);
+        if (member)
+            usleep(ASK_INTERVAL_US);
+    } while (member && clock_now_us() < served_us + NEWS_US && clock_now_us() < begun_us + QUEUE_US);
+}
+
 /* Without a name everything leaves, but never several clusters of an arbiter at once. */
 static enum ctl_exit choose(struct ctl *ctl, const char *cluster, struct leaving *leaving)
 {
@@ -223,13 +251,17 @@ static enum ctl_exit leave(struct ctl *ctl, const struct leaving *leaving)
     if (leaving->arbiter[0] && (leaving->named || !leaving->removed))
         result = check_arbiter_is_out(ctl, leaving);
     if (result == CTL_OK && leaving->arbiter[0] &&
-        arbiter_host_remove(leaving->arbiter, leaving->dry_run, ctl->out, &err) != ERR_OK)
+        (jobs_host_leave(leaving->arbiter, leaving->dry_run, ctl->out, &err) != ERR_OK ||
+         arbiter_host_remove(leaving->arbiter, leaving->dry_run, ctl->out, &err) != ERR_OK))
         result = refuse(ctl, err.text);
     if (result == CTL_OK && leaving->agent && !leaving->removed)
         result = ask_group(ctl, leaving->dry_run);
     if (result != CTL_OK)
         return result;
-    if (undoes && setup_undo(leaving->dry_run, ctl->out, &err) != ERR_OK) {
+    if (leaving->agent && !leaving->dry_run)
+        wait_for_queue(ctl);
+    if (undoes && (jobs_host_leave(NULL, leaving->dry_run, ctl->out, &err) != ERR_OK ||
+                   setup_undo(leaving->dry_run, ctl->out, &err) != ERR_OK)) {
         refuse(ctl, err.text);
         if (!leaving->dry_run)
             fprintf(ctl->err,
