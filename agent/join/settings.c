@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/api/jobs.h"
 #include "agent/join/join.h"
 #include "db/password.h"
 
@@ -126,6 +127,7 @@ struct join_settings *join_settings_new(struct agent *agent, bool arbiter, Mha__
         snprintf(all->key + 2 * i, 3, "%02x", group_keyring(agent->group)->keys[0][i]);
     reply->cluster = (char *)settings->group.cluster;
     reply->key = all->key;
+    reply->uses_jobs = agent->jobs && jobs_link_summary(agent->jobs);
     add_members(all, agent, reply);
     add_times(all, &settings->group);
     if (!arbiter) {

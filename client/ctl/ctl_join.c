@@ -162,6 +162,12 @@ enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv)
         result = joining.source.from && !has_joined(&joining) ? seed(&joining) : join_enter(&joining);
     if (result == CTL_OK && !joining.dry_run)
         result = join_become_member(&joining);
+    if (result == CTL_OK && joining.uses_jobs)
+        fprintf(ctl->json ? ctl->err : ctl->out,
+                "The cluster uses jobs. Switch them on here too, adding --port and --allow as on the other "
+                "members:\n"
+                "    mhactl job on --cluster %s\n",
+                joining.spec.cluster);
     mha__join_reply__free_unpacked(joining.configuration, NULL);
     explicit_bzero(&joining.spec, sizeof joining.spec);
     explicit_bzero(&joining.listener, sizeof joining.listener);

@@ -119,6 +119,7 @@ enum ctl_exit join_get_settings(struct joining *joining)
         result = CTL_REFUSED;
     }
     joining->gives_configuration = reply->gives_configuration;
+    joining->uses_jobs = reply->uses_jobs;
     mha__join_reply__free_unpacked(reply, NULL);
     return result;
 }

@@ -14,7 +14,7 @@ struct joining {
     const char *host, *node, *address, *interface, *server;
     char code[2 * INVITATION_TEXT_BYTES]; /* as it was typed */
     bool arbiter, dry_run;
-    bool keep_settings, gives_configuration;
+    bool keep_settings, gives_configuration, uses_jobs;
     Mha__JoinReply *configuration; /* NULL: none */
     struct join_listener listener;
     struct backup_source source;
@@ -28,7 +28,7 @@ struct joining {
 
 /* Prints the error, and returns its exit status. */
 enum ctl_exit join_fail(const struct joining *joining, const struct error *err);
-/* Fills in `spec`, `replaces` and `gives_configuration`. */
+/* Fills in `spec`, `replaces`, `gives_configuration` and `uses_jobs`. */
 enum ctl_exit join_get_settings(struct joining *joining);
 /* Sets spec.configuration to the primary's settings and access rules, unless this server keeps its own. It
  * points into `configuration`, which the caller frees. */
