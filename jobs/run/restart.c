@@ -21,6 +21,9 @@
 #define AGAIN_MS 200
 #define BEFORE_US 60000000u    /* for the cluster to be fit for it, and for commands to be accepted */
 #define NO_START_US 600000000u /* for the server to answer again */
+#define CATCH_UP_US 600000000u
+#define CAUGHT_UP_MS 1000
+#define LEVEL_WITH_NOTES 5 /* from this feature level on, a maintenance keeps its reason */
 #define WHY_BYTES STATUS_WHY_BYTES
 
 struct restart {
@@ -184,7 +187,23 @@ static enum verdict all_is_well(struct restart *restart, char why[WHY_BYTES])
 
 static enum verdict may_begin(struct restart *restart, char why[WHY_BYTES])
 {
+    const Mha__StatusReply *status = restart->reply->status;
+
+    snprintf(why, WHY_BYTES, "an upgrade of mha4rdb is not complete. %s", status->upgrade);
+    if (status->feature_level < LEVEL_WITH_NOTES && !is_alone(restart))
+        return WAIT;
     return is_in_own_maintenance(restart) ? READY : all_is_well(restart, why);
+}
+
+static enum verdict has_caught_up(struct restart *restart, char why[WHY_BYTES])
+{
+    const Mha__DbObservation *database = restart->self->database;
+
+    snprintf(why, WHY_BYTES, "it lags");
+    return is_primary(restart) ||
+                   (database && (database->lag_ms <= CAUGHT_UP_MS || database->applier_delay_s))
+               ? READY
+               : WAIT;
 }
 
 static enum verdict server_is_back(struct restart *restart, char why[WHY_BYTES])
@@ -318,6 +337,8 @@ int restart_server(const struct jobs_settings *settings, bool in_place)
            (is_primary(&restart) && (in_place || is_alone(&restart)) ? restart_under_pause(&restart)
                                                                      : restart_under_maintenance(&restart)) &&
            wait_until(&restart, "the server to be back in service", 0, all_is_well);
+    if (done) /* or the switchover would be refused. Some replicas always lag, so this is no failure. */
+        wait_until(&restart, "the server to catch up", CATCH_UP_US, has_caught_up);
     if (done)
         say(&restart, "the server on %s has been restarted", settings->group.node);
     control_client_reply_free(restart.reply);

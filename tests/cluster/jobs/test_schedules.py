@@ -1,7 +1,6 @@
 """Schedules on hosts whose wall clocks are set by the test."""
 
 import calendar
-import json
 import time
 
 import pytest
@@ -77,7 +76,8 @@ def test_all_hosts_are_down_over_an_instant(make_cluster):
 
     set_clocks(cluster, "2031-01-05 00:00:00")
     wait_next(queue, "move", "2031-01-06T00:00")
-    assert cluster.wait_primary(but=first) and len(history(cluster)) == changes + 1 and "job " in json.dumps(history(cluster))
+    assert cluster.wait_primary(but=first) and len(history(cluster)) == changes + 1
+    assert any("; reason: job " in node.host.log("agent") for node in cluster.data)
     assert not queue.json("schedule", "show", "move")["trouble"]
     queue.stop()
 
