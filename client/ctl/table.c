@@ -35,6 +35,16 @@ void table_set(struct table *table, unsigned column, enum ctl_colour colour, con
     table->colours[table->rows - 1][column] = colour;
 }
 
+/* In characters of UTF-8. */
+static size_t width_of(const char *cell)
+{
+    size_t width = 0;
+
+    for (; *cell; cell++)
+        width += ((unsigned char)*cell & 0xc0) != 0x80;
+    return width;
+}
+
 void table_print(const struct table *table, const struct ctl *ctl)
 {
     unsigned rows = table->rows < TABLE_ROWS_MAX ? table->rows : TABLE_ROWS_MAX;
@@ -42,7 +52,7 @@ void table_print(const struct table *table, const struct ctl *ctl)
 
     for (unsigned row = 0; row < rows; row++) {
         for (unsigned column = 0; column < table->columns; column++) {
-            size_t width = strlen(table->cells[row][column]);
+            size_t width = width_of(table->cells[row][column]);
             if (width > widths[column])
                 widths[column] = width;
         }
@@ -53,7 +63,7 @@ void table_print(const struct table *table, const struct ctl *ctl)
             enum ctl_colour colour = table->colours[row][column];
             fprintf(ctl->out, "%s%s%s", ctl_colour_on(ctl, colour), cell, ctl_colour_off(ctl, colour));
             if (column + 1 < table->columns)
-                fprintf(ctl->out, "%*s", (int)(widths[column] - strlen(cell)) + 2, "");
+                fprintf(ctl->out, "%*s", (int)(widths[column] - width_of(cell)) + 2, "");
         }
         fputc('\n', ctl->out);
     }

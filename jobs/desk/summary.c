@@ -34,7 +34,6 @@ static bool has_member(const Mha__JobsSummary *summary, const char *name)
 
 static void add_members(Mha__JobsSummary *summary, const struct summary_input *input)
 {
-    static const char remedy[] = "run on that host: mhactl job on";
     const Mha__StatusReply *status = jobs_cluster_status(input->cluster);
     const struct raft_group *group = input->cluster->group;
     struct group_member member;
@@ -49,13 +48,18 @@ static void add_members(Mha__JobsSummary *summary, const struct summary_input *i
         OWNED_ADD(summary, members, shown);
         if (!shown->connected &&
             input->time.now_us > MAX(member.heard_us, input->cluster->started_us) + GRACE_US)
-            owned_print(&add_fault(summary, "jobs-member", member.name, remedy)->problem,
-                        "mha4rdb-jobs on %s is not connected: %s", member.name, member.trouble);
+            owned_print(
+                &add_fault(summary, "jobs-member", member.name,
+                           "mhactl job on   (on that host; it also starts a service that has stopped)")
+                     ->problem,
+                "mha4rdb-jobs on %s is not connected: %s", member.name, member.trouble);
     }
     for (size_t i = 0; status && i < status->n_nodes; i++)
         if (!has_member(summary, status->nodes[i]->name))
-            owned_print(&add_fault(summary, "jobs-member", status->nodes[i]->name, remedy)->problem,
-                        "%s has not joined the job queue", status->nodes[i]->name);
+            owned_print(
+                &add_fault(summary, "jobs-member", status->nodes[i]->name, "mhactl job on   (on that host)")
+                     ->problem,
+                "%s has not joined the job queue", status->nodes[i]->name);
 }
 
 /* ---- jobs ---- */
@@ -125,8 +129,8 @@ static void add_dead_letters(Mha__JobsSummary *summary, const struct queue *queu
     if (found > 1)
         owned_print(&fault->problem, "%s; %u more have not either", fault->problem, found - 1);
     owned_print(&fault->remedy,
-                "see mhactl job show %" PRIu64 "; then mhactl job retry %" PRIu64
-                ", or mhactl job cancel %" PRIu64,
+                "mhactl job show %" PRIu64 "   (then mhactl job retry %" PRIu64
+                ", or mhactl job cancel %" PRIu64 ")",
                 last->id, last->id, last->id);
 }
 
@@ -197,10 +201,9 @@ static void add_schedule(Mha__JobsSummary *summary, const struct queue *queue, c
         return;
     fault = add_fault(summary, "schedule-failing", shown->name, "");
     owned_print(&fault->problem, "schedule %s: %s", shown->name, shown->trouble);
-    owned_print(
-        &fault->remedy,
-        "see mhactl schedule show %s; its next success clears this, as does mhactl schedule resume %s",
-        shown->name, shown->name);
+    owned_print(&fault->remedy,
+                "mhactl schedule show %s   (its next success clears this, as does mhactl schedule resume %s)",
+                shown->name, shown->name);
 }
 
 Mha__JobsSummary *summary_make(const struct summary_input *input)
@@ -213,11 +216,11 @@ Mha__JobsSummary *summary_make(const struct summary_input *input)
     owned_set(&summary->leader, input->leader);
     owned_set(&summary->listen, input->cluster->settings->beanstalk.listen);
     if (input->stopped[0])
-        owned_print(
-            &add_fault(summary, "jobs-stopped", "",
-                       "bring the other members back, or run on each host that lacks it: mhactl job on")
-                 ->problem,
-            "no jobs run: %s", input->stopped);
+        owned_print(&add_fault(summary, "jobs-stopped", "",
+                               "mhactl job on   (on each member that is not connected; it also starts a "
+                               "service that has stopped)")
+                         ->problem,
+                    "no jobs run: %s", input->stopped);
     add_members(summary, input);
     add_figures(summary, input);
     add_dead_letters(summary, input->queue);
