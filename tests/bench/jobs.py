@@ -54,7 +54,7 @@ def rate(note, seconds):
         client = queue.client()
         finished = client.stats()["total-jobs"]
         wait_for("there is a snapshot", lambda: "the log is compacted" in first.log(SERVICE))
-        note(finished_kb=os.path.getsize(os.path.join(first.dir, SERVICE, "snapshot")) / 1000, would_be_kb=finished * (84 + len(BODY)) / 1000)
+        note(finished_kb=os.path.getsize(os.path.join(first.dir, SERVICE, "snapshot")) / 1000, would_be_kb=finished * (88 + len(BODY)) / 1000)
         queue.stop()
         start_beanstalkd(first, "-b", first.directory("binlog", 0), "-f0")
         found = measure(queue, seconds, PORT + 1, [first])

@@ -13,7 +13,8 @@ static void on_reply(void *context, const struct reply *reply)
 
 size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t max_size, unsigned seed)
 {
-    static const char *const words[] = {"default", "a", "b", NULL};
+    static const char *const words[] = {"default", "a",      "b",    "admin", "script",
+                                        "restart", "backup", "each", NULL};
 
     return fuzz_mutate_steps(&mha__job_entry__descriptor, words, data, size, max_size, seed);
 }

@@ -82,11 +82,13 @@ static void on_extend(void *context, unsigned slot, uint64_t until_us)
         host->slots[slot]->killed_us = run.world->now_us + left_us * 106 / 100 + 1000000;
 }
 
-static enum error_code on_launch(void *context, unsigned slot, const struct job *task, uint64_t until_us, struct error *err)
+static enum error_code on_launch(void *context, unsigned slot, const struct job *task, uint64_t until_us,
+                                 struct error *err)
 {
     struct process *process = &run.processes[run.process_count];
     const Mha__JobInfo *info = task->info;
-    uint64_t length_us = world_between(run.world, 1, elections_us(run.closing || one_of(3) ? 1 : 4 * LEASE_ELECTIONS));
+    uint64_t length_us =
+        world_between(run.world, 1, elections_us(run.closing || one_of(3) ? 1 : 4 * LEASE_ELECTIONS));
 
     if (run.process_count == PROCESSES_MAX || world_chance(run.world, 30))
         return error_set(err, ERR_IO, "no process");
@@ -140,7 +142,8 @@ void tasks_host_started(unsigned node, struct member *member)
     struct host *host = &run.hosts[node];
 
     *host = (struct host){.member = member};
-    host->runner = runner_new(world_random(run.world), (uint32_t)(elections_us(LEASE_ELECTIONS) / 1000), &callbacks, host);
+    host->runner = runner_new(world_random(run.world), (uint32_t)(elections_us(LEASE_ELECTIONS) / 1000),
+                              &callbacks, host);
 }
 
 void tasks_host_stopped(unsigned node)
@@ -151,8 +154,9 @@ void tasks_host_stopped(unsigned node)
 
 static void ask(const struct host *host, uint64_t wall_ms)
 {
-    static const Mha__JobsAction actions[] = {ACTION(ADD), ACTION(ADD), ACTION(ADD), ACTION(CANCEL), ACTION(RETRY), ACTION(RETRY),
-                                              ACTION(SET), ACTION(SET), ACTION(PAUSE), ACTION(RESUME), ACTION(RESUME)};
+    static const Mha__JobsAction actions[] = {ACTION(ADD),   ACTION(ADD),    ACTION(ADD),   ACTION(CANCEL),
+                                              ACTION(RETRY), ACTION(RETRY),  ACTION(SET),   ACTION(SET),
+                                              ACTION(PAUSE), ACTION(RESUME), ACTION(RESUME)};
     static const char *const verbs[] = {"script", "script", "script", "switchover", "restart"};
     const struct job *task = queue_task_at(member_queue(host->member), (enum job_state)one_of(JOB_STATES), 0);
     Mha__JobCommand command = MHA__JOB_COMMAND__INIT;
@@ -181,7 +185,8 @@ static void ask(const struct host *host, uint64_t wall_ms)
     request.role = (char *)"admin";
     request.hosts = run.names;
     request.n_hosts = run.world->node_count;
-    request.next_ms = next_instant(NULL, NULL, wall_ms - one_of(2) * elections_us(PERIOD_ELECTIONS) / 1000); /* a clock that is behind */
+    request.next_ms = next_instant(
+        NULL, NULL, wall_ms - one_of(2) * elections_us(PERIOD_ELECTIONS) / 1000); /* a clock that is behind */
     command.request = &request;
     command.job = 1;
     run.submitted = true;
@@ -221,7 +226,8 @@ void tasks_session_lost(unsigned node)
 
 static void note_firing(const Mha__JobInfo *info)
 {
-    uint64_t firing = digest_number(digest_text(digest_text(DIGEST_BEGIN, info->schedule), info->order->on), info->instant_ms);
+    uint64_t firing = digest_number(digest_text(digest_text(DIGEST_BEGIN, info->schedule), info->order->on),
+                                    info->instant_ms);
 
     if (!info->schedule[0] || run.firing_count == FIRINGS_MAX)
         return;
@@ -271,7 +277,8 @@ uint64_t tasks_digest(const struct queue *queue)
     const struct job *task;
 
     for (size_t i = 0; i < queue->board->n_schedules; i++)
-        sum += digest_number(digest_number(DIGEST_BEGIN, queue->board->schedules[i]->next_ms), queue->board->schedules[i]->fired_ms);
+        sum += digest_number(digest_number(DIGEST_BEGIN, queue->board->schedules[i]->next_ms),
+                             queue->board->schedules[i]->fired_ms);
     for (enum job_state state = 0; state < JOB_STATES; state++)
         for (uint32_t i = 0; (task = queue_task_at(queue, state, i)); i++)
             sum += digest_number(digest_message(&task->info->base), task->key * JOB_STATES + state);
@@ -308,7 +315,8 @@ void tasks_check_end(const struct queue *queue)
         const Mha__Schedule *schedule = queue->board->schedules[i];
 
         if (schedule->fired_ms != run.fired_ms[schedule->name[0] - 'a'])
-            world_violate(run.world, "I17: an instant of schedule %s has left no job and no result", schedule->name);
+            world_violate(run.world, "I17: an instant of schedule %s has left no job and no result",
+                          schedule->name);
         if (!schedule->paused && schedule->next_ms < queue->wall_ms)
             world_violate(run.world, "I8: schedule %s is overdue", schedule->name);
     }

@@ -471,7 +471,8 @@ static void settle(struct world *world)
         world_crash(world, dead, 0);
     run.closing_time = true;
     /* Each later wall clock ends the delays that began on the one before. */
-    for (int step = 0; step < 2 || (step < 20 && !tasks_are_idle(member_queue(run.hosts[dead == 0].member))); step++) {
+    for (int step = 0; step < 2 || (step < 20 && !tasks_are_idle(member_queue(run.hosts[dead == 0].member)));
+         step++) {
         for (unsigned i = 0; i < world->node_count; i++)
             run.hosts[i].wall_offset_us = (2 + step) * HOUR_US;
         world_run(world, world->now_us + 25 * world->config.election_us);
@@ -530,7 +531,8 @@ static void test_seeds(void)
            " reservations timed out, %" PRIu64 " sessions lost, %" PRIu64 " snapshots loaded\n",
            seeds, totals.acknowledged, totals.deleted, totals.timeouts, totals.sessions_lost,
            totals.snapshots);
-    printf("  %" PRIu64 " processes launched, %" PRIu64 " tasks done, %" PRIu64 " unclear, %" PRIu64 " instants fired\n",
+    printf("  %" PRIu64 " processes launched, %" PRIu64 " tasks done, %" PRIu64 " unclear, %" PRIu64
+           " instants fired\n",
            tasks_totals.launched, tasks_totals.done, tasks_totals.unclear, tasks_totals.fired);
     CU_ASSERT(seeds < 20 || (tasks_totals.done && tasks_totals.unclear && tasks_totals.fired));
     CU_ASSERT(seeds < 20 || (totals.acknowledged && totals.deleted && totals.timeouts &&
