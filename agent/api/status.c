@@ -2,8 +2,8 @@
 
 #include "agent/api/api.h"
 #include "agent/api/backups.h"
-#include "agent/api/jobs.h"
 #include "agent/api/config.h"
+#include "agent/api/jobs.h"
 #include "agent/api/lasting.h"
 #include "agent/cluster/vip.h"
 #include "common/group/facts.h"
