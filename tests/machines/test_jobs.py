@@ -100,6 +100,27 @@ def test_jobs_run(hosts, server, tmp_path, monkeypatch):
         wait_members(db2, db1, db2, arb)
     run_script(db1)
 
+    db2.shell("mhactl job off --delete; mhactl job on")
+    wait_members(db2, db1, db2, arb)
+    run_script(db2)
+
+
+def test_jobs_of_two_clusters_on_one_arbiter(hosts):
+    shop, blog, arb = hosts.add("db1", "mariadb"), hosts.add("db2", "mariadb"), hosts.add("arb")
+    hosts.set_up(shop, arb)
+    blog.shell("mhactl setup --cluster blog --vip 192.0.2.50")
+    arb.shell(join_line(blog.shell("mhactl invite --arbiter")))
+    refused(arb, "mhactl job on", 2, "--cluster NAME")
+    arb.shell("mhactl job on --cluster shop")
+    refused(arb, "mhactl job on --cluster blog", 1, "in use")
+    for host in (arb, blog):
+        host.shell("mhactl job on --cluster blog --port 7500")
+    arb.shell("mhactl job off --cluster shop")
+    assert arb.shell("ls /etc/mha4rdb/jobs*").split() == ["/etc/mha4rdb/jobs-blog.conf", "/etc/mha4rdb/jobs-shop.conf.off"]
+    wait_for("blog's queue serves", lambda: blog.status()["jobs"]["state"] == "serving", 60, 0.5)
+    arb.shell("apt-get remove -q -y mha4rdb-client")
+    assert_off(arb)
+
 
 def test_jobs_are_switched_on_and_off(hosts):
     db1, db2, arb = hosts.cluster("mariadb")
