@@ -91,7 +91,8 @@ def test_jobs_run(hosts, server, tmp_path, monkeypatch):
     servers, changes = [host.server_pid() for host in (db1, db2)], len(db1.status()["history"])
     print(db1.shell("timeout 240 mhactl restart"))
     assert hosts.wait_redundant() is db2 and len(db1.status()["history"]) == changes + 1
-    assert all(host.server_pid() not in ("0", old) for host, old in zip((db1, db2), servers))
+    # systemd learns PostgreSQL's process only seconds after it serves.
+    wait_for("both servers are new", lambda: all(host.server_pid() not in ("0", old) for host, old in zip((db1, db2), servers)), 30, 0.5)
     hosts.assert_nothing_lost()
 
     for host in (db1, arb):
