@@ -73,7 +73,8 @@ static void tell(struct watch *watch, const Mha__JobInfo *job, struct watched *w
         job_print_line(watch->news, "", text);
         memcpy(watched->said, text, sizeof text);
     }
-    if (watched->over && !watch->ctl->json)
+    /* The other verbs print their progress, and their last line is the outcome. */
+    if (watched->over && !watch->ctl->json && job->order && jobs_verb_of(job->order->verb) == JOBS_SCRIPT)
         job_print_block(watch->ctl, "", job->output, strlen(job->output));
     if (job_is_dead_letter(job))
         job_print_choices(watch->news, job);

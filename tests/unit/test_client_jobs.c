@@ -180,7 +180,7 @@ static void test_a_watch_outlasts_a_silence(void)
 {
     Mha__JobsReply stale = MHA__JOBS_REPLY__INIT;
     Mha__JobOrder order;
-    Mha__JobInfo job = job_of(&order, "backup", "");
+    Mha__JobInfo job = job_of(&order, "script", "");
     const char *running;
 
     job.host = s("db2");
