@@ -182,6 +182,17 @@ static void wait_for_queue(const struct ctl *ctl)
     } while (member && clock_now_us() < served_us + NEWS_US && clock_now_us() < begun_us + QUEUE_US);
 }
 
+/* Then this host may have the only copy of the jobs. */
+static bool may_be_last(const struct ctl *ctl)
+{
+    Mha__ControlReply *reply = ctl_try_status(ctl, "");
+    bool last =
+        !reply || (!reply->status->removed[0] && (reply->status->n_nodes <= 1 || !reply->status->has_quorum));
+
+    control_client_reply_free(reply);
+    return last;
+}
+
 /* Without a name everything leaves, but never several clusters of an arbiter at once. */
 static enum ctl_exit choose(struct ctl *ctl, const char *cluster, struct leaving *leaving)
 {
@@ -251,7 +262,7 @@ static enum ctl_exit leave(struct ctl *ctl, const struct leaving *leaving)
     if (leaving->arbiter[0] && (leaving->named || !leaving->removed))
         result = check_arbiter_is_out(ctl, leaving);
     if (result == CTL_OK && leaving->arbiter[0] &&
-        (jobs_host_leave(leaving->arbiter, leaving->dry_run, ctl->out, &err) != ERR_OK ||
+        (jobs_host_leave(leaving->arbiter, false, leaving->dry_run, ctl->out, &err) != ERR_OK ||
          arbiter_host_remove(leaving->arbiter, leaving->dry_run, ctl->out, &err) != ERR_OK))
         result = refuse(ctl, err.text);
     if (result == CTL_OK && leaving->agent && !leaving->removed)
@@ -260,7 +271,7 @@ static enum ctl_exit leave(struct ctl *ctl, const struct leaving *leaving)
         return result;
     if (leaving->agent && !leaving->dry_run)
         wait_for_queue(ctl);
-    if (undoes && (jobs_host_leave(NULL, leaving->dry_run, ctl->out, &err) != ERR_OK ||
+    if (undoes && (jobs_host_leave(NULL, may_be_last(ctl), leaving->dry_run, ctl->out, &err) != ERR_OK ||
                    setup_undo(leaving->dry_run, ctl->out, &err) != ERR_OK)) {
         refuse(ctl, err.text);
         if (!leaving->dry_run)

@@ -272,10 +272,10 @@ enum error_code jobs_host_switch_off(const struct jobs_host *host, bool delete_d
     return code;
 }
 
-enum error_code jobs_host_leave(const char *cluster, bool dry_run, FILE *out, struct error *err)
+enum error_code jobs_host_leave(const char *cluster, bool last, bool dry_run, FILE *out, struct error *err)
 {
     struct jobs_host host;
-    char data_dir[PATH_MAX];
+    char data_dir[PATH_MAX], aside[PATH_MAX + 8];
 
     if (cluster && !group_name_valid(cluster))
         return ERR_OK;
@@ -283,13 +283,21 @@ enum error_code jobs_host_leave(const char *cluster, bool dry_run, FILE *out, st
     jobs_host_data_dir(&host, data_dir, sizeof data_dir);
     if (!exists(host.file) && !exists(host.aside) && !has_store(data_dir))
         return ERR_OK;
-    fprintf(out, "%s%s: switch jobs off, and delete their data in %s\n", dry_run ? "# " : "", host.unit,
-            data_dir);
+    last = last && has_store(data_dir);
+    snprintf(aside, sizeof aside, "%s.left", data_dir);
+    if (last && exists(aside))
+        return error_set(err, ERR_REFUSED, "%s has the jobs of an earlier cluster; remove it, and try again",
+                         aside);
+    fprintf(out, "%s%s: switch jobs off, and %s %s\n", dry_run ? "# " : "", host.unit,
+            last ? "move their data to" : "delete their data in", last ? aside : data_dir);
     fflush(out);
     if (dry_run)
         return ERR_OK;
-    if (jobs_host_switch_off(&host, true, err) != ERR_OK)
+    if (jobs_host_switch_off(&host, !last, err) != ERR_OK)
         return err->code;
+    if (last && rename(data_dir, aside) != 0)
+        return error_set(err, ERR_IO, "%s cannot be renamed: %s; save it, and run mhactl job off --delete",
+                         data_dir, strerror(errno));
     if (host.arbiter) { /* it keeps nothing of a cluster that has gone */
         rmdir(data_dir);
         unlink(host.aside);

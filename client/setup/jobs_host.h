@@ -24,9 +24,9 @@ enum error_code jobs_host_switch_on(const struct jobs_host *host, const char *al
                                     struct error *err);
 enum error_code jobs_host_switch_off(const struct jobs_host *host, bool delete_data, struct error *err);
 
-/* For `mhactl leave`: off, without the data. `cluster` is an arbiter's, or NULL for the agent's. It prints one
- * line, or nothing if jobs were never on. */
-enum error_code jobs_host_leave(const char *cluster, bool dry_run, FILE *out, struct error *err);
+/* For `mhactl leave`: off, without the data. `cluster` is an arbiter's, or NULL for the agent's. With `last`,
+ * no other host has the data, so it is moved aside. It prints one line, or nothing if jobs were never on. */
+enum error_code jobs_host_leave(const char *cluster, bool last, bool dry_run, FILE *out, struct error *err);
 
 /* From the file, or else from the one set aside. false: it is not set, or does not fit. */
 bool jobs_host_get(const struct jobs_host *host, const char *name, char *value, size_t size);

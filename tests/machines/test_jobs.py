@@ -189,3 +189,9 @@ def test_jobs_follow_hosts_that_leave_and_join(hosts):
     assert not db2.shell("test ! -e %s; ls -A /var/lib/mha4rdb/jobs" % CONF)
     wait_members(db1, db1)
     run_script(db1)
+
+    # The last one's jobs are kept, and can be taken into its next cluster.
+    db1.shell("mhactl schedule set kept @daily script hello; mhactl leave; mhactl setup --cluster shop --vip 192.0.2.10 --yes")
+    db1.shell("mv /var/lib/mha4rdb/jobs.left /var/lib/mha4rdb/jobs && mhactl job on")
+    wait_members(db1, db1)
+    assert "kept" in db1.shell("mhactl schedule list")
