@@ -274,6 +274,7 @@ static enum error_code open_group(struct service *service, struct error *err)
                                                      .restore_state = restore_state};
     const struct group_settings *group = &service->settings->group;
     struct group_node nodes[GROUP_NODES_MAX];
+    enum error_code code;
     struct group_config config = {.cluster = group->cluster,
                                   .name = group->node,
                                   .key = group->keyring.keys[0],
@@ -291,8 +292,14 @@ static enum error_code open_group(struct service *service, struct error *err)
         nodes[i] = group->nodes[i];
         nodes[i].arbiter = nodes[i].joins = false;
     }
-    return net_new(service->base, &service->net, err)
-               ?: net_listen(service->net, service->settings->listen, err)
+    if (net_new(service->base, &service->net, err) != ERR_OK)
+        return err->code;
+    if ((code = net_listen(service->net, service->settings->listen, err)) == ERR_BUSY)
+        return error_set(err, code,
+                         "cannot listen on %s: the port is in use; choose another, the same on all members: "
+                         "mhactl job on --port PORT",
+                         service->settings->listen);
+    return code
                ?: group_open(service->base, service->net, &config, &callbacks, service, &service->group, err);
 }
 

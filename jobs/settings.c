@@ -144,7 +144,7 @@ static void read_root(struct config_file *file, struct jobs_settings *out, unsig
     out->on_arbiter = out->cluster[0];
     snprintf(data_dir, sizeof data_dir, "/var/lib/mha4rdb/jobs%s%s", out->on_arbiter ? "-" : "",
              out->cluster);
-    *port = config_get_unsigned(file, root, "port", 7423, 1, 65535);
+    *port = config_get_unsigned(file, root, "port", 7424, 1, 65535);
     config_get_string(file, root, "listen", "", out->listen, sizeof out->listen);
     config_get_string(file, root, "data_dir", data_dir, out->data_dir, sizeof out->data_dir);
     config_get_log_level(file, root, &out->log_level);
