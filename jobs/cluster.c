@@ -55,16 +55,40 @@ void jobs_cluster_facts(struct jobs_cluster *cluster, struct runner_facts *out)
             out->hosts[out->host_count++] = (char *)group->nodes[i].name;
 }
 
+/* The arbiter's host keeps the queue like any other, which takes less room than storing its log. And the queue
+ * forms only if every node is new to it, whenever that node came to the cluster. But of two, only the cluster's
+ * one voter founds it, and then admits the other: two voters would both have to be up. */
+unsigned jobs_cluster_founders(const struct jobs_cluster *cluster, const struct group_settings *settings,
+                               struct group_node nodes[GROUP_NODES_MAX])
+{
+    const Mha__StatusReply *status = jobs_cluster_status(cluster);
+    bool sole_voter = status != NULL;
+
+    for (size_t i = 0; status && i < status->n_nodes; i++)
+        sole_voter &= status->nodes[i]->voter == status->nodes[i]->self;
+    for (unsigned i = 0; i < settings->node_count; i++) {
+        nodes[i] = settings->nodes[i];
+        nodes[i].arbiter = false;
+        nodes[i].joins =
+            settings->node_count == 2 && !(sole_voter && strcmp(nodes[i].name, settings->node) == 0);
+    }
+    return settings->node_count;
+}
+
+/* The well voter with the longest log; NULL: none. */
 static const struct raft_peer_status *successor(const struct jobs_cluster *cluster,
-                                                const struct raft_status *raft)
+                                                const struct raft_status *raft, bool must_know_cluster)
 {
     const struct raft_peer_status *best = NULL;
     struct group_member member;
 
     for (unsigned i = 0; i < group_member_count(cluster->group); i++) {
         group_member_at(cluster->group, i, &member);
+        if (!member.voter || member.self || health_trouble_of(&cluster->health, &member)[0] ||
+            (must_know_cluster && !health_knows_cluster(&cluster->health, member.id)))
+            continue;
         for (const struct raft_peer_status *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++)
-            if (peer->id == member.id && member.voter && !member.self &&
+            if (peer->id == member.id &&
                 peer->heard_us + cluster->settings->group.election_us > clock_now_us() &&
                 (!best || peer->match_index > best->match_index))
                 best = peer;
@@ -74,7 +98,7 @@ static const struct raft_peer_status *successor(const struct jobs_cluster *clust
 
 bool jobs_cluster_hand_over(const struct jobs_cluster *cluster, const struct raft_status *raft)
 {
-    const struct raft_peer_status *peer = successor(cluster, raft);
+    const struct raft_peer_status *peer = successor(cluster, raft, true) ?: successor(cluster, raft, false);
 
     if (peer)
         group_transfer(cluster->group, peer->id, NULL);
@@ -104,15 +128,17 @@ static enum error_code lead(const struct jobs_cluster *cluster, const struct raf
                             struct error *err)
 {
     const Mha__StatusReply *status = jobs_cluster_status(cluster);
-    const struct raft_peer_status *peer = successor(cluster, raft);
-    struct status_view view;
+    /* An arbiter's host fires no schedule, so any database host is better. */
+    const struct raft_peer_status *peer = successor(cluster, raft, true)
+                                              ?: cluster->watch ? NULL
+                                                                : successor(cluster, raft, false);
 
-    look(cluster, &view);
-    if (status)
+    if (group_cannot_store(cluster->group)[0])
+        jobs_cluster_hand_over(cluster, raft);
+    else if (status)
         return change_members(cluster, status, err);
-    /* Nothing is committed during a transfer, so it waits until that can be quick. */
-    if ((!cluster->watch || (view.status && view.status->removed[0])) && peer &&
-        peer->match_index >= raft->commit_index)
+    else if (peer &&
+             peer->match_index >= raft->commit_index) /* nothing is committed until it has caught up */
         group_transfer(cluster->group, peer->id, NULL);
     return ERR_OK;
 }
@@ -140,8 +166,10 @@ void jobs_cluster_follow(struct jobs_cluster *cluster, const struct raft_status 
     if (now_us < cluster->next_us)
         return;
     cluster->next_us = now_us + PACE_US;
+    health_tell(&cluster->health, jobs_cluster_status(cluster) != NULL);
     failed = follow_keys(cluster, &err) != ERR_OK;
-    if (raft->ready && lead(cluster, raft, &err) != ERR_OK)
+    if (raft->role == RAFT_LEADER && (raft->ready || group_cannot_store(cluster->group)[0]) &&
+        lead(cluster, raft, &err) != ERR_OK)
         failed = error_prefix(&err, "the queue's members cannot follow the cluster's yet");
     if (failed && repeat_is_due(&cluster->trouble, now_us, err.text))
         log_warning("%s", err.text);

@@ -4,6 +4,7 @@
 
 #include "common/base/repeat.h"
 #include "common/status/watch.h"
+#include "jobs/health.h"
 #include "jobs/run/runner.h"
 #include "jobs/settings.h"
 
@@ -12,7 +13,7 @@ struct jobs_cluster {
     struct raft_group *group;
     struct status_watch *watch; /* of this host's agent; NULL on an arbiter's host */
     char *hosts[GROUP_NODES_MAX];
-    uint64_t started_us; /* of this process */
+    struct health health;
     uint64_t next_us;
     struct repeat trouble;
 };
@@ -21,7 +22,10 @@ struct jobs_cluster {
 void jobs_cluster_facts(struct jobs_cluster *cluster, struct runner_facts *out);
 /* NULL: the agent does not know now who the members are. */
 const Mha__StatusReply *jobs_cluster_status(const struct jobs_cluster *cluster);
-/* Once a second, it reads the key files. On the leader it also makes the next change that brings the queue's
+/* The nodes to open the group with: who founds it, if it is new. Returns how many there are. */
+unsigned jobs_cluster_founders(const struct jobs_cluster *cluster, const struct group_settings *settings,
+                               struct group_node nodes[GROUP_NODES_MAX]);
+/* Once a second, it reads the key files and tells the other members how this one is. On the leader it also makes the next change that brings the queue's
  * members into line with the cluster's, or hands the leadership to a host that can. */
 void jobs_cluster_follow(struct jobs_cluster *cluster, const struct raft_status *raft);
 /* To the voter with the longest log. false: none is within reach. */

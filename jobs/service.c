@@ -18,6 +18,7 @@
 #include "jobs/run/launches.h"
 #include "jobs/run/supervisor.h"
 
+#define FOUNDERS_PACE_US 1000000u
 #define LEASE_MS 15000 /* at least */
 #define LEASE_ELECTIONS (3 * MEMBER_PATIENCE)
 
@@ -29,6 +30,8 @@ struct service {
     struct member *member;
     struct port *port; /* NULL: closed */
     struct jobs_cluster cluster;
+    struct group_node nodes[GROUP_NODES_MAX]; /* that the group was opened with */
+    uint64_t founders_us;
     /* NULL on an arbiter's host, which runs no tasks. */
     struct runner *runner;
     struct launches *launches;
@@ -150,7 +153,8 @@ static void on_message(void *context, uint64_t from, const void *data, size_t si
     struct service *service = context;
     struct raft_status raft;
 
-    (void)from;
+    if (health_take(&service->cluster.health, from, data, size))
+        return;
     group_status(service->group, &raft);
     member_receive(service->member, &raft, now(), data, size);
 }
@@ -162,6 +166,59 @@ static void on_fatal(void *context, const char *why)
     log_error("%s", why);
     service->exit_status = PROGRAM_EXIT_FATAL;
     event_base_loopbreak(service->base);
+}
+
+/* ---- the group ---- */
+
+static enum error_code open_group(struct service *service, const struct group_settings *group,
+                                  struct error *err)
+{
+    static const struct group_callbacks callbacks = {.apply = apply,
+                                                     .changed = wake,
+                                                     .message = on_message,
+                                                     .fatal = on_fatal,
+                                                     .pack_state = pack_state,
+                                                     .restore_state = restore_state};
+    struct group_config config = {.cluster = group->cluster,
+                                  .name = group->node,
+                                  .key = group->keyring.keys[0],
+                                  .next_key = keyring_next(&group->keyring),
+                                  .data_dir = service->settings->data_dir,
+                                  .heartbeat_us = group->heartbeat_us,
+                                  .election_us = group->election_us,
+                                  .nodes = memset(service->nodes, 0, sizeof service->nodes),
+                                  .large = true};
+
+    config.node_count = jobs_cluster_founders(&service->cluster, group, service->nodes);
+    if (group_open(service->base, service->net, &config, &callbacks, service, &service->group, err) != ERR_OK)
+        return err->code;
+    service->cluster.group = service->cluster.health.group = service->group;
+    if (service->settings->on_arbiter)
+        group_set_campaign_delay(service->group, group->election_us / 2);
+    return ERR_OK;
+}
+
+/* Until the group has formed, the cluster's nodes may change, and with them its founders. false: that was fatal. */
+static bool follow_founders(struct service *service)
+{
+    struct group_node nodes[GROUP_NODES_MAX] = {0};
+    static struct jobs_settings settings;
+    struct error err;
+
+    if (group_formed(service->group) || clock_now_us() < service->founders_us)
+        return true;
+    service->founders_us = clock_now_us() + FOUNDERS_PACE_US;
+    if (jobs_settings_read(service->settings->path, &settings, &err) != ERR_OK)
+        return true;
+    jobs_cluster_founders(&service->cluster, &settings.group, nodes);
+    if (memcmp(nodes, service->nodes, sizeof nodes) == 0)
+        return true;
+    group_close(service->group);
+    service->group = NULL;
+    if (open_group(service, &settings.group, &err) == ERR_OK)
+        return true;
+    on_fatal(service, err.text);
+    return false;
 }
 
 /* ---- a turn ---- */
@@ -185,8 +242,7 @@ static void note_state(struct service *service, const struct raft_status *raft)
         log_notice("serving; %s leads in term %" PRIu64 "; open jobs: %" PRIu64, leader_name, raft->term,
                    member_queue(service->member)->job_count);
     service->logged_leader = leader;
-    if (service->desk)
-        desk_note_leader(service->desk, leader_name);
+    health_note_leader(&service->cluster.health, leader_name);
     if (!trouble[0])
         repeat_forget(&service->trouble);
     else if (repeat_is_due(&service->trouble, clock_now_us(), trouble) && service->trouble.count > 1)
@@ -215,6 +271,8 @@ static void on_work(evutil_socket_t fd, short what, void *context)
 
     (void)fd;
     (void)what;
+    if (!follow_founders(service))
+        return;
     group_status(service->group, &raft);
     if (raft.role == RAFT_LEADER && !raft.lease_ended) { /* nothing here rests on Raft's lease */
         group_end_lease(service->group);
@@ -264,43 +322,18 @@ static void on_drain(evutil_socket_t number, short what, void *context)
 
 /* ---- start and end ---- */
 
-static enum error_code open_group(struct service *service, struct error *err)
+static enum error_code listen_for_members(struct service *service, struct error *err)
 {
-    static const struct group_callbacks callbacks = {.apply = apply,
-                                                     .changed = wake,
-                                                     .message = on_message,
-                                                     .fatal = on_fatal,
-                                                     .pack_state = pack_state,
-                                                     .restore_state = restore_state};
-    const struct group_settings *group = &service->settings->group;
-    struct group_node nodes[GROUP_NODES_MAX];
-    enum error_code code;
-    struct group_config config = {.cluster = group->cluster,
-                                  .name = group->node,
-                                  .key = group->keyring.keys[0],
-                                  .next_key = keyring_next(&group->keyring),
-                                  .data_dir = service->settings->data_dir,
-                                  .heartbeat_us = group->heartbeat_us,
-                                  .election_us = group->election_us,
-                                  .node_count = group->node_count,
-                                  .nodes = nodes,
-                                  .large = true};
+    enum error_code code = net_new(service->base, &service->net, err)
+                               ?: net_listen(service->net, service->settings->listen, err);
 
-    /* The arbiter's host keeps the queue like any other, which takes less room than storing its log. And the
-     * queue forms only if every node is new to it, whenever that node came to the cluster. */
-    for (unsigned i = 0; i < group->node_count; i++) {
-        nodes[i] = group->nodes[i];
-        nodes[i].arbiter = nodes[i].joins = false;
-    }
-    if (net_new(service->base, &service->net, err) != ERR_OK)
-        return err->code;
-    if ((code = net_listen(service->net, service->settings->listen, err)) == ERR_BUSY)
-        return error_set(err, code,
-                         "cannot listen on %s: the port is in use; choose another, the same on all members: "
-                         "mhactl job on --port PORT",
-                         service->settings->listen);
-    return code
-               ?: group_open(service->base, service->net, &config, &callbacks, service, &service->group, err);
+    return code != ERR_BUSY
+               ? code
+               : error_set(
+                     err, code,
+                     "cannot listen on %s: the port is in use; choose another, the same on all members: "
+                     "mhactl job on --port PORT",
+                     service->settings->listen);
 }
 
 static enum error_code start_for_operators(struct service *service, struct error *err)
@@ -334,15 +367,12 @@ static enum error_code start(struct service *service, struct error *err)
     if (evsignal_add(service->drain, NULL) != 0 ||
         !program_watch_signals(&service->signals, service->base, on_stop, service))
         return error_set(err, ERR_NO_MEMORY, "no memory for the event loop");
-    if (open_group(service, err) != ERR_OK)
+    if (listen_for_members(service, err) != ERR_OK || open_group(service, &settings->group, err) != ERR_OK)
         return err->code;
     config.id = group_id(service->group);
     evutil_secure_rng_get_bytes(&config.seed, sizeof config.seed);
     service->member = member_new(&config, &callbacks, service);
-    service->cluster.group = service->group;
-    if (settings->on_arbiter)
-        group_set_campaign_delay(service->group, settings->group.election_us / 2);
-    else if (start_for_operators(service, err) != ERR_OK)
+    if (!settings->on_arbiter && start_for_operators(service, err) != ERR_OK)
         return err->code;
     if (!settings->beanstalk.listen[0])
         return ERR_OK;
@@ -352,13 +382,14 @@ static enum error_code start(struct service *service, struct error *err)
 
 int jobs_service_run(const struct jobs_settings *settings)
 {
-    struct service service = {.settings = settings,
-                              .cluster = {.settings = settings, .started_us = clock_now_us()}};
+    struct service service = {.settings = settings, .cluster = {.settings = settings}};
     struct error err;
 
+    health_begin(&service.cluster.health, settings->group.election_us);
     if (start(&service, &err) == ERR_OK) {
         log_notice("version %s, node %s", MHA_VERSION, settings->group.node);
         notify_manager("READY=1");
+        wake(&service);
         event_base_dispatch(service.base);
     } else {
         log_error("%s", err.text);

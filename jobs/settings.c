@@ -8,8 +8,8 @@
 
 #define GROUP_SUFFIX ".jobs"
 #define ARBITER_FILE_MB_MAX 64
-/* With these, and 88 bytes for each job's record, a snapshot stays far below GROUP_LARGE_STATE_BYTES_MAX. */
-#define JOBS_MOST 4000000
+/* With these, and 88 bytes for each job's record, a snapshot stays below GROUP_LARGE_STATE_BYTES_MAX. */
+#define JOBS_MOST 3000000
 #define MB_MOST 512
 
 static void read_networks(struct config_file *file, const config_setting_t *group, struct port_settings *out)

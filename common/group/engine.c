@@ -376,6 +376,8 @@ static enum error_code full_disk(struct raft_group *group, enum error_code faile
 {
     uint64_t now_us = clock_now_us();
 
+    free(group->cannot_store);
+    group->cannot_store = failed ? strdup(err->text) : NULL;
     if (failed && failed != ERR_BUSY)
         engine_fail(group, err->text);
     if (failed != ERR_BUSY ||

@@ -108,6 +108,8 @@ void group_close(struct raft_group *group)
     engine_close(group);
     store_close(group->store);
     explicit_bzero(&group->keyring, sizeof group->keyring);
+    free(group->cannot_store);
+    free(group->cannot_compact);
     free(group);
 }
 
@@ -164,6 +166,16 @@ void group_status(struct raft_group *group, struct raft_status *out)
         memset(out, 0, sizeof *out);
         out->waits_for = "the group is not formed yet";
     }
+}
+
+const char *group_cannot_store(const struct raft_group *group)
+{
+    return group->cannot_store ?: "";
+}
+
+const char *group_cannot_compact(const struct raft_group *group)
+{
+    return group->cannot_compact ?: "";
 }
 
 const char *group_cannot_apply(const struct raft_group *group)

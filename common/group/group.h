@@ -139,6 +139,9 @@ uint64_t group_id(const struct raft_group *group);
 void group_status(struct raft_group *group, struct raft_status *out);
 /* Why nothing is applied any more, for a person: until a newer program is started here; "" = all is. */
 const char *group_cannot_apply(const struct raft_group *group);
+/* Why the last entry or snapshot could not be stored, for a person; "" once one could. */
+const char *group_cannot_store(const struct raft_group *group);
+const char *group_cannot_compact(const struct raft_group *group);
 /* This node, which the group may not have, and its members: GROUP_TOLD_MAX at most. */
 #define GROUP_TOLD_MAX (RAFT_MEMBERS_MAX + 1)
 unsigned group_member_count(const struct raft_group *group);

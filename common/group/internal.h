@@ -159,9 +159,11 @@ struct raft_group {
     uint64_t membership_index; /* of the entry that `membership` comes from, or of the snapshot */
     struct group_membership membership_before; /* the one before it, committed as all but the newest are */
     bool membership_dirty;                     /* the log has changed in a way that may have changed it */
-    uint64_t compact_again_us;                 /* after a failed try: not before this */
-    uint64_t campaign_delay_us;                /* as commanded last */
-    uint64_t full_logged_us;                   /* when "disk full" was logged last */
+    char *cannot_store,
+        *cannot_compact;        /* from malloc, as an arbiter has thousands of groups; NULL: it can */
+    uint64_t compact_again_us;  /* after a failed try: not before this */
+    uint64_t campaign_delay_us; /* as commanded last */
+    uint64_t full_logged_us;    /* when "disk full" was logged last */
     bool changed;
     char cannot_apply[ERROR_TEXT_BYTES]; /* "": it can */
     bool failed;

@@ -2,6 +2,7 @@
  * on disk. And the membership as of each: the one that counts is the newest in the log, committed or not. */
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "common/base/clock.h"
@@ -61,6 +62,8 @@ enum error_code snapshots_save(struct raft_group *group, const struct raft_snaps
     struct wire_snapshot unpacked;
     enum error_code code = wire_unpack_snapshot(snapshot->data, snapshot->size, &unpacked, err);
 
+    free(group->cannot_compact);
+    group->cannot_compact = NULL;
     if (code)
         return code;
     draft_discard(group);
@@ -147,6 +150,8 @@ enum error_code snapshots_adopt(struct raft_group *group, const struct raft_snap
 {
     enum raft_code code = raft_trace_compact(&group->tracer, group->raft, clock_now_us(), snapshot);
 
+    free(group->cannot_compact);
+    group->cannot_compact = NULL;
     if (code == RAFT_NO_MEMORY)
         return error_set(err, ERR_NO_MEMORY, "no memory for a snapshot of %zu bytes", snapshot->size);
     if (code != RAFT_OK)
@@ -165,6 +170,8 @@ enum error_code snapshots_adopt(struct raft_group *group, const struct raft_snap
 void snapshots_postpone(struct raft_group *group, const char *why)
 {
     group->compact_again_us = clock_now_us() + COMPACT_RETRY_US;
+    free(group->cannot_compact);
+    group->cannot_compact = strdup(why);
     log_warning("cluster \"%s\": no snapshot can be saved: %s", group->cluster, why);
 }
 

@@ -205,6 +205,15 @@ static bool may_take_more(const struct connection *connection)
            connection->open_bytes < BUFFERED_BYTES_MAX && unwritten_bytes(connection) < BUFFERED_BYTES_MAX;
 }
 
+/* With a full buffer, libevent would call on_data again and again. */
+static void read_while_there_is_room(struct bufferevent *socket)
+{
+    bool room = evbuffer_get_length(bufferevent_get_input(socket)) < BUFFERED_BYTES_MAX;
+
+    if (room != (bool)(bufferevent_get_enabled(socket) & EV_READ))
+        (room ? bufferevent_enable : bufferevent_disable)(socket, EV_READ);
+}
+
 void connection_step(struct connection *connection)
 {
     bool more = true;
@@ -216,6 +225,8 @@ void connection_step(struct connection *connection)
             more = take_request(connection);
         write_replies(connection);
     } while (more && may_take_more(connection));
+    if (!connection->input_ended)
+        read_while_there_is_room(connection->socket);
     if (connection->input_ended && connection->may_wait) {
         submit_verb(connection, MHA__JOB_VERB__JOB_STOP_WAITING);
         connection->may_wait = false;

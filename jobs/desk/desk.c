@@ -19,8 +19,6 @@ struct desk {
     struct control_request *waiting[CONTROL_SHARED_CLIENTS_MAX]; /* by ticket */
     struct audit_file audit;
     struct summary_search search;
-    char leader[GROUP_NAME_BYTES];
-    uint64_t served_us, recovery_ms;
 };
 
 static struct member_time now(void)
@@ -28,42 +26,25 @@ static struct member_time now(void)
     return (struct member_time){clock_now_us(), clock_wall_us()};
 }
 
-/* "": it serves, or may at any moment. */
-static const char *why_stopped(const struct desk *desk)
-{
-    const struct raft_group *group = desk->cluster->group;
-
-    if (!group_formed(group))
-        return group_forming(group);
-    if (group_removed(group)[0])
-        return "this host has been removed from the queue's members";
-    if (group_cannot_apply(group)[0])
-        return group_cannot_apply(group);
-    return clock_now_us() > desk->served_us + MEMBER_PATIENCE * desk->cluster->settings->group.election_us
-               ? "this host has no leader of the queue, or has not caught up with it"
-               : "";
-}
-
 static void read_state(struct desk *desk, const struct runner_facts *facts, const Mha__JobsRequest *request,
                        Mha__JobsReply *answer)
 {
     const struct queue *queue = member_queue(desk->member);
-    const struct summary_input input = {
-        queue,        desk->cluster,     &desk->search,       desk->recovery_ms,
-        desk->leader, why_stopped(desk), desk->audit.trouble, now()};
+    const struct summary_input input = {queue, desk->cluster, &desk->search, desk->audit.trouble, now()};
+    const struct health *health = &desk->cluster->health;
+    const char *stopped = health_why_stopped(health);
 
     if (request->action == MHA__JOBS_ACTION__JOBS_SUMMARY)
         answer->summary = summary_make(&input);
-    else if (!desk->recovery_ms && !desk->leader[0] && !queue->last_job && !queue->board->n_schedules)
-        owned_print(&answer->error, "the queue is not ready: %s",
-                    input.stopped[0] ? input.stopped : "it is starting");
+    else if (!health->recovery_ms && !health->leader[0] && !queue->last_job && !queue->board->n_schedules)
+        owned_print(&answer->error, "the queue is not ready: %s", stopped[0] ? stopped : "it is starting");
     else if (request->action == MHA__JOBS_ACTION__JOBS_SCHEDULES)
         view_schedules(queue, request, answer);
     else
         view_jobs(queue, facts, request, answer);
     for (size_t i = 0; i < answer->n_schedules; i++)
         summary_judge_schedule(queue, input.time.wall_us / 1000, answer->schedules[i]);
-    if (!desk->leader[0])
+    if (!health->leader[0])
         owned_set(&answer->warning,
                   "this host is not in touch with a leader of the queue, so this may be out of date");
     if (strcmp(request->role, "observer") == 0)
@@ -96,10 +77,10 @@ static enum error_code submit(struct desk *desk, const struct runner_facts *fact
     request.n_hosts = facts->host_count;
     command.request = &request;
     command.job = DESK_FIRST_TICKET + place;
-    if (why_stopped(desk)[0])
+    if (health_why_stopped(&desk->cluster->health)[0])
         return error_set(err, ERR_BUSY,
                          "nothing was changed, as the queue is not serving: %s; see mhactl status",
-                         why_stopped(desk));
+                         health_why_stopped(&desk->cluster->health));
     if (place == CONTROL_SHARED_CLIENTS_MAX)
         return error_set(err, ERR_BUSY, "too many requests are under way; try again");
     if (queue_command_is_newer(&command))
@@ -168,16 +149,6 @@ void desk_session_lost(struct desk *desk, const char *why)
         finish(desk, place, answer);
 }
 
-void desk_note_leader(struct desk *desk, const char *leader)
-{
-    snprintf(desk->leader, sizeof desk->leader, "%s", leader);
-    if (!leader[0])
-        return;
-    desk->served_us = clock_now_us();
-    if (!desk->recovery_ms)
-        desk->recovery_ms = (desk->served_us - desk->cluster->started_us) / 1000 + 1;
-}
-
 enum error_code desk_open(struct event_base *base, struct jobs_cluster *cluster, struct member *member,
                           struct event *work, struct desk **out, struct error *err)
 {
@@ -186,7 +157,6 @@ enum error_code desk_open(struct event_base *base, struct jobs_cluster *cluster,
     desk->cluster = cluster;
     desk->member = member;
     desk->work = work;
-    desk->served_us = cluster->started_us;
     audit_file_open(&desk->audit, cluster->settings->data_dir);
     if (control_new_shared(base, cluster->settings->socket, on_request, desk, &desk->control, err) !=
         ERR_OK) {

@@ -37,6 +37,7 @@ static void add_members(Mha__JobsSummary *summary, const struct summary_input *i
     const Mha__StatusReply *status = jobs_cluster_status(input->cluster);
     const struct raft_group *group = input->cluster->group;
     struct group_member member;
+    const char *trouble;
 
     for (unsigned i = 0; i < group_member_count(group); i++) {
         Mha__JobsMember *shown = owned_new(&mha__jobs_member__descriptor);
@@ -47,12 +48,17 @@ static void add_members(Mha__JobsSummary *summary, const struct summary_input *i
         shown->connected = member.self || member.connected;
         OWNED_ADD(summary, members, shown);
         if (!shown->connected &&
-            input->time.now_us > MAX(member.heard_us, input->cluster->started_us) + GRACE_US)
+            input->time.now_us > MAX(member.heard_us, input->cluster->health.started_us) + GRACE_US)
             owned_print(
                 &add_fault(summary, "jobs-member", member.name,
                            "mhactl job on   (on that host; it also starts a service that has stopped)")
                      ->problem,
                 "mha4rdb-jobs on %s is not connected: %s", member.name, member.trouble);
+        else if (shown->connected && (trouble = health_trouble_of(&input->cluster->health, &member))[0])
+            owned_print(&add_fault(summary, "jobs-member", member.name,
+                                   "journalctl -u 'mha4rdb-jobs*'   (on that host)")
+                             ->problem,
+                        "mha4rdb-jobs on %s %s", member.name, trouble);
     }
     for (size_t i = 0; status && i < status->n_nodes; i++)
         if (!has_member(summary, status->nodes[i]->name))
@@ -109,8 +115,39 @@ static void add_figures(Mha__JobsSummary *summary, const struct summary_input *i
             queue->job_count, summary->jobs_max, summary->bytes >> 20, summary->bytes_max >> 20);
 }
 
-/* Those of a schedule are its own fault. */
-static void add_dead_letters(Mha__JobsSummary *summary, const struct queue *queue)
+/* The oldest that has been ready for ten minutes, with nothing in its way; NULL: none. `schedule` NULL: of none. */
+static const struct job *find_untaken(const struct queue *queue, const Mha__Schedule *schedule,
+                                      uint64_t wall_ms)
+{
+    const struct job *task, *oldest = NULL;
+
+    for (uint32_t i = 0; (task = queue_task_at(queue, JOB_READY, i)); i++)
+        if (wall_ms > task->info->due_ms + QUEUE_LATE_MS &&
+            queue_schedule(queue, task->info->schedule) == schedule && !queue_task_in_the_way(queue, task) &&
+            (!oldest || task->id < oldest->id))
+            oldest = task;
+    return oldest;
+}
+
+static void describe_untaken(const struct job *task, char **text)
+{
+    owned_print(text, "no host has taken job %" PRIu64 " (%s, on %s) for over ten minutes", task->id,
+                task->info->order->verb, task->info->order->on);
+}
+
+static void add_untaken(Mha__JobsSummary *summary, const struct queue *queue)
+{
+    const struct job *task = find_untaken(queue, NULL, summary->now_ms);
+    Mha__JobsFault *fault = task ? add_fault(summary, "jobs-failed", "", "") : NULL;
+
+    if (!task)
+        return;
+    describe_untaken(task, &fault->problem);
+    owned_print(&fault->remedy, "mhactl job show %" PRIu64 "   (it says what the job waits for)", task->id);
+}
+
+/* Those of a schedule are its own fault. false: there is none. */
+static bool add_dead_letters(Mha__JobsSummary *summary, const struct queue *queue)
 {
     const struct job *task, *last = NULL;
     Mha__JobsFault *fault;
@@ -122,7 +159,7 @@ static void add_dead_letters(Mha__JobsSummary *summary, const struct queue *queu
             last = last && last->key > task->key ? last : task;
         }
     if (!last)
-        return;
+        return false;
     fault = add_fault(summary, "jobs-failed", "", "");
     owned_print(&fault->problem, "job %" PRIu64 " (%s) has not succeeded: %.300s", last->id,
                 last->info->order->verb, last->info->outcome);
@@ -132,6 +169,7 @@ static void add_dead_letters(Mha__JobsSummary *summary, const struct queue *queu
                 "mhactl job show %" PRIu64 "   (then mhactl job retry %" PRIu64
                 ", or mhactl job cancel %" PRIu64 ")",
                 last->id, last->id, last->id);
+    return true;
 }
 
 /* ---- schedules ---- */
@@ -163,6 +201,7 @@ void summary_judge_schedule(const struct queue *queue, uint64_t wall_ms, Mha__Sc
 {
     const Mha__Schedule *schedule = queue_schedule(queue, shown->name);
     const Mha__JobInfo *failure = last_failure(schedule);
+    const struct job *untaken;
     char when[STATUS_TIME_BYTES];
     struct error err;
     uint64_t latest_ms;
@@ -179,6 +218,8 @@ void summary_judge_schedule(const struct queue *queue, uint64_t wall_ms, Mha__Sc
     else if (failure)
         owned_print(&shown->trouble, "its run of %s has not succeeded%s%s: %.300s", when,
                     failure->host[0] ? " on " : "", failure->host, failure->outcome);
+    else if ((untaken = find_untaken(queue, schedule, wall_ms)))
+        describe_untaken(untaken, &shown->trouble);
     else if (schedule->next_ms + QUEUE_MISSED_MS < wall_ms)
         owned_print(&shown->trouble, "its run of %s is overdue", when);
     else if (schedule->next_ms > latest_ms)
@@ -209,21 +250,23 @@ static void add_schedule(Mha__JobsSummary *summary, const struct queue *queue, c
 Mha__JobsSummary *summary_make(const struct summary_input *input)
 {
     Mha__JobsSummary *summary = owned_new(&mha__jobs_summary__descriptor);
+    const struct health *health = &input->cluster->health;
 
-    summary->serving = input->leader[0];
-    summary->recovery_ms = input->recovery_ms;
+    summary->serving = health->leader[0];
+    summary->recovery_ms = health->recovery_ms;
     summary->now_ms = input->time.wall_us / 1000;
-    owned_set(&summary->leader, input->leader);
+    owned_set(&summary->leader, health->leader);
     owned_set(&summary->listen, input->cluster->settings->beanstalk.listen);
-    if (input->stopped[0])
+    if (health_why_stopped(health)[0])
         owned_print(&add_fault(summary, "jobs-stopped", "",
                                "mhactl job on   (on each member that is not connected; it also starts a "
                                "service that has stopped)")
                          ->problem,
-                    "no jobs run: %s", input->stopped);
+                    "no jobs run: %s", health_why_stopped(health));
     add_members(summary, input);
     add_figures(summary, input);
-    add_dead_letters(summary, input->queue);
+    if (!add_dead_letters(summary, input->queue))
+        add_untaken(summary, input->queue);
     for (size_t i = 0; i < input->queue->board->n_schedules; i++)
         add_schedule(summary, input->queue, input->queue->board->schedules[i]);
     if (input->audit_trouble[0])

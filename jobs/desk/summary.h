@@ -14,9 +14,6 @@ struct summary_input {
     const struct queue *queue;
     const struct jobs_cluster *cluster;
     struct summary_search *search;
-    uint64_t recovery_ms;
-    const char *leader;        /* "": this member does not serve */
-    const char *stopped;       /* why it has not for some time; "": it has */
     const char *audit_trouble; /* "": none */
     struct member_time time;
 };

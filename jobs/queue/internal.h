@@ -81,6 +81,11 @@ void schedule_fire(struct queue *queue, const Mha__JobStep *step);
 struct job *job_find(const struct queue *queue, uint64_t id); /* NULL: none */
 /* It has no state until job_move gives it one. */
 struct job *job_new(struct queue *queue, uint64_t id, struct tube *tube, const void *body, uint32_t size);
+/* What a job's order counts towards bytes_max beside its payload, so that snapshots stay within their limit. */
+static inline uint64_t job_info_bytes(const Mha__JobOrder *order)
+{
+    return 320 + strlen(order->key);
+}
 /* Takes `info`, whose key no other job may have. */
 void job_set_info(struct queue *queue, struct job *job, Mha__JobInfo *info);
 struct job *job_find_key(const struct queue *queue, const char *key); /* NULL: none */

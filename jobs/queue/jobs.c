@@ -81,6 +81,7 @@ void job_set_info(struct queue *queue, struct job *job, Mha__JobInfo *info)
 {
     job->info = info;
     info->id = job->id;
+    queue->body_bytes += job_info_bytes(info->order);
     if (info->order->key[0])
         memory_or_exit(tsearch(info, &queue->jobs_by_key, by_key));
 }
@@ -154,7 +155,7 @@ void job_free(struct queue *queue, struct job *job)
         link = &(*link)->next;
     *link = job->next;
     queue->job_count--;
-    queue->body_bytes -= job->size;
+    queue->body_bytes -= job->size + (job->info ? job_info_bytes(job->info->order) : 0);
     release_memory(queue, job);
 }
 

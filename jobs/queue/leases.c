@@ -1,9 +1,16 @@
 /* Tasks on their hosts. A task runs under a lease, which ends on the steady clock well after its holder's own
  * clock has had it killed. So it never runs twice at once. */
+#include <stdio.h>
+
 #include "common/base/text.h"
 #include "jobs/queue/internal.h"
 
 #define RESTART_LOSSES_MAX 3
+
+static bool is_half_done(const struct job *task)
+{
+    return queue_verb_of(task) == JOBS_RESTART && task->reserves > 0;
+}
 
 const struct job *queue_task_in_the_way(const struct queue *queue, const struct job *task)
 {
@@ -14,6 +21,11 @@ const struct job *queue_task_in_the_way(const struct queue *queue, const struct 
         if ((jobs_verbs[queue_verb_of(task)].disruptive && jobs_verbs[queue_verb_of(other)].disruptive) ||
             (info->schedule[0] && strcmp(info->schedule, other->info->schedule) == 0 &&
              strcmp(info->order->on, other->info->order->on) == 0))
+            return other;
+    /* Nor does anything come between the hosts of a restart. */
+    for (uint32_t i = 0;
+         jobs_verbs[queue_verb_of(task)].disruptive && (other = queue_task_at(queue, JOB_READY, i)); i++)
+        if (is_half_done(other) && (!is_half_done(task) || other->id < task->id))
             return other;
     return NULL;
 }
@@ -34,6 +46,12 @@ static void claim(struct queue *queue, struct job *task, const Mha__JobStep *ste
 {
     if (queue_task_is_late(task, queue->wall_ms) || queue_task_in_the_way(queue, task))
         return;
+    if (queue_verb_of(task) == JOBS_RESTART && !is_half_done(task)) { /* it may have been ordered long ago */
+        while (task->info->n_hosts_left)
+            free(OWNED_REMOVE(task->info, hosts_left, 0));
+        for (size_t i = 0; i < step->n_hosts; i++)
+            OWNED_ADD(task->info, hosts_left, owned_text(step->hosts[i]));
+    }
     job_begin_try(queue, task);
     task->info->token = ++queue->last_number;
     task->info->runner = step->runner;
@@ -64,6 +82,7 @@ static void succeed(struct queue *queue, struct job *task)
 
     if (i < info->n_hosts_left)
         OWNED_ADD(info, hosts_done, OWNED_REMOVE(info, hosts_left, i));
+    info->losses = 0;
     if (info->n_hosts_left == 0)
         job_complete(queue, task);
     else if (info->cancelling)
@@ -88,8 +107,14 @@ static void report(struct queue *queue, struct job *task, const Mha__JobEnding *
 static void give_up(struct queue *queue, struct job *task)
 {
     const Mha__JobInfo *info = task->info;
-    char outcome[256] = "no host has started it within ten minutes of when it was due";
+    char outcome[512] = "no host has started it within ten minutes of when it was due";
 
+    if (info->losses &&
+        owned_find_text(info->hosts_left, info->n_hosts_left, info->host) < info->n_hosts_left)
+        snprintf(outcome, sizeof outcome,
+                 "it was interrupted on %s, which has not taken it up again and may still be in "
+                 "maintenance (mhactl maintenance %s off ends that)",
+                 info->host, info->host);
     for (size_t i = 0; i < info->n_hosts_left; i++)
         text_append(outcome, sizeof outcome, "%s%s", i ? ", " : "; not restarted: ", info->hosts_left[i]);
     job_bury(queue, task, outcome, "failed");

@@ -178,7 +178,7 @@ static bool make_room(struct queue *queue, Mha__JobOrder **orders, size_t count,
             continue;
         }
         jobs++;
-        bytes += order->payload.len;
+        bytes += order->payload.len + job_info_bytes(order);
         if (tube_find(queue, tube_name(order)))
             continue;
         if (queue->tube_count >= QUEUE_TUBES_MAX)

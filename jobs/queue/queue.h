@@ -166,9 +166,9 @@ struct queue {
     uint64_t steady_ms, wall_ms;
     uint64_t jobs_max, bytes_max; /* as of the entry that is being applied */
     uint64_t last_job;
-    uint64_t last_number; /* for tubes, sessions, burials and waits */
-    uint64_t job_count, body_bytes;
-    struct job_counts counts; /* without tasks */
+    uint64_t last_number;           /* for tubes, sessions, burials and waits */
+    uint64_t job_count, body_bytes; /* the latter with an allowance for each order */
+    struct job_counts counts;       /* without tasks */
     uint64_t commands[QUEUE_VERBS], timeouts, total_clients;
 
     struct job **buckets; /* by id */
@@ -210,7 +210,7 @@ const Mha__Schedule *queue_schedule(const struct queue *queue, const char *name)
 /* The caller's, to be freed as an unpacked message. It has no payload. */
 Mha__JobInfo *queue_describe(const struct queue *queue, const struct job *job);
 const char *queue_state_name(const struct job *job);
-/* The running task that keeps this one from starting; NULL: none. */
+/* A task that keeps this one from starting; NULL: none. */
 const struct job *queue_task_in_the_way(const struct queue *queue, const struct job *task);
 bool queue_task_is_late(const struct job *task, uint64_t wall_ms);
 /* A holder may count on `lease_ms` from when it asked. The queue waits so much longer: for clocks that differ by

@@ -122,11 +122,11 @@ static uint32_t info_size(const struct job *job)
 
 static size_t size_of_jobs(const struct queue *queue)
 {
-    size_t size = queue->job_count * RECORD_BYTES + queue->body_bytes;
+    size_t size = queue->job_count * RECORD_BYTES;
 
     for (uint64_t i = 0; i < queue->bucket_count; i++)
         for (const struct job *job = queue->buckets[i]; job; job = job->next)
-            size += info_size(job);
+            size += job->size + info_size(job);
     return size;
 }
 

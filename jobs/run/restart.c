@@ -217,6 +217,14 @@ static enum verdict server_is_back(struct restart *restart, char why[WHY_BYTES])
     return !up && restart->self->failing[0] ? FAILED : WAIT;
 }
 
+static enum verdict is_open_here(struct restart *restart, char why[WHY_BYTES])
+{
+    const Mha__StatusReply *status = restart->reply->status;
+
+    snprintf(why, WHY_BYTES, "%s", status->summary);
+    return !status_is_serving(status) ? WAIT : is_primary(restart) ? READY : FAILED;
+}
+
 /* ---- actions, which are tried again until they are accepted ---- */
 
 static enum verdict move_primary(struct restart *restart, char why[WHY_BYTES])
@@ -299,9 +307,11 @@ static bool restart_under_pause(struct restart *restart)
     bool pauses = !is_alone(restart), back;
     char why[WHY_BYTES];
 
+    pause.length_ms = NO_START_US / 1000;
     if (pauses && !command(restart, &pause.base, why))
         return say(restart, "failover cannot be paused: %s", why);
-    back = stop_server(restart) && wait_until(restart, "the server to start", NO_START_US, server_is_back);
+    back = stop_server(restart) && wait_until(restart, "the server to start", NO_START_US, server_is_back) &&
+           wait_until(restart, "the server to be the primary again", NO_START_US, is_open_here);
     if (pauses)
         command(restart, &resume.base, why); /* otherwise the pause ends by itself */
     return back;

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "common/base/clock.h"
 #include "jobs/queue/owned.h"
@@ -41,22 +42,21 @@ static void submit(struct runner *runner, Mha__JobStep *step, Mha__JobStepKind k
 
 /* ---- where a task may run ---- */
 
-static bool is_left(const Mha__JobInfo *info, const char *host)
-{
-    return owned_find_text(info->hosts_left, info->n_hosts_left, host) < info->n_hosts_left;
-}
-
 /* The one that was interrupted, or else the replicas in turn, and the primary last. "": none can be named. */
-static const char *host_to_restart(const Mha__JobInfo *info, const char *primary)
+static const char *host_to_restart(const struct job *task, const struct runner_facts *facts)
 {
-    if (is_left(info, info->host))
+    const Mha__JobInfo *info = task->info;
+    char **left = task->reserves ? info->hosts_left : facts->hosts;
+    size_t count = task->reserves ? info->n_hosts_left : facts->host_count;
+
+    if (owned_find_text(left, count, info->host) < count)
         return info->host;
-    if (!primary[0] || (info->order->n_args && info->n_hosts_done == 0))
-        return primary;
-    for (size_t i = 0; i < info->n_hosts_left; i++)
-        if (strcmp(info->hosts_left[i], primary) != 0)
-            return info->hosts_left[i];
-    return primary;
+    if (!facts->primary[0] || (info->order->n_args && !task->reserves))
+        return facts->primary;
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(left[i], facts->primary) != 0)
+            return left[i];
+    return facts->primary;
 }
 
 /* "": none can be named. */
@@ -65,7 +65,7 @@ static const char *host_of(const struct job *task, const struct runner_facts *fa
     const char *on = task->info->order->on;
 
     if (queue_verb_of(task) == JOBS_RESTART)
-        return host_to_restart(task->info, facts->primary);
+        return host_to_restart(task, facts);
     if (strcmp(on, "replica") == 0)
         return facts->is_replica ? facts->node : "";
     if (strcmp(on, "any") == 0)
@@ -175,6 +175,8 @@ static void claim_next(struct runner *runner, const struct queue *queue, const s
             !queue_task_in_the_way(queue, task))
             best = task;
     step.host = (char *)facts->node;
+    step.hosts = facts->hosts;
+    step.n_hosts = facts->host_count;
     step.runner = runner->id;
     step.asked_us = now_us;
     step.lease_ms = runner->lease_ms;
@@ -199,7 +201,12 @@ static void lead(struct runner *runner, const struct queue *queue, const struct 
         step.instant_ms = schedule->next_ms;
         step.hosts = facts->hosts;
         step.n_hosts = facts->host_count;
-        if ((step.next_ms = runner->callbacks.next_instant(runner->context, schedule, wall_ms)))
+        /* One run makes up for all that were missed. If none is to, a later instant may still be on time. */
+        step.next_ms = runner->callbacks.next_instant(runner->context, schedule,
+                                                      strcmp(schedule->missed, "skip") == 0
+                                                          ? MAX(step.instant_ms, wall_ms - QUEUE_MISSED_MS)
+                                                          : wall_ms);
+        if (step.next_ms)
             submit(runner, &step, MHA__JOB_STEP_KIND__STEP_FIRE, NULL);
     }
     for (uint32_t i = 0; (task = queue_task_at(queue, JOB_READY, i)); i++)

@@ -266,7 +266,9 @@ static void take(struct supervisor *supervisor, const Mha__JobLaunch *launch)
         return;
     }
     if (supervisor->child.pid) {
-        extend(supervisor, launch->until_us);
+        if (!supervisor->kill_us ||
+            clock_now_us() < supervisor->kill_us) /* else it cannot be killed from here */
+            extend(supervisor, launch->until_us);
     } else if (start(supervisor, launch, &err) != ERR_OK) {
         ending.exit_status = -1;
         ending.outcome = err.text;

@@ -93,7 +93,7 @@ def failover(note, rounds):
             flood = run.spawn(["nice", "-n", str(LOW_WEIGHT), *load(queue, 600, PORT, queue.hosts)]) if name == "flooded_ms" else None
             sleep_ms(3000)
             old, begun = cluster.wait_primary(), wire.now_ns()
-            old.server.kill()
+            old.host.kill("database")
             cluster.wait_primary(but=old)
             cluster.wait_acknowledged(wire.now_ns())
             if flood:

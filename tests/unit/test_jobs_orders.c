@@ -44,7 +44,8 @@ static void apply(Mha__JobCommand *command)
     entry.session = session ? session->number : 0;
     entry.sequence = session ? session->sequence + 1 : 0;
     entry.steady_ms = entry.wall_ms = now_ms;
-    entry.jobs_max = entry.bytes_max = jobs_max;
+    entry.jobs_max = jobs_max;
+    entry.bytes_max = 1 << 20;
     entry.n_commands = command != NULL;
     entry.commands = &command;
     bytes = message_pack(&entry.base, &size);
@@ -125,6 +126,8 @@ static void step(Mha__JobStepKind kind, uint64_t job, uint64_t token, bool done)
     given.job = job;
     given.token = token;
     given.host = hosts[0];
+    given.hosts = hosts;
+    given.n_hosts = 2;
     given.lease_ms = LEASE_MS;
     ending.done = done;
     given.ending = &ending;
@@ -261,20 +264,25 @@ static bool is_in_trouble(const char *words)
     return found;
 }
 
-static void test_a_host_that_is_down_holds_up_no_other(void)
+static void set_schedule(const char *on, const char *cron)
 {
     Mha__JobsRequest set = request_for(ACTION(SET));
     Mha__Schedule schedule = MHA__SCHEDULE__INIT;
     Mha__JobOrder order = order_of("verify", "", 0);
 
-    order.on = (char *)"each";
+    order.on = (char *)on;
     schedule.name = (char *)"s";
-    schedule.cron = (char *)"* * * * *";
+    schedule.cron = (char *)cron;
     schedule.zone = (char *)"UTC";
     schedule.order = &order;
     set.schedule = &schedule;
     set.next_ms = now_ms + MINUTE_MS;
     ask(set);
+}
+
+static void test_a_host_that_is_down_holds_up_no_other(void)
+{
+    set_schedule("each", "* * * * *");
     fire();
     step(STEP(REPORT), 1, claim(1), false);
     CU_ASSERT(is(1, "failed") && is(2, "ready") && is_in_trouble("has not succeeded on db1"));
@@ -287,6 +295,43 @@ static void test_a_host_that_is_down_holds_up_no_other(void)
     CU_ASSERT(is_in_trouble("overdue"));
     now_ms -= 60 * MINUTE_MS;
     CU_ASSERT(is_in_trouble("will not run before"));
+}
+
+static void test_a_run_that_no_host_takes_is_trouble(void)
+{
+    set_schedule("replica", "@weekly");
+    fire();
+    queue->board->schedules[0]->next_ms = now_ms + 20 * MINUTE_MS;
+    CU_ASSERT(!is_in_trouble(""));
+    now_ms += 11 * MINUTE_MS;
+    CU_ASSERT(is_in_trouble("no host has taken job 1"));
+}
+
+static void test_a_restart_is_of_the_hosts_at_its_start(void)
+{
+    Mha__JobsRequest request = request_for(ACTION(ADD));
+    Mha__JobOrder order = order_of("restart", "", 0);
+
+    request.orders = &(Mha__JobOrder *){&order};
+    request.n_orders = request.n_hosts = 1;
+    request.hosts = &hosts[1];
+    ask(request);
+    step(STEP(REPORT), 1, claim(1), true);
+    CU_ASSERT_FATAL(is(1, "ready"));
+    CU_ASSERT(queue_job(queue, 1)->info->n_hosts_done == 1 && queue_job(queue, 1)->info->n_hosts_left == 1);
+
+    add(order_of("switchover", "", 0), 0, 0, true);
+    CU_ASSERT(claim(2) == 0); /* not between its hosts either */
+}
+
+static void test_an_abandoned_restart_names_its_maintenance(void)
+{
+    add(order_of("restart", "", 0), 0, 0, true);
+    claim(1);
+    pass(MINUTE_MS);
+    pass(QUEUE_LATE_MS + 1);
+    step(STEP(GIVE_UP), 1, queue_job(queue, 1)->info->token, false);
+    CU_ASSERT(strstr(queue_job(queue, 1)->info->outcome, "mhactl maintenance db1 off") != NULL);
 }
 
 static void test_a_list_comes_in_pages(void)
@@ -363,6 +408,9 @@ int main(void)
     CU_ADD_TEST(suite, test_a_report_with_an_old_token_is_refused);
     CU_ADD_TEST(suite, test_a_switchover_never_starts_late);
     CU_ADD_TEST(suite, test_a_host_that_is_down_holds_up_no_other);
+    CU_ADD_TEST(suite, test_a_run_that_no_host_takes_is_trouble);
+    CU_ADD_TEST(suite, test_a_restart_is_of_the_hosts_at_its_start);
+    CU_ADD_TEST(suite, test_an_abandoned_restart_names_its_maintenance);
     CU_ADD_TEST(suite, test_a_list_comes_in_pages);
     CU_ADD_TEST(suite, test_the_calendar);
     CU_basic_set_mode(CU_BRM_VERBOSE);

@@ -2,9 +2,11 @@
 
 import glob
 import os
+import re
 
 import pytest
 
+from bed import faults
 from bed.host import wait_for
 from bed.jobs import SERVICE, Queue
 from members import listed, member
@@ -65,4 +67,63 @@ def test_the_key_is_replaced(make_cluster):
         host.kill(SERVICE)
         queue.start(host)
         queue.client(host).put(b"x")
+    queue.stop()
+
+
+def lead(queue, host):
+    """Until that database host leads the queue."""
+    wait_for("a database host leads", lambda: queue.leader() is not queue.cluster.arbiter.host)
+    if (other := queue.leader()) is not host:
+        other.stop(SERVICE)
+        wait_for("%s leads" % host.name, lambda: queue.leader() is host)
+        queue.start(other)
+
+
+def test_with_two_members_only_the_clusters_voter_votes(make_cluster):
+    """Its name is not the first."""
+    cluster = make_cluster(data=("db2",), arbiter=None)
+    primary = cluster.begin(writer=False)
+    for statement in primary.server.accounts_for("db1"):
+        primary.server.query(statement)
+    second = cluster.add_data_host("db1", ["db2", "db1"])
+    nodes = 'nodes = ( { name = "db2"; address = "%s:7420"; joins = true; }, { name = "db1"; address = "%s:7420"; joins = true; } );' % (
+        primary.host.address, second.host.address)
+    for node in cluster.data:
+        with open(node.host.dir + "/etc/agent.conf") as f:
+            node.host.file("etc/agent.conf", re.sub(r"(?s)nodes = \(.*?\);", nodes, f.read(), 1))
+    second.start()
+    wait_for("it presents itself", lambda: listed(cluster, primary)["strangers"])
+    assert member(cluster, "add", "db1").returncode == 0
+    queue = Queue.on_cluster(cluster)
+    second.power_off()
+    assert queue.client(primary.host).put(b"a") == 1
+
+
+def test_a_leader_without_its_agent_hands_over(make_cluster):
+    cluster = make_cluster()
+    replica = cluster.other(cluster.begin(writer=False))
+    queue = Queue.on_cluster(cluster)
+    lead(queue, replica.host)
+    replica.host.stop("agent")
+    wait_for("the other database host leads", lambda: queue.leader() is cluster.other(replica).host)
+    queue.stop()
+
+
+@pytest.mark.parametrize("name", ["db1", "arb"])
+def test_a_members_disk_is_full(run, make_cluster, name):
+    """db1 leads the queue. An arbiter has no status of its own."""
+    def said():
+        return queue.mhactl("status", node=cluster["db2"])
+
+    faults.own_mounts()
+    disk = faults.Disk(run, name, 64, folders=(SERVICE,))
+    cluster = make_cluster()
+    cluster.begin(writer=False)
+    queue = Queue.on_cluster(cluster)
+    lead(queue, cluster["db1"].host)
+    disk.fill()
+    queue.client(cluster["db2"].host).put_many([b"x" * 60000] * 200)
+    wait_for("the status has the cause", lambda: re.search("mha4rdb-jobs on %s cannot store.*free some disk space" % name, said()))
+    disk.make_room()
+    wait_for("the fault has gone", lambda: cluster.status(cluster["db2"])["jobs"]["ok"], 60)
     queue.stop()

@@ -1,0 +1,107 @@
+#include "jobs/health.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "jobs/member.h"
+
+#define VALID_US 3000000u
+
+void health_begin(struct health *health, uint64_t election_us)
+{
+    *health = (struct health){
+        .election_us = election_us, .started_us = clock_now_us(), .served_us = clock_now_us()};
+}
+
+void health_note_leader(struct health *health, const char *leader)
+{
+    snprintf(health->leader, sizeof health->leader, "%s", leader);
+    if (!leader[0])
+        return;
+    health->served_us = clock_now_us();
+    if (!health->recovery_ms)
+        health->recovery_ms = (health->served_us - health->started_us) / 1000 + 1;
+}
+
+static bool is_overdue(const struct health *health)
+{
+    return clock_now_us() > health->served_us + MEMBER_PATIENCE * health->election_us;
+}
+
+const char *health_why_stopped(const struct health *health)
+{
+    const struct raft_group *group = health->group;
+
+    if (!group_formed(group))
+        return group_forming(group);
+    if (group_removed(group)[0])
+        return "this host has been removed from the queue's members";
+    if (group_cannot_apply(group)[0])
+        return group_cannot_apply(group);
+    if (!health->leader[0] && group_cannot_store(group)[0])
+        return group_cannot_store(group);
+    return is_overdue(health) ? "this host has no leader of the queue, or has not caught up with it" : "";
+}
+
+void health_tell(struct health *health, bool knows_cluster)
+{
+    const struct raft_group *group = health->group;
+    const char *const troubles[][2] = {
+        {"cannot store jobs: ", group_cannot_store(group)},
+        {"cannot save a snapshot, so its log grows: ", group_cannot_compact(group)},
+        {"has stopped: ", group_cannot_apply(group)},
+        {"", is_overdue(health) ? "has no leader, or has not caught up with it" : ""}};
+    Mha__JobHealth message = MHA__JOB_HEALTH__INIT;
+    uint8_t bytes[HEALTH_TROUBLE_BYTES + 16] = {0};
+
+    health->own.trouble[0] = '\0';
+    for (size_t i = 0; i < sizeof troubles / sizeof troubles[0] && !health->own.trouble[0]; i++)
+        if (troubles[i][1][0])
+            snprintf(health->own.trouble, sizeof health->own.trouble, "%s%s", troubles[i][0], troubles[i][1]);
+    message.trouble = health->own.trouble;
+    message.knows_cluster = knows_cluster;
+    if (group_formed(group))
+        group_send(health->group, 0, bytes, 1 + mha__job_health__pack(&message, bytes + 1));
+}
+
+bool health_take(struct health *health, uint64_t from, const void *data, size_t size)
+{
+    struct health_report *report = &health->others[0];
+    const uint8_t *bytes = data;
+    Mha__JobHealth *message;
+
+    if (size == 0 || bytes[0] != 0)
+        return false;
+    if (!(message = mha__job_health__unpack(NULL, size - 1, bytes + 1)))
+        return true;
+    for (unsigned i = 1; i < GROUP_TOLD_MAX && report->id != from; i++)
+        if (health->others[i].id == from || health->others[i].heard_us < report->heard_us)
+            report = &health->others[i];
+    *report = (struct health_report){from, clock_now_us(), message->knows_cluster, ""};
+    snprintf(report->trouble, sizeof report->trouble, "%s", message->trouble);
+    mha__job_health__free_unpacked(message, NULL);
+    return true;
+}
+
+static const struct health_report *report_of(const struct health *health, uint64_t id)
+{
+    static const struct health_report none;
+
+    for (unsigned i = 0; i < GROUP_TOLD_MAX; i++)
+        if (health->others[i].id == id && clock_now_us() < health->others[i].heard_us + VALID_US)
+            return &health->others[i];
+    return &none;
+}
+
+const char *health_trouble_of(const struct health *health, const struct group_member *member)
+{
+    if (member->self) /* that it has stopped is a fault of its own */
+        return health_why_stopped(health)[0] ? "" : health->own.trouble;
+    return report_of(health, member->id)->trouble;
+}
+
+bool health_knows_cluster(const struct health *health, uint64_t id)
+{
+    return report_of(health, id)->knows_cluster;
+}

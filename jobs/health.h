@@ -1,0 +1,40 @@
+/* health.h - whether this member serves, and what the others say of themselves. A member can be connected and yet
+ * store nothing, and on an arbiter's host nobody can ask it. */
+#ifndef MHA_JOBS_HEALTH_H
+#define MHA_JOBS_HEALTH_H
+
+#include "common/group/group.h"
+
+#define HEALTH_TROUBLE_BYTES 400
+
+struct health_report {
+    uint64_t id, heard_us;
+    bool knows_cluster;
+    char trouble[HEALTH_TROUBLE_BYTES];
+};
+
+/* Others set `group`, and only read the rest. */
+struct health {
+    struct raft_group *group;
+    uint64_t election_us;
+    uint64_t started_us, served_us;
+    uint64_t recovery_ms;          /* from the start until it first served; 0: it has not */
+    char leader[GROUP_NAME_BYTES]; /* "": it does not serve */
+    struct health_report own, others[GROUP_TOLD_MAX];
+};
+
+void health_begin(struct health *health, uint64_t election_us);
+/* In each turn. */
+void health_note_leader(struct health *health, const char *leader);
+/* For a person. "": it serves, or may at any moment. */
+const char *health_why_stopped(const struct health *health);
+
+/* Every second. `knows_cluster`: this host's agent knows who the cluster's members are. */
+void health_tell(struct health *health, bool knows_cluster);
+/* false: that is another kind of message. */
+bool health_take(struct health *health, uint64_t from, const void *data, size_t size);
+/* Words that can follow the member's name; "": none, or it has said nothing lately. */
+const char *health_trouble_of(const struct health *health, const struct group_member *member);
+bool health_knows_cluster(const struct health *health, uint64_t id);
+
+#endif
