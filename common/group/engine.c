@@ -15,6 +15,7 @@
 #define FULL_LOG_INTERVAL_US MS_TO_US(60000)
 /* An output is taken before it has more to write than this: its batch fits into a segment of the log whatever
  * else is there, and a peer is not kept waiting for the end of a turn that brings very much. */
+#define GATHER_TURNS_MAX 32
 #define DUE_BYTES_MAX (128 * 1024)
 #define DUE_ENTRIES_MAX 1024
 
@@ -182,6 +183,7 @@ static bool carry_out(struct raft_group *group)
 void engine_step_for_owner(struct raft_group *group)
 {
     group->output_due = true;
+    group->inputs++;
     event_active(group->flush, EV_TIMEOUT, 0); /* without any output, too: the deadline may be another */
 }
 
@@ -345,18 +347,32 @@ static void on_flush(evutil_socket_t fd, short what, void *context)
     (void)fd;
     (void)what;
     engine_take_output(group);
-    if (group->write_count == 0 || group->failed)
+    if (group->write_count == 0 || group->failed) {
         flush(group);
-    else if (!event_pending(group->sync, EV_TIMEOUT, NULL))
+        return;
+    }
+    if (group->large && !group->restore.memory) /* what is committed is on enough other disks */
+        apply(group);
+    if (!event_pending(group->sync, EV_TIMEOUT, NULL))
         event_add(group->sync, &(struct timeval){0});
 }
 
 static void on_sync(evutil_socket_t fd, short what, void *context)
 {
+    struct raft_group *group = context;
+    bool more_may_wait = group->large && group->inputs != group->inputs_before;
+
     (void)fd;
     (void)what;
-    engine_take_output(context); /* this turn's, too: the same sync covers it */
-    flush(context);
+    /* libevent reads one TLS record in a turn. With a sync in each, a flood would queue up in the sockets. */
+    group->inputs_before = group->inputs;
+    if (more_may_wait && ++group->turns_without_sync < GATHER_TURNS_MAX) {
+        event_add(group->sync, &(struct timeval){0});
+        return;
+    }
+    group->turns_without_sync = 0;
+    engine_take_output(group); /* this turn's, too: the same sync covers it */
+    flush(group);
 }
 
 static void on_timer(void *context)

@@ -159,6 +159,8 @@ struct raft_group {
     uint64_t membership_index; /* of the entry that `membership` comes from, or of the snapshot */
     struct group_membership membership_before; /* the one before it, committed as all but the newest are */
     bool membership_dirty;                     /* the log has changed in a way that may have changed it */
+    unsigned inputs, inputs_before;            /* of Raft, counted; and as of the last turn with a sync due */
+    unsigned turns_without_sync;
     char *cannot_store,
         *cannot_compact;        /* from malloc, as an arbiter has thousands of groups; NULL: it can */
     uint64_t compact_again_us;  /* after a failed try: not before this */
