@@ -478,6 +478,12 @@ static void on_trace_line(void *context, uint64_t now_us, const char *text)
     trace_line(group->trace, now_us, group->trace_name, text);
 }
 
+static void free_snapshot(const void *data, size_t size)
+{
+    (void)size;
+    free((void *)data);
+}
+
 enum error_code engine_start(struct raft_group *group, struct error *err)
 {
     const struct store_recovered *recovered = store_recovered(group->store);
@@ -500,6 +506,10 @@ enum error_code engine_start(struct raft_group *group, struct error *err)
                                                    .term = recovered->snapshot.last_term,
                                                    .data = recovered->snapshot.data,
                                                    .size = recovered->snapshot.size};
+    if (group->large && restored.snapshot.index) {
+        restored.snapshot.release = free_snapshot;
+        store_give_up_snapshot(group->store);
+    }
     group_membership_to_raft(&group->snapshot_membership, &restored.membership);
     failed = raft_trace_new(&group->tracer, &config, &restored, clock_now_us(), &group->raft);
     store_release_recovered(group->store);

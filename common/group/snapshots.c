@@ -8,7 +8,6 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/group/internal.h"
-#include "common/store/codec.h"
 
 #define COMPACT_RETRY_US MS_TO_US(5000)
 
@@ -26,7 +25,7 @@ bool snapshots_decode(const void *data, size_t size, struct raft_membership *out
 {
     struct wire_snapshot snapshot;
 
-    if (wire_unpack_snapshot(data, codec_snapshot_head_bytes(data, size), &snapshot, NULL) != ERR_OK)
+    if (wire_view_snapshot(data, size, &snapshot, NULL) != ERR_OK)
         return false;
     group_membership_to_raft(&snapshot.membership, out);
     wire_free_snapshot(&snapshot);

@@ -98,6 +98,9 @@ enum error_code wire_pack_snapshot(const struct wire_snapshot *snapshot, struct 
 /* `out` needs wire_free_snapshot only after ERR_OK. */
 enum error_code wire_unpack_snapshot(const void *data, size_t size, struct wire_snapshot *out,
                                      struct error *err);
+/* The same, but the state may be left in `data`. */
+enum error_code wire_view_snapshot(const uint8_t *data, size_t size, struct wire_snapshot *out,
+                                   struct error *err);
 void wire_free_snapshot(struct wire_snapshot *snapshot);
 
 #endif

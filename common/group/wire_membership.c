@@ -158,6 +158,22 @@ enum error_code wire_unpack_snapshot(const void *data, size_t size, struct wire_
     return ERR_OK;
 }
 
+enum error_code wire_view_snapshot(const uint8_t *data, size_t size, struct wire_snapshot *out,
+                                   struct error *err)
+{
+    size_t at = codec_snapshot_head_bytes(data, size);
+    enum error_code code = wire_unpack_snapshot(data, at, out, err);
+
+    if (code || at == size)
+        return code;
+    for (int varint = 0; varint < 2; varint++) /* the state's tag and length */
+        while (data[at++] & 0x80)
+            continue;
+    out->state = data + at;
+    out->state_size = size - at;
+    return ERR_OK;
+}
+
 void wire_free_snapshot(struct wire_snapshot *snapshot)
 {
     mha__snapshot__free_unpacked(snapshot->memory, NULL);

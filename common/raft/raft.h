@@ -207,7 +207,7 @@ struct raft_snapshot {
     uint64_t term;
     const void *data; /* the owner's encoding; `decode_snapshot` finds the membership in it */
     size_t size;
-    /* For raft_compact. Not NULL: after RAFT_OK raft uses `data` without a copy, and calls this when done. */
+    /* For raft_new and raft_compact. Not NULL: after RAFT_OK raft uses `data` without a copy, and calls this when done. */
     void (*release)(const void *data, size_t size);
 };
 

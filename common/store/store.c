@@ -244,6 +244,11 @@ const struct store_recovered *store_recovered(const struct store *store)
     return &store->recovered;
 }
 
+void store_give_up_snapshot(struct store *store)
+{
+    store->contents.snapshot.data = NULL;
+}
+
 void store_release_recovered(struct store *store)
 {
     contents_free(&store->contents);

@@ -83,6 +83,8 @@ enum error_code store_open_large(const struct files *files, const char *dir, con
                                  const char *name, struct store **out, struct error *err);
 const struct store_recovered *store_recovered(const struct store *store);
 void store_release_recovered(struct store *store);
+/* The recovered snapshot's data is the caller's from now on, to be freed with free. */
+void store_give_up_snapshot(struct store *store);
 
 /* One batch: the hard state (NULL: unchanged), then entries, buffered in the file. Not durable before
  * store_sync. The first entry supersedes all at and after its index: recovery never brings those back. After

@@ -20,6 +20,7 @@ FIGURES = {
     "p99_ms": ("... the 99th percentile, ms", ""),
     "beanstalkd_per_second": ("... by `beanstalkd -b -f0` on one host", "fewer than ours"),
     "beanstalkd_p50_ms": ("... its median time, ms", ""),
+    "volatile_per_second": ("... by `beanstalkd` without any disk", ""),
     "finished_kb": ("the snapshot after that load, kB", ""),
     "would_be_kb": ("... if it kept the finished jobs, kB", ""),
     "restart_100000": ("a member's restart with 100,000 open jobs, s", "0.1"),
@@ -59,6 +60,9 @@ def rate(note, seconds):
         start_beanstalkd(first, "-b", first.directory("binlog", 0), "-f0")
         found = measure(queue, seconds, PORT + 1, [first])
         note(beanstalkd_per_second=found["per_second"], beanstalkd_p50_ms=found["p50_ms"])
+        first.stop("beanstalkd")
+        start_beanstalkd(first)
+        note(volatile_per_second=measure(queue, seconds, PORT + 1, [first])["per_second"])
 
 
 def restart(note, rounds):
