@@ -35,6 +35,18 @@ static const char *serving_primary(const struct status_view *view)
     return primary && !(primary->self && status_view_not_primary(view)) ? primary->name : "";
 }
 
+void jobs_cluster_give_way(struct jobs_cluster *cluster)
+{
+    struct status_view view;
+    bool serves;
+
+    look(cluster, &view);
+    serves = serving_primary(&view)[0];
+    if (serves != cluster->served)
+        group_rest(cluster->group, serves ? 0 : view.now_us + cluster->settings->group.election_us / 4);
+    cluster->served = serves;
+}
+
 void jobs_cluster_facts(struct jobs_cluster *cluster, struct runner_facts *out)
 {
     const struct group_settings *group = &cluster->settings->group;

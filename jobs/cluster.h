@@ -14,6 +14,7 @@ struct jobs_cluster {
     struct status_watch *watch; /* of this host's agent; NULL on an arbiter's host */
     char *hosts[GROUP_NODES_MAX];
     struct health health;
+    bool served; /* the database, by the last status */
     uint64_t next_us;
     struct repeat trouble;
 };
@@ -28,6 +29,9 @@ unsigned jobs_cluster_founders(const struct jobs_cluster *cluster, const struct 
 /* Once a second, it reads the key files and tells the other members how this one is. On the leader it also makes the next change that brings the queue's
  * members into line with the cluster's, or hands the leadership to a host that can. */
 void jobs_cluster_follow(struct jobs_cluster *cluster, const struct raft_status *raft);
+/* After each status. While the primary changes, the queue leaves the disk and the processors to the database, for
+ * a quarter of an election timeout at most. */
+void jobs_cluster_give_way(struct jobs_cluster *cluster);
 /* To the voter with the longest log. false: none is within reach. */
 bool jobs_cluster_hand_over(const struct jobs_cluster *cluster, const struct raft_status *raft);
 

@@ -292,6 +292,12 @@ static void on_work(evutil_socket_t fd, short what, void *context)
         event_base_loopbreak(service->base);
 }
 
+static void on_status(void *context)
+{
+    jobs_cluster_give_way(&((struct service *)context)->cluster);
+    wake(context);
+}
+
 static void on_stop(evutil_socket_t number, short what, void *context)
 {
     struct service *service = context;
@@ -344,7 +350,7 @@ static enum error_code start_for_operators(struct service *service, struct error
 
     evutil_secure_rng_get_bytes(&id, sizeof id);
     service->cluster.watch = memory_or_exit(status_watch_new(service->base, settings->agent_socket));
-    status_watch_on_news(service->cluster.watch, wake, service);
+    status_watch_on_news(service->cluster.watch, on_status, service);
     service->runner =
         runner_new(id, (uint32_t)MAX(LEASE_MS, LEASE_ELECTIONS * settings->group.election_us / 1000),
                    &callbacks, service);

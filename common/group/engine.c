@@ -360,10 +360,15 @@ static void on_flush(evutil_socket_t fd, short what, void *context)
 static void on_sync(evutil_socket_t fd, short what, void *context)
 {
     struct raft_group *group = context;
+    uint64_t now_us = clock_now_us();
     bool more_may_wait = group->large && group->inputs != group->inputs_before;
 
     (void)fd;
     (void)what;
+    if (group->rest_until_us > now_us) {
+        loop_add_after(group->sync, group->rest_until_us - now_us);
+        return;
+    }
     /* libevent reads one TLS record in a turn. With a sync in each, a flood would queue up in the sockets. */
     group->inputs_before = group->inputs;
     if (more_may_wait && ++group->turns_without_sync < GATHER_TURNS_MAX) {
@@ -373,6 +378,13 @@ static void on_sync(evutil_socket_t fd, short what, void *context)
     group->turns_without_sync = 0;
     engine_take_output(group); /* this turn's, too: the same sync covers it */
     flush(group);
+}
+
+void group_rest(struct raft_group *group, uint64_t until_us)
+{
+    group->rest_until_us = until_us;
+    if (event_pending(group->sync, EV_TIMEOUT, NULL))
+        loop_add_after(group->sync, 0);
 }
 
 static void on_timer(void *context)

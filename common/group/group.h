@@ -199,6 +199,10 @@ unsigned group_non_members(const struct raft_group *group, struct group_non_memb
  * ERR_NEWER: this member cannot apply what is committed. */
 enum error_code group_read(struct raft_group *group, uint64_t *read, struct error *err);
 
+/* A `large` group syncs nothing before `until_us`, and so acknowledges nothing: well under an election timeout,
+ * or it loses its leader. 0 ends that. */
+void group_rest(struct raft_group *group, uint64_t until_us);
+
 void group_end_lease(struct raft_group *group);
 void group_released(struct raft_group *group);
 enum error_code group_transfer(struct raft_group *group, uint64_t to, struct error *err);

@@ -161,6 +161,7 @@ struct raft_group {
     bool membership_dirty;                     /* the log has changed in a way that may have changed it */
     unsigned inputs, inputs_before;            /* of Raft, counted; and as of the last turn with a sync due */
     unsigned turns_without_sync;
+    uint64_t rest_until_us;
     char *cannot_store,
         *cannot_compact;        /* from malloc, as an arbiter has thousands of groups; NULL: it can */
     uint64_t compact_again_us;  /* after a failed try: not before this */
