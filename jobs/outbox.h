@@ -18,8 +18,10 @@ struct batch {
     size_t size, room;
 };
 
+STAILQ_HEAD(batch_list, batch);
+
 struct outbox {
-    STAILQ_HEAD(, batch) batches;
+    struct batch_list batches;
     struct batch *last;
     uint64_t last_sequence;
     uint64_t sent; /* the last sequence that is on its way, or applied */

@@ -27,6 +27,8 @@ struct connection {
     TAILQ_ENTRY(connection) entry;
 };
 
+TAILQ_HEAD(connection_list, connection);
+
 struct port {
     const struct port_settings *settings;
     struct member *member;
@@ -35,7 +37,7 @@ struct port {
     struct certificate *certificate; /* NULL: no TLS */
     struct connection **connections; /* by number */
     uint32_t *free_numbers, free_count;
-    TAILQ_HEAD(, connection) due;
+    struct connection_list due;
     bool draining;
     uint64_t opened_us, id;
     struct repeat turned_away, full, limit, handshake; /* as last logged */

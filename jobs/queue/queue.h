@@ -40,6 +40,11 @@
 #define QUEUE_VERBS (MHA__JOB_VERB__JOB_PAUSE_TUBE + 1)
 #define QUEUE_NEVER HEAP_NO_KEY
 
+TAILQ_HEAD(watch_list, watch);
+TAILQ_HEAD(tube_list, tube);
+STAILQ_HEAD(touched_tubes, tube);
+TAILQ_HEAD(session_list, session);
+
 enum job_state { JOB_READY, JOB_DELAYED, JOB_BURIED, JOB_RESERVED, JOB_STATES };
 
 struct job {
@@ -94,7 +99,7 @@ struct client {
     struct session *session;
     uint32_t number;
     struct tube *used;
-    TAILQ_HEAD(, watch) watches;
+    struct watch_list watches;
     uint32_t watch_count;
     struct heap reserved;
     uint64_t wait_order;    /* 0: it does not wait in a reserve */
@@ -173,17 +178,17 @@ struct queue {
 
     struct job **buckets; /* by id */
     uint64_t bucket_count;
-    TAILQ_HEAD(, tube) tubes; /* by ascending number; the first is "default" */
-    void *tubes_by_name;      /* tsearch(3) */
+    struct tube_list tubes; /* by ascending number; the first is "default" */
+    void *tubes_by_name;    /* tsearch(3) */
     uint32_t tube_count;
     struct tube *tasks;
     void *jobs_by_key; /* tsearch(3) */
     Mha__JobBoard *board;
-    TAILQ_HEAD(, session) sessions;
+    struct session_list sessions;
     struct heap tube_timers;   /* wall clock */
     struct heap client_timers; /* steady clock */
-    STAILQ_HEAD(, tube)
-    touched; /* may have a job for a waiting client, or be unused; empty between commands */
+    /* may have a job for a waiting client, or be unused; empty between commands */
+    struct touched_tubes touched;
 
     queue_replied replied;
     void *context;

@@ -51,8 +51,8 @@ def random_request(dice, last_id):
         *("%s %s" % (verb, tube) for verb in ("use", "watch", "ignore", "stats-tube")),
         "kick %d" % dice.randint(0, 3), "pause-tube %s %d" % (tube, dice.choice((0, 0, 5000))),
         "peek-ready", "peek-delayed", "peek-buried", "stats", "list-tubes", "list-tube-used", "list-tubes-watched",
-        dice.choice(["nonsense", "", "PUT 1", "delete x", "delete -1", "bury 1", "put 1 2 3", "put 4294967296 0 1 1", "use -a", "use a*", "watch " + "t" * 201,
-                     "peek-ready 1", "touch 18446744073709551616", "x" * 300, put(b"x" * 70000)]),
+        dice.choice(["nonsense", "", "PUT 1", "delete x", "delete -1", "bury 1", "put 1 2 3", "put 4294967296 0 1 1", "use -a", "use a*",
+                     "watch " + "t" * 201, "peek-ready 1", "touch 18446744073709551616", "x" * 300, put(b"x" * 70000)]),
     ])
 
 

@@ -73,15 +73,16 @@ def test_it_stops_at_a_server_that_does_not_come_back(make_cluster):
 def test_it_is_interrupted_with_a_server_in_maintenance(make_cluster, fault):
     """The replica's host leads the queue, and its server's stop waits for the test."""
     cluster = make_cluster()
+    hold = cluster.client.dir + "/hold"
     for node in cluster.data:
         with open(node.host.dir + "/etc/agent.conf") as f:
-            node.host.file("etc/agent.conf", f.read().replace(' stop = "', ' stop = "while test -e %s/hold; do sleep 0.1; done; ' % cluster.client.dir))
+            node.host.file("etc/agent.conf", f.read().replace(' stop = "', ' stop = "while test -e %s; do sleep 0.1; done; ' % hold))
     primary = cluster.begin()
     replica, queue, before = cluster.other(primary), Queue.on_cluster(cluster), pids(cluster)
     primary.host.stop(SERVICE)
     wait_for("the replica's host leads", lambda: queue.leader() is replica.host)
     queue.start(primary.host)
-    hold = cluster.client.file("hold", "")
+    cluster.client.file("hold", "")
     wait_for("the restart is accepted", lambda: cluster.mhactl("restart", "--no-wait", node=primary).returncode == 0)
     wait_for("the stop has begun", lambda: replica.host.processes("sleep"))
     if fault == "cancelled":

@@ -24,7 +24,8 @@ def audit(host):
 @pytest.mark.separate_users
 def test_scripts(run, make_cluster, tmp_path):
     def ask_as(role, *arguments):
-        return subprocess.run([run.program("mhactl"), "-s", "%s/agent-run/%s.sock" % (primary.host.dir, role), *arguments], text=True, capture_output=True)
+        socket = "%s/agent-run/%s.sock" % (primary.host.dir, role)
+        return subprocess.run([run.program("mhactl"), "-s", socket, *arguments], text=True, capture_output=True)
 
     cluster = make_cluster()
     for node in cluster.data:
@@ -79,7 +80,8 @@ def test_scripts(run, make_cluster, tmp_path):
 
     # The usual mistakes.
     os.chmod(primary.host.dir + "/scripts/slow", 0o777)
-    for words, cause in ((["slow"], "chmod go-w"), (["missing"], "No such file"), (["/bin/sh"], "without the directory"), (["note", "--on", "db9"], "db9")):
+    for words, cause in ((["slow"], "chmod go-w"), (["missing"], "No such file"), (["/bin/sh"], "without the directory"),
+                         (["note", "--on", "db9"], "db9")):
         assert cause in queue.mhactl("job", "run", "script", *words, "--wait", status=1)
     primary.host.stop(SCRIPTS)
     assert "mha4rdb-script.socket" in queue.mhactl("job", "run", "script", "note", "--wait", status=1)
@@ -109,7 +111,8 @@ def test_a_job_never_runs_twice_at_once(make_cluster, fault):
         for pid in host.processes("mha4rdb-jobs"):
             os.kill(pid, signal.SIGSTOP)
     else:
-        {"cut": host.cut, "service_hangs": lambda: host.signal(SERVICE, signal.SIGSTOP), "killed": lambda: host.kill(SERVICE), "power_off": node.power_off}[fault]()
+        {"cut": host.cut, "service_hangs": lambda: host.signal(SERVICE, signal.SIGSTOP),
+         "killed": lambda: host.kill(SERVICE), "power_off": node.power_off}[fault]()
     queue.wait_state(job, "waiting", 60, node=other)
     queue.mhactl("job", "retry", job, node=other)  # without its backoff
     queue.wait_state(job, "done", node=other)
