@@ -131,6 +131,8 @@ class Queue:
         for node in cluster.nodes.values():
             queue.add(node.host, node.clock)
             node.host.start(SCRIPTS)
+        wait_for("scripts can be started", lambda: all(node.host.run_command("ss", "-Hxl", "src", node.host.dir + "/script-run/script.sock").stdout
+                                                       for node in cluster.data))
         return queue.start()
 
     def script(self, name, text):

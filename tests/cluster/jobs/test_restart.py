@@ -1,11 +1,12 @@
 """mhactl restart, judged by the servers' processes and by a client that writes."""
 
+import contextlib
 import os
 
 import pytest
 
 from bed import wire
-from bed.host import wait_for
+from bed.host import BedError, wait_for
 from bed.jobs import SERVICE, Queue
 from scenarios.test_postgresql_start import LOWER, name_the_servers_user
 from steps import history
@@ -15,7 +16,11 @@ THREE = {"data": ("db1", "db2", "db3"), "arbiter": None}
 
 
 def pids(cluster):
-    return {node.name: node.server.pid() for node in cluster.data}
+    """The agent's check also runs the server's program now and then, for a moment."""
+    def pid(server):
+        with contextlib.suppress(BedError):
+            return server.pid()
+    return {node.name: wait_for("%s has one server" % node.name, lambda: pid(node.server)) for node in cluster.data}
 
 
 def check_restarted(cluster, before, changes):
@@ -58,7 +63,7 @@ def test_it_stops_at_a_server_that_does_not_come_back(make_cluster):
     first = next(cluster[node["name"]] for node in cluster.known_status()["nodes"] if node["name"] != primary.name)
     first.server.forbid_start()
     assert "gave up waiting for the server to start" in queue.mhactl("restart", status=1, timeout_s=150)
-    assert all(node.server.pid() == before[node.name] for node in cluster.others(first))
+    assert all(before[node.name] in node.server.processes() for node in cluster.others(first))
     assert "mhactl job retry 1" in queue.mhactl("restart", status=1)
 
     first.server.allow_start()
