@@ -97,7 +97,7 @@ static const struct raft_peer_status *successor(const struct jobs_cluster *clust
     for (unsigned i = 0; i < group_member_count(cluster->group); i++) {
         group_member_at(cluster->group, i, &member);
         if (!member.voter || member.self || health_trouble_of(&cluster->health, &member)[0] ||
-            (must_know_cluster && !health_knows_cluster(&cluster->health, member.id)))
+            (must_know_cluster && !health_report_of(&cluster->health, &member)->knows_cluster))
             continue;
         for (const struct raft_peer_status *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++)
             if (peer->id == member.id &&

@@ -61,6 +61,8 @@ void health_tell(struct health *health, bool knows_cluster)
             snprintf(health->own.trouble, sizeof health->own.trouble, "%s%s", troubles[i][0], troubles[i][1]);
     message.trouble = health->own.trouble;
     message.knows_cluster = knows_cluster;
+    message.port_open = health->own.port_open;
+    health->own.heard_us = clock_now_us();
     if (group_formed(group))
         group_send(health->group, 0, bytes, 1 + mha__job_health__pack(&message, bytes + 1));
 }
@@ -78,18 +80,20 @@ bool health_take(struct health *health, uint64_t from, const void *data, size_t 
     for (unsigned i = 1; i < GROUP_TOLD_MAX && report->id != from; i++)
         if (health->others[i].id == from || health->others[i].heard_us < report->heard_us)
             report = &health->others[i];
-    *report = (struct health_report){from, clock_now_us(), message->knows_cluster, ""};
+    *report = (struct health_report){from, clock_now_us(), message->knows_cluster, message->port_open, ""};
     snprintf(report->trouble, sizeof report->trouble, "%s", message->trouble);
     mha__job_health__free_unpacked(message, NULL);
     return true;
 }
 
-static const struct health_report *report_of(const struct health *health, uint64_t id)
+const struct health_report *health_report_of(const struct health *health, const struct group_member *member)
 {
     static const struct health_report none;
 
+    if (member->self)
+        return &health->own;
     for (unsigned i = 0; i < GROUP_TOLD_MAX; i++)
-        if (health->others[i].id == id && clock_now_us() < health->others[i].heard_us + VALID_US)
+        if (health->others[i].id == member->id && clock_now_us() < health->others[i].heard_us + VALID_US)
             return &health->others[i];
     return &none;
 }
@@ -98,10 +102,5 @@ const char *health_trouble_of(const struct health *health, const struct group_me
 {
     if (member->self) /* that it has stopped is a fault of its own */
         return health_why_stopped(health)[0] ? "" : health->own.trouble;
-    return report_of(health, member->id)->trouble;
-}
-
-bool health_knows_cluster(const struct health *health, uint64_t id)
-{
-    return report_of(health, id)->knows_cluster;
+    return health_report_of(health, member)->trouble;
 }

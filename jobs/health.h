@@ -9,11 +9,11 @@
 
 struct health_report {
     uint64_t id, heard_us;
-    bool knows_cluster;
+    bool knows_cluster, port_open;
     char trouble[HEALTH_TROUBLE_BYTES];
 };
 
-/* Others set `group`, and only read the rest. */
+/* Others set `group` and `own.port_open`, and only read the rest. */
 struct health {
     struct raft_group *group;
     uint64_t election_us;
@@ -35,6 +35,7 @@ void health_tell(struct health *health, bool knows_cluster);
 bool health_take(struct health *health, uint64_t from, const void *data, size_t size);
 /* Words that can follow the member's name; "": none, or it has said nothing lately. */
 const char *health_trouble_of(const struct health *health, const struct group_member *member);
-bool health_knows_cluster(const struct health *health, uint64_t id);
+/* Zeroed if it has said nothing lately. */
+const struct health_report *health_report_of(const struct health *health, const struct group_member *member);
 
 #endif

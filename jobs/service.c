@@ -392,6 +392,7 @@ int jobs_service_run(const struct jobs_settings *settings)
     struct error err;
 
     health_begin(&service.cluster.health, settings->group.election_us);
+    service.cluster.health.own.port_open = settings->beanstalk.listen[0];
     if (start(&service, &err) == ERR_OK) {
         log_notice("version %s, node %s", MHA_VERSION, settings->group.node);
         notify_manager("READY=1");

@@ -8,6 +8,19 @@
 static const char *const names[] = {
     [ROLE_OBSERVER] = "observer", [ROLE_OPERATOR] = "operator", [ROLE_ADMIN] = "admin"};
 
+/* mha4rdb-jobs checks it again, also for the jobs and schedules that a request only names. */
+static enum role role_for_jobs(const Mha__JobsRequest *asked)
+{
+    const Mha__JobOrder *order = asked->schedule   ? asked->schedule->order
+                                 : asked->n_orders ? asked->orders[0]
+                                                   : NULL;
+    enum jobs_verb verb = order ? jobs_verb_of(order->verb) : JOBS_VERBS;
+
+    if (jobs_request_only_reads(asked))
+        return ROLE_OBSERVER;
+    return verb < JOBS_VERBS && jobs_verbs[verb].for_admin ? ROLE_ADMIN : ROLE_OPERATOR;
+}
+
 enum role role_needed(const Mha__ControlRequest *asked)
 {
     /* No default: the compiler refuses a request that is not listed. */
@@ -19,8 +32,8 @@ enum role role_needed(const Mha__ControlRequest *asked)
         return ROLE_OBSERVER;
     case MHA__CONTROL_REQUEST__BODY_KEY:
         return asked->key && !asked->key->reload ? ROLE_OBSERVER : ROLE_ADMIN;
-    case MHA__CONTROL_REQUEST__BODY_JOBS: /* mha4rdb-jobs knows which jobs need an admin */
-        return asked->jobs && jobs_request_only_reads(asked->jobs) ? ROLE_OBSERVER : ROLE_OPERATOR;
+    case MHA__CONTROL_REQUEST__BODY_JOBS:
+        return asked->jobs ? role_for_jobs(asked->jobs) : ROLE_OPERATOR;
     case MHA__CONTROL_REQUEST__BODY_SWITCHOVER:
     case MHA__CONTROL_REQUEST__BODY_PAUSE:
     case MHA__CONTROL_REQUEST__BODY_RESUME:

@@ -5,6 +5,8 @@
 
 #include "client/ctl/jobs.h"
 
+#define SCRIPTS "/etc/mha4rdb/scripts"
+
 /* $TZ and the link may each be a path. Where /etc/localtime is a copy, Debian has the name beside it. */
 static const char *host_zone(char buffer[PATH_MAX])
 {
@@ -87,6 +89,18 @@ static bool is_one_cron(const char *word)
     return word[0] == '@' || strpbrk(word, " \t");
 }
 
+/* Otherwise a misspelt name would only show at night. */
+static void warn_if_missing(const struct ctl *ctl, const char *script)
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, SCRIPTS "/%s", script);
+    if (access(SCRIPTS, X_OK) == 0 && access(path, F_OK) != 0)
+        fprintf(ctl->err,
+                "mhactl: warning: %s does not exist on this host; copy it to each host that may run it\n",
+                path);
+}
+
 static enum ctl_exit set(struct ctl *ctl, int argc, char **argv)
 {
     const char *zone = NULL, *missed = "", *overlap = "";
@@ -118,6 +132,8 @@ static enum ctl_exit set(struct ctl *ctl, int argc, char **argv)
     request.schedule = &schedule;
     if (job_order_make(ctl, argv[0], argv + 3, count - 2, &typed))
         result = ask_for_one(ctl, &request);
+    if (result == CTL_OK && jobs_verb_of(typed.order.verb) == JOBS_SCRIPT && !ctl->endpoints)
+        warn_if_missing(ctl, typed.order.args[0]);
     text_free(&typed.input);
     return result;
 }

@@ -139,6 +139,7 @@ static enum ctl_colour colour_of(const Mha__JobInfo *job)
 void job_print_list(const struct ctl *ctl, Mha__JobInfo *const *jobs, size_t count)
 {
     static const char *const headings[] = {"ID", "STATE", "TIME", "HOST", "FAILURES", "JOB", "KEY", "NOTE"};
+    char waiting[160];
     static struct table table;
 
     table_start(&table, 8, headings);
@@ -157,7 +158,8 @@ void job_print_list(const struct ctl *ctl, Mha__JobInfo *const *jobs, size_t cou
         table_set(&table, 4, CTL_PLAIN, "%u", job->failures);
         job_set_cell(&table, 5, 40, job_title(job->order).text);
         job_set_cell(&table, 6, 40, job->order ? job->order->key : "");
-        job_set_cell(&table, 7, 100, job->waiting_for[0] ? job->waiting_for : job->outcome);
+        snprintf(waiting, sizeof waiting, "waiting for %s", job->waiting_for);
+        job_set_cell(&table, 7, 100, job->waiting_for[0] ? waiting : job->outcome);
     }
     table_print(&table, ctl);
 }

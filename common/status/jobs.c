@@ -3,7 +3,7 @@
 #include <string.h>
 
 const struct jobs_verb_rules jobs_verbs[JOBS_VERBS] = {
-    [JOBS_FOR_WORKER] = {"", "", 5, 60},
+    [JOBS_FOR_WORKER] = {"", "", 5, 60, .for_admin = false},
     [JOBS_SCRIPT] = {"script", "primary", 1, 3600, .for_admin = true},
     [JOBS_SWITCHOVER] = {"switchover", "any", 1, 300, .disruptive = true},
     [JOBS_RESTART] = {"restart", "each", 1, 3600, .disruptive = true},

@@ -32,12 +32,65 @@ static bool has_member(const Mha__JobsSummary *summary, const char *name)
     return false;
 }
 
+static bool is_database_host(const Mha__StatusReply *status, const char *name)
+{
+    const Mha__NodeStatus *node = status ? status_find_name(status, name) : NULL;
+
+    return node && node->kind != MHA__MEMBER_KIND__MEMBER_ARBITER;
+}
+
+static bool serves_applications(const struct jobs_cluster *cluster, const Mha__StatusReply *status)
+{
+    struct group_member member;
+
+    for (unsigned i = 0; i < group_member_count(cluster->group); i++) {
+        group_member_at(cluster->group, i, &member);
+        if (is_database_host(status, member.name) && health_report_of(&cluster->health, &member)->port_open)
+            return true;
+    }
+    return false;
+}
+
+static void judge_member(Mha__JobsSummary *summary, const struct summary_input *input,
+                         const struct group_member *member)
+{
+    const struct health *health = &input->cluster->health;
+    const struct health_report *report = health_report_of(health, member);
+    const Mha__StatusReply *status = jobs_cluster_status(input->cluster);
+    const Mha__NodeStatus *node = status ? status_find_name(status, member->name) : NULL;
+    Mha__JobsFault *fault;
+
+    if (!member->self && !member->connected) {
+        if (input->time.now_us <= MAX(member->heard_us, health->started_us) + GRACE_US)
+            return;
+        fault = add_fault(summary, "jobs-member", member->name,
+                          "mhactl job on   (on that host; it also starts a service that has stopped)");
+        owned_print(&fault->problem, "mha4rdb-jobs on %s is not connected: %s", member->name,
+                    member->trouble);
+        if (node && !node->reachable)
+            owned_print(&fault->remedy, "bring %s back   (the cluster does not hear it either)",
+                        member->name);
+    } else if (health_trouble_of(health, member)[0]) {
+        fault =
+            add_fault(summary, "jobs-member", member->name, "journalctl -u 'mha4rdb-jobs*'   (on that host)");
+        owned_print(&fault->problem, "mha4rdb-jobs on %s %s", member->name,
+                    health_trouble_of(health, member));
+    } else if (report->heard_us && !report->port_open && is_database_host(status, member->name) &&
+               serves_applications(input->cluster, status)) {
+        fault = add_fault(summary, "jobs-member", member->name,
+                          "mhactl job on --allow NETWORKS   (on that host, with the networks of the others)");
+        owned_print(
+            &fault->problem,
+            "the port for applications is closed on %s, so they lose the queue while it is the primary",
+            member->name);
+    }
+}
+
 static void add_members(Mha__JobsSummary *summary, const struct summary_input *input)
 {
     const Mha__StatusReply *status = jobs_cluster_status(input->cluster);
     const struct raft_group *group = input->cluster->group;
     struct group_member member;
-    const char *trouble;
 
     for (unsigned i = 0; i < group_member_count(group); i++) {
         Mha__JobsMember *shown = owned_new(&mha__jobs_member__descriptor);
@@ -47,18 +100,7 @@ static void add_members(Mha__JobsSummary *summary, const struct summary_input *i
         shown->voter = member.voter;
         shown->connected = member.self || member.connected;
         OWNED_ADD(summary, members, shown);
-        if (!shown->connected &&
-            input->time.now_us > MAX(member.heard_us, input->cluster->health.started_us) + GRACE_US)
-            owned_print(
-                &add_fault(summary, "jobs-member", member.name,
-                           "mhactl job on   (on that host; it also starts a service that has stopped)")
-                     ->problem,
-                "mha4rdb-jobs on %s is not connected: %s", member.name, member.trouble);
-        else if (shown->connected && (trouble = health_trouble_of(&input->cluster->health, &member))[0])
-            owned_print(&add_fault(summary, "jobs-member", member.name,
-                                   "journalctl -u 'mha4rdb-jobs*'   (on that host)")
-                             ->problem,
-                        "mha4rdb-jobs on %s %s", member.name, trouble);
+        judge_member(summary, input, &member);
     }
     for (size_t i = 0; status && i < status->n_nodes; i++)
         if (!has_member(summary, status->nodes[i]->name))

@@ -143,5 +143,5 @@ void leases_expire(struct queue *queue)
 
     while (heap_first_key(running) <= queue->steady_ms)
         lose(queue, heap_first(running),
-             "its host stopped reporting while it ran, so it may or may not have finished");
+             "its lease ran out before its host reported a result, so it may or may not have finished");
 }

@@ -103,6 +103,11 @@ static void cancel(struct queue *queue, struct job *job, const char *by, Mha__Jo
     }
     owned_print(&answer->message, "job %" PRIu64 " is cancelled%s", job->id,
                 job->holder ? ", but the worker that has it may still finish it" : "");
+    if (queue_verb_of(job) == JOBS_RESTART && job->info->losses)
+        owned_print(&answer->message,
+                    "%s. It was interrupted on %s, which may still be in maintenance; to end that: "
+                    "mhactl maintenance %s off",
+                    answer->message, job->info->host, job->info->host);
     snprintf(outcome, sizeof outcome, "%s has cancelled it", by);
     job_cancel(queue, job, outcome);
 }

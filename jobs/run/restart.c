@@ -213,7 +213,8 @@ static enum verdict server_is_back(struct restart *restart, char why[WHY_BYTES])
 
     if (up && database->incarnation != restart->incarnation)
         return READY;
-    snprintf(why, WHY_BYTES, "%s", up ? "the old server is still running" : restart->self->health);
+    snprintf(why, WHY_BYTES, "%s%s", up ? "the old server is still running" : restart->self->health,
+             !up && restart->self->failing[0] ? "; see the server's own log there" : "");
     return !up && restart->self->failing[0] ? FAILED : WAIT;
 }
 
@@ -269,6 +270,22 @@ static enum verdict begin_maintenance(struct restart *restart, char why[WHY_BYTE
 static enum verdict end_maintenance(struct restart *restart, char why[WHY_BYTES])
 {
     return !is_in_own_maintenance(restart) || set_maintenance(restart, false, why) ? READY : WAIT;
+}
+
+/* On any host, so that a mistake in the settings stops the restart before its first server. */
+static bool servers_would_start(struct restart *restart)
+{
+    Mha__CheckRequest check = MHA__CHECK_REQUEST__INIT;
+    char why[WHY_BYTES];
+    Mha__ControlReply *reply = ask(restart, &check.base, COMMAND_MS, why);
+    bool would = reply || say(restart, "the servers' settings cannot be checked: %s", why);
+
+    for (size_t i = 0; would && i < reply->n_findings; i++)
+        if (reply->findings[i]->fatal && strcmp(reply->findings[i]->name, "configuration-error") == 0)
+            would = say(restart, "this host was not restarted. %s: %s; see mhactl check",
+                        reply->findings[i]->node, reply->findings[i]->problem);
+    control_client_reply_free(reply);
+    return would;
 }
 
 static bool stop_server(struct restart *restart)
@@ -344,6 +361,7 @@ int restart_server(const struct jobs_settings *settings, bool in_place)
 
     sigaction(SIGTERM, &(struct sigaction){.sa_handler = on_signal}, NULL);
     done = wait_until(&restart, "all hosts to be well", BEFORE_US, may_begin) &&
+           (is_in_own_maintenance(&restart) || servers_would_start(&restart)) &&
            (is_primary(&restart) && (in_place || is_alone(&restart)) ? restart_under_pause(&restart)
                                                                      : restart_under_maintenance(&restart)) &&
            wait_until(&restart, "the server to be back in service", 0, all_is_well);

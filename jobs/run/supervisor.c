@@ -77,6 +77,26 @@ static void on_output(evutil_socket_t fd, short what, void *context)
 
 /* ---- its end ---- */
 
+/* They have had SIGTERM too, and sudo must live to pass it on. */
+static void wait_for_descendants(uint64_t until_us)
+{
+    sigset_t ended;
+
+    sigemptyset(&ended);
+    sigaddset(&ended, SIGCHLD);
+    sigprocmask(SIG_BLOCK, &ended, NULL);
+    for (uint64_t now_us; (now_us = clock_now_us()) < until_us;) {
+        uint64_t left_us = until_us - now_us;
+        pid_t pid = waitpid(-1, NULL, WNOHANG);
+
+        if (pid < 0)
+            return;
+        if (pid == 0)
+            sigtimedwait(&ended, NULL,
+                         &(struct timespec){(time_t)(left_us / 1000000), (long)(left_us % 1000000 * 1000)});
+    }
+}
+
 /* Orphans become this process's children, so each round reaches one generation further. */
 static void kill_descendants(void)
 {
@@ -113,9 +133,11 @@ static void on_gone(evutil_socket_t fd, short what, void *context)
 
     (void)what;
     ending.exit_status = child_exit_status(&supervisor->child);
-    child_kill(&supervisor->child); /* its group, before that number can be another's */
+    if (!supervisor->kill_us)
+        child_kill(&supervisor->child); /* its group, before that number can be another's */
     if (!child_reap(&supervisor->child, how, sizeof how, &well))
         return;
+    wait_for_descendants(MIN(supervisor->kill_us, supervisor->until_us));
     kill_descendants();
     while (read_output(supervisor))
         continue;
@@ -196,6 +218,9 @@ static enum error_code find_script(const char *scripts, const char *name, char p
     snprintf(path, PATH_MAX, "%s/%s", scripts, name);
     if (strchr(name, '/') || name[0] == '.')
         return error_set(err, ERR_REFUSED, "\"%s\" is not the name of a file in %s", name, scripts);
+    if (access(path, F_OK) != 0 && errno == ENOENT)
+        return error_set(err, ERR_IO, "%s: %s; copy the script there on each database host", path,
+                         strerror(errno));
     return trust_program(path, &for_all, err);
 }
 

@@ -75,6 +75,7 @@ def test_jobs_run(hosts, server, tmp_path, monkeypatch):
     db1, db2, arb = hosts.cluster(server)
     switch_on(hosts)
     run_script(db2)
+    assert "helo does not exist" in db1.shell("mhactl schedule set typo @yearly script helo 2>&1")
     wait_for("the script's daemon is ended", lambda: not db2.try_("pgrep", "-fx", "sleep 4711").stdout, 5)
 
     for host in (db1, db2):

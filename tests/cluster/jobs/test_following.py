@@ -127,3 +127,16 @@ def test_a_members_disk_is_full(run, make_cluster, name):
     disk.make_room()
     wait_for("the fault has gone", lambda: cluster.status(cluster["db2"])["jobs"]["ok"], 60)
     queue.stop()
+
+
+def test_a_port_that_is_closed_on_one_host_and_a_host_that_is_down(make_cluster):
+    cluster = make_cluster()
+    primary = cluster.begin(writer=False)
+    host, queue = cluster.other(primary).host, Queue.on_cluster(cluster)
+    with open(host.dir + "/etc/jobs.conf") as f:
+        host.file("etc/jobs.conf", re.sub("beanstalk.*", "", f.read()))
+    host.stop(SERVICE)
+    queue.start(host)
+    wait_for("the status warns", lambda: "mhactl job on --allow" in queue.mhactl("status", node=primary))
+    cluster[host.name].power_off()
+    wait_for("it advises no command on that host", lambda: "bring %s back" % host.name in cluster.mhactl("status", node=primary).stdout)

@@ -120,3 +120,15 @@ def test_postgresql_lowers_a_limit_with_the_primary_first(make_cluster):
     assert cluster.primary() is primary and {node.server.variable("max_connections") for node in cluster.data} == {"200"}
     queue.stop()
     assert cluster.judge() == []
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("kind", ["mariadb", "postgresql"])
+def test_nothing_is_restarted_if_a_server_would_not_start_again(make_cluster, kind):
+    cluster = make_cluster(kind=kind)
+    primary = cluster.begin()
+    queue, before = Queue.on_cluster(cluster), pids(cluster)
+    primary.server.configure("max_conections = 5\n")
+    said = queue.mhactl("restart", status=1)
+    assert "was not restarted" in said and "max_conections" in said and pids(cluster) == before
+    queue.stop()

@@ -51,7 +51,7 @@ def test_scripts(run, make_cluster, tmp_path):
     seen = ask_as("observe", "-o", "json", "job", "show", "1").stdout
     assert "note" in seen and "secret" not in seen and "hidden" not in seen
     assert "needs the operator role" in ask_as("observe", "job", "run", "switchover").stderr
-    assert "needs the admin role" in ask_as("operate", "job", "run", "script", "note").stderr
+    assert all("needs the admin role" in ask_as(role, "job", "run", "script", "note").stderr for role in ("observe", "operate"))
     later = queue.run_job("script", "note", "--at", "+1h", "--key", "once")
     assert queue.run_job("script", "note", "--key", "once") == later
     assert "needs the admin role" in ask_as("operate", "job", "cancel", later).stderr
@@ -72,6 +72,8 @@ def test_scripts(run, make_cluster, tmp_path):
     # Stopped by its limit, though it then exits well; and by an operator.
     queue.script("slow", "trap 'exit 0' TERM; sleep 600 & wait")
     assert "time limit of 1 s" in queue.mhactl("job", "run", "script", "slow", "--time-limit", "1s", "--wait", status=1)
+    queue.script("parent", "sh -c 'trap \"sleep 0.2; echo tidied; exit\" TERM; sleep 600 & wait'; :")
+    assert "tidied" in queue.mhactl("job", "run", "script", "parent", "--time-limit", "1s", "--wait", status=1), "its children get their time too"
     job = queue.run_job("script", "slow")
     wait_for("it runs", lambda: primary.host.processes("sleep"))
     queue.mhactl("job", "cancel", job)
@@ -90,7 +92,7 @@ def test_scripts(run, make_cluster, tmp_path):
     replica.host.kill(SERVICE)
     queue.start(replica.host)
     lines = audit(replica.host)
-    assert lines == audit(primary.host) and [line["number"] for line in lines] == list(range(1, 13))
+    assert lines == audit(primary.host) and [line["number"] for line in lines] == list(range(1, 14))
     assert (lines[0]["state"], lines[0]["host"], lines[0]["output"], lines[0]["exit_status"]) == ("done", primary.name, "secret\n", 0)
     assert lines[0]["by"].endswith("@" + replica.name)
     queue.stop()
