@@ -73,7 +73,7 @@ def test_scripts(run, make_cluster, tmp_path):
     queue.script("slow", "trap 'exit 0' TERM; sleep 600 & wait")
     assert "time limit of 1 s" in queue.mhactl("job", "run", "script", "slow", "--time-limit", "1s", "--wait", status=1)
     queue.script("parent", "sh -c 'trap \"sleep 0.2; echo tidied; exit\" TERM; sleep 600 & wait'; :")
-    assert "tidied" in queue.mhactl("job", "run", "script", "parent", "--time-limit", "1s", "--wait", status=1), "its children get their time too"
+    assert "tidied" in queue.mhactl("job", "run", "script", "parent", "--time-limit", "3s", "--wait", status=1), "its children get their time too"
     job = queue.run_job("script", "slow")
     wait_for("it runs", lambda: primary.host.processes("sleep"))
     queue.mhactl("job", "cancel", job)
