@@ -109,160 +109,158 @@ cluster A B C
         disk B well
         start B
         | 3.311 B starts again, in term 1
-        | 3.311 B its log begins after 6
         expect same-state A B within 1.3s
-        propose A x6
-        | 3.311 A has x6 in its log
-        expect applied x6 B within 200ms
         | 3.311 C commits x5
-        | 3.312 B has x6 in its log
-        | 3.312 C has x6 in its log
-        | 3.312 A has x6 in its file
-        | 3.313 B has x6 in its file
-        | 3.313 C has x6 in its file
-        | 3.314 A commits x6
-        | 3.315 B commits x6
+        propose A x6
+        | 3.407 A has x6 in its log
+        expect applied x6 B within 200ms
+        | 3.408 B has x6 in its log
+        | 3.408 C has x6 in its log
+        | 3.408 A has x6 in its file
+        | 3.409 B has x6 in its file
+        | 3.409 C has x6 in its file
+        | 3.410 A commits x6
+        | 3.411 B commits x6
         disk B power-fails-after 6
         compact B
-        | 3.315 B is down
+        | 3.411 B is down
         expect down B
         disk B well
         start B
-        | 3.315 B starts again, in term 1
-        | 3.315 B its log begins after 7
+        | 3.411 B starts again, in term 1
         expect same-state A B within 1.3s
+        | 3.411 C commits x6
         propose A x7
-        | 3.315 A has x7 in its log
+        | 3.507 A has x7 in its log
         expect applied x7 B within 200ms
-        | 3.315 C commits x6
-        | 3.316 B has x7 in its log
-        | 3.316 C has x7 in its log
-        | 3.316 A has x7 in its file
-        | 3.317 B has x7 in its file
-        | 3.317 C has x7 in its file
-        | 3.318 A commits x7
-        | 3.319 B commits x7
+        | 3.508 B has x7 in its log
+        | 3.508 C has x7 in its log
+        | 3.508 A has x7 in its file
+        | 3.509 B has x7 in its file
+        | 3.509 C has x7 in its file
+        | 3.510 A commits x7
+        | 3.511 B commits x7
         disk B power-fails-after 7
         compact B
-        | 3.319 B is down
+        | 3.511 B is down
         expect down B
         disk B well
         start B
-        | 3.319 B starts again, in term 1
-        | 3.319 B its log begins after 8
+        | 3.511 B starts again, in term 1
+        | 3.511 B its log begins after 8
         expect same-state A B within 1.3s
         propose A x8
-        | 3.319 A has x8 in its log
+        | 3.511 A has x8 in its log
         expect applied x8 B within 200ms
-        | 3.319 C commits x7
-        | 3.320 B has x8 in its log
-        | 3.320 C has x8 in its log
-        | 3.320 A has x8 in its file
-        | 3.321 B has x8 in its file
-        | 3.321 C has x8 in its file
-        | 3.322 A commits x8
-        | 3.323 B commits x8
+        | 3.511 C commits x7
+        | 3.512 B has x8 in its log
+        | 3.512 C has x8 in its log
+        | 3.512 A has x8 in its file
+        | 3.513 B has x8 in its file
+        | 3.513 C has x8 in its file
+        | 3.514 A commits x8
+        | 3.515 B commits x8
         disk B power-fails-after 8
         compact B
-        | 3.323 B is down
+        | 3.515 B is down
         expect down B
         disk B well
         start B
-        | 3.323 B starts again, in term 1
-        | 3.323 B its log begins after 9
+        | 3.515 B starts again, in term 1
+        | 3.515 B its log begins after 9
         expect same-state A B within 1.3s
         propose A x9
-        | 3.323 A has x9 in its log
+        | 3.515 A has x9 in its log
         expect applied x9 B within 200ms
-        | 3.323 C commits x8
-        | 3.324 B has x9 in its log
-        | 3.324 C has x9 in its log
-        | 3.324 A has x9 in its file
-        | 3.325 B has x9 in its file
-        | 3.325 C has x9 in its file
-        | 3.326 A commits x9
-        | 3.327 B commits x9
+        | 3.515 C commits x8
+        | 3.516 B has x9 in its log
+        | 3.516 C has x9 in its log
+        | 3.516 A has x9 in its file
+        | 3.517 B has x9 in its file
+        | 3.517 C has x9 in its file
+        | 3.518 A commits x9
+        | 3.519 B commits x9
         disk B power-fails-after 9
         compact B
-        | 3.327 B is down
+        | 3.519 B is down
         expect down B
         disk B well
         start B
-        | 3.327 B starts again, in term 1
-        | 3.327 B its log begins after 10
+        | 3.519 B starts again, in term 1
+        | 3.519 B its log begins after 10
         expect same-state A B within 1.3s
         propose A x10
-        | 3.327 A has x10 in its log
+        | 3.519 A has x10 in its log
         expect applied x10 B within 200ms
-        | 3.327 C commits x9
-        | 3.328 B has x10 in its log
-        | 3.328 C has x10 in its log
-        | 3.328 A has x10 in its file
-        | 3.329 B has x10 in its file
-        | 3.329 C has x10 in its file
-        | 3.330 A commits x10
-        | 3.331 B commits x10
+        | 3.519 C commits x9
+        | 3.520 B has x10 in its log
+        | 3.520 C has x10 in its log
+        | 3.520 A has x10 in its file
+        | 3.521 B has x10 in its file
+        | 3.521 C has x10 in its file
+        | 3.522 A commits x10
+        | 3.523 B commits x10
         disk B power-fails-after 10
         compact B
-        | 3.331 B is down
+        | 3.523 B is down
         expect down B
         disk B well
         start B
-        | 3.331 B starts again, in term 1
-        | 3.331 B its log begins after 11
+        | 3.523 B starts again, in term 1
+        | 3.523 B its log begins after 11
         expect same-state A B within 1.3s
         propose A x11
-        | 3.331 A has x11 in its log
+        | 3.523 A has x11 in its log
         expect applied x11 B within 200ms
-        | 3.331 C commits x10
-        | 3.332 B has x11 in its log
-        | 3.332 C has x11 in its log
-        | 3.332 A has x11 in its file
-        | 3.333 B has x11 in its file
-        | 3.333 C has x11 in its file
-        | 3.334 A commits x11
-        | 3.335 B commits x11
+        | 3.523 C commits x10
+        | 3.524 B has x11 in its log
+        | 3.524 C has x11 in its log
+        | 3.524 A has x11 in its file
+        | 3.525 B has x11 in its file
+        | 3.525 C has x11 in its file
+        | 3.526 A commits x11
+        | 3.527 B commits x11
         disk B power-fails-after 11
         compact B
-        | 3.335 B is down
+        | 3.527 B is down
         expect down B
         disk B well
         start B
-        | 3.335 B starts again, in term 1
-        | 3.335 B its log begins after 12
+        | 3.527 B starts again, in term 1
+        | 3.527 B its log begins after 12
         expect same-state A B within 1.3s
         propose A x12
-        | 3.335 A has x12 in its log
+        | 3.527 A has x12 in its log
         expect applied x12 B within 200ms
-        | 3.335 C commits x11
-        | 3.336 B has x12 in its log
-        | 3.336 C has x12 in its log
-        | 3.336 A has x12 in its file
-        | 3.337 B has x12 in its file
-        | 3.337 C has x12 in its file
-        | 3.338 A commits x12
-        | 3.339 B commits x12
+        | 3.527 C commits x11
+        | 3.528 B has x12 in its log
+        | 3.528 C has x12 in its log
+        | 3.528 A has x12 in its file
+        | 3.529 B has x12 in its file
+        | 3.529 C has x12 in its file
+        | 3.530 A commits x12
+        | 3.531 B commits x12
         disk B power-fails-after 12
         compact B
-        | 3.339 B is down
+        | 3.531 B is down
         expect down B
         disk B well
         start B
-        | 3.339 B starts again, in term 1
-        | 3.339 B its log begins after 13
+        | 3.531 B starts again, in term 1
+        | 3.531 B its log begins after 13
         expect same-state A B within 1.3s
         propose A y
-        | 3.339 A has y in its log
+        | 3.531 A has y in its log
         expect applied y A B C within 200ms
-        | 3.339 C commits x12
-        | 3.340 B has y in its log
-        | 3.340 C has y in its log
-        | 3.340 A has y in its file
-        | 3.341 B has y in its file
-        | 3.341 C has y in its file
-        | 3.342 A commits y
-        | 3.343 B commits y
-        | 3.343 C commits y
+        | 3.531 C commits x12
+        | 3.532 B has y in its log
+        | 3.532 C has y in its log
+        | 3.532 A has y in its file
+        | 3.533 B has y in its file
+        | 3.533 C has y in its file
+        | 3.534 A commits y
+        | 3.535 B commits y
+        | 3.535 C commits y
         compact B
-        | 3.343 B its log begins after 14
+        | 3.535 B its log begins after 14
         expect same-state A B C
