@@ -201,7 +201,7 @@ static void compact(void)
     FUZZ_CHECK(group_membership_add(&snapshot.membership, &member, &err) == ERR_OK &&
                    wire_pack_snapshot(&snapshot, &bytes, &err) == ERR_OK,
                "a snapshot can be made");
-    struct raft_snapshot taken = {snapshot.last_index, snapshot.last_term, bytes.data, bytes.size};
+    struct raft_snapshot taken = {snapshot.last_index, snapshot.last_term, bytes.data, bytes.size, NULL};
     raft_compact(w.raft, w.now_us, &taken);
     free(bytes.data);
 }
