@@ -33,7 +33,7 @@ enum role role_needed(const Mha__ControlRequest *asked)
     case MHA__CONTROL_REQUEST__BODY_KEY:
         return asked->key && !asked->key->reload ? ROLE_OBSERVER : ROLE_ADMIN;
     case MHA__CONTROL_REQUEST__BODY_JOBS:
-        return asked->jobs ? role_for_jobs(asked->jobs) : ROLE_OPERATOR;
+        return asked->jobs ? role_for_jobs(asked->jobs) : ROLE_ADMIN;
     case MHA__CONTROL_REQUEST__BODY_SWITCHOVER:
     case MHA__CONTROL_REQUEST__BODY_PAUSE:
     case MHA__CONTROL_REQUEST__BODY_RESUME:

@@ -13,9 +13,9 @@
 #include "common/group/internal.h"
 
 #define FULL_LOG_INTERVAL_US MS_TO_US(60000)
+#define GATHER_TURNS_MAX 32 /* of a large group, before it syncs */
 /* An output is taken before it has more to write than this: its batch fits into a segment of the log whatever
  * else is there, and a peer is not kept waiting for the end of a turn that brings very much. */
-#define GATHER_TURNS_MAX 32
 #define DUE_BYTES_MAX (128 * 1024)
 #define DUE_ENTRIES_MAX 1024
 

@@ -53,6 +53,23 @@ static void test_keys(void)
     CU_ASSERT_EQUAL(role_needed(&request), ROLE_ADMIN);
 }
 
+static void test_jobs(void)
+{
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+    Mha__JobsRequest jobs = MHA__JOBS_REQUEST__INIT;
+    Mha__JobOrder order = MHA__JOB_ORDER__INIT;
+
+    request.body_case = MHA__CONTROL_REQUEST__BODY_JOBS;
+    request.jobs = &jobs;
+    CU_ASSERT_EQUAL(role_needed(&request), ROLE_OBSERVER);
+    jobs.action = MHA__JOBS_ACTION__JOBS_ADD;
+    jobs.orders = &(Mha__JobOrder *){&order};
+    jobs.n_orders = 1;
+    CU_ASSERT_EQUAL(role_needed(&request), ROLE_OPERATOR);
+    order.verb = (char *)"script";
+    CU_ASSERT_EQUAL(role_needed(&request), ROLE_ADMIN);
+}
+
 static void test_names(void)
 {
     enum role role;
@@ -139,6 +156,7 @@ int main(void)
     suite = CU_add_suite("roles", NULL, NULL);
     CU_ADD_TEST(suite, test_needed);
     CU_ADD_TEST(suite, test_keys);
+    CU_ADD_TEST(suite, test_jobs);
     CU_ADD_TEST(suite, test_names);
     CU_ADD_TEST(suite, test_refusals_say_what_to_do);
     CU_ADD_TEST(suite, test_authors);
