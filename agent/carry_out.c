@@ -24,6 +24,7 @@ static const char *const op_names[] = {
     [DB_OP_OPEN] = "open",
     [DB_OP_SET_COMMIT_RULE] = "set the commit rule",
     [DB_OP_SET_ACKNOWLEDGING] = "set which replicas may acknowledge",
+    [DB_OP_GALERA] = "start or stop the server",
 };
 
 /* ---- the database ---- */

@@ -28,6 +28,7 @@
  * Replication passwords: the manuals of CHANGE REPLICATION SOURCE and CHANGE MASTER. */
 static const struct db_kind kinds[] = {
     {.name = "mariadb",
+     .mariadb = true,
      .waits = DB_WAITS_ONE,
      .cuts_unacknowledged = true,
      .port = 3306,
@@ -67,6 +68,16 @@ static const struct db_kind kinds[] = {
                .throw_received_away = "pg_basebackup from another node",
                .close_by_hand = "stop it, so that the agent starts it as a standby,",
                .acknowledging = "synchronous replication"}},
+    {.name = "galera",
+     .mariadb = true,
+     .galera = true,
+     .replicates_without_account = true,
+     .port = 3306,
+     .user_bytes_max = 128,
+     .words = {.product = "MariaDB Galera",
+               .list_databases = "SHOW DATABASES",
+               .close_by_hand = "make it read-only (SET GLOBAL read_only = 1)",
+               .acknowledging = "Galera"}},
     GAUSS_KIND("opengauss", "openGauss", "gs_ctl"),
     GAUSS_KIND("vastbase", "Vastbase", "vb_ctl"),
 };

@@ -31,8 +31,10 @@ struct db_kind {
     const char *name;     /* database.kind */
     const char *programs; /* the kind whose programs and package it shares; NULL: its own */
     enum db_waits waits;
-    unsigned data_nodes_max;         /* 0: as many as a group can have */
-    bool promotes_by_command;        /* database.promote */
+    bool mariadb;             /* its server and tools are MariaDB's */
+    bool galera;              /* Galera replicates: there is no commit rule, and agent/galera decides */
+    unsigned data_nodes_max;  /* 0: as many as a group can have */
+    bool promotes_by_command; /* database.promote */
     bool replicates_without_account; /* replicas are admitted by their address */
     /* Planned, too, it is closed by its end: that its process is gone is then no failure. */
     bool closes_by_stopping;

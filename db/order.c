@@ -63,6 +63,15 @@ void db_order_pack(const struct db_order *order, struct db_order_request *out)
         out->body.rule.n_names = pack_names(order, out);
         out->body.rule.names = out->names;
         break;
+    case DB_OP_GALERA:
+        mha__galera_order__init(&out->body.galera);
+        out->body.galera.action = order->galera.action;
+        out->body.galera.uuid = (char *)order->galera.uuid;
+        out->body.galera.seqno = order->galera.seqno;
+        out->body.galera.afresh = order->galera.afresh;
+        out->body.galera.peers = (char *)order->galera.peers;
+        out->body.galera.donors = (char *)order->galera.donors;
+        break;
     case DB_OP_SET_ACKNOWLEDGING:
         mha__db_set_acknowledging__init(&out->body.acknowledging);
         out->body.acknowledging.epoch = order->epoch;
@@ -88,6 +97,16 @@ static bool take_names(char **names, size_t count, struct db_order *out)
             return false;
     out->name_count = (unsigned)count;
     return true;
+}
+
+bool galera_order_unpack(const Mha__GaleraOrder *message, struct galera_order *out)
+{
+    *out =
+        (struct galera_order){.action = message->action, .seqno = message->seqno, .afresh = message->afresh};
+    return (unsigned)out->action <= MHA__GALERA_ACTION__GALERA_STOP &&
+           take_text(out->uuid, sizeof out->uuid, message->uuid) &&
+           take_text(out->peers, sizeof out->peers, message->peers) &&
+           take_text(out->donors, sizeof out->donors, message->donors);
 }
 
 bool db_order_unpack(const Mha__DbRequest *request, struct db_order *out)
@@ -135,6 +154,9 @@ bool db_order_unpack(const Mha__DbRequest *request, struct db_order *out)
         out->epoch = request->set_commit_rule->epoch;
         out->acks = request->set_commit_rule->acks;
         return take_names(request->set_commit_rule->names, request->set_commit_rule->n_names, out);
+    case MHA__DB_REQUEST__BODY_GALERA:
+        out->op = DB_OP_GALERA;
+        return galera_order_unpack(request->galera, &out->galera);
     case MHA__DB_REQUEST__BODY_SET_ACKNOWLEDGING:
         out->op = DB_OP_SET_ACKNOWLEDGING;
         out->epoch = request->set_acknowledging->epoch;

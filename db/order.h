@@ -26,8 +26,21 @@ enum db_op {
     DB_OP_OPEN,
     DB_OP_SET_COMMIT_RULE,
     DB_OP_SET_ACKNOWLEDGING, /* one node's acknowledgements count in this server, or not */
+    DB_OP_GALERA,            /* start or stop a Galera server */
 };
-#define DB_OPS (DB_OP_SET_ACKNOWLEDGING + 1)
+#define DB_OPS (DB_OP_GALERA + 1)
+
+#define GALERA_UUID_BYTES 40
+#define GALERA_LIST_BYTES 512
+
+/* See GaleraOrder. */
+struct galera_order {
+    Mha__GaleraAction action;
+    char uuid[GALERA_UUID_BYTES];
+    uint64_t seqno;
+    bool afresh;
+    char peers[GALERA_LIST_BYTES], donors[GALERA_LIST_BYTES];
+};
 
 struct db_order {
     enum db_op op;
@@ -47,6 +60,7 @@ struct db_order {
     bool was_chosen;    /* freeze: it is the last primary that was chosen, so it has nothing to apply */
     bool counted_on;    /* follow: what it received is not dropped, even if it cannot be applied */
     const char *reason; /* fence; static, or as long as what the order was made from */
+    struct galera_order galera;
 };
 
 /* An order as a request, and the parts that the request points to. */
@@ -62,6 +76,7 @@ struct db_order_request {
         Mha__DbOpen open;
         Mha__DbSetCommitRule rule;
         Mha__DbSetAcknowledging acknowledging;
+        Mha__GaleraOrder galera;
     } body;
     char *names[DB_ORDER_NAMES_MAX];
 };
@@ -70,5 +85,6 @@ struct db_order_request {
 void db_order_pack(const struct db_order *order, struct db_order_request *out);
 /* false: it is no order, or one that lacks what it needs. */
 bool db_order_unpack(const Mha__DbRequest *request, struct db_order *out);
+bool galera_order_unpack(const Mha__GaleraOrder *message, struct galera_order *out);
 
 #endif

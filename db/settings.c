@@ -200,6 +200,7 @@ void db_settings_read(struct config_file *file, const config_setting_t *group, s
         "replication_user",
         "replication_password_file",
         "replication_tls",
+        "several_writers",
         "probe_interval_ms",
         "probe_timeout_ms",
         "standstill_timeout_ms",
@@ -229,6 +230,10 @@ void db_settings_read(struct config_file *file, const config_setting_t *group, s
     db_resolve_host(file, config_place(group, "host"), out->host);
     check_host(file, group, out);
     read_replication(file, group, out);
+    if (out->kind->galera)
+        config_get_bool(file, group, "several_writers", false, &out->several_writers);
+    else
+        refuse_key(file, group, out, "several_writers");
     out->probe_interval_ms = config_get_unsigned(file, group, "probe_interval_ms", 250, 10, 60000);
     read_timeouts(file, group, out);
     config_get_string(file, group, "start", NULL, out->start, sizeof out->start);

@@ -38,7 +38,8 @@ struct db_settings {
     char replication_user[DB_TEXT_BYTES];
     char replication_password_file[DB_PATH_BYTES];
     char replication_password[DB_TEXT_BYTES];
-    bool replication_tls;                   /* replicas demand TLS of their source */
+    bool replication_tls; /* replicas demand TLS of their source */
+    bool several_writers; /* Galera: every ready server accepts writes; the virtual IP still follows one */
     unsigned probe_interval_ms;             /* 10 .. 60000, default 250 */
     unsigned probe_timeout_ms;              /* 100 .. 600000, default 2000 */
     unsigned standstill_timeout_ms;         /* the same, default 1000; probe_timeout_ms at most */
@@ -66,7 +67,8 @@ bool db_accounts_per_node(const struct db_settings *settings);
  */
 static inline bool db_distinguishes_nodes(const struct db_settings *settings)
 {
-    return settings->kind->waits == DB_WAITS_NAMED || db_accounts_per_node(settings);
+    return settings->kind->waits == DB_WAITS_NAMED || settings->kind->galera ||
+           db_accounts_per_node(settings);
 }
 /* Reads `group` (the "database" group); problems go into `file` (config.h). Password files are read here: one
  * that others than its owner and group may read is a problem. */

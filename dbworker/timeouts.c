@@ -15,6 +15,7 @@ static const struct {
     [DB_OP_OPEN] = {10000000, false},
     [DB_OP_SET_COMMIT_RULE] = {10000000, false},
     [DB_OP_SET_ACKNOWLEDGING] = {10000000, false},
+    [DB_OP_GALERA] = {25000000, false},
 };
 
 uint64_t timeout_operation_us(enum db_op op, uint64_t timeout_us)

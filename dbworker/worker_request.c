@@ -17,6 +17,7 @@ static const char *const names[DB_OPS] = {
     [DB_OP_OPEN] = "open",
     [DB_OP_SET_COMMIT_RULE] = "set_commit_rule",
     [DB_OP_SET_ACKNOWLEDGING] = "set_acknowledging",
+    [DB_OP_GALERA] = "galera",
 };
 
 /* ---- on the ops thread ---- */

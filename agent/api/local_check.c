@@ -106,7 +106,7 @@ static void report_down(struct local_check *check)
     const struct agent *agent = check->agent;
     const Mha__DbObservation *db = agent->step.input.db;
     const struct db_kind *kind = agent->settings->database.kind;
-    const char *unit = strcmp(kind->name, "mariadb") == 0 ? "mariadb" : "mysql";
+    const char *unit = kind->mariadb ? "mariadb" : "mysql";
     uint64_t self = agent->step.input.self->id;
     bool lost = db->log_lost && agent->state.primary.node != self;
     bool needed = !primary_serves(agent) || cluster_sync_find(&agent->state.sync, self);

@@ -10,6 +10,7 @@ static const char *const db_ops[] = {[DB_OP_NONE] = "none",
                                      [DB_OP_PROMOTE] = "promote",
                                      [DB_OP_OPEN] = "open",
                                      [DB_OP_SET_COMMIT_RULE] = "rule",
+                                     [DB_OP_GALERA] = "galera",
                                      [DB_OP_SET_ACKNOWLEDGING] = "acknowledging"};
 static const char *const server_ops[] = {"none", "start-in-place", "start-to-follow"};
 const char *const policy_trace_commands[POLICY_TRACE_COMMANDS] = {[COMMAND_PROMOTE] = "promote",

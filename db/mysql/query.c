@@ -54,7 +54,7 @@ static enum error_code check_kind(struct query *sql, const struct db_settings *s
 
     sql->mariadb = server.kind == DIALECT_MARIADB;
     sql->version = server.version;
-    if (sql->mariadb == (strcmp(settings->kind->name, "mariadb") == 0))
+    if (sql->mariadb == settings->kind->mariadb)
         return ERR_OK;
     code = error_set(err, ERR_REFUSED, "%s is %s, but database.kind is \"%s\"", sql->who,
                      mysql_get_server_info(sql->mysql), settings->kind->name);

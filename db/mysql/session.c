@@ -181,7 +181,7 @@ static enum error_code connect_failed(struct session *session, MYSQL *mysql, str
 static enum error_code check_server(const struct session *session, struct error *err)
 {
     bool mariadb = session->dialect.kind == DIALECT_MARIADB;
-    bool wanted = strcmp(session->settings->kind->name, "mariadb") == 0;
+    bool wanted = session->settings->kind->mariadb;
     const char *info = mysql_get_server_info(session->mysql);
 
     if (mariadb == wanted && session->dialect.version >= (mariadb ? DIALECT_MARIADB_MIN : DIALECT_MYSQL_MIN))
