@@ -77,6 +77,32 @@ struct diagnosis {
     char text[PROBE_TEXT_BYTES]; /* for a person; "": nothing seen */
 };
 
+#define GALERA_MEMBERS_MAX 16
+
+/* See GaleraView. */
+struct galera_view {
+    char uuid[GALERA_UUID_BYTES]; /* "": there is none */
+    uint64_t conf_id, seqno;
+    unsigned member_count;
+    struct galera_member {
+        char id[GALERA_UUID_BYTES];
+        char name[DB_NODE_BYTES];
+        bool garbd;
+    } members[GALERA_MEMBERS_MAX];
+};
+
+/* What a Galera server says of itself; see GaleraState. worker_galera.c adds the rest. */
+struct galera_probe {
+    char uuid[GALERA_UUID_BYTES];
+    uint64_t seqno;
+    struct galera_view view; /* the Primary view that it is in now, if this probe could read it */
+    char id[GALERA_UUID_BYTES];
+    char name[DB_NODE_BYTES];
+    bool primary, ready, lazy_commits;
+    unsigned local_state, cluster_size;
+    uint64_t receive_queue;
+};
+
 /* What one probe of the database shows. Everything is measured. */
 struct probe_result {
     char version[64];
@@ -144,6 +170,7 @@ struct probe_result {
     char executed[PROBE_POSITION_BYTES]; /* canonical, db/position/position.h */
     char received[PROBE_POSITION_BYTES];
     char trouble[PROBE_TEXT_BYTES]; /* "" = nothing */
+    struct galera_probe galera;
 };
 
 enum log_answer {
@@ -346,6 +373,6 @@ struct adapter_kind {
 };
 
 /* Each is linked only into the program that lists it. */
-extern const struct adapter_kind adapter_mariadb, adapter_mysql, adapter_postgresql, adapter_gauss;
+extern const struct adapter_kind adapter_mariadb, adapter_galera, adapter_mysql, adapter_postgresql, adapter_gauss;
 
 #endif
