@@ -9,9 +9,11 @@ MHA_POSTGRESQL_NEW ?= $(CURDIR)/build/servers/postgresql
 MHA_SEAWEEDFS ?= $(CURDIR)/build/servers/seaweedfs
 export MHA_MYSQL MHA_MARIADB_NEW MHA_SEAWEEDFS
 
-.PHONY: servers seaweedfs mariadb-new postgresql-new other-mariadb other-postgresql old-versions other-versions client-headers client-libraries
+.PHONY: servers galera-scripts seaweedfs mariadb-new postgresql-new other-mariadb other-postgresql old-versions other-versions client-headers client-libraries
 
-servers: $(MHA_MYSQL)/server.cnf ## fetch MySQL for the tests into build/servers (as root)
+servers: $(MHA_MYSQL)/server.cnf galera-scripts ## fetch MySQL and Galera's state transfer scripts for the tests into build/servers (as root)
+	@:
+galera-scripts: build/servers/galera/usr/bin/wsrep_sst_common
 	@:
 mariadb-new: $(MHA_MARIADB_NEW)/server.cnf ## fetch a newer MariaDB for the tests into build/servers (as root)
 	@:
@@ -67,6 +69,14 @@ $(CURDIR)/build/servers/seaweedfs/bin/weed:
 	@echo "  FETCH build/servers/seaweedfs"
 	$(Q)micromamba create --quiet --yes --prefix $(CURDIR)/build/servers/seaweedfs --override-channels --channel conda-forge seaweedfs || \
 		{ rm -rf build/servers/seaweedfs; exit 1; }
+
+# Unpacked, not installed: their package would start a server on this machine.
+build/servers/galera/usr/bin/wsrep_sst_common:
+	@echo "  FETCH build/servers/galera"
+	$(Q)rm -rf build/servers/galera build/servers/galera.new && mkdir -p build/servers/galera.new
+	$(Q)cd build/servers/galera.new && apt-get -qq -o APT::Sandbox::User=root -o Acquire::Retries=3 download mariadb-server && \
+		dpkg-deb --fsys-tarfile mariadb-server_*.deb | tar -x --no-same-owner --wildcards './usr/bin/wsrep_sst_*' && rm mariadb-server_*.deb
+	$(Q)mv build/servers/galera.new build/servers/galera
 
 $(CURDIR)/build/servers/%/server.cnf: tests/servers/fetch.sh
 	@echo "  FETCH build/servers/$*"
