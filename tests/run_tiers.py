@@ -32,7 +32,7 @@ def on_hosts(pick, *folders):
 
 # Slice -> part -> the arguments of make.
 SLICES = {
-    **{case: {**BUILD, **on_hosts("--slice=" + case, "cluster")} for case in (*tiers.CASES, *tiers.SERVERS)},
+    **{case: {**BUILD, **on_hosts("--slice=" + case, "cluster")} for case in (*tiers.CASES, *tiers.SERVERS, "galera", *tiers.GALERA_SLICES)},
     **{"backup-" + kind: {**BUILD, "s3": "seaweedfs", **on_hosts("--slice=backup-" + kind, "cluster")} for kind in tiers.SERVERS},
     **{"kube-" + kind: {"kube": "kube 'TESTS=%s and not disruptive'" % kind} for kind in tiers.SERVERS},
     **{"kube-nodes-" + kind: {"kube": "kube 'TESTS=%s and disruptive'" % kind} for kind in tiers.SERVERS},

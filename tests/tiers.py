@@ -47,6 +47,7 @@ SUITES = {
     "gate": ("cluster/test_gate", "cluster/test_haproxy.py", "cluster/test_page.py", "cluster/test_prometheus.py", "cluster/test_remote.py"),
     "backup": ("cluster/backup/",),
     "jobs": ("cluster/jobs/",),
+    "galera": ("cluster/galera/",),
     "hooks": ("cluster/test_hooks.py",),
     "client": ("cluster/test_operator.py", "cluster/test_remedies", "cluster/test_join.py", "cluster/test_config.py", "cluster/test_history.py",
                "cluster/test_members.py", "cluster/test_remote.py", "cluster/upgrade/test_scripts.py"),
@@ -69,6 +70,8 @@ PATHS = {
     "common/store/*": "sim group jobs",
     "common/group/*": "sim group jobs",
     "common/status/*": "client gate hooks",
+    "galera/*": "galera",
+    "db/galera/*": "galera",
     "db/mysql/*": "mysql",
     "db/postgres/*": "postgres",
     "db/opengauss/*": "postgres",
@@ -81,6 +84,7 @@ PATHS = {
     "rebuild/*": "rebuild",
     "backup/*": "backup",
     "agent/cluster/*": "sim agent",
+    "agent/galera/*": "sim galera",
     "agent/api/jobs.*": "jobs",
     "agent/api/*": "agent client",
     "agent/join/*": "client",
@@ -118,6 +122,7 @@ PATHS = {
     "tests/cluster/test_*": "",  # a changed file of tests always runs its own quick ones
     "tests/cluster/scenarios/test_*": "",
     "tests/cluster/backup/*": "backup",
+    "tests/cluster/galera/*": "galera",
     "tests/cluster/jobs/*": "jobs",
     "tests/cluster/upgrade/*": "agent",
     "tests/unit/*": "sim",  # it has the slow unit tests
@@ -136,6 +141,12 @@ PATHS = {
     ".ci/*": ALL,
     ".clang-format": "",
     ".git*": "",
+}
+
+# The rest of that folder is the slice `galera`.
+GALERA_SLICES = {
+    "galera-stops": ("cluster/galera/test_full_stops.py",),
+    "galera-faults": ("cluster/galera/test_bootstrap.py", "cluster/galera/test_one_node.py", "cluster/galera/test_transfers.py"),
 }
 
 # What skips itself on the distribution's servers; as root that would be a failure.
@@ -202,6 +213,8 @@ def slice_of(test):
     for folder, name in (("db", "db"), ("rebuild", "rebuild"), ("vip", "tools"), ("cluster/upgrade", "upgrades")):
         if test.startswith("tests/%s/" % folder):
             return name
+    if test.startswith("tests/cluster/galera/"):
+        return next((name for name, files in GALERA_SLICES.items() if begins(test, files)), "galera")
     if test.startswith("tests/cluster/backup/"):
         return "backup-" + (server_of(test) or "postgresql")
     named = re.search("|".join(CASES), case)

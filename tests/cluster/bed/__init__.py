@@ -6,10 +6,12 @@
     mariadb.py        MariaDB's statements, files and evidence
     mysql.py          MySQL's
     postgresql.py     PostgreSQL's
+    galera.py         those of MariaDB with Galera
     settings.py       the programs' configuration files
     spawner.py        what systemd's socket units do for a rebuild of MariaDB
     faults.py         disks, paths and clocks that fail
     cluster.py        a whole cluster: configuration files, daemons, waiting
+    galera_cluster.py the same with Galera: garbd, the first start, Galera without agents
     wire.py           just enough of the servers' protocols for a client that never blocks
     login.py          how such a client proves its password
     writer.py         the client program: inserts through the VIP, notes what was acknowledged

@@ -11,6 +11,7 @@ import sys
 import time
 
 from . import evidence, faults, rows, settings, wal, wire
+from .galera import Galera
 from .host import BedError, Host, Switch, wait_for
 from .mariadb import MariaDB
 from .mysql import MySQL
@@ -19,6 +20,7 @@ from .server import APP_USER, ERRORS, create_schema
 from .settings import VIP
 
 KINDS = {"mariadb": MariaDB, "mysql": MySQL, "postgresql": PostgreSQL}
+EVERY_KIND = {**KINDS, "galera": Galera}  # Galera has tests of its own
 ONE_DISK = ("data", "agent")  # as where all lies below /var
 HERE = os.path.dirname(os.path.abspath(__file__))
 
@@ -61,20 +63,24 @@ class Cluster:
     be filled, frozen and broken; with ONE_DISK the agent's, too. clocks: each data host has a wall clock of its own (node.clock).
     server_class: a variant of the kind's. late_start_s: the command `start` of agent.conf first sleeps this long."""
 
+    def __new__(cls, run=None, kind="mariadb", *_arguments, **_options):
+        from .galera_cluster import GaleraCluster  # it imports this file
+        return super().__new__(GaleraCluster if cls is Cluster and kind == "galera" else cls)
+
     def __init__(self, run, kind="mariadb", profile="lan", data=("db1", "db2"), arbiter="arb", log_level="info", database_extra="",
                  agent_extra="", rejoin="auto", server_extra="", disk_mb=0, disk_folders=("data",), clocks=False, powercut=False,
                  server_class=None, late_start_s=0, trace=bool(os.environ.get("MHA_TRACE"))):
         self.late_start_s = late_start_s
-        self.server_class = server_class or KINDS[kind]
-        self.pace_ms, self.port = KINDS[kind].PACE_MS, KINDS[kind].PORT
-        self.kind, self.app_password = kind, KINDS[kind].APP_PASSWORD
+        self.server_class = server_class or EVERY_KIND[kind]
+        self.pace_ms, self.port = EVERY_KIND[kind].PACE_MS, EVERY_KIND[kind].PORT
+        self.kind, self.app_password = kind, EVERY_KIND[kind].APP_PASSWORD
         self.powercut, self.trace, self.disk_mb, self.disk_folders, self.clocks = powercut, trace, disk_mb, disk_folders, clocks
         self.run, self.profile, self.log_level = run, profile, log_level
         self.database_extra, self.server_extra = database_extra, server_extra
         self.agent_extra = agent_extra + 'rejoin = "%s";\n' % rejoin
         self.data_names = tuple(data)
         # Where commits wait for nobody, the primary is alone in its sync set.
-        self.sync_size = 1 if "available" in agent_extra else len(data[:KINDS[kind].MOST_IN_SYNC])
+        self.sync_size = 1 if "available" in agent_extra else len(data[:EVERY_KIND[kind].MOST_IN_SYNC])
         if disk_mb:
             faults.own_mounts()
         self.switch = Switch(run)
@@ -153,7 +159,7 @@ class Cluster:
         node = self.nodes[name] = Node(self, name, 11 + len(self.nodes), False)
         node.lists = lists
         self.data.append(node)
-        self.sync_size = len(self.data[:KINDS[self.kind].MOST_IN_SYNC])
+        self.sync_size = len(self.data[:EVERY_KIND[self.kind].MOST_IN_SYNC])
         settings.configure(self, node)
         self.watch_up(node)
         return node
@@ -164,10 +170,13 @@ class Cluster:
         for node in self.nodes.values():
             node.start()
 
+    def first_start(self):
+        self.start()
+
     def begin(self, writer=True, pace_ms=None, sync_timeout_s=60):
         """Start everything, wait until it serves, make the tables, watch, write."""
         self.start_watch()
-        self.start()
+        self.first_start()
         self.wait_primary(60)
         wait_for("the tables can be made", lambda: self._try_schema(), 20)
         self.wait_in_sync(sync_timeout_s)
@@ -208,7 +217,7 @@ class Cluster:
         pace_ms = pace_ms or self.pace_ms
         self.client.service("writer", [
             sys.executable, os.path.join(HERE, "writer.py"), address, str(self.port), APP_USER, self.app_password, self.writer_notes,
-            str(pace_ms)], env={"BED_KEYS_ABOVE": keys_above})
+            str(pace_ms)], env={"BED_KEYS_ABOVE": keys_above, **self.server_class.CLIENT_ENVIRONMENT})
         self.client.start("writer")
         self.wait_acknowledged(wire.now_ns(), 20)
 
@@ -289,15 +298,16 @@ class Cluster:
         except BedError as e:
             raise BedError("%s\n%s" % (e, self.describe())) from None
 
+    @staticmethod
+    def stays_in_sync(told, primary):
+        """A member that the leader last saw in trouble may be dropped in the next moment, though its server is well again."""
+        return told["in_sync"] and (told["name"] == primary.name or told["reachable"] and bool((told["database"] or {}).get("receiving")))
+
     def wait_in_sync(self, timeout_s=60.0, least=None):
         """All data hosts (or `least` of them) but the primary replicate from it, and its commits wait for them; and the cluster says
         that as many are in its sync set as its database can wait for."""
         least = least or len(self.data)
         members = min(least, self.sync_size)
-
-        def stays(node, primary):
-            """A member that the leader last saw in trouble may be dropped in the next moment, though its server is well again."""
-            return node["in_sync"] and (node["name"] == primary.name or node["reachable"] and bool((node["database"] or {}).get("receiving")))
 
         def ready():
             primary = self.primary()
@@ -309,7 +319,7 @@ class Cluster:
             if members > 1 and not primary.server.commits_wait():
                 return False
             status = self.status(primary) or self.data_status()
-            return bool(status) and status["quorum"] and sum(stays(n, primary) for n in status["nodes"]) >= members
+            return bool(status) and status["quorum"] and sum(self.stays_in_sync(n, primary) for n in status["nodes"]) >= members
 
         def quietly():
             try:
@@ -344,7 +354,7 @@ class Cluster:
                 except subprocess.TimeoutExpired:
                     parts.append("mhactl: no answer")
             parts += self._describe_server(node)
-            for log in ["agent", "vipd", "arbiter", "database"]:
+            for log in ["agent", "vipd", "arbiter", "garbd", "database"]:
                 tail = node.host.log(log).splitlines()[-25:]
                 if tail:
                     parts.append("-- %s.log\n%s" % (log, "\n".join(tail)))
@@ -404,7 +414,7 @@ class Cluster:
             if lost:
                 problems.append("%s misses %d acknowledged rows: %s" % (node.name, len(lost), ", ".join(lost[:10])))
         problems += sights.two_addresses(only_kernel_since)[:5] + sights.two_writers()[:5]
-        problems += KINDS[self.kind].quarrels([n.server for n in settled])[:5]
+        problems += EVERY_KIND[self.kind].quarrels([n.server for n in settled])[:5]
         return problems + self.sanitizer_reports()
 
     def judge(self, rejoined=True, blind_limit_ms=1500, only_kernel_since=None):

@@ -64,8 +64,8 @@ class Packages:
         self.build = os.path.join(tree, "build", variant)
         self.samples = os.path.join(tree, "packaging", "samples")
         self.files = [os.path.join(self.build, name) for name in PROGRAMS]
-        for name in ("mha4rdb-gate", "mha4rdb-hooks", "mha4rdb-backup", "mha4rdb-jobs", "mha4rdb-*-postgresql"):  # the first releases have none
-            self.files += glob.glob(os.path.join(self.build, name))
+        for name in ("gate", "hooks", "backup", "jobs", "galera", "*-postgresql"):  # the first releases have none
+            self.files += glob.glob(os.path.join(self.build, "mha4rdb-" + name))
         self.files += glob.glob(os.path.join(tree, "packaging", "libexec", "*"))
 
 

@@ -61,6 +61,7 @@ class Server:
     NEW_USER = None  # a statement that makes the account `somebody`
     RECORD_REFUSED = None  # the server's words after refuse_records()
     APP_PASSWORD = "app-password"
+    CLIENT_ENVIRONMENT = {}  # of programs that use wire.py
     MODES = ("",)  # in which hostd can start it
     PACE_MS = 2  # of the writer
     MOST_IN_SYNC = None  # members of a sync set; None: all

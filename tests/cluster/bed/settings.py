@@ -3,7 +3,7 @@
 import os
 import sys
 
-from . import mysql, postgresql
+from . import galera, mysql, postgresql
 from .host import NETWORK
 from .mysql import prefix as mysql_prefix
 from .server import AGENT_PASSWORD, AGENT_USER, REPLICATION_PASSWORD
@@ -32,13 +32,15 @@ vip = {{ address = "{vip}"; socket = "{dir}/vipd-run/vipd.sock"; }};
     port = {port};
     user = "{user}";
     password_file = "{dir}/etc/db.password";
-    replication_user = "{replication_user}";
-    replication_password_file = "{dir}/etc/replication.password";
-    replication_tls = false;
-    start = "{pause}{hostctl} {dir}/ctl start";
+{replication}    start = "{pause}{hostctl} {dir}/ctl start";
 {start_to_follow}    stop = "{hostctl} {dir}/ctl stop";
     kill = "{hostctl} {dir}/ctl kill";
 {database_extra}}};
+"""
+
+REPLICATION = """    replication_user = "{user}";
+    replication_password_file = "{dir}/etc/replication.password";
+    replication_tls = false;
 """
 
 ARBITER_CONF = """listen = "{address}:%d";
@@ -102,6 +104,8 @@ def environments(cluster, node, uid):
                    UBSAN_OPTIONS="log_path=%s/log/sanitizer:print_stacktrace=1" % host.dir)
     if cluster.kind == "mysql":  # mysqlbinlog: what a node has alone is saved with it
         env["PATH"] = "%s:/usr/sbin:/usr/bin:/sbin:/bin" % os.path.join(mysql_prefix(), "bin")
+    if cluster.kind == "galera":
+        env["PATH"] = galera.search_path(run)
     member_env = dict(env)
     if cluster.powercut:
         member_env.update(LD_PRELOAD=run.program("tests/cluster/powercut.so"), POWERCUT_DELAY_US="20000",
@@ -123,7 +127,8 @@ def values(cluster, node):
     hostctl = cluster.run.program("tests/cluster/hostctl")
     return {"cluster": "shop", "node": node.name, "dir": host.dir, "log_level": cluster.log_level, "profile": cluster.profile,
             "nodes": node_list(cluster, node.lists), "vip": VIP, "address": host.address, "user": AGENT_USER,
-            "replication_user": server.REPLICATION_USER, "database_extra": cluster.database_extra, "agent_extra": cluster.agent_extra,
+            "replication": "" if cluster.kind == "galera" else REPLICATION.format(user=server.REPLICATION_USER, dir=host.dir),
+            "database_extra": cluster.database_extra, "agent_extra": cluster.agent_extra,
             "kind": cluster.kind, "database_socket": node.server.socket if node.server else "",
             "pause": "sleep %g; " % cluster.late_start_s if cluster.late_start_s else "",
             "hostctl": hostctl, "agent": users.agent, "port": server.PORT,
@@ -153,6 +158,8 @@ def socket_unit(node, name, command, env=None):
 def configure_rebuild(cluster, node):
     """Returns what goes into agent.conf."""
     host, server = node.host, node.server
+    if cluster.kind == "galera":  # its rebuild is a state transfer
+        return ""
     if cluster.kind == "mysql":
         return MYSQL_REBUILD.format(mysql=mysql.prefix())
     if cluster.kind == "postgresql":  # the bed's users have no names, which psql would take for the role's

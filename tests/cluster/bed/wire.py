@@ -59,7 +59,7 @@ def socket_in(pid, *arguments):
 class Session:
     """One connection, by MySQL's protocol. `state`: connecting, login, ready, busy, closed (then `why` says why)."""
 
-    SERVER_ID = "@@server_id"
+    SERVER_ID = os.environ.get("BED_SERVER_ID", "@@server_id")
     READ_COMMITTED = "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED"
 
     def __init__(self, sock, address, user, password, database):

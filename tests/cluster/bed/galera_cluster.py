@@ -1,0 +1,77 @@
+"""What Cluster(run, kind="galera", ...) makes. With an arbiter, garbd runs beside it."""
+
+import signal
+
+from . import galera
+from .cluster import Cluster
+from .host import BedError, wait_for
+from .server import create_schema
+
+# Options for Cluster, by the number of data nodes.
+FORMS = {count: {"kind": "galera", "data": tuple("db%d" % (i + 1) for i in range(count)), "arbiter": "arb" if count == 2 else None}
+         for count in (2, 3, 5)}
+# As its unit does: garbd ends whenever it finds no Primary component.
+RESTARTING = 'trap \'kill $!; wait; exit\' TERM; while :; do "$@" & wait $!; sleep 1; done'
+
+
+class GaleraCluster(Cluster):
+    """server_class=galera.FreshGalera: the servers have no common history, so all but one take an SST."""
+
+    def configure(self):
+        super().configure()
+        if self.arbiter:
+            host, uid = self.arbiter.host, self.run.users.arbiter
+            host.service("garbd", ["/bin/sh", "-c", RESTARTING, "sh", "/usr/bin/garbd", "--group", galera.NAME, "--address",
+                                   galera.group_address(len(self.data)), "--workdir", host.directory("garbd", uid)], uid, group_stop=signal.SIGTERM)
+            self.arbiter.helpers.append("garbd")
+
+    def first_start(self):
+        running = any(node.server.answers() for node in self.data)
+        self.start()
+        if self.server_class.HAS_HISTORY and not running:
+            self.init(self.data[0])
+
+    def init(self, node):
+        """It is refused until the agents have met and know the positions."""
+        answers = []
+
+        def accepted():
+            answers.append(self.mhactl("init", "--primary", node.name, node=node, timeout_s=120))
+            return answers[-1].returncode == 0 or node.server.bootstraps()
+        try:
+            wait_for("mhactl init is accepted", accepted, 90, 0.3)
+        except BedError as e:
+            raise BedError("%s: %s\n%s" % (e, answers[-1].stderr, self.describe())) from None
+
+    def begin(self, writer=True, pace_ms=None, sync_timeout_s=180):
+        return super().begin(writer, pace_ms, sync_timeout_s)
+
+    def start_plain(self):
+        """Galera alone, with the tables and every server writable. A later start() or begin() takes it over."""
+        for count, node in enumerate(self.data, 1):
+            node.server.start_plain("--read-only=0", *["--wsrep-new-cluster"] * (count == 1))
+            self.wait_component(self.data[:count])
+        if self.arbiter:
+            self.arbiter.host.start("garbd")
+            self.wait_component(self.nodes.values())
+        create_schema(self.data[0].server)
+
+    def wait_component(self, nodes, timeout_s=180.0):
+        """Exactly these are a Primary component, and synced, by the servers' own word. The arbiter stands for garbd."""
+        def formed():
+            first, *others = [node.server.component() for node in nodes if node.server]
+            return first and first[2] == len(nodes) and all(other == first for other in others)
+        try:
+            wait_for("%s are the Primary component" % ", ".join(node.name for node in nodes), formed, timeout_s, 0.2)
+        except BedError as e:
+            raise BedError("%s\n%s" % (e, self.describe())) from None
+
+    def wait_in_sync(self, timeout_s=180.0, least=None):
+        """Without `least`, garbd is a member too, unless it is stopped."""
+        if not least:
+            self.wait_component([n for n in self.nodes.values() if n.server or n.host.pid and n.host.running("garbd")], timeout_s)
+        super().wait_in_sync(timeout_s, least)
+
+    @staticmethod
+    def stays_in_sync(told, primary):
+        return told["in_sync"]
