@@ -97,7 +97,7 @@ $(BUILD)/proto/%.o: $(BUILD)/proto/%.c | $(PROTO_H)
 	@echo "  CC    $@"
 	$(Q)$(CC) $(ALL_CFLAGS) -c $< -o $@
 
-$(BUILD)/db/mysql/%.o $(BUILD)/rebuild/mysql/%.o $(BUILD)/backup/mysql/%.o: ALL_CFLAGS += $(MYSQL_CFLAGS) -pthread
+$(BUILD)/db/mysql/%.o $(BUILD)/db/galera/%.o $(BUILD)/rebuild/mysql/%.o $(BUILD)/backup/mysql/%.o: ALL_CFLAGS += $(MYSQL_CFLAGS) -pthread
 $(BUILD)/db/postgres/%.o $(BUILD)/db/opengauss/%.o $(BUILD)/rebuild/postgres/%.o $(BUILD)/backup/postgres/%.o: ALL_CFLAGS += $(PQ_CFLAGS) -pthread
 $(BUILD)/dbworker/%.o $(BUILD)/rebuild/%.o: ALL_CFLAGS += -pthread
 $(BUILD)/vipd/%.o: ALL_CFLAGS += $(NL_CFLAGS)
@@ -137,7 +137,7 @@ $(BUILD)/kube/operator/objects.h: kube/operator/objects.json
 	$(Q){ $(call c_string,objects_text,$<); } >$@
 
 $(COMMON_LIB): $(call objects,common/*) $(PROTO_O)
-$(DB_LIB): $(call objects,db db/position db/mysql)
+$(DB_LIB): $(call objects,db db/position db/mysql db/galera)
 $(POSTGRES_LIB): $(call library_of,db/postgres db/opengauss rebuild/postgres backup/postgres)
 $(AGENT_LIB): $(call library_of,agent agent/*)
 $(DBWORKER_LIB): $(call objects,dbworker)

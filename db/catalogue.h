@@ -13,6 +13,7 @@ enum catalogue_server {
     CATALOGUE_POSTGRESQL = 1,
     CATALOGUE_MARIADB = 2,
     CATALOGUE_MYSQL = 4,
+    CATALOGUE_GALERA = 8, /* added to CATALOGUE_MARIADB, for comparing members: its rows come first */
 };
 
 /* A setting can be in several. */

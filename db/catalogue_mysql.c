@@ -15,6 +15,18 @@
 
 /* clang-format off */
 const struct catalogue_group catalogue_mysql[] = {
+    /* ---- where Galera differs; db/galera/galera_check_settings.c has what it requires ---- */
+
+    {CATALOGUE_GALERA, EQUAL,
+     .names = "wsrep_gtid_domain_id wsrep_gtid_mode",
+     .why = "the nodes would give the same transaction different GTIDs, and backups could not go on from another node"},
+    {CATALOGUE_GALERA, EQUAL,
+     .names = "wsrep_auto_increment_control wsrep_max_ws_rows wsrep_max_ws_size wsrep_mode wsrep_sync_wait",
+     .why = "clients would see the database behave differently after a change of the primary"},
+    /* Galera sets the first, and the second is often each node's own on purpose. */
+    {CATALOGUE_GALERA, IRRELEVANT,
+     .names = "auto_increment_increment gtid_domain_id"},
+
     /* ---- what the agent sets ---- */
 
     {BOTH, MANAGED | REQUIRED,

@@ -136,6 +136,12 @@
     FINDING(OTHER_CONNECTION, "other-connection", "replication") \
     FINDING(APPLIER_DELAYED, "applier-delayed", "replication") \
     FINDING(FALSE_STANDBY, "false-standby", "replication") \
+    /* Galera */               \
+    FINDING(GALERA_EVEN, "galera-even", "Galera") \
+    FINDING(GALERA_OPTION, "galera-option", NULL) \
+    FINDING(GALERA_CACHE, "galera-cache", "gcache.size") \
+    FINDING(GALERA_PROGRAM, "galera-program", "wsrep_sst_method") \
+    FINDING(GALERA_NOT_READY, "galera-not-ready", "Galera") \
     /* before a switchover */ \
     FINDING(APPLIER_STOPPED, "applier-stopped", "replication") \
     FINDING(RECEIVER_STOPPED, "receiver-stopped", "replication") \

@@ -61,7 +61,7 @@ static void login_job(void *context)
     login->code = login->replica_code = ERR_BUSY;
     if (login->logs_in)
         login->code = log_in(worker);
-    if (login->code == ERR_OK && login->host[0])
+    if (login->code == ERR_OK && login->host[0] && worker->kind->login_as_replica)
         login->replica_code = worker->kind->login_as_replica(worker->adapter, login->host, login->port,
                                                              login->standing_by, &login->replica_error);
 }

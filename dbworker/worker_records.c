@@ -78,6 +78,8 @@ void worker_see_records(struct worker *worker, bool first)
     } else {
         records->foreign = false;
     }
+    if (worker->settings.kind->galera) /* nobody orders it to follow */
+        worker->source_epoch = probed->written_epoch;
     explain_closing(worker);
     if (!worker->kind->restore_record || records->foreign)
         return;

@@ -177,6 +177,8 @@ static const struct setting {
     {"vip", "", true, "the virtual IP would change with the primary"},
     {"replication_user", ", database", true,
      "a replica could not log in, or its acknowledgements would not be told apart"},
+    {"several_writers", ", database", true,
+     "a bootstrap might not wait for a node that has acknowledged writes"},
     {"durability", "", true, "the durability of commits would change with the primary"},
     {"heartbeat_ms", "", false, "how quickly a failure is noticed depends on which node is the leader"},
     {"election_ms", "", false, "how quickly a failure is noticed depends on which node is the leader"},

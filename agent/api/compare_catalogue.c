@@ -123,6 +123,13 @@ static void check_listens(const struct compare_node *node, enum catalogue_server
                        shown(mine->value), vip);
 }
 
+static enum catalogue_server server_of(const Mha__CheckFacts *facts)
+{
+    enum catalogue_server server = catalogue_server_named(facts->server_kind);
+
+    return strstr(facts->settings, "kind=\"galera\"") ? server | CATALOGUE_GALERA : server;
+}
+
 void compare_catalogue(const struct compare_input *input, struct findings *out)
 {
     const struct compare_node *reference = reference_of(input);
@@ -132,7 +139,7 @@ void compare_catalogue(const struct compare_input *input, struct findings *out)
         const Mha__CheckFacts *facts = facts_of(node);
         struct setting mine;
         for (const char *at = facts ? facts->server_settings : ""; next_setting(&at, &mine);) {
-            enum catalogue_server server = catalogue_server_named(facts->server_kind);
+            enum catalogue_server server = server_of(facts);
             const struct catalogue_group *group = catalogue_find(server, mine.name);
             if (!group || (!input->vip[0] && (group->classes & (CATALOGUE_WITH_VIP | CATALOGUE_LISTENS))))
                 continue;

@@ -196,6 +196,18 @@ enum statement {
     STATEMENT_CHECK_ACCOUNTS,
     STATEMENT_CHECK_EXPIRY,
     STATEMENT_COUNT,
+    /* Galera's own have their texts in db/galera/galera_session.c */
+    STATEMENT_GALERA_SETUP,
+    STATEMENT_GALERA_REPLICATE, /* whether this session takes part in replication */
+    STATEMENT_GALERA_STATUS,
+    STATEMENT_GALERA_VIEW,
+    STATEMENT_GALERA_PROBE_ROWS,
+    STATEMENT_GALERA_PROBE_SEED,
+    STATEMENT_GALERA_REJECT,
+    STATEMENT_GALERA_REJECTS,
+    STATEMENT_GALERA_REJECT_END,
+    STATEMENT_GALERA_COPIERS, /* the ids of sessions that may be a state transfer's, each between commas */
+    STATEMENT_GALERA_DATA_BYTES,
 };
 
 /* To follow FROM: the users' tables of which a crash can take rows. Others hold none themselves, or keep them

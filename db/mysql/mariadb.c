@@ -152,8 +152,8 @@ static enum error_code probe_start(struct session *session, struct mariadb_start
     return code;
 }
 
-static enum error_code write_probe(struct adapter *adapter, struct session *session,
-                                   struct probe_result *probed, struct error *err)
+enum error_code mariadb_write_probe(struct adapter *adapter, struct session *session,
+                                    struct probe_result *probed, struct error *err)
 {
     char words[128];
     enum error_code code = sql_send_probe(adapter, session, err);
@@ -241,7 +241,7 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
         snprintf(probed->trouble, sizeof probed->trouble, "log_bin is off; see `mhactl check`");
     }
     return write && !probed->read_only && !probed->foreign && !adapter->probe_reloads
-               ? write_probe(adapter, session, probed, err)
+               ? mariadb_write_probe(adapter, session, probed, err)
                : ERR_OK;
 }
 

@@ -10,6 +10,11 @@
 /* The timeout of commits under `acks` = 0, where a replica that follows is waited for at most this long. */
 #define RULE_NO_TIMEOUT_MS "1"
 
+/* mariadb.c */
+/* Writes the probe's row; a refusal, or a lock in its way, becomes the trouble of `probed`. */
+enum error_code mariadb_write_probe(struct adapter *adapter, struct session *session,
+                                    struct probe_result *probed, struct error *err);
+
 /* mariadb_words.c */
 extern const struct sql_status_names mariadb_status_names;
 
@@ -121,5 +126,8 @@ enum error_code mariadb_check_programs(struct session *session, struct db_findin
 
 /* mariadb_check.c */
 extern const struct sql_check mariadb_check;
+enum error_code mariadb_check_boot(struct session *session, bool booted_writable, struct db_findings *out,
+                                   struct error *err);
+enum error_code mariadb_check_folder(struct session *session, struct db_findings *out, struct error *err);
 
 #endif

@@ -90,7 +90,7 @@ static void check_variable(const char *name, const char *value, struct db_findin
 }
 
 /* Where a file system begins, mkfs and fsck put a folder that only root may look into. */
-static enum error_code check_folder(struct session *session, struct db_findings *out, struct error *err)
+enum error_code mariadb_check_folder(struct session *session, struct db_findings *out, struct error *err)
 {
     char data[DB_PATH_BYTES], lost[DB_PATH_BYTES + 16], remedy[2 * DB_PATH_BYTES + 64];
     struct stat folder, found;
@@ -174,9 +174,8 @@ static void check_recovery(const struct session *session, const char *origin, st
                     "when they start after a crash");
 }
 
-/* What a start brings: boots it read-only, and does it keep what was acknowledged? Of the former what counts
- * once the agent has set it is how this start was first seen. */
-static enum error_code check_start(struct session *session, bool booted_writable, struct db_findings *out,
+/* Once the agent has set read_only, what counts is how this start was first seen. */
+enum error_code mariadb_check_boot(struct session *session, bool booted_writable, struct db_findings *out,
                                    struct error *err)
 {
     char origin[64];
@@ -187,6 +186,16 @@ static enum error_code check_start(struct session *session, bool booted_writable
                           "[mysqld] read_only = 1   (takes effect at the server's next start)",
                           "the server boots writable: until the agent first probes it, clients can write to "
                           "a node that is not the primary");
+    return code;
+}
+
+/* What a start brings: boots it read-only, and does it keep what was acknowledged? */
+static enum error_code check_start(struct session *session, bool booted_writable, struct db_findings *out,
+                                   struct error *err)
+{
+    char origin[64];
+    enum error_code code = mariadb_check_boot(session, booted_writable, out, err);
+
     if (code == ERR_OK)
         code = ask_origin(session, "RPL_SEMI_SYNC_SLAVE_ENABLED", origin, sizeof origin, err);
     if (code == ERR_OK)
@@ -195,7 +204,7 @@ static enum error_code check_start(struct session *session, bool booted_writable
         code = session_ask_rows(session, STATEMENT_CHECK_EVENTS, NO_ARGUMENTS, name_event, out, err);
     if (code == ERR_OK)
         code = session_ask_rows(session, STATEMENT_CHECK_POSITIONS, NO_ARGUMENTS, name_engine, out, err);
-    return code == ERR_OK ? check_folder(session, out, err) : code;
+    return code == ERR_OK ? mariadb_check_folder(session, out, err) : code;
 }
 
 static const struct sql_privilege rights[] = {

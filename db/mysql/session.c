@@ -18,6 +18,13 @@
 #define CONNECT_TIMEOUT_S 2u
 #define READ_TIMEOUT_S 120u
 
+static const char *text_of(const struct session *session, enum statement statement)
+{
+    const char *own = session->list->variant ? session->list->variant->text(statement) : NULL;
+
+    return own ? own : dialect_text(statement, session->dialect);
+}
+
 bool session_open_library(void)
 {
     return mysql_library_init(0, NULL, NULL) == 0;
@@ -222,6 +229,8 @@ enum error_code session_try_connect(struct session *session, struct error *err)
         return code;
     }
     code = session_run(session, STATEMENT_SESSION_SETUP, NO_ARGUMENTS, err);
+    if (code == ERR_OK && session->list->variant)
+        code = session->list->variant->setup(session, err);
     if (code != ERR_OK)
         session_close(session);
     return code;
@@ -295,8 +304,7 @@ bool session_timed_out(const struct session *session)
 static enum error_code failed(struct session *session, enum statement statement, struct error *err)
 {
     unsigned number = mysql_errno(session->mysql);
-    const char *text =
-        dialect_text(statement, session->dialect); /* without its arguments: one may be a password */
+    const char *text = text_of(session, statement); /* without its arguments: one may be a password */
     enum error_code code;
 
     session->last_errno = number;
@@ -321,7 +329,7 @@ static enum error_code failed(struct session *session, enum statement statement,
 static enum error_code put(struct session *session, enum statement statement, const char *const *arguments,
                            char *text, struct error *err)
 {
-    const char *pattern = dialect_text(statement, session->dialect);
+    const char *pattern = text_of(session, statement);
 
     session->last_errno = 0;
     if (!session->mysql)
@@ -394,7 +402,7 @@ enum error_code session_finish(struct session *session, enum statement statement
 static bool lacks_processlist(const struct session *session, enum statement statement)
 {
     return session->last_errno == ER_UNKNOWN_TABLE && session->dialect.kind == DIALECT_MYSQL &&
-           strstr(dialect_text(statement, session->dialect), DIALECT_PROCESSLIST);
+           strstr(text_of(session, statement), DIALECT_PROCESSLIST);
 }
 
 void session_begin_round(struct session *session)
@@ -474,10 +482,9 @@ enum error_code session_ask_text(struct session *session, enum statement stateme
         return code;
     row = result ? mysql_fetch_row(result) : NULL;
     if (!row)
-        code = error_set(err, ERR_INVALID, "%.60s: no result", dialect_text(statement, session->dialect));
+        code = error_set(err, ERR_INVALID, "%.60s: no result", text_of(session, statement));
     else if (row[0] && (size_t)snprintf(out, size, "%s", row[0]) >= size)
-        code = error_set(err, ERR_INVALID, "%.60s: the result is too long",
-                         dialect_text(statement, session->dialect));
+        code = error_set(err, ERR_INVALID, "%.60s: the result is too long", text_of(session, statement));
     mysql_free_result(result);
     return code;
 }

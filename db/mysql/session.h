@@ -43,7 +43,16 @@ struct session_entry {
     int fd;           /* -1: none */
 };
 
+struct session;
+
+/* How the sessions of a kind differ from those of its plain server. */
+struct session_variant {
+    const char *(*text)(enum statement statement);                        /* NULL from it: the dialect's */
+    enum error_code (*setup)(struct session *session, struct error *err); /* after each login */
+};
+
 struct sessions {
+    const struct session_variant *variant; /* NULL: none */
     pthread_mutex_t lock;
     struct session_entry entries[CONN_COUNT];
     unsigned refused;              /* bit per connection: it may not connect now (a fence is under way) */

@@ -47,6 +47,10 @@ struct sql_donor_privilege {
 
 /* Where the preflights of the kinds differ. */
 struct sql_check {
+    /* Not NULL: in place of the checks for a server with replicas. `is_source`: of a switchover. */
+    enum error_code (*run)(struct adapter *adapter, struct session *session,
+                           const struct check_request *request, bool *is_source, struct db_findings *out,
+                           struct error *err);
     const struct sql_wanted *wanted;
     const char *net_timeout; /* the variable with the seconds after which a replica misses its source */
     const char *net_timeout_remedy;
@@ -73,7 +77,7 @@ struct sql_check {
     /* By each of these an account can write though the server is closed; NULL at their end. */
     const char *writers_privileges[4];
     const char *writers_revoked, *writers_problem;
-    /* What holds a switchover up at its source, beside long transactions. */
+    /* What holds a switchover up at its source, beside long transactions. NULL: nothing. */
     enum error_code (*source)(struct adapter *adapter, struct session *session, struct db_findings *out,
                               struct error *err);
 };
@@ -121,6 +125,8 @@ struct sql_kind {
     /* NULL: not needed. Before and after the agent writes something itself on a server that may be closed. */
     enum error_code (*admit)(struct adapter *adapter, struct session *session, bool admitted,
                              struct error *err);
+    /* NULL: none. The clients that are not to be ended now, as ",7,12,". */
+    enum error_code (*spared)(struct session *session, char *ids, size_t size, struct error *err);
 };
 
 #define DIAGNOSE_FOLDERS 2
@@ -212,6 +218,10 @@ struct adapter {
     atomic_uint_fast64_t numbers_since_us, noted_logged; /* see note_gtid_reset */
     atomic_uint_fast64_t log_file;  /* the number of its current file, as the log connection last saw it */
     atomic_bool gtid_reset_unnoted; /* and the table does not have it yet */
+    /* Galera, with several_writers: when this node was given the writer's role; 0: it does not hold it. */
+    atomic_uint_fast64_t writer_since_us;
+    atomic_uint_fast64_t
+        disk_write_us; /* Galera: when the disk connection's write began; 0: none is under way */
 };
 
 /* Commits waiting under a rule wait this long: 31.7 years. The servers take up to 2^64-1, and MariaDB 10.11
@@ -456,6 +466,15 @@ enum error_code sql_find_backups(struct adapter *adapter, struct session *sessio
 
 /* sql_check.c */
 
+/* Passes `code` on, unless the session lacked a privilege: that becomes a finding. */
+enum error_code sql_if_allowed(struct adapter *adapter, struct session *session, enum error_code code,
+                               struct db_findings *out);
+/* One variable against the kind's table, and the expiry of its logs. */
+void sql_check_wanted(const struct sql_check *kind, const char *name, const char *value,
+                      struct db_findings *out);
+/* What a switchover from this server would end, or wait for. */
+enum error_code sql_check_source(struct adapter *adapter, struct session *session, struct db_findings *out,
+                                 struct error *err);
 enum error_code sql_check(struct adapter *adapter, struct adapter_call *call,
                           const struct check_request *request, struct db_findings *out, struct error *err);
 
@@ -482,6 +501,12 @@ void sql_check_refused(struct adapter *adapter, const struct session *session, s
 /* Whether the agent's own account has its privileges; `all`: those for a rebuild, too. */
 enum error_code sql_check_grants(struct adapter *adapter, struct session *session, bool all,
                                  struct db_findings *out, struct error *err);
+/* Passwords of the cluster's accounts that will expire. */
+enum error_code sql_check_expiry(struct adapter *adapter, struct session *session, struct db_findings *out,
+                                 struct error *err);
+/* Accounts that can write on a closed server. */
+enum error_code sql_check_writers(struct adapter *adapter, struct session *session, struct db_findings *out,
+                                  struct error *err);
 /* The accounts by which this node replicates; `all`: what a rebuild from here needs of them, and those that
  * can write on a closed server, too. */
 enum error_code sql_check_accounts(struct adapter *adapter, struct session *session, bool all,

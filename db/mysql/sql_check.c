@@ -43,6 +43,17 @@ static void check_expiry(const char *value, const char *remedy, struct db_findin
                     seconds);
 }
 
+void sql_check_wanted(const struct sql_check *kind, const char *name, const char *value,
+                      struct db_findings *out)
+{
+    for (const struct sql_wanted *wanted = kind->wanted; wanted->name; wanted++)
+        if (strcasecmp(name, wanted->name) == 0 && !same(value, wanted->value))
+            sql_finding_about(out, wanted->fatal, FINDING_SETTING, wanted->name, wanted->remedy,
+                              "it is %.60s: %s", value, wanted->problem);
+    if (strcasecmp(name, "binlog_expire_logs_seconds") == 0)
+        check_expiry(value, kind->log_expiry_remedy, out);
+}
+
 /* Nobody tells what the others have: one that follows from the node's name, for them to differ. */
 static unsigned server_id_of(const char *node)
 {
@@ -70,10 +81,7 @@ static void check_variable(void *context, MYSQL_ROW row)
 
     if (!name || !value)
         return;
-    for (const struct sql_wanted *wanted = kind->wanted; wanted->name; wanted++)
-        if (strcasecmp(name, wanted->name) == 0 && !same(value, wanted->value))
-            sql_finding_about(out, wanted->fatal, FINDING_SETTING, wanted->name, wanted->remedy,
-                              "it is %.60s: %s", value, wanted->problem);
+    sql_check_wanted(kind, name, value, out);
     if (strcasecmp(name, kind->net_timeout) == 0 && strtoul(value, NULL, 10) > NET_TIMEOUT_MAX_S)
         sql_finding_about(
             out, false, FINDING_NET_TIMEOUT, name, kind->net_timeout_remedy,
@@ -84,8 +92,6 @@ static void check_variable(void *context, MYSQL_ROW row)
                     "it is %.20s: the file is read from the start for each replica that connects, and "
                     "commits may have to wait for that",
                     value);
-    if (strcasecmp(name, "binlog_expire_logs_seconds") == 0)
-        check_expiry(value, kind->log_expiry_remedy, out);
     /* Tried on MariaDB 10.11: with 60 writers that wait the agent's statements take more than 5 s. */
     if (strcasecmp(name, "thread_handling") == 0 && strcasecmp(value, "one-thread-per-connection") != 0)
         sql_finding(out, true, FINDING_THREAD_HANDLING,
@@ -271,8 +277,8 @@ static bool names_grants(const struct db_findings *findings)
 }
 
 /* What the agent's account may not see is skipped, and the missing privilege is named. */
-static enum error_code if_allowed(struct adapter *adapter, struct session *session, enum error_code code,
-                                  struct db_findings *out)
+enum error_code sql_if_allowed(struct adapter *adapter, struct session *session, enum error_code code,
+                               struct db_findings *out)
 {
     char refusal[160], remedy[512];
     struct error err;
@@ -291,15 +297,16 @@ static enum error_code if_allowed(struct adapter *adapter, struct session *sessi
     return ERR_OK;
 }
 
-static enum error_code check_source(struct adapter *adapter, struct session *session, struct db_findings *out,
-                                    struct error *err)
+enum error_code sql_check_source(struct adapter *adapter, struct session *session, struct db_findings *out,
+                                 struct error *err)
 {
-    enum error_code code = if_allowed(adapter, session, check_transactions(adapter, session, out, err), out);
+    enum error_code code =
+        sql_if_allowed(adapter, session, check_transactions(adapter, session, out, err), out);
 
     if (code == ERR_OK)
-        code = if_allowed(adapter, session, sql_find_backups(adapter, session, false, out, err), out);
-    if (code == ERR_OK)
-        code = if_allowed(adapter, session, adapter->sql->check->source(adapter, session, out, err), out);
+        code = sql_if_allowed(adapter, session, sql_find_backups(adapter, session, false, out, err), out);
+    if (code == ERR_OK && adapter->sql->check->source)
+        code = sql_if_allowed(adapter, session, adapter->sql->check->source(adapter, session, out, err), out);
     return code;
 }
 
@@ -311,17 +318,17 @@ static enum error_code check_switchover(struct adapter *adapter, struct session 
 
     *is_source = code == ERR_OK && !closed;
     if (*is_source)
-        return check_source(adapter, session, out, err);
+        return sql_check_source(adapter, session, out, err);
     if (code == ERR_OK)
         code = sql_check_grants(adapter, session, false, out, err);
     if (code == ERR_OK)
-        code = if_allowed(adapter, session, check_target(session, out, err), out);
+        code = sql_if_allowed(adapter, session, check_target(session, out, err), out);
     if (code == ERR_OK)
-        code = if_allowed(adapter, session, check_replication(adapter, session, out, err), out);
+        code = sql_if_allowed(adapter, session, check_replication(adapter, session, out, err), out);
     if (code == ERR_OK)
-        code = if_allowed(adapter, session, sql_find_backups(adapter, session, true, out, err), out);
+        code = sql_if_allowed(adapter, session, sql_find_backups(adapter, session, true, out, err), out);
     if (code == ERR_OK)
-        code = if_allowed(adapter, session, sql_check_accounts(adapter, session, false, out, err), out);
+        code = sql_if_allowed(adapter, session, sql_check_accounts(adapter, session, false, out, err), out);
     return code;
 }
 
@@ -372,17 +379,18 @@ static enum error_code check_all(struct adapter *adapter, struct session *sessio
     if (code == ERR_OK)
         code = check_variables(adapter, session, out, err);
     if (code == ERR_OK)
-        code = if_allowed(adapter, session, check_replication(adapter, session, out, err), out);
+        code = sql_if_allowed(adapter, session, check_replication(adapter, session, out, err), out);
     if (code == ERR_OK)
-        code = if_allowed(adapter, session, check_log_filters(session, out, err), out);
+        code = sql_if_allowed(adapter, session, check_log_filters(session, out, err), out);
     if (code == ERR_OK && !request->regular)
-        code = if_allowed(adapter, session, sql_check_tables(adapter, session, out, err), out);
+        code = sql_if_allowed(adapter, session, sql_check_tables(adapter, session, out, err), out);
     if (code == ERR_OK)
-        code = if_allowed(adapter, session, kind->start(session, request->booted_writable, out, err), out);
+        code =
+            sql_if_allowed(adapter, session, kind->start(session, request->booted_writable, out, err), out);
     if (code == ERR_OK && request->copies && kind->copies)
-        code = if_allowed(adapter, session, kind->copies(session, out, err), out);
+        code = sql_if_allowed(adapter, session, kind->copies(session, out, err), out);
     if (code == ERR_OK)
-        code = if_allowed(adapter, session, sql_check_accounts(adapter, session, true, out, err), out);
+        code = sql_if_allowed(adapter, session, sql_check_accounts(adapter, session, true, out, err), out);
     return code;
 }
 
@@ -409,8 +417,11 @@ enum error_code sql_check(struct adapter *adapter, struct adapter_call *call,
     } else if (code == ERR_OK && session_connected(session)) {
         bool is_source = false;
 
-        code = request->switchover ? check_switchover(adapter, session, &is_source, out, err)
-                                   : check_all(adapter, session, request, out, err);
+        if (adapter->sql->check->run)
+            code = adapter->sql->check->run(adapter, session, request, &is_source, out, err);
+        else
+            code = request->switchover ? check_switchover(adapter, session, &is_source, out, err)
+                                       : check_all(adapter, session, request, out, err);
         if (code == ERR_OK && !request->regular)
             code = sql_report_settings(session, out, err);
         /* A switchover does not restart its source, and leaving such a server is the safe move. */
@@ -420,7 +431,7 @@ enum error_code sql_check(struct adapter *adapter, struct adapter_call *call,
     session_close(session); /* it is seldom needed: a slot less that is taken */
     if (sql_stopped(call, err) != ERR_OK)
         code = err->code;
-    if (code == ERR_OK)
+    if (code == ERR_OK && !adapter->settings->kind->replicates_without_account)
         sql_check_replication_login(adapter, request, out);
     return code;
 }

@@ -247,7 +247,7 @@ static void visit_account(void *context, MYSQL_ROW row)
     const char *grantee = row[0] ? row[0] : "", *held = row[1] ? row[1] : "";
     bool own = grantee_is(grantee, accounts->own), standby = grantee_is(grantee, accounts->standby);
 
-    if (strstr(held, kind->replica_privilege)) {
+    if (kind->replica_privilege && strstr(held, kind->replica_privilege)) {
         accounts->own_seen = accounts->own_seen || own;
         accounts->standby_seen = accounts->standby_seen || standby;
         if (standby)
@@ -259,6 +259,15 @@ static void visit_account(void *context, MYSQL_ROW row)
         grantee_is(grantee, accounts->settings->user))
         return;
     check_writer(accounts, grantee, held, row[2] ? row[2] : "0", own || standby);
+}
+
+enum error_code sql_check_writers(struct adapter *adapter, struct session *session, struct db_findings *out,
+                                  struct error *err)
+{
+    struct accounts accounts = {
+        .kind = adapter->sql->check, .settings = adapter->settings, .all = true, .out = out};
+
+    return session_ask_rows(session, STATEMENT_CHECK_ACCOUNTS, NO_ARGUMENTS, visit_account, &accounts, err);
 }
 
 struct standby_lock {
@@ -303,8 +312,8 @@ static void add_expiring(void *context, MYSQL_ROW row)
 }
 
 /* Existing sessions go on, so nothing shows until a server or a receiver restarts. */
-static enum error_code check_expiry(struct adapter *adapter, struct session *session, struct db_findings *out,
-                                    struct error *err)
+enum error_code sql_check_expiry(struct adapter *adapter, struct session *session, struct db_findings *out,
+                                 struct error *err)
 {
     struct expiring expiring = {.settings = adapter->settings};
     char remedy[512];
@@ -352,7 +361,7 @@ enum error_code sql_check_accounts(struct adapter *adapter, struct session *sess
     if (code == ERR_OK && db_accounts_per_node(settings) && !accounts.standby_seen)
         code = require_account(session, settings, accounts.kind, accounts.standby,
                                "a node whose acknowledgements must not count could not replicate", out, err);
-    return code == ERR_OK && all ? check_expiry(adapter, session, out, err) : code;
+    return code == ERR_OK && all ? sql_check_expiry(adapter, session, out, err) : code;
 }
 
 /* ---- logging in ---- */

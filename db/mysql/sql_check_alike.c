@@ -44,6 +44,8 @@ enum error_code sql_report_settings(struct session *session, struct db_findings 
     char names[CATALOGUE_NAMES_BYTES];
     enum error_code code;
 
+    if (session->settings->kind->galera)
+        reading.server |= CATALOGUE_GALERA;
     catalogue_names(reading.server, CATALOGUE_EQUAL | CATALOGUE_LISTENS, names);
     code =
         session_ask_rows(session, STATEMENT_CHECK_VARIABLES, ARGUMENTS(names), take_setting, &reading, err);

@@ -209,7 +209,7 @@ static enum error_code promote(struct adapter *adapter, struct session *session,
     /* First of all, before the other nodes connect: with a replica it takes MySQL up to a second. */
     if (read_only && acks == 0)
         code = adapter->sql->rule(session, 0, err);
-    if (code == ERR_OK)
+    if (code == ERR_OK && !adapter->settings->kind->galera)
         code = end_replication(adapter, session, err);
     if (code == ERR_OK)
         code = ask_written(session, &written, err);

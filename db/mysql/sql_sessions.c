@@ -17,6 +17,7 @@ struct sweep {
     unsigned dying;        /* of them, killed already */
     bool unsettled;        /* a connection is just connecting: an unknown session of our account may be it */
     char someone[USER_BYTES];
+    char spared[4096]; /* see sql_kind.spared */
     unsigned user_count;
     char users[USERS_PER_SWEEP][USER_BYTES]; /* whom KILL USER has served in this pass */
 };
@@ -96,6 +97,22 @@ static bool some_sleep(MYSQL_RES *sessions)
     return found;
 }
 
+static bool is_spared(const struct sweep *sweep, unsigned long id)
+{
+    char item[32];
+
+    snprintf(item, sizeof item, ",%lu,", id);
+    return strstr(sweep->spared, item) != NULL;
+}
+
+/* Under Galera a killed session stays in its commit for as long as the cluster stands still. Its client has been
+ * cut off, and the commit is certified like any other node's. Of our own sessions, only one that writes a record. */
+static bool may_linger(const struct adapter *adapter, MYSQL_ROW row, bool own_account)
+{
+    return adapter->settings->kind->galera && row[2] && strcmp(row[2], "Killed") == 0 &&
+           (!own_account || sql_truth(row[4]));
+}
+
 static enum error_code sweep_once(struct adapter *adapter, struct session *session, enum sql_victims victims,
                                   struct sweep *sweep, struct error *err)
 {
@@ -111,14 +128,16 @@ static enum error_code sweep_once(struct adapter *adapter, struct session *sessi
     sweep->unsettled = false;
     /* After the list: a connection that connected meanwhile is known by now, or still connecting. */
     settled = sessions_ids(&adapter->list, ids);
-    one_by_one = some_sleep(result);
+    if (victims >= VICTIMS_CLIENTS && adapter->sql->spared)
+        code = adapter->sql->spared(session, sweep->spared, sizeof sweep->spared, err);
+    one_by_one = some_sleep(result) || sweep->spared[0];
     while (code == ERR_OK && (row = mysql_fetch_row(result))) {
         unsigned long id = row[0] ? strtoul(row[0], NULL, 10) : 0;
         const char *user = row[1] ? row[1] : "";
         bool own_account = strcmp(user, adapter->settings->user) == 0;
         bool replication = sql_is_replication_user(adapter->settings, user);
 
-        if (id == 0 || is_ours(ids, id, victims))
+        if (id == 0 || is_ours(ids, id, victims) || is_spared(sweep, id))
             continue;
         if (victims <= VICTIMS_RECORD && !own_account)
             continue;
@@ -134,6 +153,10 @@ static enum error_code sweep_once(struct adapter *adapter, struct session *sessi
             continue;
         if (own_account && !settled) {
             sweep->unsettled = true;
+            continue;
+        }
+        if (may_linger(adapter, row, own_account)) {
+            code = kill_session(session, sweep, row[0], user, false, err); /* KILL QUERY looks the same */
             continue;
         }
         sweep->left++;

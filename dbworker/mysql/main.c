@@ -4,7 +4,7 @@
 int main(int argc, char **argv)
 {
     static const struct dbworker_adapter adapters[] = {
-        {"mariadb", &adapter_mariadb}, {"mysql", &adapter_mysql}, {0}};
+        {"mariadb", &adapter_mariadb}, {"galera", &adapter_galera}, {"mysql", &adapter_mysql}, {0}};
 
     return dbworker_main(argc, argv, adapters);
 }

@@ -11,6 +11,8 @@ SET SESSION sql_log_off = 1, long_query_time = 31536000;
 CREATE USER IF NOT EXISTS 'mha4rdb'@'localhost' IDENTIFIED BY 'password one' PASSWORD EXPIRE NEVER;
 GRANT SUPER, RELOAD, PROCESS, SHOW DATABASES, SHOW VIEW, BINLOG MONITOR, BINLOG ADMIN, CONNECTION ADMIN, READ_ONLY ADMIN
       ON *.* TO 'mha4rdb'@'localhost';
+-- For backups, which read the binary log.
+GRANT REPLICATION SLAVE ON *.* TO 'mha4rdb'@'localhost';
 GRANT SELECT ON mysql.* TO 'mha4rdb'@'localhost';
 GRANT ALL PRIVILEGES ON mha4rdb.* TO 'mha4rdb'@'localhost';
 

@@ -1,0 +1,115 @@
+/* The preflight of a Galera server, and what stands in the way of a switchover. */
+#include "db/galera/galera.h"
+
+static const struct sql_privilege rights[] = {
+    {{"SUPER"}, "to watch the server without waiting for the other nodes", FOR_ALL},
+    {{"PROCESS"}, "to see sessions", FOR_ALL},
+    {{"SHOW DATABASES"}, "to recognise an empty server", FOR_ALL},
+    {{"RELOAD"}, "to find a backup's lock", FOR_ALL},
+    {{"BINLOG MONITOR", "REPLICATION CLIENT"}, "to watch the binary log", FOR_ALL},
+    {{"BINLOG ADMIN"}, "to write its probe without logging it", FOR_ALL},
+    {{"CONNECTION ADMIN"}, "to end sessions, and to connect when all connections are taken", FOR_ALL},
+    {{"READ_ONLY ADMIN", "READ ONLY ADMIN"}, "to switch read_only and to write the epoch record", FOR_ALL},
+    {{"SHOW VIEW"}, "to see which tables are not InnoDB", FOR_REBUILDS},
+    {{NULL}, NULL, FOR_ALL},
+};
+
+/* ---- before a switchover ---- */
+
+static enum error_code check_target(struct adapter *adapter, struct session *session, struct db_findings *out,
+                                    struct error *err)
+{
+    struct galera_status status;
+    uint64_t rejects = 0;
+    enum error_code code = galera_ask_status(session, &status, err);
+
+    if (code == ERR_OK)
+        code = session_ask_number(session, STATEMENT_GALERA_REJECTS, NO_ARGUMENTS, &rejects, err);
+    if (code != ERR_OK)
+        return code;
+    if (rejects)
+        sql_finding(out, true, FINDING_GALERA_NOT_READY, "SET GLOBAL wsrep_reject_queries = NONE;",
+                    "it rejects queries");
+    else if (!galera_is_synced(&status.node))
+        sql_finding(out, true, FINDING_GALERA_NOT_READY,
+                    status.node.local_state == GALERA_LOCAL_DONOR
+                        ? "SET GLOBAL wsrep_desync = OFF;   (if it is on; otherwise wait for the copy or "
+                          "backup to finish)"
+                        : "mhactl status   (and wait until it is in sync)",
+                    "it is not synced: its state is %s, %s a Primary component",
+                    status.state[0] ? status.state : "unknown", status.node.primary ? "in" : "outside");
+    code = sql_check_grants(adapter, session, false, out, err);
+    return code == ERR_OK
+               ? sql_if_allowed(adapter, session, sql_find_backups(adapter, session, true, out, err), out)
+               : code;
+}
+
+/* ---- at any time ---- */
+
+/* What is the same on all nodes is named once, by the writer. */
+static enum error_code check_cluster(struct adapter *adapter, struct session *session, bool regular,
+                                     struct db_findings *out, struct error *err)
+{
+    struct galera_status status;
+    enum error_code code = galera_ask_status(session, &status, err);
+
+    if (code == ERR_OK && status.node.primary && status.weight % 2 == 0)
+        sql_finding(
+            out, false, FINDING_GALERA_EVEN,
+            "start the node or garbd that is missing   (or add one: mhactl invite, with --arbiter for garbd)",
+            "its %u members have %u votes: if half of those fail or are cut off, no server can accept writes",
+            status.node.cluster_size, status.weight);
+    if (code == ERR_OK && !regular)
+        code = sql_if_allowed(adapter, session, sql_check_tables(adapter, session, out, err), out);
+    if (code == ERR_OK && !adapter->settings->several_writers)
+        code = sql_if_allowed(adapter, session, sql_check_writers(adapter, session, out, err), out);
+    return code;
+}
+
+static enum error_code check_node(struct adapter *adapter, struct session *session,
+                                  const struct check_request *request, struct db_findings *out,
+                                  struct error *err)
+{
+    enum error_code code = sql_check_grants(adapter, session, true, out, err);
+
+    if (code == ERR_OK)
+        code = sql_if_allowed(adapter, session,
+                              galera_check_settings(adapter, session, request->regular, out, err), out);
+    if (code == ERR_OK && !adapter->settings->several_writers)
+        code = mariadb_check_boot(session, request->booted_writable, out, err);
+    return code == ERR_OK
+               ? sql_if_allowed(adapter, session, sql_check_expiry(adapter, session, out, err), out)
+               : code;
+}
+
+static enum error_code run(struct adapter *adapter, struct session *session,
+                           const struct check_request *request, bool *is_source, struct db_findings *out,
+                           struct error *err)
+{
+    bool writer;
+    enum error_code code = galera_is_writer(adapter, session, &writer, err);
+
+    if (code != ERR_OK)
+        return code;
+    *is_source = request->switchover && writer;
+    if (*is_source) /* with several writers it loses no session */
+        return adapter->settings->several_writers ? ERR_OK : sql_check_source(adapter, session, out, err);
+    if (request->switchover)
+        return check_target(adapter, session, out, err);
+    code = check_node(adapter, session, request, out, err);
+    return code == ERR_OK && writer ? check_cluster(adapter, session, request->regular, out, err) : code;
+}
+
+const struct sql_check galera_check = {
+    .run = run,
+    .wanted = galera_wanted,
+    .log_expiry_remedy = "SET GLOBAL binlog_expire_logs_seconds = 864000;   and in my.cnf: "
+                         "binlog_expire_logs_seconds = 864000",
+    .other_engines = "Galera replicates only InnoDB's rows reliably, so these can differ from node to node",
+    .for_accounts = "SET wsrep_on = ON;", /* accounts are the same on all nodes */
+    .rights = rights,
+    .writers_privileges = {"SUPER", "READ_ONLY ADMIN", "READ ONLY ADMIN"},
+    .writers_revoked = "READ ONLY ADMIN, SUPER",
+    .writers_problem =
+        "can write though read_only is on: a bootstrap may not wait for a node on which it has done so",
+};

@@ -1,0 +1,159 @@
+/* The probe. Nothing in it waits for another node, so a late answer is this server's own fault. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "db/galera/galera.h"
+
+/* Galera tells only the length of its queue. This is about one synced commit for each entry. */
+#define LAG_MS_PER_WRITE_SET 1
+
+struct variables {
+    bool rejects, wsrep_on;
+};
+
+static void set_trouble(struct probe_result *probed, Mha__DbTrouble kind, const char *text)
+{
+    probed->trouble_kind = kind;
+    snprintf(probed->trouble, sizeof probed->trouble, "%s", text);
+}
+
+/* Nothing is decided by GTIDs, so a state that is too long is only left out. */
+static void take_gtids(const char *state, struct probe_result *probed)
+{
+    struct position position;
+
+    if (!state || !position_parse(state, &position) ||
+        !position_format(&position, probed->executed, sizeof probed->executed))
+        probed->executed[0] = '\0';
+    strcpy(probed->received, probed->executed);
+}
+
+/* The position is read after read_only: that of a closed server has all that it acknowledged. */
+static enum error_code probe_node(struct session *session, struct variables *variables,
+                                  struct probe_result *probed, struct error *err)
+{
+    struct galera_status status;
+    MYSQL_RES *result;
+    MYSQL_ROW row;
+    enum error_code code = session_ask_row(session, STATEMENT_VARIABLES, "its variables", &result, &row, err);
+
+    if (code != ERR_OK)
+        return code;
+    code = galera_ask_status(session, &status, err);
+    if (code == ERR_OK) {
+        code = galera_ask_view(session, &status, err);
+        if (code == ERR_REFUSED)
+            set_trouble(probed, MHA__DB_TROUBLE__DB_TROUBLE_OTHER, err->text);
+        if (code != ERR_IO)
+            code = ERR_OK;
+    }
+    probed->galera = status.node;
+    snprintf(probed->version, sizeof probed->version, "%s", row[0] ? row[0] : "");
+    probed->read_only = sql_truth(row[1]);
+    variables->rejects = sql_truth(row[2]);
+    take_gtids(row[3], probed);
+    snprintf(probed->galera.name, sizeof probed->galera.name, "%s", row[4] ? row[4] : "");
+    variables->wsrep_on = sql_truth(row[5]);
+    probed->galera.lazy_commits = sql_truth(row[6]);
+    mysql_free_result(result);
+    return code;
+}
+
+static void judge_variables(const struct adapter *adapter, const struct variables *variables,
+                            struct probe_result *probed)
+{
+    if (!variables->wsrep_on)
+        set_trouble(probed, MHA__DB_TROUBLE__DB_TROUBLE_OTHER, "wsrep_on is off; see `mhactl check`");
+    else if (variables->rejects &&
+             (probed->read_only || probed->foreign || adapter->settings->several_writers))
+        set_trouble(probed, MHA__DB_TROUBLE__DB_TROUBLE_OTHER,
+                    "it rejects queries; to end that: SET GLOBAL wsrep_reject_queries = NONE");
+    if (!variables->wsrep_on || variables->rejects)
+        probed->galera.ready = false;
+}
+
+static void judge_replication(struct probe_result *probed)
+{
+    const struct galera_probe *node = &probed->galera;
+
+    probed->receiving = probed->applying = node->primary && node->ready;
+    probed->has_source = probed->receiving && probed->read_only;
+    if (probed->has_source)
+        strcpy(probed->source, "galera");
+    probed->drained = node->receive_queue == 0;
+    probed->lag_ms = node->receive_queue * LAG_MS_PER_WRITE_SET;
+    probed->logged = probed->received_log = node->seqno;
+    probed->acks_enforced = true;
+}
+
+/* Appliers that wait for room in the binary log say so only in the process list. */
+static enum error_code probe_appliers(struct session *session, struct probe_result *probed, struct error *err)
+{
+    uint64_t waiting;
+    enum error_code code = session_ask_number(session, STATEMENT_DIAGNOSE, NO_ARGUMENTS, &waiting, err);
+
+    if (waiting)
+        set_trouble(
+            probed, MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL,
+            "its disk is full: its appliers wait for free space, and flow control holds up the other nodes");
+    return code;
+}
+
+enum error_code galera_write_closed(struct adapter *adapter, struct error *err)
+{
+    enum error_code code;
+
+    atomic_store(&adapter->disk_write_us, clock_now_us());
+    code = mariadb_write_closed(adapter, err);
+    atomic_store(&adapter->disk_write_us, 0);
+    return code;
+}
+
+/* A closed server with a frozen disk answers every query, while flow control stops the whole cluster. So the probe
+ * waits for a write that is overdue, and the server counts as hung as an open one would. The connection's own timeout,
+ * or the server's end, ends that write. */
+static void await_disk(struct adapter *adapter)
+{
+    uint64_t began_us = atomic_load(&adapter->disk_write_us), pause_us = 1000;
+
+    if (!began_us || clock_now_us() < began_us + MS_TO_US(adapter->settings->standstill_timeout_ms))
+        return;
+    while (atomic_load(&adapter->disk_write_us) == began_us)
+        sql_pause_longer(&pause_us);
+}
+
+static enum error_code probe(struct adapter *adapter, struct session *session, bool write,
+                             struct probe_result *probed, struct error *err)
+{
+    struct variables variables = {0};
+    uint64_t began_us = clock_now_us();
+    enum error_code code;
+
+    session_begin_round(session);
+    code = probe_node(session, &variables, probed, err);
+    if (code == ERR_OK)
+        code = sql_probe_epoch(adapter, session, probed, err);
+    if (code != ERR_OK)
+        return code;
+    probed->empty = probed->foreign && !probed->older_data;
+    judge_variables(adapter, &variables, probed);
+    code = galera_settle_role(adapter, session, began_us, variables.rejects, probed, err);
+    judge_replication(probed);
+    if (code == ERR_OK && !probed->drained)
+        code = probe_appliers(session, probed, err);
+    if (code == ERR_OK && write && !probed->read_only && !probed->foreign)
+        code = mariadb_write_probe(adapter, session, probed, err);
+    return code;
+}
+
+enum error_code galera_run_probe(struct adapter *adapter, bool write, struct probe_result *probed,
+                                 struct error *err)
+{
+    enum error_code code;
+
+    memset(probed, 0, sizeof *probed);
+    await_disk(adapter);
+    code = sql_connect_probe(adapter, err);
+    return code == ERR_OK ? probe(adapter, &adapter->sessions[CONN_PROBE], write, probed, err) : code;
+}

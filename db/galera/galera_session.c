@@ -1,0 +1,89 @@
+/* What the sessions say to a Galera server, where that differs from MariaDB's dialect. */
+#include "db/galera/galera.h"
+
+#define READ_ONLY "(CAST(@@global.read_only AS CHAR) NOT IN ('0', 'OFF'))"
+#define REJECTS "(@@global.wsrep_reject_queries <> 'NONE')"
+
+/* Never an INSERT: a row that only this node has would collide with one that comes through Galera, from a dump for
+ * instance, and the node would be expelled as inconsistent. */
+#define LOCAL_WRITE                                                                               \
+    "SET STATEMENT lock_wait_timeout = 0, innodb_lock_wait_timeout = 0 FOR UPDATE mha4rdb.probe " \
+    "SET written_us = $1 WHERE id = 1"
+
+static const char *const texts[] = {
+    [STATEMENT_GALERA_SETUP] =
+        "SET SESSION wsrep_sync_wait = 0, wsrep_OSU_method = 'TOI', tx_isolation = 'REPEATABLE-READ'",
+    [STATEMENT_GALERA_REPLICATE] = "SET SESSION wsrep_on = $1, sql_log_bin = $1",
+
+    [STATEMENT_VARIABLES] =
+        "SELECT @@global.version, " READ_ONLY ", " REJECTS ", @@global.gtid_binlog_state, "
+        "@@global.wsrep_node_name, @@global.wsrep_on, @@global.innodb_flush_log_at_trx_commit NOT IN (1, 3) "
+        "OR "
+        "(@@global.log_bin AND @@global.sync_binlog <> 1)",
+    [STATEMENT_GALERA_STATUS] = "SHOW GLOBAL STATUS LIKE 'wsrep%'",
+    /* The server writes both tables in one transaction. Only garbd has no address for clients. */
+    [STATEMENT_GALERA_VIEW] =
+        "SET STATEMENT lock_wait_timeout = 0 FOR SELECT cluster_uuid, view_id, view_seqno, node_uuid, "
+        "node_name, node_incoming_address = '' FROM mysql.wsrep_cluster JOIN mysql.wsrep_cluster_members "
+        "USING (cluster_uuid) ORDER BY node_uuid",
+    [STATEMENT_PROBE_WRITE] = LOCAL_WRITE,
+    [STATEMENT_WRITE_CLOSED] = LOCAL_WRITE,
+    [STATEMENT_GALERA_PROBE_ROWS] = "SELECT COUNT(*) FROM mha4rdb.probe WHERE id = 1",
+    [STATEMENT_GALERA_PROBE_SEED] = "INSERT IGNORE INTO mha4rdb.probe (id, written_us) VALUES (1, 0)",
+    /* Galera would send it to all nodes before it fails. */
+    [STATEMENT_TRY_DDL] = "SET STATEMENT wsrep_on = 0, lock_wait_timeout = 0 FOR ALTER TABLE "
+                          "mha4rdb.no_such_table COMMENT = ''",
+
+    [STATEMENT_SESSIONS] = "SELECT ID, USER, COMMAND, COALESCE(STATE, ''), INFO LIKE 'INSERT %INTO "
+                           "mha4rdb.%' FROM information_schema.PROCESSLIST WHERE USER NOT IN ('system user', "
+                           "'event_scheduler') AND COMMAND NOT IN ('Binlog Dump', 'Daemon')",
+    /* The server hides wsrep_sst_auth, so these are all local sessions that may take a backup's lock. */
+    [STATEMENT_GALERA_COPIERS] =
+        "SELECT LEFT(CONCAT(',', GROUP_CONCAT(ID), ','), 4000) FROM information_schema.PROCESSLIST p WHERE "
+        "p.HOST = 'localhost' AND p.USER <> ?1 AND EXISTS (SELECT 1 FROM information_schema.USER_PRIVILEGES "
+        "g WHERE g.PRIVILEGE_TYPE = 'RELOAD' AND LEFT(g.GRANTEE, CHAR_LENGTH(p.USER) + 3) = CONCAT('''', "
+        "p.USER, '''@'))",
+    [STATEMENT_GALERA_REJECT] = "SET GLOBAL wsrep_reject_queries = 'ALL'",
+    [STATEMENT_GALERA_REJECTS] = "SELECT " REJECTS,
+    /* One statement, so that a worker that dies cannot leave it half done. */
+    [STATEMENT_GALERA_REJECT_END] = "BEGIN NOT ATOMIC SET STATEMENT lock_wait_timeout = 0 FOR SET GLOBAL "
+                                    "read_only = 1; SET GLOBAL wsrep_reject_queries = 'NONE'; END",
+
+    [STATEMENT_GALERA_DATA_BYTES] = "SET STATEMENT max_statement_time = 3 FOR SELECT SUM(FILE_SIZE) FROM "
+                                    "information_schema.INNODB_SYS_TABLESPACES WHERE NAME LIKE '%/%'",
+};
+
+static const char *text_of(enum statement statement)
+{
+    return (size_t)statement < sizeof texts / sizeof texts[0] ? texts[statement] : NULL;
+}
+
+/* These write no rows, and must go on without the privilege: to fence, and to name it. */
+static bool may_stay_in_replication(enum adapter_connection conn)
+{
+    return conn == CONN_FENCE || conn == CONN_RESERVE || conn == CONN_CHECK || conn == CONN_LOGIN;
+}
+
+static enum error_code setup(struct session *session, struct error *err)
+{
+    enum error_code code = session_run(session, STATEMENT_GALERA_SETUP, NO_ARGUMENTS, err);
+
+    if (code == ERR_OK)
+        code = session_run(session, STATEMENT_GALERA_REPLICATE,
+                           ARGUMENTS(session->conn == CONN_RECORD ? "1" : "0"), err);
+    return session_lacks_privilege(session) && may_stay_in_replication(session->conn) ? ERR_OK : code;
+}
+
+const struct session_variant galera_sessions = {.text = text_of, .setup = setup};
+
+enum error_code galera_replicate(struct adapter *adapter, struct session *session, bool replicates,
+                                 struct error *err)
+{
+    enum error_code code =
+        session_run(session, STATEMENT_GALERA_REPLICATE, ARGUMENTS(replicates ? "1" : "0"), err);
+
+    (void)adapter;
+    if (code != ERR_OK)
+        session_close(session);
+    return code;
+}
