@@ -29,6 +29,17 @@ static void log_sync(const struct agent *agent, const char *reason)
     log_notice("sync set: {%s}, acknowledgements %u%s%s", members, sync->acks, reason[0] ? ": " : "", reason);
 }
 
+static void log_galera(const struct agent *agent)
+{
+    const struct galera_record *record = &agent->state.galera;
+    char members[256] = "";
+
+    for (unsigned i = 0; i < record->member_count; i++)
+        text_append(members, sizeof members, "%s%s", i ? ", " : "", name_of(agent, record->members[i]));
+    log_notice("Galera: %s {%s} at %s:%llu", record->bootstrap_term ? "bootstrap from" : "Primary view",
+               members, record->uuid[0] ? record->uuid : "a new history", (unsigned long long)record->seqno);
+}
+
 static void log_exclusion(const struct agent *agent, const struct cluster_command *command)
 {
     const char *what = "to be rebuilt";
@@ -128,6 +139,9 @@ static void log_command(const struct agent *agent, const struct cluster_command 
         break;
     case COMMAND_INIT_END:
         log_notice("the first start is complete: all other nodes replicate");
+        break;
+    case COMMAND_GALERA:
+        log_galera(agent);
         break;
     case COMMAND_FORMER:
     case COMMAND_WRITTEN:

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/cluster/mode.h"
 #include "agent/cluster/priority.h"
 #include "agent/cluster/restore.h"
 #include "common/base/clock.h"
@@ -180,8 +181,9 @@ bool api_switchover_target(struct agent *agent, const Mha__SwitchoverRequest *as
     error[0] = '\0';
     agent_gather(agent);
     if (!accept_to(agent, asked->to, &to, error, size) ||
-        !policy_request_switchover(&agent->step.input, to, agent->step.input.settings.switchover_timeout_us,
-                                   &command, error, size))
+        !policy_mode(&agent->step.input)
+             ->request_switchover(&agent->step.input, to, agent->step.input.settings.switchover_timeout_us,
+                                  &command, error, size))
         return false;
     *target = command.node;
     return true;
@@ -208,7 +210,8 @@ void api_accept(struct agent *agent, const Mha__ControlRequest *asked, char *err
             break;
         request = (struct policy_request){
             .kind = POLICY_REQUEST_SWITCHOVER, .node = to, .us = MS_TO_US(timeout_ms)};
-        sound = policy_request_switchover(&agent->step.input, to, request.us, &command, error, size);
+        sound = policy_mode(&agent->step.input)
+                    ->request_switchover(&agent->step.input, to, request.us, &command, error, size);
         break;
     }
     case MHA__CONTROL_REQUEST__BODY_FAILOVER:
@@ -223,10 +226,11 @@ void api_accept(struct agent *agent, const Mha__ControlRequest *asked, char *err
         request = (struct policy_request){.kind = POLICY_REQUEST_FAILOVER,
                                           .node = to,
                                           .old_primary_is_off = asked->failover->old_primary_is_off};
-        sound = policy_request_failover(&agent->step.input, to, request.old_primary_is_off, &command, error,
-                                        size);
+        sound =
+            policy_mode(&agent->step.input)
+                ->request_failover(&agent->step.input, to, request.old_primary_is_off, &command, error, size);
         if (asked->failover->explain) { /* nothing is proposed; what is at stake is told in any case */
-            policy_explain_force(&agent->step.input, to, message, message_size);
+            policy_mode(&agent->step.input)->explain_force(&agent->step.input, to, message, message_size);
             return;
         }
         break;
@@ -261,7 +265,8 @@ void api_accept(struct agent *agent, const Mha__ControlRequest *asked, char *err
             break;
         request = (struct policy_request){
             .kind = POLICY_REQUEST_INIT, .node = to, .discard_others = asked->init->discard_others};
-        sound = policy_request_init(&agent->step.input, to, request.discard_others, &command, error, size);
+        sound = policy_mode(&agent->step.input)
+                    ->request_init(&agent->step.input, to, request.discard_others, &command, error, size);
         break;
     case MHA__CONTROL_REQUEST__BODY_REBUILD:
         sound = accept_rebuild(agent, asked->rebuild, &request, &command, error, size);

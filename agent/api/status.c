@@ -5,6 +5,7 @@
 #include "agent/api/config.h"
 #include "agent/api/jobs.h"
 #include "agent/api/lasting.h"
+#include "agent/cluster/mode.h"
 #include "agent/cluster/vip.h"
 #include "common/group/facts.h"
 
@@ -42,7 +43,7 @@ static void fill_node(const struct policy_input *input, const struct policy_node
     out->heard_ms_ago = node->heard_us ? (input->now_us - node->heard_us) / 1000 : 0;
     out->role = (char *)policy_node_role(input, node);
     out->leader = node->id != 0 && node->id == input->raft->leader;
-    out->in_sync = cluster_sync_find(&input->state->sync, node->id) != NULL;
+    out->in_sync = policy_mode(input)->in_sync(input, node);
     if (!report)
         return;
     out->database = report->database;
@@ -166,7 +167,7 @@ Mha__StatusReply *api_status_make(struct agent *agent)
     fill_members(agent, storage);
     fill_backups(agent, storage);
     fill_host(agent, &storage->reply);
-    policy_summary(input, storage->summary, sizeof storage->summary);
+    policy_mode(input)->summary(input, storage->summary, sizeof storage->summary);
     if (group_is_unreachable(agent->group, storage->summary, sizeof storage->summary) ||
         group_removed(agent->group)[0])
         storage->upgrade[0] = '\0'; /* the level in force is not known here */

@@ -32,6 +32,7 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
     Mha__RestoreStopCommand restore_stop = MHA__RESTORE_STOP_COMMAND__INIT;
     Mha__RestoreEndCommand restore_end = MHA__RESTORE_END_COMMAND__INIT;
     struct settings_message settings_storage;
+    struct galera_record_message galera;
     uint32_t unset[DYNAMIC_COUNT];
     Mha__Phases phases_message;
     struct sync_message sync_storage;
@@ -168,6 +169,9 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
     case COMMAND_VIP:
         codec_vip_to_message(&command->vip, &vip);
         message_set_body(&message.base, &vip.base);
+        break;
+    case COMMAND_GALERA:
+        message_set_body(&message.base, &galera_record_to_message(&command->galera, &galera)->base);
         break;
     case COMMAND_LEVEL:
         raise.level = command->level;
@@ -326,6 +330,9 @@ static bool command_from_message(const Mha__Command *message, struct cluster_com
     case MHA__COMMAND__BODY_VIP:
         out->kind = COMMAND_VIP;
         return codec_vip_from_message(message->vip, &out->vip);
+    case MHA__COMMAND__BODY_GALERA:
+        out->kind = COMMAND_GALERA;
+        return galera_record_from_message(message->galera, &out->galera);
     case MHA__COMMAND__BODY_LEVEL:
         out->kind = COMMAND_LEVEL;
         out->level = message->level->level;

@@ -26,6 +26,7 @@ Mha__ClusterState *cluster_state_to_message(const struct cluster_state *state)
     Mha__Phases phases[CLUSTER_HISTORY_MAX];
     struct sync_message sync_storage;
     struct settings_message settings;
+    struct galera_record_message galera;
 
     message.format = STATE_FORMAT;
     message.sync = codec_sync_to_message(&state->sync, &sync_storage);
@@ -69,6 +70,7 @@ Mha__ClusterState *cluster_state_to_message(const struct cluster_state *state)
     restore.by = (char *)state->restore.by;
     message.restored_id = state->restored_id;
     message.restored_epoch = state->restored_epoch;
+    message.galera = state->galera.version ? galera_record_to_message(&state->galera, &galera) : NULL;
     message.n_asides = state->exclusion_count;
     message.asides = exclusion_pointers;
     for (unsigned i = 0; i < state->exclusion_count; i++) {
@@ -256,6 +258,9 @@ bool cluster_state_from_message(const Mha__ClusterState *message, struct cluster
         !primary_from_message(message->primary, &out.primary) || !requests_from_message(message, &out) ||
         !priorities_from_message(message, &out) || !restore_from_message(message->restore, &out.restore) ||
         !codec_settings_from_message(message->settings, message->n_settings, &out.settings))
+        return false;
+    if (message->galera &&
+        (!message->galera->version || !galera_record_from_message(message->galera, &out.galera)))
         return false;
     for (size_t i = 0; i < message->n_history; i++)
         if (!change_from_message(message->history[i], &out.history[i]))

@@ -9,10 +9,10 @@
 
 #define GALERA_NODES_MAX 16
 
-/* A node that has not rejoined since a bootstrap. Its data are the cluster's only up to `seqno`: later numbers
+/* A node that a bootstrap has not heard, or passed over. Its data are the cluster's only up to `seqno`: later numbers
  * have been given to other transactions, which Galera itself would not notice. */
 struct galera_fork {
-    uint64_t node;
+    char name[DB_NODE_BYTES]; /* a replacement may have the same disk */
     uint64_t seqno;
     bool forced; /* by an operator: what the node has beyond may have been acknowledged */
 };
@@ -37,5 +37,22 @@ struct galera_record {
     struct galera_fork forks[GALERA_NODES_MAX];
     char abandoned_uuid[GALERA_UUID_BYTES]; /* the history that the last restore replaced */
 };
+
+/* A record as a message, with its storage. */
+struct galera_record_message {
+    Mha__GaleraRecord record;
+    Mha__GaleraFork forks[GALERA_NODES_MAX];
+    Mha__GaleraFork *pointers[GALERA_NODES_MAX];
+};
+
+/* `out` points into `record` afterwards. */
+Mha__GaleraRecord *galera_record_to_message(const struct galera_record *record,
+                                            struct galera_record_message *out);
+/* false: not all of it is known. */
+bool galera_record_from_message(const Mha__GaleraRecord *message, struct galera_record *out);
+
+/* What the opening of an epoch, and the promotion that completes a restore, do to a record that exists. */
+void galera_record_opened(struct galera_record *record, uint64_t node, uint64_t epoch);
+void galera_record_restored(struct galera_record *record, uint64_t node, uint64_t epoch);
 
 #endif

@@ -26,7 +26,7 @@ static void add_detail(char *text, size_t size, const char *detail)
         snprintf(text + used, size - used, " (%.*s)", (int)(size - used - sizeof " ()"), detail);
 }
 
-static void promotion_reason(const struct policy_input *input, struct cluster_command *command)
+void policy_promotion_reason(const struct policy_input *input, struct cluster_command *command)
 {
     const struct cluster_state *state = input->state;
     const struct policy_node *old = policy_find_node(input, state->primary.node);
@@ -65,7 +65,8 @@ static void promotion_reason(const struct policy_input *input, struct cluster_co
 
 /* A later leader promotes another node only P after its own start: the holder of the pause may still hold its
  * leases. Not once an operator has said that it is off: nobody else could end the pause. */
-static bool pause_forbids(const struct policy_input *input, struct policy_output *output)
+bool policy_pause_forbids(const struct policy_input *input, struct policy_output *output,
+                          policy_promotion_rule *promotable)
 {
     const struct cluster_pause *pause = &input->state->pause;
     const struct policy_node *holder;
@@ -79,7 +80,7 @@ static bool pause_forbids(const struct policy_input *input, struct policy_output
     if (input->now_us >= until_us)
         return false;
     holder = policy_find_node(input, pause->holder);
-    if (holder && policy_node_reachable(input, holder) && policy_promotable(input, holder, why, sizeof why)) {
+    if (holder && policy_node_reachable(input, holder) && promotable(input, holder, why, sizeof why)) {
         output->end_lease = output->released = true;
         policy_hand_over(input, output, holder->id);
         return true;
@@ -238,7 +239,7 @@ static void take_over(struct policy_tracker *tracker, const struct policy_input 
 
     output->vip_leave = policy_adopts_open_database(input) ||
                         (policy_paused_here(input) && (!input->db || policy_may_be_open_unseen(input->db)));
-    if (pause_forbids(input, output))
+    if (policy_pause_forbids(input, output, policy_promotable))
         return;
     if (awaits_positions(input, output))
         return;
@@ -288,7 +289,7 @@ static void take_over(struct policy_tracker *tracker, const struct policy_input 
                                                .epoch = input->raft->term,
                                                .replaces_epoch = state->primary.epoch,
                                                .at_us = input->now_us};
-    promotion_reason(input, &output->command);
+    policy_promotion_reason(input, &output->command);
     policy_sync_after_promotion(input, &output->command.sync);
 }
 

@@ -24,7 +24,7 @@
 #define LEVEL_EXCLUSION_REASON 2u /* why a node's data are replaced; the level itself */
 #define LEVEL_HISTORY 3u          /* when a change of primary was, who asked for it, how long nobody served */
 #define LEVEL_SETTINGS 4u         /* settings that are changed while the cluster runs (dynamic.h) */
-#define LEVEL_OPERATIONS 5u       /* priorities, the reason for maintenance, the virtual IP, restores */
+#define LEVEL_OPERATIONS 5u /* priorities, the reason for maintenance, the virtual IP, restores, Galera */
 
 /* What this program understands. The tests build one from the future. */
 #ifndef LEVEL_NEWEST

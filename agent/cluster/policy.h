@@ -193,6 +193,16 @@ struct policy_restore {
     struct position mark; /* the end of the log then, which the archive must reach */
 };
 
+/* Since when the own Galera server has been in each state (agent/galera/server.c); 0: it is not. */
+struct policy_galera {
+    uint64_t waiting_us; /* for an order to start */
+    uint64_t hung_us;
+    uint64_t outside_us;   /* of a Primary component that it could be expected to rejoin */
+    uint64_t stranded_us;  /* outside, with none left to join */
+    uint64_t bootstrap_us; /* chosen for one */
+    uint64_t rebuild_id;   /* the exclusion for which it was last started without its position */
+};
+
 /* Since when. Derived by policy_track; may be zeroed at any time. */
 struct policy_tracker {
     /* The own database was open while another node led: the observation that first showed it closed after
@@ -200,6 +210,7 @@ struct policy_tracker {
     uint64_t fenced_us;
     struct policy_marks marks;
     struct policy_service service; /* over terms */
+    struct policy_galera galera;   /* over terms */
     uint64_t started_us; /* the own server was being started then, and has not answered since; 0: it has. Over
                             terms */
     /* Consecutive starts of the own server with no answer from it. Kept across terms. */
@@ -301,6 +312,7 @@ struct policy_output {
     bool rebuild_unsaved;     /* if its errant transactions cannot be determined, none are needed */
     bool rebuild_abandoned;   /* NEED_ABANDONED: nothing is saved */
     bool rebuild_cancel;      /* the one that runs */
+    bool rebuilt;             /* the server has fetched a copy by itself, in place of what a restore left */
     uint64_t aside_over; /* for the report: of this cluster_exclusion nothing is under way here; 0: none */
 
     bool propose;

@@ -112,6 +112,8 @@ bool policy_stopped_short(const struct policy_input *input, const Mha__DbObserva
  * until the source refuses it; this stays true meanwhile. */
 bool policy_cannot_go_on(const Mha__DbObservation *db);
 bool policy_dead(const Mha__DbObservation *db); /* its process is known to be gone */
+/* Its files are sound, and it waits for the order to start. */
+bool policy_awaits_start(const Mha__DbObservation *db);
 /* The own server, which is dead, can be started now. */
 bool policy_can_start(const struct policy_input *input);
 /* A pause is in force, and this node holds it. */
@@ -306,6 +308,37 @@ bool policy_switchover_step(struct policy_tracker *tracker, const struct policy_
                             struct policy_output *output);
 bool policy_end_force(struct policy_tracker *tracker, const struct policy_input *input,
                       struct policy_output *output);
+/* ---- of those, what every mode uses (mode.h) ---- */
+
+typedef bool policy_promotion_rule(const struct policy_input *input, const struct policy_node *node,
+                                   char *why, size_t why_size);
+/* true: another node holds a pause. It gets the leadership if it is `promotable`. */
+bool policy_pause_forbids(const struct policy_input *input, struct policy_output *output,
+                          policy_promotion_rule *promotable);
+/* The kind, reason and requester of this node's promotion. */
+void policy_promotion_reason(const struct policy_input *input, struct cluster_command *command);
+void policy_report_phases(const struct policy_tracker *tracker, const struct policy_input *input,
+                          struct policy_output *output);
+bool policy_opening_fails(const struct policy_tracker *tracker, const struct policy_input *input);
+bool policy_unseen_too_long(struct policy_tracker *tracker, const struct policy_input *input);
+/* Static text; NULL: none. */
+const char *policy_address_trouble(struct policy_tracker *tracker, const struct policy_input *input);
+/* `other` may be NULL. */
+bool policy_could_hold_address(const struct policy_input *input, const struct policy_node *other);
+/* Whatever the target. */
+bool policy_may_switch_over(const struct policy_input *input, char *error, size_t error_size);
+/* true: only the handover is left, or it has failed; `output` has the next step. false: its target is reachable. */
+bool policy_switchover_is_settled(const struct policy_tracker *tracker, const struct policy_input *input,
+                                  struct policy_output *output);
+bool policy_waits_for_votes(const struct policy_tracker *tracker, const struct policy_input *input,
+                            struct policy_output *output, const struct policy_node *target);
+/* As failed. `detail` may be "". */
+void policy_end_switchover(const struct policy_input *input, struct policy_output *output,
+                           const char *outcome, const char *detail);
+void policy_end_init(const struct policy_input *input, struct policy_output *output);
+/* true: there is none, and `text` says who is missing. */
+bool policy_describe_no_quorum(const struct policy_input *input, char *text, size_t size);
+
 /* ---- available.c ---- */
 
 void policy_track_marks(struct policy_marks *marks, const struct policy_input *input);

@@ -328,6 +328,12 @@ bool policy_dead(const Mha__DbObservation *db)
     return db && db->state == MHA__DB_STATE__DB_DOWN;
 }
 
+bool policy_awaits_start(const Mha__DbObservation *db)
+{
+    return db && db->galera && db->galera->phase == MHA__GALERA_PHASE__GALERA_WAITING &&
+           !db->galera->unreadable;
+}
+
 uint64_t policy_maintenance(const struct cluster_state *state, uint64_t node)
 {
     const struct cluster_exclusion *exclusion = cluster_exclusion_find(state, node);
@@ -388,7 +394,8 @@ bool policy_restore_is_ready(const struct policy_input *input, const struct poli
     return db && restore->id && node->id == restore->node && node->report->restored == restore->id &&
            !node->report->restoring && !node->report->rebuild_unfinished && !policy_is_leaving(node) &&
            !policy_is_too_old(node) && cluster_priority_of(input->state, node->name) != PRIORITY_NEVER &&
-           db->state == MHA__DB_STATE__DB_UP && db->version[0] && !db->open && !policy_disk_trouble(db);
+           ((db->state == MHA__DB_STATE__DB_UP && db->version[0]) || policy_awaits_start(db)) && !db->open &&
+           !policy_disk_trouble(db);
 }
 
 bool policy_is_being_restored(const struct policy_input *input, const struct policy_node *node)

@@ -465,7 +465,7 @@ static bool everybody_follows(const struct policy_input *input)
 
 /* The first start that an operator chose is complete once everybody follows, or another node is the primary:
  * what is found later on a host that was away is no part of that choice. */
-static void end_init(const struct policy_input *input, struct policy_output *output)
+void policy_end_init(const struct policy_input *input, struct policy_output *output)
 {
     const struct cluster_init *init = &input->state->init;
 
@@ -493,7 +493,7 @@ void policy_keep_exclusions(struct policy_tracker *tracker, const struct policy_
         return;
     policy_end_exclusions(tracker, input, output);
     exclude(tracker, input, output);
-    end_init(input, output);
+    policy_end_init(input, output);
 }
 
 /* ---- what operators ask for ---- */

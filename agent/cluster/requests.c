@@ -9,7 +9,7 @@ static bool fail(char *error, size_t size, const char *format, const char *name,
     return false;
 }
 
-static void end_switchover(const struct policy_input *input, struct policy_output *output,
+void policy_end_switchover(const struct policy_input *input, struct policy_output *output,
                            const char *outcome, const char *detail)
 {
     output->propose = true;
@@ -64,11 +64,12 @@ static void let_target_join(const struct policy_tracker *tracker, const struct p
 
     if (!may_join(input, target)) {
         policy_promotable(input, target, why, sizeof why);
-        end_switchover(input, output, target->name, why);
+        policy_end_switchover(input, output, target->name, why);
     } else if (policy_is_near(tracker, input, target)) {
         policy_propose_join(input, output, target, ": it is to become the primary");
     } else if (waited_too_long(tracker, input)) {
-        end_switchover(input, output, "the target receives too slowly to catch up in time", target->name);
+        policy_end_switchover(input, output, "the target receives too slowly to catch up in time",
+                              target->name);
     } else {
         policy_set_reason(output, "switchover: waiting until %s has caught up", target->name);
     }
@@ -76,7 +77,7 @@ static void let_target_join(const struct policy_tracker *tracker, const struct p
 
 /* A member that has restarted a moment ago neither votes nor campaigns for one E: with writes stopped,
  * clients would wait for that. */
-static bool waits_for_votes(const struct policy_tracker *tracker, const struct policy_input *input,
+bool policy_waits_for_votes(const struct policy_tracker *tracker, const struct policy_input *input,
                             struct policy_output *output, const struct policy_node *target)
 {
     uint64_t target_us = policy_held_until_us(input, target);
@@ -84,12 +85,38 @@ static bool waits_for_votes(const struct policy_tracker *tracker, const struct p
     if (!target_us && policy_majority_votes(input))
         return false;
     if (waited_too_long(tracker, input))
-        end_switchover(input, output, "too many members have just restarted", "");
+        policy_end_switchover(input, output, "too many members have just restarted", "");
     policy_set_reason(output, "switchover: waiting until %s can vote again after %s restart",
                       target_us ? target->name : "a majority", target_us ? "its" : "their");
     if (target_us)
         policy_wake_at(output, target_us);
     return true;
+}
+
+bool policy_switchover_is_settled(const struct policy_tracker *tracker, const struct policy_input *input,
+                                  struct policy_output *output)
+{
+    const struct cluster_switchover *switchover = &input->state->switchover;
+    const struct policy_node *target = policy_find_node(input, switchover->to);
+
+    if (input->raft->lease_ended) { /* beyond the way back: without the target it ends, and a new epoch begins
+                                       here */
+        if (!target || !policy_node_reachable(input, target) ||
+            input->now_us - tracker->lease_ended_since_us > 4 * input->settings.election_us)
+            policy_end_switchover(input, output, "the target was lost during the handover", "");
+        else if (policy_demote(tracker, input, output, "switchover"))
+            policy_hand_over(input, output, switchover->to);
+        return true;
+    }
+    if (switchover->epoch != input->state->primary.epoch) {
+        policy_end_switchover(input, output, "the primary changed meanwhile", "");
+        return true;
+    }
+    if (!target || !policy_node_reachable(input, target)) {
+        policy_end_switchover(input, output, "the target is unreachable", target ? target->name : "");
+        return true;
+    }
+    return false;
 }
 
 /* stop writes; wait until the target has applied all; end the lease; transfer. Until the transfer there is a
@@ -113,44 +140,29 @@ bool policy_switchover_step(struct policy_tracker *tracker, const struct policy_
      * again. vipd refuses them at no cost to the closing. */
     output->vip_hold = !db->shuts_down && (db->open || (input->vip && input->vip->held));
     output->db_watch = true;
-    if (input->raft->lease_ended) { /* beyond the way back: without the target it ends, and a new epoch begins
-                                       here */
-        if (!target || !policy_node_reachable(input, target) ||
-            input->now_us - tracker->lease_ended_since_us > 4 * input->settings.election_us)
-            end_switchover(input, output, "the target was lost during the handover", "");
-        else if (policy_demote(tracker, input, output, "switchover"))
-            policy_hand_over(input, output, switchover->to);
+    if (policy_switchover_is_settled(tracker, input, output))
         return true;
-    }
-    if (switchover->epoch != input->state->primary.epoch) {
-        end_switchover(input, output, "the primary changed meanwhile", "");
-        return true;
-    }
-    if (!target || !policy_node_reachable(input, target)) {
-        end_switchover(input, output, "the target is unreachable", target ? target->name : "");
-        return true;
-    }
     if (!cluster_sync_find(&input->state->sync, target->id) && !policy_may_lose(input)) {
         let_target_join(tracker, input, output, target);
         return true;
     }
     if (!policy_promotable(input, target, why, sizeof why)) {
-        end_switchover(input, output, target->name, why);
+        policy_end_switchover(input, output, target->name, why);
         return true;
     }
     if (db->open || !policy_closed(db)) {
         if (input->failed_op == DB_OP_CLOSE && tracker->closed_since_us &&
             input->failed_us >= tracker->closed_since_us) {
-            end_switchover(input, output, "writes could not be stopped in time",
-                           input->failed_error ? input->failed_error : "");
+            policy_end_switchover(input, output, "writes could not be stopped in time",
+                                  input->failed_error ? input->failed_error : "");
             return true;
         }
-        if (db->open && !input->db_busy && waits_for_votes(tracker, input, output, target))
+        if (db->open && !input->db_busy && policy_waits_for_votes(tracker, input, output, target))
             return true;
         if (db->open && !input->db_busy && !target_is_near(tracker, input, target)) {
             if (waited_too_long(tracker, input))
-                end_switchover(input, output, "the target applies too slowly to catch up in time",
-                               target->name);
+                policy_end_switchover(input, output, "the target applies too slowly to catch up in time",
+                                      target->name);
             policy_set_reason(output, "switchover: waiting until %s keeps up with the writes", target->name);
             return true;
         }
@@ -169,7 +181,7 @@ bool policy_switchover_step(struct policy_tracker *tracker, const struct policy_
      */
     if (!policy_dead(db) && !policy_holds(policy_fresh_db(input, target)->executed, db->executed)) {
         if (input->now_us > until_us)
-            end_switchover(input, output, "the target did not apply everything in time", target->name);
+            policy_end_switchover(input, output, "the target did not apply everything in time", target->name);
         else
             policy_wake_at(output, until_us + 1);
         policy_set_reason(output, "switchover: waiting until %s has applied everything", target->name);
@@ -259,12 +271,8 @@ static const struct policy_node *best_target(const struct policy_input *input)
     return best;
 }
 
-bool policy_request_switchover(const struct policy_input *input, uint64_t to, uint64_t timeout_us,
-                               struct cluster_command *command, char *error, size_t error_size)
+bool policy_may_switch_over(const struct policy_input *input, char *error, size_t error_size)
 {
-    const struct policy_node *target;
-    char why[POLICY_WHY_BYTES];
-
     if (!serving_leader(input, error, error_size))
         return false;
     if (input->state->switchover.id)
@@ -274,6 +282,17 @@ bool policy_request_switchover(const struct policy_input *input, uint64_t to, ui
     if (input->state->pause.id)
         return fail(error, error_size, "a pause keeps %s the primary; end it first with mhactl resume%s",
                     policy_node_name(input, input->state->pause.holder), "");
+    return true;
+}
+
+bool policy_request_switchover(const struct policy_input *input, uint64_t to, uint64_t timeout_us,
+                               struct cluster_command *command, char *error, size_t error_size)
+{
+    const struct policy_node *target;
+    char why[POLICY_WHY_BYTES];
+
+    if (!policy_may_switch_over(input, error, error_size))
+        return false;
     target = to ? policy_find_node(input, to) : best_target(input);
     if (!target && !to)
         return fail_for_no_successor(input, error, error_size);

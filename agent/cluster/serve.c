@@ -65,7 +65,7 @@ static void write_epoch_record(const struct policy_tracker *tracker, const struc
     snprintf(output->command.position, sizeof output->command.position, "%s", db->written_epoch_position);
 }
 
-static void report_phases(const struct policy_tracker *tracker, const struct policy_input *input,
+void policy_report_phases(const struct policy_tracker *tracker, const struct policy_input *input,
                           struct policy_output *output)
 {
     const struct cluster_state *state = input->state;
@@ -132,7 +132,7 @@ static void publish_written(struct policy_tracker *tracker, const struct policy_
 
 /* What leads to the opening fails again and again: another node may do better; if there is none it goes on
  * trying. */
-static bool opening_fails(const struct policy_tracker *tracker, const struct policy_input *input)
+bool policy_opening_fails(const struct policy_tracker *tracker, const struct policy_input *input)
 {
     return tracker->opening_fails_since_us &&
            tracker->opening_failed_us >= tracker->opening_fails_since_us + input->settings.election_us;
@@ -140,9 +140,8 @@ static bool opening_fails(const struct policy_tracker *tracker, const struct pol
 
 /* Moving helps only where the address can be held: not while a foreign host has it, nor where the network is
  * down for all. */
-static bool another_could_hold_it(const struct policy_input *input)
+bool policy_could_hold_address(const struct policy_input *input, const struct policy_node *other)
 {
-    const struct policy_node *other = policy_best_other(input);
     const Mha__VipState *theirs = other && other->report ? other->report->vip : NULL;
 
     /* One that still serves the old address gives way only to one that has the new. */
@@ -201,7 +200,7 @@ static const char *disk_trouble(struct policy_tracker *tracker, const struct pol
 
 /* The address is refused or vipd is gone for longer than E: another node may do better; if there is none we
  * go on without. */
-static const char *address_trouble(struct policy_tracker *tracker, const struct policy_input *input)
+const char *policy_address_trouble(struct policy_tracker *tracker, const struct policy_input *input)
 {
     const Mha__VipState *own = input->self->report ? input->self->report->vip : NULL;
     bool outdated = policy_vip_progress(input, input->self) == MHA__VIP_PROGRESS__VIP_FAILED;
@@ -225,7 +224,7 @@ static const char *address_trouble(struct policy_tracker *tracker, const struct 
 }
 
 /* Neither its own worker nor a new one gets an answer: whether it serves is not known. */
-static bool unseen_too_long(struct policy_tracker *tracker, const struct policy_input *input)
+bool policy_unseen_too_long(struct policy_tracker *tracker, const struct policy_input *input)
 {
     if (input->db && (input->db->state == MHA__DB_STATE__DB_UP || input->db->answers_again ||
                       policy_is_held_up(input->db)))
@@ -325,7 +324,7 @@ void policy_serve(struct policy_tracker *tracker, const struct policy_input *inp
         return;
     }
     output->lease_epoch = input->raft->term;
-    if (unseen_too_long(tracker, input) && policy_best_writer(input)) {
+    if (policy_unseen_too_long(tracker, input) && policy_best_writer(input)) {
         policy_lose_primary(tracker, input, output, "its database cannot be observed");
         return;
     }
@@ -339,7 +338,7 @@ void policy_serve(struct policy_tracker *tracker, const struct policy_input *inp
                           db && db->trouble[0] ? ": " : "", db ? db->trouble : "");
         return;
     }
-    if (opening_fails(tracker, input) && !db->open) {
+    if (policy_opening_fails(tracker, input) && !db->open) {
         if (policy_best_other(input)) {
             policy_lose_primary(tracker, input, output, "its database cannot be made writable");
             return;
@@ -372,8 +371,8 @@ void policy_serve(struct policy_tracker *tracker, const struct policy_input *inp
         output->vip_leave = false;
         if (member_is_leaving(input))
             output->db_watch = true; /* whether its server goes, too: no commit is to wait */
-        trouble = address_trouble(tracker, input);
-        if (trouble && another_could_hold_it(input)) {
+        trouble = policy_address_trouble(tracker, input);
+        if (trouble && policy_could_hold_address(input, policy_best_other(input))) {
             policy_lose_primary(tracker, input, output, trouble);
             return;
         }
@@ -383,7 +382,7 @@ void policy_serve(struct policy_tracker *tracker, const struct policy_input *inp
         policy_keep_exclusions(tracker, input, output);
     if (trouble) /* said last, so that no lesser matter takes its place */
         policy_set_reason(output, "%s, and no other node may be promoted", trouble);
-    report_phases(tracker, input, output);
+    policy_report_phases(tracker, input, output);
     if (db->open)
         publish_written(tracker, input, output);
 }

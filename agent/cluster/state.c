@@ -172,6 +172,7 @@ static void complete_restore(struct cluster_state *state, uint64_t epoch)
         memset(state->history[i].position, 0, sizeof state->history[i].position);
     state->restored_id = state->restore.id;
     state->restored_epoch = epoch;
+    galera_record_restored(&state->galera, state->restore.node, epoch);
     end_restore(state, "done");
 }
 
@@ -276,6 +277,7 @@ static const char *apply_opened(struct cluster_state *state, const struct cluste
         return "the epoch is open already";
     state->primary.opened = true;
     state->primary.incarnation = command->incarnation;
+    galera_record_opened(&state->galera, state->primary.node, command->epoch);
     memcpy(state->primary.epoch_position, command->position, sizeof command->position);
     for (unsigned i = 0; i < state->history_count; i++)
         if (state->history[i].epoch == command->epoch)
@@ -536,6 +538,11 @@ const char *cluster_state_apply(struct cluster_state *state, const struct cluste
         if (command->level <= state->level)
             return "that feature level is in force already";
         state->level = command->level;
+        return NULL;
+    case COMMAND_GALERA:
+        if (command->galera.version != state->galera.version + 1)
+            return "Galera's record changed meanwhile";
+        state->galera = command->galera;
         return NULL;
     case COMMAND_PRIORITY:
         return apply_priority(state, command);

@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #include "agent/cluster/dynamic.h"
+#include "agent/cluster/galera_record.h"
 #include "agent/cluster/level.h"
 #include "cluster.pb-c.h"
 #include "common/status/priority.h"
@@ -149,6 +150,7 @@ struct cluster_state {
     struct cluster_vip vip;
     struct cluster_init init;
     struct cluster_restore restore;
+    struct galera_record galera;
     uint64_t restored_id, restored_epoch; /* of the last one that succeeded; 0: none */
     struct dynamic_settings settings;
     unsigned priority_count;
@@ -187,8 +189,9 @@ enum cluster_command_kind {
     COMMAND_RESTORE_STOP,
     COMMAND_RESTORE_END,
     COMMAND_PRIORITY,
+    COMMAND_GALERA,
 };
-#define CLUSTER_COMMANDS (COMMAND_PRIORITY + 1)
+#define CLUSTER_COMMANDS (COMMAND_GALERA + 1)
 
 /* The fields mean what the messages of cluster.proto say; each kind uses those that its message has. */
 struct cluster_command {
@@ -210,6 +213,7 @@ struct cluster_command {
     unsigned level; /* level */
     struct dynamic_change settings;
     struct cluster_priority priority;
+    struct galera_record galera;
     Mha__ChangeKind change;
     struct sync_set sync;
     struct cluster_phases phases;

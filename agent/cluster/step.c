@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/cluster/mode.h"
 #include "agent/cluster/policy_internal.h"
 
 /* The worker bounds each operation itself; beyond this the agent no longer waits for its answer. */
@@ -112,7 +113,8 @@ static void adopt_restored(struct step *step)
     const struct policy_input *input = &step->input;
 
     if (step->facts.restored && !policy_is_being_restored(input, input->self) &&
-        (!step->report.restored || (policy_serving_here(input) && input->db && input->db->open)))
+        (!step->report.restored || step->output.rebuilt ||
+         (policy_serving_here(input) && input->db && input->db->open)))
         step_add(step, STEP_ADOPT_RESTORED);
 }
 
@@ -154,7 +156,8 @@ void step_decide(struct step *step, struct policy_tracer *tracer)
     rebuild(step);
     adopt_restored(step);
     proposed = output->propose && !step->proposed_index ? &output->command : NULL;
-    if (verify_update(&step->promotion, &step->input, proposed))
+    if (policy_mode(&step->input)->compares_positions &&
+        verify_update(&step->promotion, &step->input, proposed))
         step_add(step, STEP_NOTE_PROMOTION);
     if (proposed)
         step_add(step, STEP_PROPOSE)->command = proposed;
@@ -288,7 +291,7 @@ bool step_has_stopped(struct step *step, uint64_t now_us, bool sent)
     /* What is open here is so under an earlier agent's lease. */
     if (input->cannot_apply && input->raft->role != RAFT_LEADER)
         return sent;
-    if (input->raft->role == RAFT_LEADER && policy_has_successor(input)) {
+    if (input->raft->role == RAFT_LEADER && policy_mode(input)->has_successor(input)) {
         step->hands_over = true;
         return false;
     }

@@ -125,25 +125,32 @@ static void describe_no_primary(const struct policy_input *input, char *text, si
                     holder->name, holder->name);
 }
 
+bool policy_describe_no_quorum(const struct policy_input *input, char *text, size_t size)
+{
+    unsigned all, reachable = voters_reachable(input, &all);
+    size_t used;
+
+    if (reachable > all / 2)
+        return false;
+    used = (size_t)snprintf(
+        text, size,
+        "No quorum: %u of %u members are reachable from here. No server on this side accepts writes, but "
+        "the other side may have a primary: never make one writable by hand. Missing:",
+        reachable, all);
+    for (unsigned i = 0; i < input->node_count && used < size; i++)
+        if (!input->nodes[i].learner && !policy_node_reachable(input, &input->nodes[i]))
+            used += (size_t)snprintf(text + used, size - used, " %s", input->nodes[i].name);
+    return true;
+}
+
 static void summarise(const struct policy_input *input, char *text, size_t size)
 {
     const struct cluster_state *state = input->state;
     const struct policy_node *primary = policy_find_node(input, state->primary.node);
-    unsigned all, reachable = voters_reachable(input, &all);
     bool open = primary && strcmp(policy_node_role(input, primary), "primary") == 0;
-    size_t used;
 
-    if (reachable <= all / 2) {
-        used = (size_t)snprintf(
-            text, size,
-            "No quorum: %u of %u members are reachable from here. No server on this side accepts writes, but "
-            "the other side may have a primary: never make one writable by hand. Missing:",
-            reachable, all);
-        for (unsigned i = 0; i < input->node_count && used < size; i++)
-            if (!input->nodes[i].learner && !policy_node_reachable(input, &input->nodes[i]))
-                used += (size_t)snprintf(text + used, size - used, " %s", input->nodes[i].name);
+    if (policy_describe_no_quorum(input, text, size))
         return;
-    }
     if (state->primary.node == 0)
         snprintf(text, size, "Waiting for the first start.");
     else if (!open)

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/cluster/mode.h"
 #include "agent/cluster/trace_fields.h"
 #include "agent/cluster/trace_message.h"
 
@@ -183,7 +184,7 @@ void policy_trace_decide(struct policy_tracer *tracer, struct policy_tracker *tr
         end(tracer, input->now_us);
     }
     policy_track(tracker, input);
-    policy_decide(tracker, input, output);
+    policy_mode(input)->decide(tracker, input, output);
     if (tracer->line != NULL)
         write_output(tracer, input->now_us, output);
 }

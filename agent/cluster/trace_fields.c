@@ -36,6 +36,7 @@ const char *const policy_trace_commands[POLICY_TRACE_COMMANDS] = {[COMMAND_PROMO
                                                                   [COMMAND_RESTORE] = "restore",
                                                                   [COMMAND_RESTORE_STOP] = "restore-stop",
                                                                   [COMMAND_RESTORE_END] = "restore-end",
+                                                                  [COMMAND_GALERA] = "galera",
                                                                   [COMMAND_PRIORITY] = "priority"};
 static const char *const exclusions[] = {"rebuild", "drain", "init"};
 const char *const policy_trace_changes[POLICY_TRACE_CHANGES] = {
@@ -117,6 +118,10 @@ const struct field policy_trace_order_fields[] = {FIELD_OF_ENUM(struct db_order,
                                                   FIELD(struct db_order, standing_by, BOOL),
                                                   FIELD(struct db_order, counted_on, BOOL),
                                                   FIELD(struct db_order, was_chosen, BOOL),
+                                                  FIELD(struct db_order, galera.action, UNSIGNED),
+                                                  FIELD(struct db_order, galera.seqno, U64),
+                                                  FIELD(struct db_order, galera.afresh, BOOL),
+                                                  FIELD_OF_CHARS(struct db_order, galera.donors),
                                                   FIELD(struct db_order, reason, TEXT),
                                                   FIELD_END};
 
@@ -131,6 +136,7 @@ const struct field policy_trace_output_fields[] = {FIELD(struct policy_output, d
                                                    FIELD(struct policy_output, rebuild_unsaved, BOOL),
                                                    FIELD(struct policy_output, rebuild_abandoned, BOOL),
                                                    FIELD(struct policy_output, rebuild_cancel, BOOL),
+                                                   FIELD(struct policy_output, rebuilt, BOOL),
                                                    FIELD(struct policy_output, aside_over, U64),
                                                    FIELD(struct policy_output, propose, BOOL),
                                                    FIELD(struct policy_output, end_lease, BOOL),
@@ -158,6 +164,9 @@ const struct field policy_trace_command_fields[] = {
     FIELD(struct cluster_command, by_operator, BOOL),
     FIELD(struct cluster_command, discard_others, BOOL),
     FIELD(struct cluster_command, without_primary, BOOL),
+    FIELD(struct cluster_command, galera.seqno, U64),
+    FIELD(struct cluster_command, galera.keeper, U64),
+    FIELD(struct cluster_command, galera.fork_count, UNSIGNED),
     FIELD(struct cluster_command, level, UNSIGNED),
     FIELD(struct cluster_command, priority.value, UNSIGNED),
     FIELD_OF_ENUM(struct cluster_command, change, policy_trace_changes),

@@ -4,12 +4,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/cluster/mode.h"
 #include "agent/cluster/policy_internal.h"
 #include "agent/cluster/vip.h"
 #include "db/finding.h"
 
 /* What the sentences are made of. Arrays are as the input's nodes. */
 struct assessment {
+    const struct policy_mode *mode;
     const struct policy_input *input;
     const struct policy_node *primary; /* NULL: none */
     unsigned voters, heard, successors;
@@ -113,7 +115,8 @@ static void describe_other_vip(const struct policy_input *input, const struct po
 static bool describe_health(const struct policy_input *input, const struct policy_node *node,
                             const char *fault, bool endangers, char *text, size_t size)
 {
-    const char *seen = policy_node_health(input, node);
+    char words[POLICY_WHY_BYTES];
+    const char *seen = policy_mode(input)->health(input, node, words, sizeof words);
     const char *more = endangers ? fault : failing_of(input, node);
     const Mha__DbObservation *db = policy_fresh_db(input, node);
     bool housekeeping =
@@ -157,7 +160,7 @@ static const char *obstacle_of(const struct policy_input *input, const struct po
         return health;
     if (policy_never_promoted(input, node))
         return "its priority is \"never\"";
-    if (!cluster_sync_find(&input->state->sync, node->id) && !policy_may_lose(input))
+    if (!policy_mode(input)->in_sync(input, node) && !policy_may_lose(input))
         return "it is not in the sync set";
     if (policy_cannot_apply(policy_fresh_db(input, node)))
         return "it cannot apply what it has received";
@@ -215,11 +218,8 @@ static struct outcome without_primary(const struct assessment *all)
 
     if (input->state->pause.id)
         return (struct outcome){"it restarts in place, or no node takes over until the pause ends", false};
-    if (input->state->sync.acks == 0 && !policy_may_lose(input))
-        return (struct outcome){
-            "no other node may be promoted: the service stops until it is back, or an operator accepts the "
-            "loss of data",
-            false};
+    if (all->mode->stops_without(input, all->primary))
+        return (struct outcome){all->mode->stops_without(input, all->primary), false};
     if (all->successors == 0)
         return (struct outcome){"no other node is fit to take over", false};
     if (policy_never_promoted_member(input))
@@ -233,7 +233,7 @@ static struct outcome without_primary(const struct assessment *all)
     if (policy_may_lose(input))
         return (struct outcome){"the node that lags least takes over, and acknowledged writes may be lost",
                                 true};
-    return (struct outcome){"a member of the sync set takes over, nothing is lost", true};
+    return (struct outcome){all->mode->takeover, true};
 }
 
 static struct outcome without_sync_member(const struct assessment *all, const struct policy_node *node)
@@ -259,6 +259,10 @@ static struct outcome without(const struct assessment *all, const struct policy_
         return without_primary(all);
     if (cluster_sync_find(&all->input->state->sync, node->id))
         return without_sync_member(all, node);
+    if (all->mode->stops_without(all->input, node))
+        return (struct outcome){all->mode->stops_without(all->input, node), false};
+    if (all->mode->stalls_without)
+        return (struct outcome){all->mode->stalls_without(all->input, node), true};
     return (struct outcome){"nothing changes for clients", true};
 }
 
@@ -325,7 +329,9 @@ static void describe_redundancy(const struct assessment *all, char *text, size_t
 void verdict_make(const struct policy_input *input, const struct verdict_findings *findings,
                   struct verdict *out)
 {
-    struct assessment all = {.input = input, .primary = policy_find_node(input, input->state->primary.node)};
+    struct assessment all = {.mode = policy_mode(input),
+                             .input = input,
+                             .primary = policy_find_node(input, input->state->primary.node)};
 
     memset(out, 0, sizeof *out);
     for (unsigned i = 0; i < input->node_count; i++) {

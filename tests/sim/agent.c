@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/cluster/mode.h"
 #include "agent/cluster/priority.h"
 #include "agent/cluster/verdict.h"
 #include "tests/sim/agent_internal.h"
@@ -55,7 +56,7 @@ void agent_summary(struct cluster *cluster, unsigned host, char *summary, size_t
     struct verdict verdict;
 
     agent_gather(cluster, host);
-    policy_summary(input, summary, summary_size);
+    policy_mode(input)->summary(input, summary, summary_size);
     verdict_make(input, NULL, &verdict);
     snprintf(if_one_fails, if_one_fails_size, "%.*s", (int)if_one_fails_size - 1, verdict.if_one_fails);
 }
@@ -426,12 +427,14 @@ bool agent_request(struct cluster *cluster, unsigned host, enum agent_request re
     agent_gather(cluster, host);
     switch (request) {
     case REQUEST_SWITCHOVER:
-        sound = policy_request_switchover(&agent->step.input, id, time_us, &command, error, error_size);
+        sound = policy_mode(&agent->step.input)
+                    ->request_switchover(&agent->step.input, id, time_us, &command, error, error_size);
         break;
     case REQUEST_FAILOVER:
     case REQUEST_FAILOVER_OFF:
-        sound = policy_request_failover(&agent->step.input, id, request == REQUEST_FAILOVER_OFF, &command,
-                                        error, error_size);
+        sound = policy_mode(&agent->step.input)
+                    ->request_failover(&agent->step.input, id, request == REQUEST_FAILOVER_OFF, &command,
+                                       error, error_size);
         break;
     case REQUEST_PAUSE:
         sound = policy_request_pause(&agent->step.input, time_us, &command, error, error_size);
@@ -443,8 +446,9 @@ bool agent_request(struct cluster *cluster, unsigned host, enum agent_request re
         break;
     case REQUEST_INIT:
     case REQUEST_INIT_DISCARD:
-        sound = policy_request_init(&agent->step.input, id, request == REQUEST_INIT_DISCARD, &command, error,
-                                    error_size);
+        sound = policy_mode(&agent->step.input)
+                    ->request_init(&agent->step.input, id, request == REQUEST_INIT_DISCARD, &command, error,
+                                   error_size);
         break;
     case REQUEST_CANCEL:
         sound = policy_request_cancel(&agent->step.input, id, &command, error, error_size);

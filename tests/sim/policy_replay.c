@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/cluster/mode.h"
 #include "agent/cluster/priority.h"
 #include "agent/cluster/trace_fields.h"
 #include "common/base/error.h"
@@ -279,11 +280,12 @@ static bool replay_request(const struct step *step)
     case POLICY_REQUEST_NONE:
         return false;
     case POLICY_REQUEST_SWITCHOVER:
-        granted = policy_request_switchover(&input, request.node, request.us, &command, error, sizeof error);
+        granted = policy_mode(&input)->request_switchover(&input, request.node, request.us, &command, error,
+                                                          sizeof error);
         break;
     case POLICY_REQUEST_FAILOVER:
-        granted = policy_request_failover(&input, request.node, request.old_primary_is_off, &command, error,
-                                          sizeof error);
+        granted = policy_mode(&input)->request_failover(&input, request.node, request.old_primary_is_off,
+                                                        &command, error, sizeof error);
         break;
     case POLICY_REQUEST_PAUSE:
         granted = policy_request_pause(&input, request.us, &command, error, sizeof error);
@@ -299,8 +301,8 @@ static bool replay_request(const struct step *step)
                                          error, sizeof error);
         break;
     case POLICY_REQUEST_INIT:
-        granted =
-            policy_request_init(&input, request.node, request.discard_others, &command, error, sizeof error);
+        granted = policy_mode(&input)->request_init(&input, request.node, request.discard_others, &command,
+                                                    error, sizeof error);
         break;
     case POLICY_REQUEST_CANCEL:
         granted = policy_request_cancel(&input, request.node, &command, error, sizeof error);

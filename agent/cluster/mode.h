@@ -1,0 +1,40 @@
+/* mode.h - which policy decides: that of this folder, for servers that replicate from a primary, or Galera's.
+ * Members without a comment are as the functions of policy.h with the same names. */
+#ifndef MHA_CLUSTER_MODE_H
+#define MHA_CLUSTER_MODE_H
+
+#include "agent/cluster/policy.h"
+
+struct policy_mode {
+    void (*decide)(struct policy_tracker *tracker, const struct policy_input *input,
+                   struct policy_output *output);
+    bool (*has_successor)(const struct policy_input *input);
+    bool compares_positions; /* DbObservation.executed means the same on all servers (verify.h) */
+
+    bool (*request_switchover)(const struct policy_input *input, uint64_t to, uint64_t timeout_us,
+                               struct cluster_command *command, char *error, size_t size);
+    bool (*request_failover)(const struct policy_input *input, uint64_t to, bool old_primary_is_off,
+                             struct cluster_command *command, char *error, size_t size);
+    bool (*request_init)(const struct policy_input *input, uint64_t node, bool discard_others,
+                         struct cluster_command *command, char *error, size_t size);
+    void (*explain_force)(const struct policy_input *input, uint64_t to, char *text, size_t size);
+
+    void (*summary)(const struct policy_input *input, char *text, size_t size);
+    /* As policy_node_health; the result may also point to `text`. */
+    const char *(*health)(const struct policy_input *input, const struct policy_node *node, char *text,
+                          size_t size);
+    /* Commits reach it before they are acknowledged. */
+    bool (*in_sync)(const struct policy_input *input, const struct policy_node *node);
+
+    /* Static texts for verdict.h: why replication could not go on without that node; NULL: it could. */
+    const char *(*stops_without)(const struct policy_input *input, const struct policy_node *node);
+    /* What clients notice if a node outside the sync set fails. The member is NULL where that is nothing. */
+    const char *(*stalls_without)(const struct policy_input *input, const struct policy_node *node);
+    const char *takeover;
+};
+
+extern const struct policy_mode galera_mode;
+
+const struct policy_mode *policy_mode(const struct policy_input *input);
+
+#endif

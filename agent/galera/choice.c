@@ -1,0 +1,186 @@
+/* choice.c - the bootstrap rule (design, section 14): who must be heard, and who is chosen. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "agent/galera/galera.h"
+#include "common/base/text.h"
+
+#define ACCEPT_LOSS "To see what a bootstrap may lose, run: mhactl failover --to NODE"
+
+/* It may be the only node whose disk has some acknowledged write. */
+static bool has_acknowledged(const struct policy_input *input, const struct policy_node *node)
+{
+    const struct galera_record *record = &input->state->galera;
+
+    return !node->arbiter &&
+           (node->id == record->keeper || (record->several_writers && !record->bootstrap_term));
+}
+
+bool galera_must_be_heard(const struct policy_input *input, const struct policy_node *node)
+{
+    const struct galera_record *record = &input->state->galera;
+
+    if (!record->version)
+        return !node->arbiter;
+    for (unsigned i = 0; i < record->member_count; i++)
+        if (record->members[i] == node->id)
+            return true;
+    for (unsigned i = 0; i < input->node_count; i++)
+        if (galera_view_has(galera_recent_view(input, &input->nodes[i]), node))
+            return true;
+    return has_acknowledged(input, node);
+}
+
+static const char *why_unheard(const struct policy_input *input, const struct policy_node *node)
+{
+    const Mha__GaleraState *state = galera_state(input, node);
+
+    if (!policy_node_reachable(input, node))
+        return "unreachable";
+    if (!state)
+        return "its server has not been seen";
+    if (policy_maintenance(input->state, node->id))
+        return "in maintenance";
+    if (galera_runs(state))
+        return "its server is still running";
+    return state->phase == MHA__GALERA_PHASE__GALERA_STOPPED ? "its launcher is not running" : "recovering";
+}
+
+static bool all_are_heard(const struct policy_input *input, char *why, size_t size)
+{
+    bool gone = false;
+
+    why[0] = '\0';
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        if (!galera_must_be_heard(input, node) || galera_waiting(input, node))
+            continue;
+        text_append(why, size, "%s%s (%s)", why[0] ? ", " : "waiting for the position of ", node->name,
+                    why_unheard(input, node));
+        gone = gone || !policy_node_reachable(input, node);
+    }
+    if (gone && input->state->galera.version)
+        text_append(
+            why, size,
+            ". If a host is lost for good, see what going on without it may lose: mhactl failover --to NODE");
+    return why[0] == '\0';
+}
+
+/* Of nodes at the same position: one that can then be the writer, and rather without a handover. */
+static unsigned preference(const struct policy_input *input, const struct policy_node *node)
+{
+    char why[POLICY_WHY_BYTES];
+
+    return 2 * (galera_is_eligible(input, node, why, sizeof why) ? policy_priority(input, node) : 0) +
+           (node->id == input->raft->leader);
+}
+
+static const struct policy_node *highest(const struct policy_input *input)
+{
+    const struct policy_node *best = NULL;
+    uint64_t seqno = 0;
+
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        const Mha__GaleraState *state = galera_waiting(input, node);
+        if (!state || galera_data_of(input, node) != GALERA_DATA_OURS || !galera_can_lead(input, node) ||
+            (galera_rebuild_of(input, node) && !has_acknowledged(input, node)))
+            continue;
+        if (!best || state->seqno > seqno ||
+            (state->seqno == seqno && preference(input, node) > preference(input, best))) {
+            best = node;
+            seqno = state->seqno;
+        }
+    }
+    return best;
+}
+
+/* Servers with a history may have peers of which no agent knows, so an operator chooses among those. */
+static const struct policy_node *choose_first(const struct policy_input *input, char *why, size_t size)
+{
+    const struct policy_node *chosen = NULL, *best = highest(input);
+
+    if (best) {
+        snprintf(why, size,
+                 "the servers have run Galera before, and %s has the highest seqno, %" PRIu64
+                 ". If no other server of that cluster exists, run: mhactl init --primary %s",
+                 best->name, galera_waiting(input, best)->seqno, best->name);
+        return NULL;
+    }
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        if (node->arbiter || galera_data_of(input, node) == GALERA_DATA_NONE)
+            continue;
+        if (galera_data_of(input, node) != GALERA_DATA_FOREIGN || !galera_can_lead(input, node)) {
+            snprintf(why, size, "%s has data, but cannot begin the cluster; see its health", node->name);
+            return NULL;
+        }
+        if (chosen) {
+            snprintf(why, size,
+                     "both %s and %s have data. Dump what you need, then run: mhactl init --primary NODE "
+                     "--discard-others",
+                     chosen->name, node->name);
+            return NULL;
+        }
+        chosen = node;
+    }
+    return chosen ? chosen : input->self;
+}
+
+static bool holds_all_acknowledged(const struct policy_input *input, const struct policy_node *best,
+                                   char *why, size_t size)
+{
+    const struct galera_record *record = &input->state->galera;
+    bool flushed = !record->lazy_commits || record->bootstrap_term;
+
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        const Mha__GaleraState *state = galera_waiting(input, node);
+        if (!galera_must_be_heard(input, node))
+            continue;
+        enum galera_data data = galera_data_of(input, node);
+        flushed = flushed || (state->clean && data == GALERA_DATA_OURS);
+        if (!has_acknowledged(input, node))
+            continue;
+        if (data != GALERA_DATA_OURS)
+            return galera_refuse(why, size,
+                                 "%s may have had the only copy of the last writes, and %s. " ACCEPT_LOSS,
+                                 node->name, galera_data_words(data));
+        if (!best || galera_waiting(input, best)->seqno < state->seqno)
+            return galera_refuse(why, size, "%s has the last writes, but its agent cannot lead now",
+                                 node->name);
+    }
+    if (!best || !policy_find_node(input, record->keeper))
+        return galera_refuse(why, size, "the last writer is no longer a member. " ACCEPT_LOSS);
+    if (galera_waiting(input, best)->seqno < record->seqno)
+        return galera_refuse(why, size,
+                             "the cluster had reached seqno %" PRIu64 ", but the highest now is %" PRIu64
+                             ", on %s. " ACCEPT_LOSS,
+                             record->seqno, galera_waiting(input, best)->seqno, best->name);
+    if (!flushed)
+        return galera_refuse(why, size,
+                             "all servers crashed while commits were not synced to disk (see "
+                             "innodb_flush_log_at_trx_commit); %s has the most. " ACCEPT_LOSS,
+                             best->name);
+    return true;
+}
+
+const struct policy_node *galera_choose(const struct policy_input *input, char *why, size_t size)
+{
+    const struct policy_node *best = highest(input);
+    unsigned unmanaged = galera_unmanaged(input);
+
+    if (unmanaged) {
+        snprintf(why, size,
+                 "the last view had %u server%s without an agent, which may be running or ahead. If all are "
+                 "stopped, bootstrap the most "
+                 "advanced: one of those by hand, or a member with mhactl failover --to NODE",
+                 unmanaged, unmanaged == 1 ? "" : "s");
+        return NULL;
+    }
+    if (!all_are_heard(input, why, size))
+        return NULL;
+    if (!input->state->galera.version)
+        return choose_first(input, why, size);
+    return holds_all_acknowledged(input, best, why, size) ? best : NULL;
+}

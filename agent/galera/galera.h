@@ -1,0 +1,138 @@
+/* galera.h - the policy for Galera (docs/design.md, section 14): pure, and reconciling by level like that of
+ * agent/cluster, whose input, output and tracker it shares. Others reach it through agent/cluster/mode.h.
+ *
+ * Each file uses only those above it:
+ *   nodes.c       what a node's report means, and who may be the writer
+ *   view.c        Primary views, and recording them
+ *   choice.c      the bootstrap rule: who must be heard, and who is chosen
+ *   bootstrap.c   the leader, when there is no Primary component
+ *   server.c      every node's own server: start, join, stop
+ *   switchover.c  a planned change of writer
+ *   writer.c      the leader, when there is a Primary component
+ *   requests.c    a forced failover, and the first start by hand
+ *   summary.c     sentences for the operator
+ *   galera.c      the decision */
+#ifndef MHA_AGENT_GALERA_H
+#define MHA_AGENT_GALERA_H
+
+#include "agent/cluster/policy_internal.h"
+#include "common/status/galera.h"
+
+/* ---- nodes.c ---- */
+
+/* Fills `why`, and returns false. */
+bool galera_refuse(char *why, size_t size, const char *format, ...) __attribute__((format(printf, 3, 4)));
+
+/* As last reported within E; NULL: not known. `node` may be NULL, here and in the next three. */
+const Mha__GaleraState *galera_state(const struct policy_input *input, const struct policy_node *node);
+/* Its state, if its launcher waits, as reported in this term; else NULL. */
+const Mha__GaleraState *galera_waiting(const struct policy_input *input, const struct policy_node *node);
+/* Its server is in a Primary component of this cluster's history. */
+bool galera_in_component(const struct policy_input *input, const struct policy_node *node);
+/* ... and serves queries, if only as a donor. */
+bool galera_is_synced(const struct policy_input *input, const struct policy_node *node);
+bool galera_has_component(const struct policy_input *input);
+/* A process of its server is there. */
+bool galera_runs(const Mha__GaleraState *state);
+const struct galera_fork *galera_fork_of(const struct policy_input *input, const struct policy_node *node);
+/* NULL: none is wanted. */
+const struct cluster_exclusion *galera_rebuild_of(const struct policy_input *input,
+                                                  const struct policy_node *node);
+
+/* What the files of a waiting node are to the cluster. */
+enum galera_data {
+    GALERA_DATA_OURS, /* a beginning of its history */
+    GALERA_DATA_NONE,
+    GALERA_DATA_UNREADABLE,
+    GALERA_DATA_FOREIGN,   /* of another history, or of none */
+    GALERA_DATA_ABANDONED, /* from before a restore, or from one that was given up */
+    GALERA_DATA_DIVERGED,  /* beyond its fork */
+};
+enum galera_data galera_data_of(const struct policy_input *input, const struct policy_node *node);
+const char *galera_data_words(enum galera_data data);
+
+/* A synced node has what the log and the keeper know of: its component was not bootstrapped by hand from old data. */
+bool galera_is_current(const struct policy_input *input, const struct policy_node *node, char *why,
+                       size_t size);
+/* Whatever its server does: it could lead, and the operator has not kept it from being the writer. */
+policy_promotion_rule galera_is_eligible;
+policy_promotion_rule galera_promotable;
+/* Larger for a better writer. */
+unsigned galera_rank(const struct policy_input *input, const struct policy_node *node);
+/* The other node of the highest rank that `rule` allows; NULL: none. */
+const struct policy_node *galera_best_other(const struct policy_input *input, policy_promotion_rule *rule);
+bool galera_can_lead(const struct policy_input *input, const struct policy_node *node);
+/* Passes on a leadership under which nothing was opened. */
+void galera_yield(const struct policy_input *input, struct policy_output *output,
+                  const struct policy_node *to);
+
+/* ---- view.c ---- */
+
+/* `view` may be NULL. */
+bool galera_view_has(const Mha__GaleraView *view, const struct policy_node *node);
+/* The view that the node saw last, if that is the recorded one or a later one; else NULL. */
+const Mha__GaleraView *galera_recent_view(const struct policy_input *input, const struct policy_node *node);
+/* Servers without an agent in the newest view that is known. */
+unsigned galera_unmanaged(const struct policy_input *input);
+void galera_propose(const struct policy_input *input, struct policy_output *output,
+                    const struct galera_record *record);
+/* On a leader whose server is synced and current. true: the record is not up to date yet. */
+bool galera_record_view(const struct policy_input *input, struct policy_output *output);
+
+/* ---- choice.c ---- */
+
+bool galera_must_be_heard(const struct policy_input *input, const struct policy_node *node);
+/* The node to bootstrap from without an operator's word; NULL: none, and `why` says what is missing. */
+const struct policy_node *galera_choose(const struct policy_input *input, char *why, size_t size);
+
+/* ---- bootstrap.c ---- */
+
+/* This leader has committed its own bootstrap, and recorded no view since. */
+bool galera_bootstraps_here(const struct policy_input *input);
+void galera_bootstrap(const struct policy_input *input, struct policy_output *output);
+
+/* ---- server.c ---- */
+
+void galera_track_server(struct policy_galera *since, const struct policy_input *input);
+/* The own server has hung for so long that it is to be killed. */
+bool galera_hang_is_due(const struct policy_galera *since, const struct policy_input *input);
+/* On every node that has no lease for its server. */
+void galera_keep_server(struct policy_galera *since, const struct policy_input *input,
+                        struct policy_output *output);
+
+/* ---- switchover.c ---- */
+
+/* true: one is under way, and `output` has its next step. */
+bool galera_switch_over(struct policy_tracker *tracker, const struct policy_input *input,
+                        struct policy_output *output);
+bool galera_request_switchover(const struct policy_input *input, uint64_t to, uint64_t timeout_us,
+                               struct cluster_command *command, char *error, size_t size);
+
+/* ---- writer.c ---- */
+
+/* A waiting node whose data may be replaced without an operator's word. */
+bool galera_is_rebuilt_unasked(const struct policy_input *input, const struct policy_node *node);
+void galera_take_over(const struct policy_input *input, struct policy_output *output);
+void galera_serve(struct policy_tracker *tracker, const struct policy_input *input,
+                  struct policy_output *output);
+
+/* ---- requests.c ---- */
+
+/* true: a forced failover is needless or hopeless, and its end is proposed. */
+bool galera_end_force(struct policy_tracker *tracker, const struct policy_input *input,
+                      struct policy_output *output);
+bool galera_request_failover(const struct policy_input *input, uint64_t to, bool old_primary_is_off,
+                             struct cluster_command *command, char *error, size_t size);
+bool galera_request_init(const struct policy_input *input, uint64_t node, bool discard_others,
+                         struct cluster_command *command, char *error, size_t size);
+void galera_explain_force(const struct policy_input *input, uint64_t to, char *text, size_t size);
+
+/* ---- summary.c ---- */
+
+void galera_summary(const struct policy_input *input, char *text, size_t size);
+const char *galera_health(const struct policy_input *input, const struct policy_node *node, char *text,
+                          size_t size);
+const char *galera_stops_without(const struct policy_input *input, const struct policy_node *node);
+const char *galera_stalls_without(const struct policy_input *input, const struct policy_node *node);
+
+#endif

@@ -1,0 +1,216 @@
+/* nodes.c - what a node's report means, and who may be the writer. */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/galera/galera.h"
+
+bool galera_refuse(char *why, size_t size, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(why, size, format, args);
+    va_end(args);
+    return false;
+}
+
+const Mha__GaleraState *galera_state(const struct policy_input *input, const struct policy_node *node)
+{
+    const Mha__DbObservation *db = node && !node->arbiter ? policy_fresh_db(input, node) : NULL;
+
+    return db && db->state != MHA__DB_STATE__DB_UNKNOWN ? db->galera : NULL;
+}
+
+const Mha__GaleraState *galera_waiting(const struct policy_input *input, const struct policy_node *node)
+{
+    const Mha__GaleraState *state = galera_state(input, node);
+
+    if (!state || state->phase != MHA__GALERA_PHASE__GALERA_WAITING ||
+        node->report->term != input->raft->term)
+        return NULL;
+    return state;
+}
+
+bool galera_runs(const Mha__GaleraState *state)
+{
+    return state && state->phase >= MHA__GALERA_PHASE__GALERA_STARTING;
+}
+
+const struct galera_fork *galera_fork_of(const struct policy_input *input, const struct policy_node *node)
+{
+    const struct galera_record *record = &input->state->galera;
+
+    for (unsigned i = 0; i < record->fork_count; i++)
+        if (strcmp(record->forks[i].name, node->name) == 0)
+            return &record->forks[i];
+    return NULL;
+}
+
+const struct cluster_exclusion *galera_rebuild_of(const struct policy_input *input,
+                                                  const struct policy_node *node)
+{
+    const struct cluster_exclusion *exclusion = cluster_exclusion_find(input->state, node->id);
+
+    return exclusion && exclusion->kind == MHA__ASIDE_KIND__ASIDE_REBUILD && !exclusion->cancelled ? exclusion
+                                                                                                   : NULL;
+}
+
+static bool has_our_history(const struct galera_record *record, const struct policy_node *node,
+                            const Mha__GaleraState *state)
+{
+    if (!record->version)
+        return state->uuid[0] != '\0';
+    return record->uuid[0] ? strcmp(state->uuid, record->uuid) == 0 : node->id == record->keeper;
+}
+
+bool galera_in_component(const struct policy_input *input, const struct policy_node *node)
+{
+    const struct galera_record *record = &input->state->galera;
+    const Mha__GaleraState *state = galera_state(input, node);
+
+    return state && state->phase == MHA__GALERA_PHASE__GALERA_RUNNING && state->primary &&
+           has_our_history(record, node, state) && !galera_fork_of(input, node) &&
+           (!record->bootstrap_term || node->id == record->keeper);
+}
+
+bool galera_is_synced(const struct policy_input *input, const struct policy_node *node)
+{
+    const Mha__GaleraState *state = galera_state(input, node);
+
+    return galera_in_component(input, node) && policy_fresh_db(input, node)->state == MHA__DB_STATE__DB_UP &&
+           state->ready && state->local_state >= WSREP_DONOR;
+}
+
+bool galera_has_component(const struct policy_input *input)
+{
+    for (unsigned i = 0; i < input->node_count; i++)
+        if (galera_in_component(input, &input->nodes[i]))
+            return true;
+    return false;
+}
+
+enum galera_data galera_data_of(const struct policy_input *input, const struct policy_node *node)
+{
+    const struct galera_record *record = &input->state->galera;
+    const Mha__GaleraState *state = galera_state(input, node);
+    const struct galera_fork *fork = galera_fork_of(input, node);
+    bool begins_history = !record->uuid[0] && node->id == record->keeper;
+
+    if (!begins_history && (policy_restore_obstacle(input, node) ||
+                            (state->uuid[0] && strcmp(state->uuid, record->abandoned_uuid) == 0)))
+        return GALERA_DATA_ABANDONED;
+    if (state->unreadable)
+        return GALERA_DATA_UNREADABLE;
+    if (!has_our_history(record, node, state))
+        return state->has_data ? GALERA_DATA_FOREIGN : GALERA_DATA_NONE;
+    return fork && state->seqno > fork->seqno ? GALERA_DATA_DIVERGED : GALERA_DATA_OURS;
+}
+
+const char *galera_data_words(enum galera_data data)
+{
+    static const char *const words[] = {
+        [GALERA_DATA_OURS] = "its data is the cluster's",
+        [GALERA_DATA_NONE] = "it has no data",
+        [GALERA_DATA_UNREADABLE] = "its position cannot be recovered",
+        [GALERA_DATA_FOREIGN] = "its data is not from this Galera cluster",
+        [GALERA_DATA_ABANDONED] = "a restore left it with data that is not the cluster's",
+        [GALERA_DATA_DIVERGED] = "it went beyond the position from which the cluster was bootstrapped",
+    };
+
+    return words[data];
+}
+
+bool galera_is_current(const struct policy_input *input, const struct policy_node *node, char *why,
+                       size_t size)
+{
+    const struct galera_record *record = &input->state->galera;
+    const struct policy_node *keeper = policy_find_node(input, record->keeper);
+    const Mha__GaleraState *state = galera_state(input, node), *kept = galera_waiting(input, keeper);
+    uint64_t seqno = record->seqno;
+
+    if (kept && galera_data_of(input, keeper) == GALERA_DATA_OURS && kept->seqno > seqno)
+        seqno = kept->seqno;
+    if (state->seqno < seqno)
+        return galera_refuse(why, size,
+                             "it has not applied everything: it is at seqno %" PRIu64
+                             ", and the cluster has reached %" PRIu64,
+                             state->seqno, seqno);
+    if (node != keeper && policy_fresh_db(input, node)->written_epoch < record->epoch)
+        return galera_refuse(why, size, "it has not applied the record of epoch %" PRIu64, record->epoch);
+    return true;
+}
+
+bool galera_can_lead(const struct policy_input *input, const struct policy_node *node)
+{
+    return !node->arbiter && !node->learner && policy_node_reachable(input, node) &&
+           !policy_is_leaving(node) && !policy_is_too_old(node);
+}
+
+bool galera_is_eligible(const struct policy_input *input, const struct policy_node *node, char *why,
+                        size_t size)
+{
+    if (policy_kept_out(input, node, why, size) || policy_priority_forbids(input, node, why, size))
+        return false;
+    if (!galera_can_lead(input, node))
+        return galera_refuse(why, size, "%s",
+                             node->arbiter             ? "an arbiter hosts no database"
+                             : node->learner           ? "it has no vote yet"
+                             : policy_is_too_old(node) ? "its mha4rdb is older than the cluster's"
+                             : policy_is_leaving(node) ? "its agent is being stopped"
+                                                       : "its agent is unreachable");
+    if (input->state->restore.stopped || policy_is_being_restored(input, node))
+        return galera_refuse(why, size, "a backup is being restored");
+    return true;
+}
+
+bool galera_promotable(const struct policy_input *input, const struct policy_node *node, char *why,
+                       size_t size)
+{
+    const char *disk_trouble = policy_disk_trouble(policy_fresh_db(input, node));
+
+    why[0] = '\0';
+    if (!galera_is_eligible(input, node, why, size))
+        return false;
+    if (!galera_is_synced(input, node))
+        return galera_refuse(why, size, "its server is not synced with Galera's Primary component");
+    if (disk_trouble)
+        return galera_refuse(why, size, "%s", disk_trouble);
+    return galera_is_current(input, node, why, size);
+}
+
+unsigned galera_rank(const struct policy_input *input, const struct policy_node *node)
+{
+    const Mha__GaleraState *state = galera_state(input, node);
+    const Mha__VipState *vip = node->report ? node->report->vip : NULL;
+    unsigned addressable = !input->settings.has_vip || (vip && vip->link_up && !vip->trouble[0]);
+    unsigned ready = state && galera_state_is_ready(state);
+
+    return (2 * addressable + ready) * (PRIORITY_MAX + 1) + policy_priority(input, node);
+}
+
+const struct policy_node *galera_best_other(const struct policy_input *input, policy_promotion_rule *rule)
+{
+    const struct policy_node *best = NULL;
+    char why[POLICY_WHY_BYTES];
+
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        if (node->self || !rule(input, node, why, sizeof why))
+            continue;
+        /* Of equals, the one heard last: the other may have just died. */
+        if (!best || galera_rank(input, node) > galera_rank(input, best) ||
+            (galera_rank(input, node) == galera_rank(input, best) &&
+             node->heard_us > best->heard_us + 2 * input->settings.heartbeat_us))
+            best = node;
+    }
+    return best;
+}
+
+void galera_yield(const struct policy_input *input, struct policy_output *output,
+                  const struct policy_node *to)
+{
+    output->end_lease = output->released = true;
+    policy_hand_over(input, output, to->id);
+}

@@ -1,0 +1,317 @@
+/* server.c - the own server, while it has no lease: when it is started, joins and is stopped. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/galera/galera.h"
+#include "common/base/text.h"
+
+/* Nothing commits until Galera has evicted a silent node, after 5 s, so an earlier kill would only turn a short
+ * pause into that wait. Where no other node is well, a kill helps even less. */
+#define HUNG_US 3000000u
+#define HUNG_ALONE_US 30000000u
+/* How long Galera gets to heal a partition by itself, once the agents hear each other. */
+#define OUTSIDE_US 30000000u
+/* How long a bootstrap waits for servers to stop that would otherwise connect to it. */
+#define OTHERS_STOP_US 20000000u
+/* Before a start that no agent's component vouches for: the others' reports may be about to arrive. */
+#define UNMANAGED_US 3000000u
+/* After a start that failed; it doubles with each. */
+#define AGAIN_US 1000000u
+#define AGAIN_DOUBLINGS 6u
+
+static void track(uint64_t *since_us, bool holds, uint64_t now_us)
+{
+    if (!holds || !*since_us)
+        *since_us = holds ? now_us : 0;
+}
+
+static bool has_lasted(const struct policy_input *input, uint64_t since_us, uint64_t length_us)
+{
+    return since_us && input->now_us - since_us >= length_us;
+}
+
+static const struct policy_node *leader_of(const struct policy_input *input)
+{
+    const struct policy_node *leader = policy_find_node(input, input->raft->leader);
+
+    return leader && input->raft->current && policy_node_reachable(input, leader) ? leader : NULL;
+}
+
+/* Galera restores a Primary component by itself only if all of its members still run. */
+static bool needs_bootstrap(const struct policy_input *input)
+{
+    if (galera_has_component(input) || !galera_state(input, leader_of(input)))
+        return false;
+    if (input->state->force.id)
+        return true;
+    for (unsigned i = 0; i < input->node_count && !galera_unmanaged(input); i++) {
+        const Mha__GaleraState *state = galera_state(input, &input->nodes[i]);
+        if (state && state->phase != MHA__GALERA_PHASE__GALERA_RUNNING &&
+            galera_must_be_heard(input, &input->nodes[i]))
+            return true;
+    }
+    return false;
+}
+
+static bool could_have_rejoined(const struct policy_input *input)
+{
+    if (galera_has_component(input))
+        return true;
+    for (unsigned i = 0; i < input->node_count; i++)
+        if (galera_must_be_heard(input, &input->nodes[i]) && !galera_state(input, &input->nodes[i]))
+            return false;
+    return !galera_unmanaged(input);
+}
+
+void galera_track_server(struct policy_galera *since, const struct policy_input *input)
+{
+    const struct galera_record *record = &input->state->galera;
+    const Mha__GaleraState *own = galera_state(input, input->self);
+    const Mha__DbObservation *db = input->db;
+    bool managed = own && record->version && leader_of(input);
+    bool outside = managed && db->state == MHA__DB_STATE__DB_UP && !own->primary;
+    bool joining = managed && own->phase == MHA__GALERA_PHASE__GALERA_STARTING &&
+                   !(record->bootstrap_term && record->keeper == input->self->id);
+
+    track(&since->waiting_us, galera_waiting(input, input->self) != NULL, input->now_us);
+    track(&since->hung_us,
+          own && db->state == MHA__DB_STATE__DB_HUNG && !policy_is_held_up(db) && !db->answers_again,
+          input->now_us);
+    track(&since->outside_us, outside && could_have_rejoined(input), input->now_us);
+    track(&since->stranded_us, (outside || joining) && needs_bootstrap(input), input->now_us);
+    track(&since->bootstrap_us, galera_bootstraps_here(input), input->now_us);
+}
+
+bool galera_hang_is_due(const struct policy_galera *since, const struct policy_input *input)
+{
+    for (unsigned i = 0; i < input->node_count; i++)
+        if (galera_is_synced(input, &input->nodes[i]))
+            return has_lasted(input, since->hung_us, HUNG_US);
+    return has_lasted(input, since->hung_us, HUNG_ALONE_US) && !policy_disk_trouble(input->db);
+}
+
+/* ---- starting ---- */
+
+/* true: the order is given in this turn. */
+static bool order_start(const struct policy_galera *since, const struct policy_input *input,
+                        struct policy_output *output, Mha__GaleraAction action, bool afresh)
+{
+    const Mha__GaleraState *own = input->db->galera;
+    unsigned doublings = own->failed_starts < AGAIN_DOUBLINGS ? own->failed_starts : AGAIN_DOUBLINGS;
+    struct galera_order *order = &output->order.galera;
+
+    /* Joins that failed do not delay the first try at a bootstrap. */
+    if (own->failed_starts && since->waiting_us > since->bootstrap_us &&
+        !has_lasted(input, since->waiting_us, (uint64_t)AGAIN_US << doublings)) {
+        policy_set_reason(output, "its last start failed; the pause before the next is %u s",
+                          1u << doublings);
+        return false;
+    }
+    policy_db_op(input, output, DB_OP_GALERA);
+    *order = (struct galera_order){.action = action, .seqno = own->seqno, .afresh = afresh};
+    snprintf(order->uuid, sizeof order->uuid, "%s", own->uuid);
+    return output->order.op == DB_OP_GALERA;
+}
+
+static void bootstrap(const struct policy_galera *since, const struct policy_input *input,
+                      struct policy_output *output)
+{
+    const struct galera_record *record = &input->state->galera;
+
+    if (input->raft->lease_until_us <= input->now_us || output->end_lease || output->propose ||
+        input->proposal_pending || galera_data_of(input, input->self) != GALERA_DATA_OURS ||
+        input->db->galera->seqno < record->seqno)
+        return;
+    for (unsigned i = 0; i < input->node_count && !has_lasted(input, since->bootstrap_us, OTHERS_STOP_US);
+         i++)
+        if (galera_runs(galera_state(input, &input->nodes[i]))) {
+            policy_set_reason(output, "bootstrap: waiting until the server of %s has stopped",
+                              input->nodes[i].name);
+            return;
+        }
+    order_start(since, input, output, MHA__GALERA_ACTION__GALERA_BOOTSTRAP, !record->uuid[0]);
+}
+
+static bool needs_copy(const struct policy_input *input, const struct policy_node *node)
+{
+    return galera_rebuild_of(input, node) || galera_data_of(input, node) == GALERA_DATA_NONE;
+}
+
+/* Whole copies are made one at a time, and a node that keeps failing goes last. NULL: it is this node's turn. */
+static const struct policy_node *copy_ahead(const struct policy_input *input)
+{
+    unsigned failed = input->db->galera->failed_starts;
+
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        const Mha__GaleraState *state = node->self ? NULL : galera_state(input, node);
+        if (!state)
+            continue;
+        if (state->phase == MHA__GALERA_PHASE__GALERA_STARTING)
+            return node;
+        if (galera_waiting(input, node) && needs_copy(input, node) && !policy_is_too_old(node) &&
+            (state->failed_starts < failed || (state->failed_starts == failed && node->id < input->self->id)))
+            return node;
+    }
+    return NULL;
+}
+
+/* Donors take turns after a failure. The writer is asked when there is no other, or each has failed three times.
+ * After a final comma Galera may choose any node. */
+static void name_peers(const struct policy_input *input, const struct cluster_exclusion *rebuild,
+                       struct galera_order *order)
+{
+    const Mha__GaleraState *asked =
+        rebuild ? galera_state(input, policy_find_node(input, rebuild->donor)) : NULL;
+    unsigned failed = input->db->galera->failed_starts, count = 0;
+    const char *donors[POLICY_NODES_MAX];
+
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        if (!galera_is_synced(input, node))
+            continue;
+        text_append(order->peers, sizeof order->peers, "%s%s", order->peers[0] ? "," : "",
+                    node->report->database_host);
+        if (node->id != input->raft->leader && !galera_rebuild_of(input, node))
+            donors[count++] = galera_state(input, node)->name;
+    }
+    if (failed >= 3 * count)
+        donors[count++] = galera_state(input, leader_of(input))->name;
+    if (asked)
+        snprintf(order->donors, sizeof order->donors, "%s", asked->name);
+    for (unsigned i = 0; i < count && !asked; i++)
+        text_append(order->donors, sizeof order->donors, "%s,", donors[(i + failed) % count]);
+}
+
+/* Only the leader's component is joined, as that is the one whose views are recorded. */
+static bool may_join(const struct policy_input *input, const struct policy_node *leader, char *why,
+                     size_t size)
+{
+    const struct galera_record *record = &input->state->galera;
+    const Mha__GaleraState *theirs = galera_state(input, leader);
+    const struct policy_node *self = input->self, *ahead = needs_copy(input, self) ? copy_ahead(input) : NULL;
+    enum galera_data data = galera_data_of(input, self);
+    char ignored[POLICY_WHY_BYTES];
+
+    if (!record->version || record->bootstrap_term || leader->report->term != input->raft->term ||
+        !galera_is_current(input, leader, ignored, sizeof ignored))
+        return galera_refuse(why, size, "waiting until %s has recorded its Primary view", leader->name);
+    /* Until then the others may turn out to have no majority without it. */
+    if (galera_view_has(theirs->view, self))
+        return galera_refuse(why, size, "waiting until Galera has evicted its previous start");
+    /* A state transfer may begin by deleting its files. */
+    if (self->id == record->keeper && leader->report->promotable && !input->state->pause.id)
+        return galera_refuse(why, size, "waiting until %s has taken over", leader->name);
+    if (ahead)
+        return galera_refuse(why, size, "it needs a whole copy, and waits until %s has joined", ahead->name);
+    if (galera_rebuild_of(input, self))
+        return true;
+    if (data != GALERA_DATA_OURS && data != GALERA_DATA_NONE)
+        return galera_refuse(why, size, "%s", galera_data_words(data));
+    if (galera_fork_of(input, self))
+        return galera_refuse(why, size, "waiting until %s has checked its position", leader->name);
+    if (data == GALERA_DATA_OURS && input->db->galera->seqno > theirs->seqno)
+        return galera_refuse(why, size, "it is ahead of %s, at seqno %" PRIu64, leader->name,
+                             input->db->galera->seqno);
+    return true;
+}
+
+static void join(struct policy_galera *since, const struct policy_input *input, struct policy_output *output)
+{
+    const struct cluster_exclusion *rebuild = galera_rebuild_of(input, input->self);
+
+    if (!may_join(input, leader_of(input), output->waiting_for, sizeof output->waiting_for) ||
+        !order_start(since, input, output, MHA__GALERA_ACTION__GALERA_JOIN, needs_copy(input, input->self)))
+        return;
+    name_peers(input, rebuild, &output->order.galera);
+    since->rebuild_id = rebuild ? rebuild->id : 0;
+}
+
+static void start(struct policy_galera *since, const struct policy_input *input, struct policy_output *output)
+{
+    if (galera_bootstraps_here(input))
+        bootstrap(since, input, output);
+    else if (galera_is_synced(input, leader_of(input)))
+        join(since, input, output);
+    else if (galera_unmanaged(input) && !input->state->force.id && !galera_fork_of(input, input->self) &&
+             galera_data_of(input, input->self) == GALERA_DATA_OURS &&
+             has_lasted(input, since->waiting_us, UNMANAGED_US))
+        order_start(since, input, output, MHA__GALERA_ACTION__GALERA_JOIN, false);
+}
+
+/* ---- stopping ---- */
+
+/* Static text; NULL: it may go on. */
+static const char *reason_to_stop(const struct policy_galera *since, const struct policy_input *input)
+{
+    const struct galera_record *record = &input->state->galera;
+    const struct cluster_exclusion *rebuild = galera_rebuild_of(input, input->self);
+    const Mha__GaleraState *own = input->db->galera;
+    bool keeper = record->keeper == input->self->id;
+
+    if (rebuild && since->rebuild_id != rebuild->id && !keeper && input->raft->role != RAFT_LEADER &&
+        galera_is_synced(input, leader_of(input)))
+        return "it is to be rebuilt";
+    if (!record->version || (input->db->foreign && input->db->open))
+        return NULL;
+    if (galera_hang_is_due(since, input))
+        return "it hangs";
+    if (has_lasted(input, since->stranded_us, input->settings.election_us / 2))
+        return "no Primary component is left, and a bootstrap needs its position";
+    if (has_lasted(input, since->outside_us, OUTSIDE_US))
+        return "it does not rejoin the Primary component";
+    if (record->bootstrap_term && !keeper)
+        return "the cluster is being bootstrapped from another node";
+    if (keeper || (rebuild && since->rebuild_id == rebuild->id))
+        return NULL;
+    if (galera_fork_of(input, input->self) ||
+        (own->uuid[0] && strcmp(own->uuid, record->abandoned_uuid) == 0))
+        return "the cluster was bootstrapped without it";
+    return NULL;
+}
+
+static void report_exclusion(const struct policy_galera *since, const struct policy_input *input,
+                             struct policy_output *output)
+{
+    const struct cluster_exclusion *exclusion = cluster_exclusion_find(input->state, input->self->id);
+    const Mha__GaleraState *own = galera_state(input, input->self);
+
+    output->rebuilt = exclusion && since->rebuild_id == exclusion->id && own && galera_state_is_ready(own);
+    if (exclusion)
+        output->aside_over = output->rebuilt || exclusion->cancelled ? exclusion->id : 0;
+}
+
+void galera_keep_server(struct policy_galera *since, const struct policy_input *input,
+                        struct policy_output *output)
+{
+    const Mha__GaleraState *own = galera_state(input, input->self);
+    const char *reason;
+
+    report_exclusion(since, input, output);
+    output->server_op = SERVER_OP_NONE;
+    if (!own || input->stopping || input->self->outside || input->self->report->restoring ||
+        !leader_of(input) || output->order.op != DB_OP_NONE)
+        return;
+    switch (own->phase) {
+    case MHA__GALERA_PHASE__GALERA_STOPPED:
+        if (policy_can_start(input))
+            output->server_op = SERVER_OP_START_IN_PLACE;
+        break;
+    case MHA__GALERA_PHASE__GALERA_WAITING: /* in a maintenance too: then the operator has started it */
+        if (!policy_is_being_restored(input, input->self) && !input->state->restore.stopped)
+            start(since, input, output);
+        break;
+    case MHA__GALERA_PHASE__GALERA_STARTING:
+    case MHA__GALERA_PHASE__GALERA_RUNNING:
+        reason = policy_maintenance(input->state, input->self->id) ? NULL : reason_to_stop(since, input);
+        if (!reason)
+            break;
+        policy_set_reason(output, "stopping its server: %s", reason);
+        policy_db_op(input, output, DB_OP_GALERA);
+        output->order.galera.action = MHA__GALERA_ACTION__GALERA_STOP;
+        break;
+    default:
+        break;
+    }
+}

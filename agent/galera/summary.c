@@ -1,0 +1,201 @@
+/* summary.c - a Galera cluster in words, for mhactl status. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/cluster/restore.h"
+#include "agent/galera/galera.h"
+#include "common/base/text.h"
+
+#define MB 1000000u
+
+static const struct policy_node *writer_of(const struct policy_input *input)
+{
+    return policy_find_node(input, input->state->primary.node);
+}
+
+/* NULL: not known. */
+static const struct policy_node *donor_of(const struct policy_input *input, const Mha__GaleraState *joiner)
+{
+    for (unsigned i = 0; i < input->node_count && joiner->donor[0]; i++) {
+        const Mha__GaleraState *state = galera_state(input, &input->nodes[i]);
+        if (state && strcmp(state->name, joiner->donor) == 0)
+            return &input->nodes[i];
+    }
+    return NULL;
+}
+
+static void describe_start(const struct policy_input *input, const Mha__GaleraState *state, char *text,
+                           size_t size)
+{
+    const struct policy_node *donor = donor_of(input, state);
+
+    if (!state->full_transfer) {
+        text_append(text, size, "starting");
+        return;
+    }
+    text_append(text, size, "receiving a whole copy (SST)%s%s: %" PRIu64 " MB", donor ? " from " : "",
+                donor ? donor->name : "", state->transfer_bytes / MB);
+    if (donor && galera_state(input, donor)->data_bytes > state->transfer_bytes)
+        text_append(text, size, " of about %" PRIu64, galera_state(input, donor)->data_bytes / MB);
+}
+
+static void describe_waiting(const struct policy_input *input, const struct policy_node *node, char *text,
+                             size_t size)
+{
+    const Mha__GaleraState *state = galera_state(input, node);
+    enum galera_data data = galera_data_of(input, node);
+
+    text_append(text, size, "stopped");
+    if (state->uuid[0])
+        text_append(text, size, " at seqno %" PRIu64, state->seqno);
+    if (data == GALERA_DATA_OURS || (data == GALERA_DATA_FOREIGN && !input->state->galera.version))
+        return;
+    text_append(text, size, ": %s", galera_data_words(data));
+    if (data == GALERA_DATA_DIVERGED)
+        text_append(text, size, " (%" PRIu64 ")", galera_fork_of(input, node)->seqno);
+    if (data == GALERA_DATA_UNREADABLE)
+        text_append(text, size, " (%.250s)", state->error);
+    if (data != GALERA_DATA_NONE && galera_has_component(input) && !galera_rebuild_of(input, node) &&
+        !galera_is_rebuilt_unasked(input, node))
+        text_append(text, size,
+                    "; to replace its data, of which nothing is saved, run: mhactl rebuild --node %s",
+                    node->name);
+}
+
+/* The donor's error comes first: the joiner's own rarely names the cause. */
+static void describe_failures(const struct policy_input *input, const Mha__GaleraState *state, char *text,
+                              size_t size)
+{
+    text_append(text, size, "; %u start%s failed", state->failed_starts,
+                state->failed_starts == 1 ? "" : "s");
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const Mha__GaleraState *other = galera_state(input, &input->nodes[i]);
+        if (other && other != state && other->donor_error[0])
+            text_append(text, size, "; the last copy from %s failed there: %.200s", input->nodes[i].name,
+                        other->donor_error);
+    }
+    if (state->error[0] && !state->unreadable)
+        text_append(text, size, "; its server said: %s", state->error);
+}
+
+static void describe_running(const struct policy_input *input, const struct policy_node *node, char *text,
+                             size_t size)
+{
+    const Mha__GaleraState *state = galera_state(input, node);
+
+    if (!state->primary)
+        text_append(text, size, "outside Galera's Primary component");
+    else if (galera_fork_of(input, node))
+        text_append(text, size, "its position has not been checked since the last bootstrap");
+    else if (state->uuid[0] && !galera_in_component(input, node))
+        text_append(text, size, "in another Galera cluster, %s", state->uuid);
+    else if (!galera_is_synced(input, node))
+        text_append(text, size, "joining Galera's Primary component");
+    else if (state->receive_queue > GALERA_SHORT_QUEUE)
+        text_append(text, size, "%" PRIu64 " write sets behind", state->receive_queue);
+}
+
+const char *galera_health(const struct policy_input *input, const struct policy_node *node, char *text,
+                          size_t size)
+{
+    const Mha__GaleraState *state = galera_state(input, node);
+    const char *general = policy_node_health(input, node);
+
+    text[0] = '\0';
+    if (!state || policy_is_too_old(node) || policy_is_being_restored(input, node))
+        return general;
+    if (state->phase == MHA__GALERA_PHASE__GALERA_RECOVERING)
+        text_append(text, size, "recovering its position");
+    else if (state->phase == MHA__GALERA_PHASE__GALERA_WAITING)
+        describe_waiting(input, node, text, size);
+    else if (state->phase == MHA__GALERA_PHASE__GALERA_STARTING)
+        describe_start(input, state, text, size);
+    else if (state->phase == MHA__GALERA_PHASE__GALERA_STOPPING)
+        text_append(text, size, "stopping");
+    else if (policy_fresh_db(input, node)->state == MHA__DB_STATE__DB_UP &&
+             !policy_has_trouble(policy_fresh_db(input, node)))
+        describe_running(input, node, text, size);
+    if (state->failed_starts && state->phase != MHA__GALERA_PHASE__GALERA_RUNNING) {
+        text_append(text, size, "%s", text[0] ? "" : general);
+        describe_failures(input, state, text, size);
+    }
+    return text[0] ? text : general;
+}
+
+static void describe_service(const struct policy_input *input, const struct policy_node *writer, char *text,
+                             size_t size)
+{
+    const Mha__GaleraState *state = galera_state(input, writer);
+    unsigned unmanaged = input->state->galera.unmanaged;
+
+    snprintf(text, size, "%s serves; Galera's Primary component has %u member%s%s.", writer->name,
+             state->cluster_size, state->cluster_size == 1 ? "" : "s",
+             state->several_writers ? ", and every server in it accepts writes" : "");
+    if (unmanaged)
+        text_append(
+            text, size,
+            " %u of them ha%s no agent, so no bootstrap is automatic; to add a host, run: mhactl invite",
+            unmanaged, unmanaged == 1 ? "s" : "ve");
+}
+
+static void summarise(const struct policy_input *input, char *text, size_t size)
+{
+    const struct policy_node *writer = writer_of(input),
+                             *leader = policy_find_node(input, input->raft->leader);
+    const struct galera_record *record = &input->state->galera;
+    char why[POLICY_WHY_BYTES];
+
+    if (galera_is_synced(input, writer) && strcmp(policy_node_role(input, writer), "primary") == 0)
+        describe_service(input, writer, text, size);
+    else if (galera_has_component(input))
+        snprintf(text, size, "No primary accepts writes, though Galera has a Primary component: %s.",
+                 leader && leader->report && leader->report->waiting_for[0] ? leader->report->waiting_for
+                                                                            : "one is being chosen");
+    else if (record->bootstrap_term &&
+             galera_runs(galera_state(input, policy_find_node(input, record->keeper))))
+        snprintf(text, size, "Galera is being bootstrapped from %s.",
+                 policy_node_name(input, record->keeper));
+    else
+        snprintf(text, size, "%s: %s",
+                 record->version ? "Galera has no Primary component" : "Waiting for the first start",
+                 galera_choose(input, why, sizeof why) ? "a bootstrap is due." : why);
+}
+
+void galera_summary(const struct policy_input *input, char *text, size_t size)
+{
+    if (input->cannot_apply) {
+        policy_summary(input, text, size);
+        return;
+    }
+    if (!policy_describe_no_quorum(input, text, size))
+        summarise(input, text, size);
+    policy_describe_restore(input, text, size);
+}
+
+/* garbd is taken to run on the arbiter's host. */
+static bool votes_in_galera(const struct policy_input *input, const struct policy_node *node)
+{
+    const Mha__GaleraState *writer = galera_state(input, writer_of(input));
+    const Mha__GaleraView *view = writer && writer->primary ? writer->view : NULL;
+
+    for (size_t i = 0; view && node->arbiter && i < view->n_members; i++)
+        if (view->members[i]->garbd)
+            return true;
+    return galera_view_has(view, node);
+}
+
+const char *galera_stops_without(const struct policy_input *input, const struct policy_node *node)
+{
+    if (!votes_in_galera(input, node) || galera_state(input, writer_of(input))->cluster_size > 2)
+        return NULL;
+    return node->arbiter ? "Galera loses its majority: writes stop until it has been bootstrapped again"
+                         : "Galera loses its majority: writes stop until it is back, or an operator accepts "
+                           "the loss of data";
+}
+
+const char *galera_stalls_without(const struct policy_input *input, const struct policy_node *node)
+{
+    return votes_in_galera(input, node) ? "writes wait until Galera has evicted it, then continue"
+                                        : "nothing changes for clients";
+}

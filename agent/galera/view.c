@@ -1,0 +1,161 @@
+/* view.c - Galera's Primary views, and recording them in the log. */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/galera/galera.h"
+
+/* A server that was taken over keeps its own name until it restarts. However old a report is, an id in it is true. */
+static bool is_node(const Mha__GaleraMember *member, const struct policy_node *node)
+{
+    const Mha__GaleraState *state =
+        node->report && node->report->database ? node->report->database->galera : NULL;
+
+    return !member->garbd && !node->arbiter &&
+           (strcmp(member->name, node->name) == 0 ||
+            (state && state->id[0] && strcmp(member->id, state->id) == 0));
+}
+
+bool galera_view_has(const Mha__GaleraView *view, const struct policy_node *node)
+{
+    for (size_t i = 0; view && i < view->n_members; i++)
+        if (is_node(view->members[i], node))
+            return true;
+    return false;
+}
+
+static unsigned count_unmanaged(const struct policy_input *input, const Mha__GaleraView *view)
+{
+    unsigned servers = 0, managed = 0;
+
+    for (size_t i = 0; i < view->n_members; i++)
+        servers += !view->members[i]->garbd;
+    for (unsigned i = 0; i < input->node_count; i++)
+        managed += galera_view_has(view, &input->nodes[i]);
+    return servers > managed ? servers - managed : 0;
+}
+
+const Mha__GaleraView *galera_recent_view(const struct policy_input *input, const struct policy_node *node)
+{
+    const struct galera_record *record = &input->state->galera;
+    const Mha__GaleraState *state = galera_state(input, node);
+
+    if (!state || !state->view || record->bootstrap_term || galera_fork_of(input, node))
+        return NULL;
+    return strcmp(state->view->uuid, record->uuid) == 0 && state->view->seqno >= record->seqno ? state->view
+                                                                                               : NULL;
+}
+
+unsigned galera_unmanaged(const struct policy_input *input)
+{
+    uint64_t seqno = input->state->galera.seqno;
+    unsigned unmanaged = input->state->galera.unmanaged;
+
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const Mha__GaleraView *view = galera_recent_view(input, &input->nodes[i]);
+        if (view &&
+            (view->seqno > seqno || (view->seqno == seqno && count_unmanaged(input, view) < unmanaged))) {
+            seqno = view->seqno;
+            unmanaged = count_unmanaged(input, view);
+        }
+    }
+    return unmanaged;
+}
+
+void galera_propose(const struct policy_input *input, struct policy_output *output,
+                    const struct galera_record *record)
+{
+    output->propose = true;
+    output->command = (struct cluster_command){.kind = COMMAND_GALERA, .galera = *record};
+    output->command.galera.version = input->state->galera.version + 1;
+}
+
+static bool has_lost_member(const struct policy_input *input)
+{
+    for (unsigned i = 0; i < input->state->galera.member_count; i++)
+        if (!policy_find_node(input, input->state->galera.members[i]))
+            return true;
+    return false;
+}
+
+/* The same view is recorded again when one of its servers gains or loses its agent. */
+static bool take_view(const struct policy_input *input, const Mha__GaleraView *view,
+                      struct galera_record *record)
+{
+    unsigned unmanaged = count_unmanaged(input, view);
+
+    if (view->seqno < record->seqno || (view->seqno == record->seqno && record->version &&
+                                        unmanaged >= record->unmanaged && !has_lost_member(input)))
+        return false;
+    snprintf(record->uuid, sizeof record->uuid, "%s", view->uuid);
+    record->conf_id = view->conf_id;
+    record->seqno = view->seqno;
+    record->unmanaged = unmanaged;
+    record->bootstrap_term = 0;
+    record->member_count = 0;
+    for (unsigned i = 0; i < input->node_count && record->member_count < GALERA_NODES_MAX; i++)
+        if (input->nodes[i].id && galera_view_has(view, &input->nodes[i]))
+            record->members[record->member_count++] = input->nodes[i].id;
+    if (!record->keeper)
+        record->keeper = input->self->id;
+    return true;
+}
+
+static bool take_settings(const struct policy_input *input, struct galera_record *record)
+{
+    const struct galera_record *before = &input->state->galera;
+    bool several = false, lazy = false, all_heard = true;
+
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const Mha__GaleraState *state = galera_state(input, &input->nodes[i]);
+        all_heard = all_heard && (state || input->nodes[i].arbiter);
+        several = several || (state && state->several_writers);
+        lazy = lazy || (state && state->lazy_commits && (state->several_writers || input->nodes[i].self));
+    }
+    record->several_writers = several || (before->several_writers && !all_heard);
+    record->lazy_commits = lazy || (before->lazy_commits && record->keeper != input->self->id);
+    return record->several_writers != before->several_writers || record->lazy_commits != before->lazy_commits;
+}
+
+/* It has stopped short of its fork, or has been rebuilt. */
+static bool fork_is_over(const struct policy_input *input, const struct policy_node *node)
+{
+    const struct cluster_exclusion *rebuild = galera_rebuild_of(input, node);
+
+    if (galera_waiting(input, node))
+        return galera_data_of(input, node) == GALERA_DATA_OURS ||
+               galera_data_of(input, node) == GALERA_DATA_NONE;
+    return rebuild && node->report && node->report->term == input->raft->term &&
+           node->report->aside_over == rebuild->id;
+}
+
+static bool end_forks(const struct policy_input *input, struct galera_record *record)
+{
+    const struct galera_record *before = &input->state->galera;
+
+    record->fork_count = 0;
+    for (unsigned i = 0; i < before->fork_count; i++) {
+        const struct policy_node *node = policy_find_named(input, before->forks[i].name);
+        if (!node || !fork_is_over(input, node))
+            record->forks[record->fork_count++] = before->forks[i];
+    }
+    return record->fork_count != before->fork_count;
+}
+
+bool galera_record_view(const struct policy_input *input, struct policy_output *output)
+{
+    const Mha__GaleraState *own = input->db->galera;
+    struct galera_record record = input->state->galera;
+    bool changed =
+        own->view && strcmp(own->view->uuid, own->uuid) == 0 && take_view(input, own->view, &record);
+
+    if (!record.keeper || record.bootstrap_term) {
+        output->db_watch = true;
+        policy_set_reason(output, "waiting for the server to report its Primary view");
+        return true;
+    }
+    changed |= take_settings(input, &record);
+    changed |= end_forks(input, &record);
+    if (changed)
+        galera_propose(input, output, &record);
+    return changed;
+}
