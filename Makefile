@@ -61,6 +61,7 @@ ARBITER_LIB := $(BUILD)/libarbiter.a
 CLIENT_LIB := $(BUILD)/libclient.a
 GATE_LIB := $(BUILD)/libgate.a
 HOOKS_LIB := $(BUILD)/libhooks.a
+LAUNCHER_LIB := $(BUILD)/liblauncher.a
 JOBS_LIB := $(BUILD)/libjobs.a
 KUBE_LIB := $(BUILD)/libkube.a
 # libmha4rdb, for applications: here for its tests, in $(BUILD)/library as it is installed
@@ -68,7 +69,7 @@ LIBRARY_LIB := $(BUILD)/liblibrary.a
 SIM_LIB := $(BUILD)/libsim.a
 
 PROGRAMS := mha4rdb-agent mha4rdb-dbworker mha4rdb-rebuild mha4rdb-vipd mha4rdb-arbiter mha4rdb-gate mha4rdb-hooks mhactl mariadb-trim-binlog
-PROGRAMS += mha4rdb-jobs mha4rdb-backup mha4rdb-dbworker-postgresql mha4rdb-rebuild-postgresql mha4rdb-backup-postgresql
+PROGRAMS += mha4rdb-galera mha4rdb-jobs mha4rdb-backup mha4rdb-dbworker-postgresql mha4rdb-rebuild-postgresql mha4rdb-backup-postgresql
 BINARIES := $(PROGRAMS:%=$(BUILD)/%)
 
 UNIT_TESTS := $(patsubst tests/unit/%.c,$(BUILD)/tests/unit/%,$(wildcard tests/unit/test_*.c))
@@ -104,7 +105,7 @@ $(BUILD)/vipd/%.o: ALL_CFLAGS += $(NL_CFLAGS)
 $(BUILD)/tests/unit/%.o: ALL_CFLAGS += $(NL_CFLAGS) $(MYSQL_CFLAGS)
 
 # What says the version is compiled again once that is another one.
-SAY_VERSION := $(shell grep -rl --include=*.c MHA_VERSION common agent arbiter vipd client gate hooks db dbworker rebuild backup kube jobs)
+SAY_VERSION := $(shell grep -rl --include=*.c MHA_VERSION common agent arbiter vipd client gate hooks db dbworker rebuild backup kube jobs galera)
 $(SAY_VERSION:%.c=$(BUILD)/%.o): $(BUILD)/version
 $(BUILD)/version: FORCE
 	@mkdir -p $(@D)
@@ -148,6 +149,7 @@ $(ARBITER_LIB): $(call library_of,arbiter)
 $(CLIENT_LIB): $(BUILD)/db/postgres/rule.o $(call library_of,client/ctl client/setup)
 $(GATE_LIB): $(call library_of,gate)
 $(HOOKS_LIB): $(call library_of,hooks)
+$(LAUNCHER_LIB): $(call library_of,galera)
 $(JOBS_LIB): $(call library_of,jobs jobs/*)
 $(KUBE_LIB): $(call library_of,kube kube/*)
 $(LIBRARY_LIB): $(call objects,client/lib)
@@ -183,6 +185,8 @@ $(BUILD)/mha4rdb-gate: $(BUILD)/gate/main.o $(GATE_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson
 $(BUILD)/mha4rdb-hooks: $(BUILD)/hooks/main.o $(HOOKS_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) -ljansson
+$(BUILD)/mha4rdb-galera: $(BUILD)/galera/main.o $(LAUNCHER_LIB) $(COMMON_LIB)
+	$(link) $(PROTO_LIBS)
 $(BUILD)/mha4rdb-jobs: $(BUILD)/jobs/main.o $(JOBS_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson -lz
 # Not among the PROGRAMS: it goes into the image alone, so the packages build without libcurl.
@@ -240,6 +244,8 @@ $(filter $(BUILD)/tests/unit/test_kube_%,$(UNIT_TESTS)): %: %.o $(KUBE_LIB) $(DB
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lcurl -ljansson -pthread
 $(filter $(BUILD)/tests/unit/test_jobs_%,$(UNIT_TESTS)): %: %.o $(JOBS_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson -lz
+$(BUILD)/tests/unit/test_launcher: %: %.o $(LAUNCHER_LIB) $(DBWORKER_LIB) $(COMMON_LIB)
+	$(link) -lcunit
 # These need common/ alone.
 COMMON_TESTS := $(patsubst tests/unit/%.c,%,$(wildcard tests/unit/test_net*.c tests/unit/test_group*.c))
 $(COMMON_TESTS:%=$(BUILD)/tests/unit/%): %: %.o $(COMMON_LIB)

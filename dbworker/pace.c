@@ -21,8 +21,8 @@ void pace_operated(struct pace *pace, bool opened)
 
 void pace_seen(struct pace *pace, const struct probe_result *probed, uint64_t source_epoch)
 {
-    bool at_rest =
-        probed->read_only && (!probed->has_source || (probed->receiver_stopped && probed->drained));
+    bool at_rest = probed->read_only && !probed->galera.name[0] &&
+                   (!probed->has_source || (probed->receiver_stopped && probed->drained));
 
     if (!at_rest)
         pace->probes_at_rest = 0;

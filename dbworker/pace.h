@@ -4,7 +4,7 @@
  * server one or two, which it needs for the failover that is being watched. So a watch is slack
  *
  * - while an operation runs, whose answer brings its own probe (but see worker_probes_meanwhile);
- * - while the server is at rest: closed, with nothing to receive or apply;
+ * - while the server is at rest: closed, with nothing to receive or apply, which a Galera server never is;
  * - while it only follows a primary that sees for itself, in a switchover, when this one has everything;
  * - once it has done its part, being opened or holding the new epoch's record, and the clients come back.
  *

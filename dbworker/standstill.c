@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/sysmacros.h>
+#include <time.h>
 
 #include "db/server_process.h"
 
@@ -22,7 +23,7 @@ void standstill_forget(struct standstill *still)
 
 /* Whether a thread of it waits for a disk, and none is held by a debugger, which copies a process's memory or
  * its stacks and lets it go on. */
-static bool waits_for_disk(pid_t pid)
+bool standstill_waits_for_disk(pid_t pid)
 {
     char path[64];
     struct dirent *entry;
@@ -48,6 +49,16 @@ static bool waits_for_disk(pid_t pid)
     if (folder)
         closedir(folder);
     return waits;
+}
+
+uint64_t standstill_cpu_us(pid_t pid)
+{
+    struct timespec used;
+    clockid_t id;
+
+    if (clock_getcpuclockid(pid, &id) != 0 || clock_gettime(id, &used) != 0)
+        return 0;
+    return (uint64_t)used.tv_sec * 1000000 + (uint64_t)used.tv_nsec / 1000;
 }
 
 static bool is_in_disk_wait(pid_t pid, const void *unused)
@@ -129,7 +140,7 @@ enum standstill_cause standstill_sample(struct standstill *still, pid_t pid, boo
         return STANDSTILL_NONE;
     if (stopped)
         return STANDSTILL_STOPPED;
-    if (waits_for_disk(pid) || (has_children && server_process_has_child(pid, is_in_disk_wait, NULL)))
+    if (standstill_waits_for_disk(pid) || (has_children && server_process_has_child(pid, is_in_disk_wait, NULL)))
         return STANDSTILL_DISK;
     still->still_us = 0;
     return STANDSTILL_NONE;

@@ -220,6 +220,8 @@ int worker_run(const struct adapter_kind *kind, const struct db_settings *settin
     take_pause_note(&worker, lock_path);
     if (start_note_open(&worker.starts, lock_path))
         worker.starts_saved = worker.starts;
+    if (!worker_galera_start(&worker))
+        goto no_memory;
     /* Leases that wait in the socket count before the first probe is judged. */
     worker_listen(&worker);
     worker_probe(&worker);

@@ -12,7 +12,10 @@
  *                          open
  *   worker_disk.c          whether a closed server's disk writes
  *   worker_commits.c       how long writes wait for an acknowledgement
+ *   worker_galera_state.c  a Galera server's phase, and its last Primary view
+ *   worker_galera_stop.c   stops a Galera server
  *   worker_report.c        reports to the agent
+ *   worker_galera.c        the connection to mha4rdb-galera
  *   worker_check.c         the agent's checks
  *   worker_late.c          how long to wait for a response
  *   worker_health.c        dead, hung or full
@@ -42,6 +45,7 @@
 #include "dbworker/start_note.h"
 #include "dbworker/task.h"
 #include "dbworker/trouble.h"
+#include "dbworker/worker_galera.h"
 #include "dbworker/write_permit.h"
 
 #define WORKER_MESSAGE_BYTES 65536
@@ -263,6 +267,7 @@ struct worker {
     struct fresh_login login;
     struct disk_probe disk;
     struct commit_watch commits;
+    struct worker_galera galera;
     /* periodic upkeep */
     struct task housekeeping_task;
     struct timer *housekeeping_timer;

@@ -305,6 +305,12 @@ void worker_fence(struct worker *worker, const char *reason, uint64_t id)
         worker_answer_error(worker, worker->fence_asked, "superseded by a newer request");
         worker->fence_asked = id;
     }
+    /* It is closed already. It cannot confirm that again, and a kill would spoil its shutdown. */
+    if (worker->settings.kind->galera && worker_galera_phase(worker) == MHA__GALERA_PHASE__GALERA_STOPPING &&
+        permit_is_fenced(&worker->permit, worker->server.incarnation)) {
+        worker_report(worker, clock_now_us());
+        return;
+    }
     step = permit_fence(&worker->permit, &seen, clock_now_us(), reason && reason[0] ? reason : "on request");
     carry_out(worker, &step);
 }

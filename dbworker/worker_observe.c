@@ -178,6 +178,7 @@ static void seen_up(struct worker *worker)
     worker->not_ready = false;
     worker->view_is_old = false;
     worker_see_records(worker, first);
+    worker_see_galera(worker);
     /* a probe that began before a freeze was done may come back after it */
     if (!worker->probed.receiver_stopped && worker->probe_began_us > worker->operation_us)
         worker->frozen_term = 0;

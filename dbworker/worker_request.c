@@ -64,6 +64,10 @@ static const char *refusal(struct worker *worker, const struct operation *operat
                  operation->order.host, operation->order.port);
         return text;
     }
+    if (operation->order.op == DB_OP_GALERA && worker->settings.kind->galera)
+        return NULL;
+    if (!worker->kind->operations[operation->order.op])
+        return "this kind of database has no such operation";
     if (worker->state == MHA__DB_STATE__DB_DOWN)
         return "the database is down";
     return NULL;
@@ -106,7 +110,7 @@ void worker_next_operation(struct worker *worker)
 
     if (worker->pending.id == 0 || worker->running.id || worker->answering.id || worker->permit.fencing)
         return;
-    if (!worker_reclaim_ops_conn(worker))
+    if (worker->pending.order.op != DB_OP_GALERA && !worker_reclaim_ops_conn(worker))
         return;
     worker->running = worker->pending;
     worker->pending.id = 0;
@@ -117,7 +121,10 @@ void worker_next_operation(struct worker *worker)
         worker_answer_error(worker, id, why);
         return;
     }
-    begin(worker);
+    if (worker->running.order.op == DB_OP_GALERA)
+        worker_order_galera(worker);
+    else
+        begin(worker);
 }
 
 static void on_ops_timer(void *arg)

@@ -72,6 +72,8 @@ bool worker_locate(struct worker *worker)
         return true;
     if (server_process_lives(&worker->remains))
         return false; /* its socket may take connections still */
+    if (worker_galera_is_starting(worker))
+        return false;
     listening = server_process_locate(worker->settings.socket, &pid);
     if (listening == SERVER_LISTENS)
         worker_attach(worker, pid);

@@ -50,7 +50,7 @@ struct permit_facts worker_seen(const struct worker *worker)
 
 void worker_stop_operation(struct worker *worker, enum adapter_stop stop)
 {
-    if (worker->running.id == 0)
+    if (worker->running.id == 0 || worker->running.order.op == DB_OP_GALERA)
         return;
     atomic_store(&worker->call.stop, stop);
     /* A drain looks at the flag between its slices; a close, and anything under a fence, may sit in one

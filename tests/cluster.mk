@@ -48,7 +48,7 @@ bed: $(BED_PROGRAMS) $(BUILD)/tests/sim/replay_trace
 
 circles: programs $(BUILD)/mha4rdb-kube ## no program includes another, no symbol is defined twice, and no two files of the agent's side need each other
 	@PYTHONDONTWRITEBYTECODE=1 $(PYTHON) tests/layout.py $(BUILD)
-	@$(PYTHON) tests/circles.py $(BUILD) agent db dbworker rebuild backup kube
+	@$(PYTHON) tests/circles.py $(BUILD) agent db dbworker rebuild backup kube galera
 
 cluster: test-deps servers releases next-release ## the scenario tests on namespaces alone (TESTS= picks some, as pytest's -k does; CASES=mysql-2)
 	@$(MAKE) --no-print-directory VARIANT=san programs bed

@@ -22,6 +22,7 @@ USES = {
     "arbiter": ("common", "db"),
     "vipd": ("common",),
     "gate": ("common",),
+    "galera": ("common", "db"),
     "hooks": ("common",),
     "jobs": ("common",),
     "kube": ("common", "db"),

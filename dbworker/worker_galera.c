@@ -1,0 +1,197 @@
+/* The connection to mha4rdb-galera, and DB_OP_GALERA. */
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "common/base/io.h"
+#include "common/base/log.h"
+#include "common/base/loop.h"
+#include "db/launcher_socket.h"
+#include "dbworker/timeouts.h"
+#include "dbworker/worker.h"
+
+#define IDLE_INTERVAL_US 250000
+#define REFUSED_INTERVAL_US 1000000
+/* A launcher that was paused must not bootstrap on the word of a leader of long ago. */
+#define ORDER_VALID_US 2000000
+#define FIRST_REPORT_MS 200
+
+/* `error`: "" if it is done. */
+static void answer(struct worker *worker, const char *error)
+{
+    if (worker_running(worker) != DB_OP_GALERA)
+        return;
+    worker->answering = worker->running;
+    worker->running.id = 0;
+    worker->answering_us = 0; /* it needs no probe */
+    worker->answering_failed = error[0] != '\0';
+    error_set(&worker->ops_error, ERR_REFUSED, "%s", error);
+    worker->galera.news = true;
+}
+
+static void report_news(struct worker *worker)
+{
+    struct worker_galera *galera = &worker->galera;
+
+    if (worker->state == MHA__DB_STATE__DB_UNKNOWN ||
+        (!galera->news && galera->reported_phase == worker_galera_phase(worker)))
+        return;
+    galera->news = false;
+    worker_report(worker, worker->state == MHA__DB_STATE__DB_UP ? worker->view_us : clock_now_us());
+}
+
+static void disconnect(struct worker *worker)
+{
+    struct worker_galera *galera = &worker->galera;
+    int fd = event_get_fd(galera->event);
+
+    loop_free_event(&galera->event);
+    close(fd);
+    mha__launcher_report__free_unpacked(galera->report, NULL);
+    galera->report = NULL;
+    galera->ordered = galera->stop.awaits_launcher = false;
+    answer(worker, "mha4rdb-galera ended before it answered");
+    timer_set(galera->timer, clock_now_us() + WORKER_DOWN_INTERVAL_US);
+}
+
+static void take_report(struct worker *worker, Mha__LauncherReport *report)
+{
+    struct worker_galera *galera = &worker->galera;
+
+    galera->news = true;
+    if (!report->state) {
+        snprintf(galera->unreachable, sizeof galera->unreachable, "%s", report->refusal);
+        galera->connect_us = clock_now_us() + REFUSED_INTERVAL_US;
+        mha__launcher_report__free_unpacked(report, NULL);
+        return;
+    }
+    mha__launcher_report__free_unpacked(galera->report, NULL);
+    galera->report = report;
+    galera->unreachable[0] = '\0';
+    if (report->answers) {
+        galera->ordered = false;
+        answer(worker, report->refusal);
+    }
+    if (report->state->phase == MHA__GALERA_PHASE__GALERA_RUNNING && worker->server.pidfd < 0)
+        worker->probe_again = true;
+}
+
+static void on_launcher(evutil_socket_t fd, short what, void *arg)
+{
+    struct worker *worker = arg;
+
+    (void)what;
+    for (int i = 0; i < 256 && worker->galera.event; i++) {
+        uint8_t packed[LAUNCHER_MESSAGE_BYTES];
+        ssize_t got = recv(fd, packed, sizeof packed, MSG_DONTWAIT);
+        Mha__LauncherReport *report;
+
+        if (got < 0 && (errno == EAGAIN || errno == EINTR))
+            break;
+        report = got > 0 ? mha__launcher_report__unpack(NULL, (size_t)got, packed) : NULL;
+        if (report)
+            take_report(worker, report);
+        else
+            disconnect(worker);
+        if (worker->answering.id)
+            report_news(worker); /* with the phase that came with the answer */
+    }
+    report_news(worker);
+}
+
+static void connect_launcher(struct worker *worker)
+{
+    struct worker_galera *galera = &worker->galera;
+    char path[DB_PATH_BYTES + sizeof LAUNCHER_SOCKET_SUFFIX];
+    int fd;
+
+    snprintf(path, sizeof path, "%s" LAUNCHER_SOCKET_SUFFIX, worker->settings.socket);
+    fd = io_connect(path, SOCK_SEQPACKET);
+    if (fd < 0) {
+        galera->unreachable[0] = '\0';
+        if (errno != ENOENT && errno != ECONNREFUSED)
+            snprintf(galera->unreachable, sizeof galera->unreachable, "cannot connect to %s: %s", path,
+                     strerror(errno));
+        return;
+    }
+    galera->event = event_new(worker->base, fd, EV_READ | EV_PERSIST, on_launcher, worker);
+    if (!galera->event || event_add(galera->event, NULL) != 0) {
+        loop_free_event(&galera->event);
+        close(fd);
+    }
+}
+
+static void on_timer(void *arg)
+{
+    struct worker *worker = arg;
+    struct worker_galera *galera = &worker->galera;
+    uint64_t now_us = clock_now_us();
+    bool idle;
+
+    if (!galera->event && now_us >= galera->connect_us)
+        connect_launcher(worker);
+    if (galera->ordered && now_us >= galera->ordered_us + timeout_operation_us(DB_OP_GALERA, 0))
+        answer(worker, "mha4rdb-galera does not answer");
+    worker_see_galera_stop(worker);
+    report_news(worker);
+    idle = galera->reported_phase == MHA__GALERA_PHASE__GALERA_RUNNING;
+    timer_set(galera->timer, now_us + (idle ? IDLE_INTERVAL_US : WORKER_DOWN_INTERVAL_US));
+}
+
+static void order_start(struct worker *worker)
+{
+    struct worker_galera *galera = &worker->galera;
+    Mha__LauncherRequest request = MHA__LAUNCHER_REQUEST__INIT;
+    uint8_t packed[LAUNCHER_MESSAGE_BYTES]; /* twice what its texts can hold */
+    struct db_order_request order;
+
+    if (worker_galera_phase(worker) != MHA__GALERA_PHASE__GALERA_WAITING) {
+        answer(worker, "the launcher is not waiting for an order");
+        return;
+    }
+    db_order_pack(&worker->running.order, &order);
+    galera->ordered_us = clock_now_us();
+    request.order = &order.body.galera;
+    request.node = worker->node;
+    request.host = worker->settings.host;
+    request.deadline_us = galera->ordered_us + ORDER_VALID_US;
+    galera->ordered = true;
+    if (send(event_get_fd(galera->event), packed, mha__launcher_request__pack(&request, packed),
+             MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
+        disconnect(worker);
+}
+
+void worker_order_galera(struct worker *worker)
+{
+    if (worker->running.order.galera.action == MHA__GALERA_ACTION__GALERA_STOP) {
+        worker_stop_galera(worker);
+        answer(worker, "");
+        timer_set(worker->galera.timer, clock_now_us());
+    } else {
+        order_start(worker);
+    }
+    report_news(worker);
+}
+
+bool worker_galera_start(struct worker *worker)
+{
+    struct worker_galera *galera = &worker->galera;
+
+    if (!worker->settings.kind->galera)
+        return true;
+    galera->timer = timer_new(worker->base, on_timer, worker);
+    if (!galera->timer || !worker_galera_state_start(worker))
+        return false;
+    on_timer(worker);
+    /* The first probe must not take a starting server for a hung one. A lease's end cannot wait, though. */
+    if (galera->event && !worker->starts.epoch) {
+        struct pollfd first = {.fd = event_get_fd(galera->event), .events = POLLIN};
+
+        poll(&first, 1, FIRST_REPORT_MS);
+        on_launcher(first.fd, EV_READ, worker);
+    }
+    return true;
+}

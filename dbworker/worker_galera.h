@@ -1,0 +1,74 @@
+/* worker_galera.h - the part of worker.h that only kind "galera" uses. */
+#ifndef MHA_DBWORKER_WORKER_GALERA_H
+#define MHA_DBWORKER_WORKER_GALERA_H
+
+#include <limits.h>
+
+#include "common/base/child.h"
+#include "common/base/timer.h"
+#include "db/server_process.h"
+#include "dbworker/task.h"
+#include "dbworker/view_note.h"
+#include "launcher.pb-c.h"
+
+struct worker;
+
+struct galera_stop {
+    bool under_way, killed;
+    bool awaits_launcher; /* the one that ran when the stop began is still there */
+    struct server_process server;
+    struct child stop_command, kill_command;
+    uint64_t deadline_us, sampled_us, cpu_us;
+};
+
+struct worker_galera {
+    struct timer *timer;
+    struct event *event;                /* of the connection to the launcher; NULL: none */
+    Mha__LauncherReport *report;        /* the last on that connection, with a state; NULL: none */
+    char unreachable[PROBE_TEXT_BYTES]; /* why a launcher that may be there cannot be asked */
+    uint64_t connect_us;                /* not before then */
+    bool ordered;                       /* a start is unanswered, so the server may be running */
+    uint64_t ordered_us;
+    uint64_t answered_incarnation; /* the last server that answered a probe */
+    pid_t answered_pid;
+    struct galera_stop stop;
+
+    struct view_note kept;
+    char note_path[PATH_MAX];
+    bool unsaved, save_failed;
+    struct task save_task;
+    struct view_note saving; /* the job's argument and result */
+    int save_errno;
+
+    bool news; /* for the agent */
+    Mha__GaleraPhase reported_phase;
+    /* what an observation points to */
+    Mha__GaleraState state;
+    Mha__GaleraView view;
+    Mha__GaleraMember members[GALERA_MEMBERS_MAX], *member_list[GALERA_MEMBERS_MAX];
+};
+
+/* ---- worker_galera_state.c ---- */
+
+bool worker_galera_state_start(struct worker *worker);
+Mha__GaleraPhase worker_galera_phase(const struct worker *worker);
+/* The launcher's server is read-only and accepts nobody yet: it counts as down, even if it listens. */
+bool worker_galera_is_starting(const struct worker *worker);
+/* After every probe. */
+void worker_see_galera(struct worker *worker);
+void worker_report_galera(struct worker *worker, Mha__DbObservation *out);
+
+/* ---- worker_galera_stop.c ---- */
+
+/* Begins to stop the server and the launcher, unless that is under way. */
+void worker_stop_galera(struct worker *worker);
+void worker_see_galera_stop(struct worker *worker);
+
+/* ---- worker_galera.c ---- */
+
+/* Once the start note is read, and before the first probe. */
+bool worker_galera_start(struct worker *worker);
+/* Carries out worker->running. A stop is answered as soon as it has begun. */
+void worker_order_galera(struct worker *worker);
+
+#endif

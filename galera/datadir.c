@@ -1,0 +1,240 @@
+#include "galera/datadir.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fts.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/digest.h"
+#include "common/base/io.h"
+#include "common/base/note.h"
+
+#define GRASTATE "grastate.dat"
+#define NO_HISTORY "mha4rdb.no-history"
+#define RUN_NOTE "mha4rdb.sst" /* the SST scripts neither copy nor remove a file with this ending */
+
+struct path {
+    char text[PATH_MAX];
+};
+
+static struct path path_in(const char *folder, const char *name)
+{
+    struct path path;
+
+    snprintf(path.text, sizeof path.text, "%s/%s", folder, name);
+    return path;
+}
+
+static enum error_code cannot(const char *verb, const char *path, struct error *err)
+{
+    return error_set(err, ERR_IO, "cannot %s %s: %s", verb, path, strerror(errno));
+}
+
+enum error_code datadir_lock(const struct server_options *options, int *fd, struct error *err)
+{
+    const char *path = options->datadir;
+    struct stat named, held;
+
+    if (stat(path, &named) != 0 && (mkdir(path, 0750) != 0 || stat(path, &named) != 0))
+        return cannot("create", path, err);
+    if (geteuid() == 0 && named.st_uid != 0)
+        return error_set(err, ERR_REFUSED,
+                         "%s belongs to user %u; run mha4rdb-galera as that user, not as root", path,
+                         (unsigned)named.st_uid);
+    if (*fd >= 0 && fstat(*fd, &held) == 0 && held.st_dev == named.st_dev && held.st_ino == named.st_ino)
+        return ERR_OK;
+    io_close(fd);
+    *fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (*fd < 0)
+        return cannot("open", path, err);
+    if (flock(*fd, LOCK_EX | LOCK_NB) == 0)
+        return ERR_OK;
+    if (errno == EWOULDBLOCK)
+        error_set(err, ERR_BUSY, "another mha4rdb-galera is using %s", path);
+    else
+        cannot("lock", path, err);
+    io_close(fd);
+    return err->code;
+}
+
+enum error_code datadir_check_unused(const struct server_options *options, struct error *err)
+{
+    const struct path files[] = {path_in(options->galera_dir, GRASTATE),
+                                 path_in(options->datadir, "aria_log_control"),
+                                 path_in(options->innodb_data_dir, "ibdata1")};
+
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        struct flock lock = {.l_type = F_WRLCK};
+        int fd = open(files[i].text, O_RDONLY | O_CLOEXEC);
+        bool locked = fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+
+        io_close(&fd);
+        if (locked)
+            return error_set(err, ERR_BUSY, "another server (process %d) is using %s; stop it",
+                             (int)lock.l_pid, options->datadir);
+    }
+    return ERR_OK;
+}
+
+static bool is_folder(DIR *parent, const struct dirent *entry)
+{
+    struct stat status;
+
+    return fstatat(dirfd(parent), entry->d_name, &status, 0) == 0 && S_ISDIR(status.st_mode);
+}
+
+uint64_t datadir_fingerprint(const struct server_options *options)
+{
+    const struct path files[] = {
+        path_in(options->datadir, "aria_log_control"), path_in(options->innodb_data_dir, "ibdata1"),
+        path_in(options->innodb_log_dir, "ib_logfile0"), path_in(options->datadir, NO_HISTORY)};
+    uint64_t digest = DIGEST_BEGIN;
+    const struct dirent *entry;
+    DIR *folder;
+
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        struct stat status;
+
+        if (stat(files[i].text, &status) != 0)
+            continue;
+        digest = digest_bytes(digest, &status.st_size, sizeof status.st_size);
+        digest = digest_bytes(digest, &status.st_mtim, sizeof status.st_mtim);
+    }
+    folder = opendir(options->datadir);
+    if (!folder)
+        return digest;
+    while ((entry = readdir(folder)))
+        if (is_folder(folder, entry))
+            digest += digest_bytes(DIGEST_BEGIN, entry->d_name, strlen(entry->d_name)); /* in any order */
+    closedir(folder);
+    return digest;
+}
+
+/* true also if the folder cannot be read. */
+static bool may_hold(const char *path, const char *extension)
+{
+    DIR *folder = opendir(path);
+    const struct dirent *entry;
+    bool found = false;
+
+    if (!folder)
+        return true;
+    while (!found && (entry = readdir(folder)))
+        found = strstr(entry->d_name, extension) != NULL;
+    closedir(folder);
+    return found;
+}
+
+static void examine_folder(const char *datadir, const char *name, struct datadir_facts *out)
+{
+    struct path path = path_in(datadir, name);
+
+    if (strcmp(name, ".sst") == 0)
+        out->sst_folder = true;
+    else if (strcmp(name, "mysql") == 0)
+        out->system_tables = may_hold(path.text, ".frm");
+    else if (name[0] != '.' && strcmp(name, "sys") != 0 && strcmp(name, "performance_schema") != 0 &&
+             strcmp(name, "lost+found") != 0 && strcmp(name, "mha4rdb") != 0 && !out->user_databases)
+        out->user_databases = may_hold(path.text, ".frm") || may_hold(path.text, ".ibd") ||
+                              (strcmp(name, "test") != 0 && may_hold(path.text, "db.opt"));
+}
+
+enum error_code datadir_examine(const struct server_options *options, struct datadir_facts *out,
+                                struct error *err)
+{
+    DIR *folder = opendir(options->datadir);
+    const struct dirent *entry;
+    char text[1024];
+    uint64_t fingerprint;
+    unsigned stage;
+
+    *out = (struct datadir_facts){.saved = WSREP_NO_POSITION};
+    if (!folder)
+        return cannot("read", options->datadir, err);
+    while ((entry = readdir(folder))) {
+        if (strcmp(entry->d_name, "sst_in_progress") == 0)
+            out->sst_flag = true;
+        else if (strcmp(entry->d_name, NO_HISTORY) == 0)
+            out->disowned = true;
+        else if (is_folder(folder, entry))
+            examine_folder(options->datadir, entry->d_name, out);
+    }
+    closedir(folder);
+    note_read(path_in(options->galera_dir, GRASTATE).text, text, sizeof text);
+    out->saved = wsrep_position_saved(text);
+    note_read(path_in(options->datadir, RUN_NOTE).text, text, sizeof text);
+    if (sscanf(text, "v1 %u %" SCNx64, &stage, &fingerprint) == 2 && stage <= RUN_STARTED) {
+        out->stage = (enum run_stage)stage;
+        out->changed = fingerprint != datadir_fingerprint(options);
+    }
+    return ERR_OK;
+}
+
+uint64_t datadir_bytes(const struct server_options *options, time_t since)
+{
+    char *const roots[] = {(char *)options->datadir, NULL};
+    FTS *walk = fts_open(roots, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
+    const FTSENT *entry;
+    uint64_t bytes = 0;
+
+    if (!walk)
+        return 0;
+    while ((entry = fts_read(walk)))
+        if (entry->fts_info == FTS_F && entry->fts_statp->st_ctime >= since &&
+            (entry->fts_level > 1 || strncmp(entry->fts_name, "ibdata", 6) == 0 ||
+             strncmp(entry->fts_name, "undo", 4) == 0))
+            bytes += (uint64_t)entry->fts_statp->st_size;
+    fts_close(walk);
+    return bytes;
+}
+
+static enum error_code remove_file(const char *path, struct error *err)
+{
+    bool gone = unlink(path) == 0 ? io_sync_folder_of(path) : errno == ENOENT;
+
+    return gone ? ERR_OK : cannot("remove", path, err);
+}
+
+enum error_code datadir_note(const struct server_options *options, enum run_stage stage, struct error *err)
+{
+    struct path path = path_in(options->datadir, RUN_NOTE);
+    char text[64];
+
+    if (stage == RUN_NONE)
+        return remove_file(path.text, err);
+    snprintf(text, sizeof text, "v1 %u %" PRIx64 "\n", (unsigned)stage, datadir_fingerprint(options));
+    return note_write_public(path.text, text) ? ERR_OK : cannot("write", path.text, err);
+}
+
+enum error_code datadir_own_history(const struct server_options *options, struct error *err)
+{
+    return remove_file(path_in(options->datadir, NO_HISTORY).text, err);
+}
+
+enum error_code datadir_prepare(const struct server_options *options, const struct wsrep_position *position,
+                                bool bootstrap, struct error *err)
+{
+    /* The scripts wait for, or kill, whichever process has the number in such a file by now. */
+    static const char *const stale[] = {"wsrep_sst.pid", "rsync_sst.pid", "stunnel.pid", "sst_in_progress"};
+    struct path grastate = path_in(options->galera_dir, GRASTATE);
+    char text[256];
+
+    for (size_t i = 0; i < sizeof stale / sizeof stale[0]; i++)
+        if (remove_file(path_in(options->datadir, stale[i]).text, err) != ERR_OK)
+            return ERR_IO;
+    if (remove_file(path_in(options->galera_dir, "gvwstate.dat").text, err) != ERR_OK)
+        return ERR_IO;
+    /* The cache may hold a fork's transactions, which it would pass on under the cluster's numbers. */
+    if (!position->uuid[0] && remove_file(options->gcache, err) != ERR_OK)
+        return ERR_IO;
+    snprintf(text, sizeof text,
+             "# GALERA saved state\nversion: 2.1\nuuid:    %s\nseqno:   %" PRId64 "\nsafe_to_bootstrap: %d\n",
+             position->uuid[0] ? position->uuid : WSREP_ZERO_UUID, position->seqno, bootstrap);
+    return note_write_public(grastate.text, text) ? ERR_OK : cannot("write", grastate.text, err);
+}

@@ -1,0 +1,264 @@
+#include "galera/run.h"
+
+#include <assert.h>
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "common/base/io.h"
+#include "common/base/text.h"
+
+#define ASK_TIMEOUT_MS 60000
+#define PIPE_BYTES (1 << 20)
+/* The SST scripts leave the server's process group, and outlive it. They are found by this variable. */
+#define MARK "MHA4RDB_GALERA_DATADIR"
+
+void extra_options_add(struct extra_options *extra, const char *format, ...)
+{
+    va_list arguments;
+
+    assert(extra->count < SERVER_RUN_EXTRA_MAX);
+    va_start(arguments, format);
+    vsnprintf(extra->list[extra->count++], sizeof extra->list[0], format, arguments);
+    va_end(arguments);
+}
+
+/* Runs the first `count` words of `command`, followed by `extra`. */
+static enum error_code spawn(struct child *child, char *const *command, size_t count,
+                             const struct extra_options *extra, int output, struct error *err)
+{
+    const char **argv = calloc(count + extra->count + 1, sizeof *argv);
+    struct child_order order = {
+        .argv = argv, .in = -1, .out = output, .err = output, .third = -1, .dies_with_parent = true};
+    enum error_code code;
+
+    if (!argv)
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    memcpy(argv, command, count * sizeof *argv);
+    for (unsigned i = 0; i < extra->count; i++)
+        argv[count + i] = extra->list[i];
+    code = child_start(child, &order, err);
+    free(argv);
+    return code;
+}
+
+/* ---- options ---- */
+
+static enum error_code ask(char *const *command, size_t count, const struct extra_options *extra,
+                           struct text *printed, struct error *err)
+{
+    char bytes[4096], how[64] = "did not end in time";
+    int fd = io_memory_file("options", "");
+    struct child child = CHILD_NONE;
+    bool well = false;
+    ssize_t got;
+
+    if (fd < 0)
+        return error_set(err, ERR_IO, "cannot read the server's options: %s", strerror(errno));
+    if (spawn(&child, command, count, extra, fd, err) != ERR_OK) {
+        close(fd);
+        return err->code;
+    }
+    poll(&(struct pollfd){.fd = child.pidfd, .events = POLLIN}, 1, ASK_TIMEOUT_MS);
+    if (child_reap(&child, how, sizeof how, &well))
+        child_leave(&child);
+    else
+        child_discard(&child);
+    text_clear(printed);
+    text_add(printed, "\n");
+    for (off_t at = 0; (got = pread(fd, bytes, sizeof bytes, at)) > 0; at += got)
+        text_add_bytes(printed, bytes, (size_t)got);
+    close(fd);
+    if (printed->failed)
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    if (!well)
+        return error_set(err, ERR_INVALID, "cannot read the server's options: %s %s: %.*s", command[0], how,
+                         (int)strcspn(printed->data + 1, "\n"), printed->data + 1);
+    return ERR_OK;
+}
+
+static void take_arguments(struct server_options *options, char *const *arguments)
+{
+    for (; *arguments; arguments++) {
+        char joined[OPTION_BYTES];
+
+        if (strncmp(*arguments, "-h", 2) == 0)
+            snprintf(joined, sizeof joined, "--datadir%s%s", (*arguments)[2] ? "=" : "", *arguments + 2);
+        else
+            snprintf(joined, sizeof joined, "%s", *arguments);
+        if (!strchr(joined, '=') && arguments[1] && arguments[1][0] != '-')
+            text_append(joined, sizeof joined, "=%s", *++arguments);
+        server_options_take(options, joined);
+    }
+}
+
+enum error_code server_run_read_options(char *const *command, struct server_options *out, struct error *err)
+{
+    struct extra_options extra = {1, {"--print-defaults"}};
+    struct text printed = {0};
+    char host_name[256] = "";
+    enum error_code code;
+    size_t count = 1;
+
+    memset(out, 0, sizeof *out);
+    while (command[count] &&
+           (strncmp(command[count], "--defaults-", 11) == 0 || strcmp(command[count], "--no-defaults") == 0))
+        count++;
+    code = ask(command, count, &extra, &printed, err);
+    if (code == ERR_OK && !server_options_take_printed(out, printed.data))
+        code = error_set(err, ERR_INVALID, "%s --print-defaults lists no options; name mariadbd itself",
+                         command[0]);
+    take_arguments(out, command + count);
+    if (code == ERR_OK && (!out->datadir[0] || !out->socket[0])) {
+        extra = (struct extra_options){4, {"--no-defaults", "--skip-grant-tables", "--verbose", "--help"}};
+        code = ask(command, 1, &extra, &printed, err);
+        if (code == ERR_OK)
+            server_options_take_built_in(out, printed.data);
+    }
+    text_free(&printed);
+    gethostname(host_name, sizeof host_name - 1);
+    return code == ERR_OK ? server_options_complete(out, host_name, err) : code;
+}
+
+/* ---- leftovers ---- */
+
+static bool has_variable(pid_t pid, const char *variable)
+{
+    char path[64], *entry = NULL;
+    size_t room = 0;
+    bool found = false;
+    FILE *file;
+
+    snprintf(path, sizeof path, "/proc/%d/environ", (int)pid);
+    file = fopen(path, "re");
+    if (!file)
+        return false;
+    while (!found && getdelim(&entry, &room, '\0', file) > 0)
+        found = strcmp(entry, variable) == 0;
+    free(entry);
+    fclose(file);
+    return found;
+}
+
+bool server_run_sweep(int datadir_fd)
+{
+    const struct dirent *entry;
+    struct stat status;
+    char variable[96];
+    bool none = true;
+    DIR *all;
+
+    if (fstat(datadir_fd, &status) != 0)
+        return true;
+    snprintf(variable, sizeof variable, MARK "=%ju:%ju", (uintmax_t)status.st_dev, (uintmax_t)status.st_ino);
+    setenv(MARK, variable + sizeof MARK, 1);
+    all = opendir("/proc");
+    if (!all)
+        return true;
+    while ((entry = readdir(all))) {
+        pid_t pid = atoi(entry->d_name);
+        int pidfd;
+
+        if (pid <= 1 || pid == getpid() || fstatat(dirfd(all), entry->d_name, &status, 0) != 0 ||
+            status.st_uid != geteuid())
+            continue;
+        pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
+        if (pidfd >= 0 && has_variable(pid, variable) &&
+            syscall(SYS_pidfd_send_signal, pidfd, SIGKILL, NULL, 0) == 0)
+            none = false;
+        io_close(&pidfd);
+    }
+    closedir(all);
+    return none;
+}
+
+/* ---- a run ---- */
+
+/* Follows the file through rotation and truncation. */
+static void open_log(struct server_run *run)
+{
+    struct stat named, held;
+
+    if (stat(run->log_path, &named) != 0 || !S_ISREG(named.st_mode))
+        return;
+    if (run->log_file >= 0 && fstat(run->log_file, &held) == 0 && held.st_ino == named.st_ino &&
+        lseek(run->log_file, 0, SEEK_CUR) <= held.st_size)
+        return;
+    io_close(&run->log_file);
+    run->log_file = open(run->log_path, O_RDONLY | O_CLOEXEC);
+}
+
+enum error_code server_run_start(struct server_run *run, char *const *command,
+                                 const struct extra_options *extra, const char *log_path, const char *node,
+                                 struct error *err)
+{
+    enum error_code code;
+    size_t count = 0;
+    int ends[2];
+
+    *run = (struct server_run){.child = CHILD_NONE, .output = -1, .log_file = -1};
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return error_set(err, ERR_IO, "no pipe for the server's log: %s", strerror(errno));
+    run->output = ends[0];
+    fcntl(run->output, F_SETFL, O_NONBLOCK);
+    fcntl(run->output, F_SETPIPE_SZ, PIPE_BYTES);
+    snprintf(run->log.node, sizeof run->log.node, "%s", node);
+    snprintf(run->log_path, sizeof run->log_path, "%s", log_path);
+    open_log(run);
+    if (run->log_file >= 0)
+        lseek(run->log_file, 0, SEEK_END);
+    while (command[count])
+        count++;
+    code = spawn(&run->child, command, count, extra, ends[1], err);
+    close(ends[1]);
+    if (code != ERR_OK) {
+        io_close(&run->output);
+        io_close(&run->log_file);
+    }
+    return code;
+}
+
+static void read_log_file(struct server_run *run)
+{
+    char bytes[16384];
+    ssize_t got;
+
+    while (run->log_file >= 0 && (got = read(run->log_file, bytes, sizeof bytes)) > 0)
+        server_log_feed(&run->log, &run->file_line, bytes, (size_t)got);
+}
+
+void server_run_read(struct server_run *run)
+{
+    static char bytes[PIPE_BYTES];
+    ssize_t got = run->output < 0 ? -1 : read(run->output, bytes, sizeof bytes);
+
+    if (got == 0)
+        io_close(&run->output);
+    if (got > 0) {
+        server_log_feed(&run->log, &run->output_line, bytes, (size_t)got);
+        fwrite(bytes, 1, (size_t)got, stderr);
+    }
+    read_log_file(run);
+    open_log(run);
+    read_log_file(run);
+}
+
+bool server_run_reap(struct server_run *run, char *how, size_t size, bool *well)
+{
+    if (!child_reap(&run->child, how, size, well))
+        return false;
+    server_run_read(run);
+    child_leave(&run->child);
+    io_close(&run->output);
+    io_close(&run->log_file);
+    return true;
+}

@@ -1,0 +1,107 @@
+#include "galera/server_log.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static const char *after(const char *line, const char *mark)
+{
+    const char *at = strstr(line, mark);
+
+    return at ? at + strlen(mark) : NULL;
+}
+
+/* Galera writes a member as "1.0 (db2)". Returns what follows `event` if that is about this node. */
+static const char *own_event(const struct server_log *log, const char *line, const char *event)
+{
+    char mark[DB_NODE_BYTES + 64];
+
+    snprintf(mark, sizeof mark, "(%s)%s", log->node, event);
+    return after(line, mark);
+}
+
+static void take_member(const char *text, char name[DB_NODE_BYTES])
+{
+    const char *begin = after(text, "(");
+
+    if (begin)
+        snprintf(name, DB_NODE_BYTES, "%.*s", (int)strcspn(begin, ")"), begin);
+}
+
+static void keep_first(char kept[SERVER_LOG_TEXT_BYTES], const char *text)
+{
+    const char *stamp = strrchr(text, '(');
+    size_t size = strlen(text);
+
+    /* The scripts end each line with the time, and frame some errors with asterisks. */
+    if (stamp && stamp > text && strspn(stamp + 1, "0123456789") == 8)
+        size = (size_t)(stamp - text) - 1;
+    if (!kept[0] && text[0] != '*')
+        snprintf(kept, SERVER_LOG_TEXT_BYTES, "%.*s", (int)size, text);
+}
+
+static void see_error(struct server_log *log, const char *line)
+{
+    const char *text = after(line, "[ERROR] ");
+
+    if (!text &&
+        (strstr(line, "cannot be executed: ") || (strstr(line, "wsrep_sst_") && strstr(line, "not found"))))
+        text = line;
+    if (!text)
+        return;
+    keep_first(log->error, text);
+    if (strcasestr(line, "wsrep_sst"))
+        keep_first(log->script_error, text);
+}
+
+static void see_transfer(struct server_log *log, const char *line)
+{
+    const char *asked = own_event(log, line, " requested state transfer");
+    const char *sent = own_event(log, line, ": State transfer to ");
+    const char *failure = strstr(line, "State transfer to ") ? after(line, ") failed: ") : NULL;
+
+    if (asked && strstr(asked, "Selected "))
+        take_member(strstr(asked, "Selected "), log->donor);
+    if (strstr(line, "-> DONOR/DESYNCED"))
+        log->script_error[0] = '\0';
+    if (sent && failure)
+        snprintf(log->donor_error, sizeof log->donor_error, "%s",
+                 log->script_error[0] ? log->script_error : failure);
+    else if (sent)
+        log->donor_error[0] = '\0';
+    else if (failure && own_event(log, line, " failed: ") && !log->error[0])
+        snprintf(log->error, sizeof log->error, "the state transfer from %s failed: %s", log->donor, failure);
+}
+
+static void see_line(struct server_log *log, const char *line)
+{
+    const char *position = after(line, "[Note] WSREP: Recovered position: ");
+
+    if (position)
+        log->recovered = wsrep_position_parse(position, &log->position);
+    /* Galera starts the engines after a failed transfer too, so that line alone proves nothing. */
+    if (strstr(line, "[Note] WSREP: Server status change") && strstr(line, "-> initializing") &&
+        !log->script_error[0])
+        log->engines_started = true;
+    if (strstr(line, "[Note] WSREP: Synchronized with group"))
+        log->synced = true;
+    if (strstr(line, "[Note] ") && strstr(line, "): Normal shutdown"))
+        log->shuts_down = true;
+    if (strstr(line, ": ready for connections"))
+        log->error[0] = '\0';
+    see_error(log, line);
+    see_transfer(log, line);
+}
+
+void server_log_feed(struct server_log *log, struct server_log_line *line, const char *bytes, size_t size)
+{
+    for (size_t i = 0; i < size; i++) {
+        if (bytes[i] == '\n') {
+            line->text[line->size] = '\0';
+            line->size = 0;
+            see_line(log, line->text);
+        } else if (line->size < sizeof line->text - 1) {
+            /* It goes into JSON and onto terminals, and has no known encoding. */
+            line->text[line->size++] = bytes[i] >= ' ' && bytes[i] <= '~' ? bytes[i] : '?';
+        }
+    }
+}

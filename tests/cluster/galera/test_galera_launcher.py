@@ -1,0 +1,323 @@
+"""The launcher and the dbworker on real servers. The tests give the orders that an agent would."""
+
+import contextlib
+import os
+import pathlib
+import signal
+import socket
+import sys
+
+import pytest
+
+from bed.galera_cluster import FORMS
+from bed.host import REPOSITORY, now_us, wait_for
+from bed.server import as_user, create_schema, settle
+
+sys.path.append(os.path.join(REPOSITORY, "tests/db"))
+
+from dbworker import Refused, Worker  # noqa: E402
+from protobuf import Schema  # noqa: E402
+
+pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
+
+JOIN, BOOTSTRAP, STOP = range(3)
+LAUNCHER = Schema(os.path.join(REPOSITORY, "proto/launcher.proto"))
+
+
+class HostWorker(Worker):
+    def __init__(self, node):
+        self.host, self.server, self.data = node.host, node.server, pathlib.Path(node.server.datadir)
+        self.uid = self.host.run.users.agent
+        self.log = os.path.join(self.host.dir, "log/agent.log")
+        self.lock = os.path.join(self.host.directory("worker", self.uid), "dbworker.lock")
+        self.observation, self.observations, self.replies, self.next_id = None, [], {}, 1
+        self.start()
+
+    def start(self):
+        self.socket, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        user = ["-S", str(self.uid), "-G", str(self.uid)] if self.uid else []
+        with theirs, open(self.log, "ab") as log:
+            self.process = self.host.run.spawn(
+                ["nsenter", "-t", str(self.host.pid), "-n", "-m", "-p", *user, self.host.program("mha4rdb-dbworker"), "-c",
+                 os.path.join(self.host.dir, "etc/agent.conf"), "-f", str(theirs.fileno()), "-l", self.lock], pass_fds=[theirs.fileno()], stderr=log)
+
+    def restart(self):
+        self.hang_up()
+        assert self.exited() == 0
+        self.start()
+
+    def phase(self, name, **fields):
+        """The first state from now on with that phase and those fields; a function tests its field."""
+        def matches(observation):
+            state = observation["galera"]
+            return state["phase"] == "GALERA_" + name and all(v(state[k]) if callable(v) else state[k] == v for k, v in fields.items())
+        self.drain_socket()
+        return self.wait(matches, 120, (name, fields))["galera"]
+
+    def launch(self):
+        self.host.start("database")
+        return self.phase("WAITING")
+
+    def order(self, action, **fields):
+        state = self.phase("WAITING")
+        reply = self.ask("galera", 30, **{"action": action, "uuid": state["uuid"], "seqno": state["seqno"], **fields})
+        assert reply["observation"]["galera"]["phase"] != "GALERA_WAITING"
+
+    def synced(self):
+        return self.phase("RUNNING", primary=True, local_state=4, failed_starts=0, view=bool)
+
+    def begin(self, action, **fields):
+        self.launch()
+        self.order(action, **fields)
+        return self.synced()
+
+    def stop(self):
+        assert self.ask("galera", action=STOP)["observation"]["galera"]["phase"] == "GALERA_STOPPING"
+        self.phase("STOPPED")
+        assert not self.server.processes() and not self.host.running("database")
+
+    def crash(self):
+        os.kill(self.server.pid(), signal.SIGKILL)
+        self.phase("STOPPED")
+        wait_for("the launcher has ended", lambda: not self.host.running("database"))
+
+    def write(self, key):
+        self.server.query("INSERT INTO shop.writes VALUES (%d, 11, 'row')" % key)
+        return int(self.server.wsrep()["last_committed"])
+
+
+@pytest.fixture
+def workers(make_cluster):
+    """A function that makes two hosts, each with a dbworker and no agent."""
+    made = []
+
+    def make(**options):
+        made.extend(HostWorker(node) for node in make_cluster(**FORMS[2], **options).data)
+        return made
+
+    yield make
+    for worker in made:
+        worker.end()
+
+
+def founded(worker):
+    """It stays Primary whatever happens to the other."""
+    state = worker.begin(BOOTSTRAP)
+    worker.server.query("SET GLOBAL wsrep_provider_options = 'pc.weight=3'")
+    create_schema(worker.server)
+    return state
+
+
+def assert_same(one, two):
+    settle(two.server, one.server)
+    assert one.server.quarrels([one.server, two.server]) == []
+
+
+def test_positions_survive_stops_and_crashes_and_a_join_is_incremental(workers):
+    one, two = workers()
+    two.server.configure("wsrep_new_cluster\nwsrep_cluster_address=gcomm://\nwsrep_node_name=other\nwsrep_node_address=\nread_only=0\n")
+    uuid = founded(one)["uuid"]
+    two.launch()
+    with pytest.raises(Refused, match="no host to join"):
+        two.order(JOIN)
+    assert two.begin(JOIN, peers=one.host.address)["name"] == "db2"
+    assert two.observation["read_only"]
+    joined = two.synced()
+    two.crash()
+    seqno = one.write(1)
+    one.crash()
+
+    two.restart()
+    state = two.launch()
+    assert (state["view"], state["id"]) == (joined["view"], joined["id"]) and len(state["view"]["members"]) == 2
+    state = one.launch()
+    assert (state["uuid"], state["seqno"], state["clean"], state["has_data"]) == (uuid, seqno, False, True)
+    with pytest.raises(Refused, match="the data are at"):
+        one.order(BOOTSTRAP, seqno=seqno - 1)
+    assert one.begin(BOOTSTRAP)["uuid"] == uuid
+    state = two.begin(JOIN, peers=one.host.address)
+    assert (state["full_transfer"], two.server.copies(), two.server.bootstraps()) == (False, 0, 0)
+    assert "restore pc from disk successfully" not in two.host.log("database")
+    seqno = one.write(2)
+    assert_same(one, two)
+
+    two.stop()
+    state = two.launch()
+    assert (state["uuid"], state["seqno"], state["clean"], state["failed_starts"]) == (uuid, seqno, True, 0)
+    assert {o["state"] for o in one.observations + two.observations if o["galera"]["phase"] == "GALERA_STARTING"} == {"DB_DOWN"}
+
+
+def test_a_new_history_survives_a_crash(workers):
+    one, _ = workers()
+    old = founded(one)["uuid"]
+    for key in range(200):  # InnoDB keeps a position in each of its rollback segments
+        one.write(key)
+    one.stop()
+    (one.data / "grastate.dat").unlink()
+    assert one.launch()["uuid"] == old
+    new = one.begin(BOOTSTRAP, afresh=True)
+    one.crash()
+    state = one.launch()
+    assert (state["uuid"], state["seqno"]) == (new["uuid"], new["seqno"]) and new["uuid"] != old
+
+    (one.data / "mha4rdb.no-history").touch()
+    one.phase("WAITING", uuid="", has_data=True)
+    third = one.begin(BOOTSTRAP)["uuid"]
+    seqno = one.write(200)
+    one.crash()
+    state = one.launch()
+    assert (state["uuid"], state["seqno"]) == (third, seqno) and third not in (old, new["uuid"])
+
+
+@pytest.mark.parametrize("log", ["", "log_error=server\n"], ids=["stderr", "file"])
+def test_whole_copies_that_fail_or_are_interrupted(workers, log):
+    one, two = workers(server_extra=log)
+    founded(one)
+    two.launch()
+    with one.server.donating("fail"):
+        two.order(JOIN, afresh=True)
+        state = two.phase("WAITING", failed_starts=1, error=bool)
+        assert (state["uuid"], state["has_data"], state["unreadable"], state["donor"]) == ("", False, False, "db1")
+        assert "stranger" in one.phase("RUNNING", donor_error=bool, cluster_size=1)["donor_error"]
+    with one.server.donating("hold"):
+        two.order(JOIN)
+        two.phase("STARTING", full_transfer=True, donor="db1")
+        wait_for("the donor has begun", lambda: one.server.donations() == 2 and two.host.processes("socat"), 120)
+        server = two.server.pid()
+        two.restart()
+        assert two.ask("fence", reason="test")["observation"]["state"] == "DB_DOWN" and two.server.pid() == server
+        os.kill(*two.host.processes("mha4rdb-galera"), signal.SIGKILL)
+        two.phase("STOPPED")
+        assert two.launch()["uuid"] == ""
+        assert not two.host.processes("socat") and not two.server.processes()
+    one.phase("RUNNING", local_state=4, cluster_size=1)
+    state = two.begin(JOIN)
+    assert state["full_transfer"] and state["transfer_bytes"] > 10 << 20 and not state["error"]
+    one.phase("RUNNING", donor_error="", data_bytes=lambda size: size > 10 << 20)
+    assert_same(one, two)
+
+
+def test_an_empty_datadir_and_an_unsafe_one_join_by_a_whole_copy(workers):
+    one, two = workers()
+    uuid = founded(one)["uuid"]
+    two.launch()
+    two.server.wipe()
+    two.host.directory("data", two.host.run.users.database)
+    two.phase("WAITING", uuid="", has_data=False, unreadable=False)
+    with pytest.raises(Refused, match="can only join"):
+        two.order(BOOTSTRAP)
+    two.begin(JOIN)
+    two.stop()
+    saved = two.data / "grastate.dat"
+    saved.write_text(saved.read_text().replace(uuid, "00000000-0000-0000-0000-000000000000"))
+    assert two.launch()["uuid"] == uuid
+    two.begin(JOIN)
+    assert two.server.copies() == 2
+    assert_same(one, two)
+
+
+def test_an_interrupted_rsync_leaves_no_position(workers):
+    one, two = workers(server_extra="wsrep_sst_method=rsync\n")
+    founded(one)
+    script = one.host.file("transfers/rsync", '#!/bin/sh\ncase "$*" in *shop*) exit 23; esac\nexec /usr/bin/rsync "$@"\n', mode=0o755)
+    two.launch()
+    two.order(JOIN, afresh=True)
+    state = two.phase("WAITING", failed_starts=1)
+    assert (two.data / "shop").is_dir() and (two.data / "mysql").is_dir()
+    assert (state["uuid"], state["has_data"], state["unreadable"]) == ("", False, False)
+    os.unlink(script)
+    one.phase("RUNNING", local_state=4, cluster_size=1, donor_error=bool)
+    uuid = two.begin(JOIN)["uuid"]
+    assert_same(one, two)
+    two.crash()
+    assert two.launch()["uuid"] == uuid
+
+
+def test_failures_are_reported_with_their_cause(workers):
+    one, _ = workers()
+    uuid = one.launch()["uuid"]
+    config = pathlib.Path(one.server.config_file)
+    good = config.read_text()
+    one.server.configure("wsrep_provider_options=no.such=1\n")
+    for count in (1, 2):
+        one.order(BOOTSTRAP)
+        assert "no.such" in one.phase("WAITING", failed_starts=count, uuid=uuid)["error"]
+    one.stop()
+    config.write_text(good + "no_such_option=1\n")
+    state = one.launch()
+    assert state["unreadable"] and "no_such_option" in state["error"]
+    with pytest.raises(Refused, match="cannot recover"):
+        one.order(BOOTSTRAP, afresh=True)
+    config.write_text(good)
+    one.phase("WAITING", uuid=uuid, unreadable=False, error="")
+
+
+def test_a_server_that_starts_or_hangs_is_killed_to_stop_it(workers):
+    one, _ = workers()
+    before = one.launch()
+    one.order(JOIN)
+    wait_for("it looks for the others", one.server.starts)
+    one.stop()
+    assert one.launch() == before
+    one.begin(BOOTSTRAP)
+    os.kill(one.server.pid(), signal.SIGSTOP)
+    one.wait(lambda o: o["state"] == "DB_HUNG", 30)
+    one.stop()
+    assert "it is to stop, and hangs" in one.tail() and not one.launch()["clean"]
+    one.begin(BOOTSTRAP)
+    os.kill(*one.host.processes("mha4rdb-galera"), signal.SIGSTOP)
+    one.stop()
+    assert "makes no progress" in one.tail()
+
+
+def test_a_datadir_has_one_user(workers):
+    one, _ = workers()
+    one.server.start_plain("--wsrep-new-cluster")
+    uuid = one.synced()["uuid"]
+    command = [one.host.program("mha4rdb-galera"), "--agent-user", str(one.uid), "--", *one.server.command]
+    one.host.service("second", command, uid=one.host.run.users.database, env=one.server.environment)
+    one.host.start("second")
+    one.phase("RUNNING", error=lambda text: "another server" in text)
+    third = one.host.run_command(*as_user(one.host.run), *command, timeout=60)
+    assert third.returncode == 1 and "another mha4rdb-galera" in third.stderr
+    one.host.stop("database")
+    one.phase("WAITING", uuid=uuid, clean=True, error="")
+
+
+def test_a_server_without_a_launcher_is_stopped_cleanly(workers):
+    one, _ = workers()
+    one.server.start_plain("--wsrep-new-cluster")
+    one.synced()
+    one.stop()
+    assert one.launch()["clean"]
+
+
+@pytest.mark.separate_users
+def test_only_a_fresh_order_of_the_agent_counts(workers):
+    one, _ = workers()
+    state = one.launch()
+
+    def refusal(uid, packet):
+        with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as link, contextlib.ExitStack() as later:
+            later.callback(os.seteuid, 0)
+            os.seteuid(uid)
+            link.connect(one.server.socket + ".galera")
+            later.close()
+            report = LAUNCHER.decode("LauncherReport", link.recv(4096))
+            if report["state"]:
+                link.send(packet)
+                report = LAUNCHER.decode("LauncherReport", link.recv(4096))
+            return report["refusal"]
+
+    def request(deadline_us):
+        order = {"action": BOOTSTRAP, "uuid": state["uuid"], "seqno": state["seqno"]}
+        return LAUNCHER.encode("LauncherRequest", {"order": order, "node": "db1", "deadline_us": deadline_us})
+
+    users, valid = one.host.run.users, request(now_us() + 600_000_000)
+    assert "takes no orders" in refusal(users.database, valid)
+    assert "takes no orders" in refusal(users.arbiter, valid)
+    assert "expired" in refusal(users.agent, request(1))
+    assert "malformed" in refusal(users.agent, b"\xff")
+    assert one.phase("WAITING") == state
+    assert refusal(users.agent, valid) == ""
+    assert "not waiting" in refusal(0, valid)
