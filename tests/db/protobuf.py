@@ -1,5 +1,6 @@
 """Just enough of proto3 to talk to the worker: messages as dicts, the schema read from the .proto file itself."""
 
+import os
 import re
 import struct
 
@@ -8,6 +9,10 @@ class Schema:
     def __init__(self, path):
         text = re.sub(r"//[^\n]*", "", open(path).read())
         self.enums, self.messages = {}, {}
+        for name in re.findall(r'import "(.*?)";', text):
+            imported = Schema(os.path.join(os.path.dirname(path), name))
+            self.enums.update(imported.enums)
+            self.messages.update(imported.messages)
         for name, body in re.findall(r"enum (\w+) \{(.*?)\}", text, re.S):
             self.enums[name] = {int(v): k for k, v in re.findall(r"(\w+) = (\d+);", body)}
         text = re.sub(r"oneof \w+ \{(.*?)\}", r"\1", text, flags=re.S)

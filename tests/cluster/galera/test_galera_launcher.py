@@ -124,6 +124,7 @@ def test_positions_survive_stops_and_crashes_and_a_join_is_incremental(workers):
     assert two.observation["read_only"]
     joined = two.synced()
     two.crash()
+    one.phase("RUNNING", cluster_size=1)
     seqno = one.write(1)
     one.crash()
 
