@@ -93,6 +93,9 @@ install-mha4rdb: programs
 	$(call put,755,packaging/systemd/generator,$(GENERATORDIR)/mha4rdb-generator)
 	$(call put,644,packaging/systemd/server.service.conf,$(DATADIR)/units/server.service.conf)
 	$(call put,644,packaging/systemd/server.socket.conf,$(DATADIR)/units/server.socket.conf)
+	$(call put,644,packaging/systemd/galera.service.conf,$(DATADIR)/units/galera.service.conf)
+	$(call put_program,mha4rdb-galera,$(LIBEXECDIR))
+	$(call put,755,packaging/libexec/galera-after-start,$(LIBEXECDIR)/galera-after-start)
 	$(call put_program,mariadb-trim-binlog,$(LIBEXECDIR))
 	$(call put,755,packaging/libexec/mysqld-before-start,$(LIBEXECDIR)/mysqld-before-start)
 	$(call put,755,packaging/libexec/mysqld-stop,$(LIBEXECDIR)/mysqld-stop)
@@ -109,6 +112,9 @@ install-mha4rdb: programs
 	$(call put_sample,mha4rdb,mysql.cnf)
 	$(call put_sample,mha4rdb,accounts-mysql.sql)
 	$(call put_sample,mha4rdb,accounts.sql)
+	$(call put_sample,mha4rdb,agent-galera.conf)
+	$(call put_sample,mha4rdb,galera.cnf)
+	$(call put_sample,mha4rdb,accounts-galera.sql)
 	$(call put,644,README.md,$(DOCDIR)/mha4rdb/README.md)
 	$(Q)install -d "$(DESTDIR)$(DOCDIR)/mha4rdb/docs"
 	$(Q)install -m 644 docs/*.md docs/*.png "$(DESTDIR)$(DOCDIR)/mha4rdb/docs"
@@ -119,6 +125,7 @@ install-mha4rdb: programs
 	$(call put_man,mha4rdb-agent,8)
 	$(call put_man,mha4rdb-dbworker,8)
 	$(call put_man,mha4rdb-rebuild,8)
+	$(call put_man,mha4rdb-galera,8)
 	$(call put_man,mha4rdb-vipd,8)
 	$(call put_man,mha4rdb-gate,8)
 	$(call put_man,mha4rdb-hooks,8)
@@ -129,6 +136,8 @@ install-mha4rdb: programs
 install-arbiter: programs
 	$(call put_program,mha4rdb-arbiter,$(SBINDIR))
 	$(call put,644,packaging/systemd/mha4rdb-arbiter.service,$(UNITDIR)/mha4rdb-arbiter.service)
+	$(call put,644,packaging/systemd/mha4rdb-garbd@.service,$(UNITDIR)/mha4rdb-garbd@.service)
+	$(call put,755,packaging/libexec/garbd-run,$(LIBEXECDIR)/garbd-run)
 	$(call put,644,packaging/sysusers/mha4rdb-arbiter.conf,$(SYSUSERSDIR)/mha4rdb-arbiter.conf)
 	$(call put,644,packaging/tmpfiles/mha4rdb-arbiter.conf,$(TMPFILESDIR)/mha4rdb-arbiter.conf)
 	$(call put_sample,mha4rdb-arbiter,arbiter.conf)

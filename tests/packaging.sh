@@ -55,12 +55,14 @@ host_files() {
 		/usr/lib/systemd/system/mha4rdb-vipd.service
 		/usr/lib/sysusers.d/mha4rdb.conf
 		/usr/lib/tmpfiles.d/mha4rdb.conf
+		/usr/libexec/mha4rdb/galera-after-start
 		/usr/libexec/mha4rdb/leave-server
 		/usr/libexec/mha4rdb/mariadb-donate
 		/usr/libexec/mha4rdb/mariadb-follow
 		/usr/libexec/mha4rdb/mariadb-receive
 		/usr/libexec/mha4rdb/mariadb-trim-binlog
 		/usr/libexec/mha4rdb/member
+		/usr/libexec/mha4rdb/mha4rdb-galera
 		/usr/libexec/mha4rdb/mysql-donate
 		/usr/libexec/mha4rdb/mysqld-before-start
 		/usr/libexec/mha4rdb/mysqld-stop
@@ -76,10 +78,13 @@ host_files() {
 		/usr/share/doc/mha4rdb/copyright
 		/usr/share/doc/mha4rdb/monitoring/grafana-dashboard.json
 		/usr/share/doc/mha4rdb/monitoring/mha4rdb-rules.yml
+		/usr/share/doc/mha4rdb/samples/accounts-galera.sql
 		/usr/share/doc/mha4rdb/samples/accounts-mysql.sql
 		/usr/share/doc/mha4rdb/samples/accounts.sql
+		/usr/share/doc/mha4rdb/samples/agent-galera.conf
 		/usr/share/doc/mha4rdb/samples/agent.conf
 		/usr/share/doc/mha4rdb/samples/backup.conf
+		/usr/share/doc/mha4rdb/samples/galera.cnf
 		/usr/share/doc/mha4rdb/samples/gate.conf
 		/usr/share/doc/mha4rdb/samples/hooks.conf
 		/usr/share/doc/mha4rdb/samples/mariadb.cnf
@@ -89,19 +94,24 @@ host_files() {
 		/usr/share/man/man8/mha4rdb-agent.8.gz
 		/usr/share/man/man8/mha4rdb-backup.8.gz
 		/usr/share/man/man8/mha4rdb-dbworker.8.gz
+		/usr/share/man/man8/mha4rdb-galera.8.gz
 		/usr/share/man/man8/mha4rdb-gate.8.gz
 		/usr/share/man/man8/mha4rdb-hooks.8.gz
 		/usr/share/man/man8/mha4rdb-rebuild.8.gz
 		/usr/share/man/man8/mha4rdb-vipd.8.gz
+		/usr/share/mha4rdb/samples/accounts-galera.sql
 		/usr/share/mha4rdb/samples/accounts-mysql.sql
 		/usr/share/mha4rdb/samples/accounts.sql
+		/usr/share/mha4rdb/samples/agent-galera.conf
 		/usr/share/mha4rdb/samples/agent.conf
 		/usr/share/mha4rdb/samples/backup.conf
+		/usr/share/mha4rdb/samples/galera.cnf
 		/usr/share/mha4rdb/samples/gate.conf
 		/usr/share/mha4rdb/samples/hooks.conf
 		/usr/share/mha4rdb/samples/mariadb.cnf
 		/usr/share/mha4rdb/samples/mysql.cnf
 		/usr/share/mha4rdb/samples/vipd.conf
+		/usr/share/mha4rdb/units/galera.service.conf
 		/usr/share/mha4rdb/units/server.service.conf
 		/usr/share/mha4rdb/units/server.socket.conf
 		/usr/share/polkit-1/rules.d/50-mha4rdb.rules
@@ -113,8 +123,10 @@ arbiter_files() {
 	cat <<-END
 		/etc/mha4rdb
 		/usr/lib/systemd/system/mha4rdb-arbiter.service
+		/usr/lib/systemd/system/mha4rdb-garbd@.service
 		/usr/lib/sysusers.d/mha4rdb-arbiter.conf
 		/usr/lib/tmpfiles.d/mha4rdb-arbiter.conf
+		/usr/libexec/mha4rdb/garbd-run
 		/usr/sbin/mha4rdb-arbiter
 		/usr/share/doc/mha4rdb-arbiter/LICENSE
 		/usr/share/doc/mha4rdb-arbiter/copyright
@@ -288,14 +300,14 @@ if command -v systemd-analyze >/dev/null; then
 
 	# The server's units are under the agent where it is enabled, or runs, and nowhere else.
 	mkdir -p "$work/etc/multi-user.target.wants" "$work/run"
-	# generate FOLDER: what the generator makes of $work/etc as /etc/systemd/system and $work/run as /run
+	# generate FOLDER [AGENT'S FOLDER]: what the generator makes of $work/etc as /etc/systemd/system and $work/run as /run
 	generate() {
 		as_root=--user\ --map-root-user
 		[ "$(id -u)" != 0 ] || as_root=
 		mkdir "$1"
 		# shellcheck disable=SC2086,SC2016 # words; the inner shell's
 		unshare $as_root --mount sh -ec 'mount --bind "$1/etc" /etc/systemd/system; mount --bind "$1/run" /run; PATH=$4:$PATH exec "$2" "$3"' \
-			- "$work" "$host/usr/lib/systemd/system-generators/mha4rdb-generator" "$1" "$host/usr/sbin" || fail "mha4rdb-generator"
+			- "$work" "$host/usr/lib/systemd/system-generators/mha4rdb-generator" "$1" "${2:-$host/usr/sbin}" || fail "mha4rdb-generator"
 	}
 	generate "$work/foreign"
 	[ -z "$(ls "$work/foreign")" ] || fail "mha4rdb-generator: changes the units of a server that is no member's"
@@ -315,10 +327,20 @@ if command -v systemd-analyze >/dev/null; then
 		said=$(systemd-analyze verify --man=no --recursive-errors=no --root="$work/all" "$unit.socket" "$unit@1.service" 2>&1)
 		[ -z "$said" ] || fail "$unit.socket: $said"
 	done
-	for unit in mha4rdb-agent mha4rdb-backup mha4rdb-jobs mha4rdb-jobs@shop mha4rdb-member mha4rdb-vipd mha4rdb-gate mha4rdb-remote mha4rdb-hooks mha4rdb-arbiter mha4rdb-mariadb-follow mariadb mysql mysqld; do
+	for unit in mha4rdb-agent mha4rdb-backup mha4rdb-jobs mha4rdb-jobs@shop mha4rdb-garbd@shop mha4rdb-member mha4rdb-vipd mha4rdb-gate mha4rdb-remote mha4rdb-hooks mha4rdb-arbiter mha4rdb-mariadb-follow mariadb mysql mysqld; do
 		said=$(systemd-analyze verify --man=no --recursive-errors=no --root="$work/all" "$unit.service" 2>&1)
 		[ -z "$said" ] || fail "$unit.service: $said"
 	done
+
+	# Only on a member of a Galera cluster does the launcher start the server.
+	dropin=mariadb.service.d/51-mha4rdb-galera.conf
+	[ ! -h "$work/enabled/$dropin" ] || fail "mha4rdb-generator: the launcher starts a server without Galera"
+	printf '#!/bin/sh\nexec %s -c %s "$@"\n' "$host/usr/sbin/mha4rdb-agent" "$host/usr/share/mha4rdb/samples/agent-galera.conf" |
+		install -D /dev/stdin "$work/galera-agent/mha4rdb-agent"
+	generate "$work/galera" "$work/galera-agent"
+	install -m 644 "$host$(readlink "$work/galera/$dropin")" "$work/all/usr/lib/systemd/system/$dropin" || fail "mha4rdb-generator: no launcher for Galera"
+	said=$(systemd-analyze verify --man=no --recursive-errors=no --root="$work/all" mariadb.service 2>&1)
+	[ -z "$said" ] || fail "mariadb.service with Galera: $said"
 fi
 if command -v systemd-sysusers >/dev/null; then
 	mkdir -p "$work/users/etc"
@@ -388,7 +410,7 @@ for sample in "$host"/usr/share/doc/mha4rdb/samples/*.conf "$arbiter"/usr/share/
 	# The samples name an administrator's files and the packages' users: those of this test stand in.
 	sed -e "s|/etc/mha4rdb/|$work/|" -e "s|peer_user = \"mha4rdb\"|peer_user = \"$(id -u)\"|" "$sample" >"$work/sample.conf"
 	name=$(basename "$sample" .conf)
-	program=$host/usr/sbin/mha4rdb-$name
+	program=$host/usr/sbin/mha4rdb-${name%-galera}
 	[ "$name" != arbiter ] || program=$arbiter/usr/sbin/mha4rdb-arbiter
 	[ "$name" != jobs ] || program=$client/usr/sbin/mha4rdb-jobs
 	"$program" -t -c "$work/sample.conf" || fail "$sample: its program does not accept it"

@@ -49,7 +49,8 @@ SLICES = {
     "machines": {"by-hand": "machines", "postgresql": "machines SERVER=postgresql", "units": "machines-units"},
     "machines-setup": {setup: "machines SETUP=" + setup for setup in ("1", "pair", "host", "readme")},
     "machines-runbooks": {"runbooks": "machines-operations TESTS=runbooks"},
-    "machines-operations": {"operations": "machines-operations 'TESTS=not runbooks'"},
+    "machines-operations": {"operations": "machines-operations 'TESTS=not runbooks and not galera'"},
+    "machines-galera": {"galera": "machines-operations TESTS=galera"},
     "machines-upgrades": {**{release: "machines FROM=" + release for release in RELEASES}, "units": "machines-units FROM=" + RELEASES[-1]},
 }
 

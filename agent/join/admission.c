@@ -73,6 +73,8 @@ static bool is_too_old(const struct admission_cluster *cluster, const Mha__JoinR
 
     for (unsigned i = 0; i < cluster->count; i++)
         data += !cluster->members[i].arbiter;
+    if (cluster->galera && !asked->knows_galera)
+        return true;
     return !asked->arbiter && !asked->takes_over && (cluster->level > LEVEL_SETTINGS || data == 1);
 }
 

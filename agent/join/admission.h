@@ -40,6 +40,7 @@ struct admission {
 struct admission_cluster {
     const char *self;        /* the node that invites */
     const char *server_kind; /* mariadb, mysql */
+    bool galera;
     bool accounts_per_node;
     unsigned data_max;
     unsigned level;   /* the feature level in force */

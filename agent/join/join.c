@@ -171,7 +171,7 @@ static void give_settings(const struct invited *invited, struct net_conn *conn, 
         return;
     }
     if (reply.error[0]) {
-        answer_text(conn, reply.error, false);
+        answer_text(conn, reply.error, reply.again);
     } else {
         log_notice("%s (%s) gets the cluster's key%s, by a code for %s", admission->name, admission->host,
                    admission->arbiter ? "" : " and passwords",
@@ -347,8 +347,10 @@ static void give_configuration(const struct invited *invited, struct net_conn *c
 static struct admission_cluster describe_cluster(struct agent *agent,
                                                  struct group_member members[GROUP_TOLD_MAX])
 {
+    const struct db_kind *kind = agent->settings->database.kind;
     const struct admission_cluster cluster = {.self = agent->settings->group.node,
-                                              .server_kind = agent->settings->database.kind->name,
+                                              .server_kind = kind->mariadb ? "mariadb" : kind->name,
+                                              .galera = kind->galera,
                                               .accounts_per_node =
                                                   db_distinguishes_nodes(&agent->settings->database),
                                               .data_max = AGENT_DATA_NODES_MAX,

@@ -6,6 +6,8 @@
 
 #include "agent/api/jobs.h"
 #include "agent/join/join.h"
+#include "common/base/note.h"
+#include "db/galera_handover.h"
 #include "db/password.h"
 
 #define SETTINGS_MAX 16
@@ -19,6 +21,9 @@ struct join_settings {
     struct group_member members[GROUP_TOLD_MAX];
     Mha__JoinNode nodes[GROUP_TOLD_MAX];
     Mha__JoinNode *node_pointers[GROUP_TOLD_MAX];
+    Mha__JoinGalera galera;
+    char description[GALERA_DESCRIPTION_BYTES];
+    char certificate[GALERA_CERTIFICATE_BYTES];
     unsigned count;
     char why[ERROR_TEXT_BYTES];
     char values[SETTINGS_MAX][VALUE_BYTES];
@@ -53,16 +58,24 @@ static void add_times(struct join_settings *all, const struct group_settings *gr
     add(all, "election_ms", "%llu", (unsigned long long)group->election_us / 1000);
 }
 
-static void add_database_hosts(struct join_settings *all, const struct agent_settings *settings)
+static void add_replication(struct join_settings *all, const struct agent_settings *settings)
 {
-    add(all, "switchover_timeout_ms", "%u", settings->switchover_timeout_ms);
-    add(all, "pause_length_ms", "%u", settings->pause_length_ms);
     add(all, "durability", "\"%s\"", settings->durability_available ? "available" : "quorum");
     if (settings->durability_available)
         add(all, "lag_most_ms", "%u", settings->lag_most_ms);
     add(all, "rejoin", "\"%s\"", settings->rejoin_auto ? "auto" : "manual");
     add(all, "database.replication_user", "\"%s\"", settings->database.replication_user);
     add(all, "database.replication_tls", "%s", settings->database.replication_tls ? "true" : "false");
+}
+
+static void add_database_hosts(struct join_settings *all, const struct agent_settings *settings)
+{
+    add(all, "switchover_timeout_ms", "%u", settings->switchover_timeout_ms);
+    add(all, "pause_length_ms", "%u", settings->pause_length_ms);
+    if (settings->database.kind->galera)
+        add(all, "database.several_writers", "%s", settings->database.several_writers ? "true" : "false");
+    else
+        add_replication(all, settings);
     add(all, "database.probe_interval_ms", "%u", settings->database.probe_interval_ms);
     /* Both: a file that names the first alone sets the second by it. */
     add(all, "database.probe_timeout_ms", "%u", settings->database.probe_timeout_ms);
@@ -80,8 +93,9 @@ static void add_passwords(struct join_settings *all, const struct db_settings *d
     if (database->password_file[0] &&
         password_read(database->password_file, all->agent_password, sizeof all->agent_password, &err) ==
             ERR_OK &&
-        password_read(database->replication_password_file, all->replication_password,
-                      sizeof all->replication_password, &err) == ERR_OK)
+        (database->kind->galera ||
+         password_read(database->replication_password_file, all->replication_password,
+                       sizeof all->replication_password, &err) == ERR_OK))
         return;
     snprintf(all->why, sizeof all->why, "the passwords of the database's accounts are not known here: %.400s",
              err.text);
@@ -116,6 +130,31 @@ static void add_vip(struct join_settings *all, const struct agent *agent, Mha__J
     reply->vip = all->vip;
 }
 
+static ProtobufCBinaryData read_file(const char *path, char *buffer, size_t size)
+{
+    note_read(path, buffer, size);
+    return (ProtobufCBinaryData){strlen(buffer), (uint8_t *)buffer};
+}
+
+static void add_galera(struct join_settings *all, const struct agent *agent, Mha__JoinReply *reply)
+{
+    const Mha__DbObservation *seen = agent->worker ? dbworker_observation(agent->worker) : NULL;
+    const Mha__GaleraView *view = seen && seen->galera ? seen->galera->view : NULL;
+
+    if (!view) {
+        reply->error = (char *)"its server has not been in a Primary component yet; see mhactl status there";
+        reply->again = true;
+        return;
+    }
+    mha__join_galera__init(&all->galera);
+    all->galera.uuid = view->uuid;
+    for (size_t i = 0; i < view->n_members; i++)
+        all->galera.has_garbd |= view->members[i]->garbd;
+    all->galera.description = read_file(GALERA_DESCRIPTION_FILE, all->description, sizeof all->description);
+    all->galera.certificate = read_file(GALERA_CERTIFICATE_FILE, all->certificate, sizeof all->certificate);
+    reply->galera = &all->galera;
+}
+
 struct join_settings *join_settings_new(struct agent *agent, bool arbiter, Mha__JoinReply *reply)
 {
     const struct agent_settings *settings = agent->settings;
@@ -130,6 +169,8 @@ struct join_settings *join_settings_new(struct agent *agent, bool arbiter, Mha__
     reply->uses_jobs = agent->jobs && jobs_link_summary(agent->jobs);
     add_members(all, agent, reply);
     add_times(all, &settings->group);
+    if (settings->database.kind->galera)
+        add_galera(all, agent, reply);
     if (!arbiter) {
         add_vip(all, agent, reply);
         reply->server_kind = (char *)settings->database.kind->name;

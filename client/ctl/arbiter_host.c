@@ -8,6 +8,7 @@
 #include "client/ctl/ctl.h"
 #include "client/setup/arbiter.h"
 #include "client/setup/files.h"
+#include "client/setup/garbd.h"
 #include "client/setup/render.h"
 #include "client/setup/run.h"
 #include "client/setup/units.h"
@@ -394,6 +395,8 @@ static enum error_code take_out(struct change *change, struct error *err)
 {
     if (!change->listed && !has_store(change))
         return error_set(err, ERR_REFUSED, "there is no cluster \"%s\" on this host", change->cluster);
+    if (garbd_remove(change->cluster, change->dry_run, change->out, err))
+        return err->code;
     if (is_last(change)) {
         if (disable(change, UNIT, err) || (!exists(FILES_AGENT) && disable(change, NODES_UNIT, err)) ||
             delete_remains(change, err))

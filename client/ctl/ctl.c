@@ -14,6 +14,7 @@
 const struct ctl_verb ctl_verbs[] = {
     {"setup",
      "--cluster NAME --vip ADDRESS [--node NAME] [--interface NAME] [--server UNIT] [--no-tls] [--yes] "
+     "[--galera] [--several-writers] "
      "[--dry-run] [--from REPOSITORY --key FILE [--to TARGET] [--line NUMBER] [--rclone-config FILE]]",
      "start a new cluster on this host", ctl_setup},
     {"leave", "[--cluster NAME] [--dry-run] [--removed]", "take this host out of its cluster", ctl_leave},

@@ -29,7 +29,7 @@ static enum ctl_exit invitation_ask(struct ctl *ctl, bool arbiter, const char *r
     return CTL_OK;
 }
 
-static enum ctl_exit print_missing(struct ctl *ctl, bool arbiter)
+static enum ctl_exit print_missing(struct ctl *ctl, bool arbiter, const char *where)
 {
     char command[INVITE_COMMAND_BYTES];
     Mha__ControlReply *reply;
@@ -38,15 +38,39 @@ static enum ctl_exit print_missing(struct ctl *ctl, bool arbiter)
     if (result != CTL_OK)
         return result;
     /* Nothing follows the command: behind a comment, a --dry-run that somebody adds would be lost. */
-    fprintf(ctl->out, "    # on the %s host\n    %s\n", arbiter ? "arbiter's" : "second database", command);
+    fprintf(ctl->out, "    # %s\n    %s\n", where, command);
     explicit_bzero(command, sizeof command);
     control_client_reply_free(reply);
     return CTL_OK;
 }
 
+/* In the Primary view of this host's server; 0: it is no Galera node. */
+static unsigned count_galera_servers(const Mha__StatusReply *status)
+{
+    const Mha__NodeStatus *self = status_find_name(status, status->self);
+    const Mha__GaleraState *galera = self && self->database ? self->database->galera : NULL;
+    unsigned count = 0;
+
+    for (size_t i = 0; galera && galera->view && i < galera->view->n_members; i++)
+        count += !galera->view->members[i]->garbd;
+    return count;
+}
+
+static enum ctl_exit print_unmanaged(struct ctl *ctl, unsigned count)
+{
+    enum ctl_exit result = CTL_OK;
+
+    fprintf(ctl->out,
+            "Galera has nodes without an agent. Within 15 minutes, run as root, one after the other:\n\n");
+    for (unsigned i = 0; i < count && result == CTL_OK; i++)
+        result = print_missing(ctl, false, i ? "on the next" : "on one of their hosts");
+    fputc('\n', ctl->out);
+    return result;
+}
+
 enum ctl_exit invitation_print_missing(struct ctl *ctl, const Mha__StatusReply *status)
 {
-    unsigned data = 0, arbiters = 0;
+    unsigned data = 0, arbiters = 0, servers = count_galera_servers(status);
     enum ctl_exit result = CTL_OK;
 
     for (size_t i = 0; i < status->n_nodes; i++)
@@ -54,13 +78,17 @@ enum ctl_exit invitation_print_missing(struct ctl *ctl, const Mha__StatusReply *
             arbiters++;
         else
             data++;
+    if (servers > 2 && servers > data)
+        return print_unmanaged(ctl, servers - data);
     if (data >= 2 && (arbiters || data > 2))
         return CTL_OK;
     fprintf(ctl->out, "Failover is not possible yet. Within 15 minutes, run as root:\n\n");
     if (data < 2)
-        result = print_missing(ctl, false);
+        result = print_missing(ctl, false, "on the second database host");
     if (result == CTL_OK && !arbiters)
-        result = print_missing(ctl, true);
+        result = print_missing(ctl, true, "on the arbiter's host");
+    if (result == CTL_OK && !arbiters && servers == 1)
+        result = print_missing(ctl, false, "or, instead of an arbiter, on a third database host");
     fputc('\n', ctl->out);
     return result;
 }

@@ -4,6 +4,8 @@
 #include "client/ctl/arbiter_host.h"
 #include "client/ctl/joining.h"
 #include "client/setup/arbiter.h"
+#include "client/setup/galera.h"
+#include "client/setup/garbd.h"
 #include "client/setup/notice.h"
 #include "client/setup/plan.h"
 
@@ -27,6 +29,43 @@ static enum ctl_exit gather_local(struct joining *joining)
     return CTL_OK;
 }
 
+/* Before the primary's settings are fetched: a server with Galera settings of its own keeps all of them. */
+static enum ctl_exit gather_galera(struct joining *joining)
+{
+    const struct setup_galera *galera = &joining->spec.galera;
+    const struct setup_galera_host *here = &joining->here.galera;
+    struct error err;
+
+    if (joining->source.from)
+        return ctl_fail(joining->ctl, CTL_USAGE,
+                        "mhactl join: Galera copies a new node from a running one; leave out --from\n");
+    if (galera->created && galera->encrypted && !galera->certificate[0])
+        return ctl_fail(joining->ctl, CTL_REFUSED,
+                        "mhactl join: the agent at %s cannot read " GALERA_CERTIFICATE_FILE
+                        "; give it the group mha4rdb and mode 0640 there\n",
+                        joining->listener.ip);
+    if (galera_ask(&joining->here, &err) != ERR_OK)
+        return join_fail(joining, &err);
+    joining->keep_settings |= here->runs || here->options != GALERA_OPTIONS_NONE;
+    return CTL_OK;
+}
+
+static enum error_code set_up_arbiter(struct joining *joining, struct error *err)
+{
+    const struct setup_spec *spec = &joining->spec;
+    FILE *out = joining->ctl->json && !joining->dry_run ? joining->ctl->err : joining->ctl->out;
+
+    if (garbd_check(spec, joining->replaces[0], &joining->runs_garbd, err) ||
+        arbiter_host_add(spec, joining->dry_run, out, err))
+        return err->code;
+    if (spec->galera.on && !joining->runs_garbd)
+        fprintf(
+            out,
+            "Galera has a garbd already, which is left alone. Restart it whenever all servers have stopped; "
+            "or stop it for good, and run this command again for one that needs no care.\n");
+    return joining->runs_garbd ? garbd_add(spec, joining->dry_run, out, err) : ERR_OK;
+}
+
 static enum ctl_exit set_up(struct joining *joining)
 {
     struct ctl *ctl = joining->ctl;
@@ -34,17 +73,14 @@ static enum ctl_exit set_up(struct joining *joining)
     struct error err;
     enum error_code failed = setup_complete(&joining->spec, &joining->here, &err);
 
-    if (!failed && joining->arbiter) {
-        failed = arbiter_host_add(&joining->spec, joining->dry_run,
-                                  ctl->json && !joining->dry_run ? ctl->err : ctl->out, &err);
-        return failed ? join_fail(joining, &err) : CTL_OK;
-    }
+    if (!failed && joining->arbiter)
+        return set_up_arbiter(joining, &err) ? join_fail(joining, &err) : CTL_OK;
     if (!failed && joining->source.from)
         failed = source_check(&joining->source, &joining->spec, &joining->here,
                               joining->dry_run ? ctl->out : NULL, &err);
     if (!failed)
         failed = setup_plan(&joining->spec, &joining->here, &plan, &err);
-    if (!failed && (plan->holds_data || joining->spec.configuration))
+    if (!failed && (plan->holds_data || joining->spec.configuration || joining->here.galera.runs))
         notice_print(plan, ctl->json ? ctl->err : ctl->out);
     if (!failed && joining->dry_run)
         setup_print(plan, ctl->out);
@@ -152,6 +188,8 @@ enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv)
         result = join_get_settings(&joining);
     if (result == CTL_OK && joining.replaces[0])
         fprintf(ctl->err, "This host will replace the member %s.\n", joining.replaces);
+    if (result == CTL_OK && joining.spec.galera.on)
+        result = gather_galera(&joining);
     if (result == CTL_OK)
         result = join_get_configuration(&joining);
     if (result == CTL_OK)

@@ -150,7 +150,7 @@ static bool has_backlog(const struct ctl *ctl)
     Mha__ControlReply *reply = ctl_try_status(ctl, "");
     const Mha__NodeStatus *self = reply ? status_find_name(reply->status, reply->status->self) : NULL;
     const Mha__DbObservation *db = self && !reply->status->removed[0] ? self->database : NULL;
-    bool backlog = db && db->state == MHA__DB_STATE__DB_UP && !db->drained;
+    bool backlog = db && db->state == MHA__DB_STATE__DB_UP && !db->drained && !db->galera;
 
     control_client_reply_free(reply);
     return backlog;

@@ -5,16 +5,18 @@
 #include "client/ctl/ctl.h"
 #include "client/setup/encryption.h"
 #include "client/setup/from_backup.h"
+#include "client/setup/galera.h"
 #include "client/setup/notice.h"
 #include "client/setup/setup.h"
 #include "common/base/clock.h"
 #include "common/base/shell.h"
 
 #define SERVES_US (60 * 1000000ull)
+#define GALERA_SERVES_US (300 * 1000000ull) /* the agent has yet to start its server */
 #define ASK_INTERVAL_US 50000
 
 struct choices {
-    bool dry_run, no_tls, yes;
+    bool dry_run, no_tls, yes, galera, several_writers;
     const char *server;
     const char *prefix; /* what follows the address in --vip: "/24", or "" */
     struct backup_source source;
@@ -43,9 +45,9 @@ static void take_members(const struct ctl *ctl, struct setup_spec *spec)
     control_client_reply_free(reply);
 }
 
-static enum ctl_exit wait_until_it_serves(struct ctl *ctl)
+static enum ctl_exit wait_until_it_serves(struct ctl *ctl, bool galera)
 {
-    uint64_t deadline_us = clock_now_us() + SERVES_US;
+    uint64_t deadline_us = clock_now_us() + (galera ? GALERA_SERVES_US : SERVES_US);
 
     for (;;) {
         Mha__ControlReply *reply = ctl_try_status(ctl, "");
@@ -109,6 +111,7 @@ static enum error_code carry_out(struct ctl *ctl, const struct setup_plan *plan,
 
 static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, const struct choices *choices)
 {
+    const struct galera_choices galera = {choices->galera, choices->several_writers, choices->no_tls};
     struct setup_host host;
     struct setup_plan *plan;
     struct error err;
@@ -119,10 +122,14 @@ static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, const stru
     if (code == ERR_OK && host.agent_configured)
         take_members(ctl, spec);
     if (code == ERR_OK)
+        code = galera_ask(&host, &err);
+    if (code == ERR_OK)
+        code = galera_choose(spec, &host, &galera, &err);
+    if (code == ERR_OK)
         code = setup_complete(spec, &host, &err);
     if (code == ERR_OK && !host.agent_configured)
         code = setup_check_free(spec, &err);
-    if (code == ERR_OK)
+    if (code == ERR_OK && !spec->galera.on)
         code = encryption_choose(spec, &host, choices->no_tls, &err);
     if (code == ERR_OK)
         code = source_restore(&choices->source, spec, &host, choices->dry_run, ctl->out, &err);
@@ -130,7 +137,7 @@ static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, const stru
         code = setup_plan(spec, &host, &plan, &err);
     if (code != ERR_OK)
         return fail(ctl, &err);
-    if (!host.agent_configured)
+    if (!host.agent_configured && !spec->galera.on)
         plan_notice(plan,
                     "Applications should connect to %s, because this server will not always be the primary. "
                     "Once another database host has joined, each commit waits for a replica.",
@@ -176,6 +183,8 @@ enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv)
                                          {.name = "line", .value = &choices.source.line},
                                          {.name = "dry-run", .flag = &choices.dry_run},
                                          {.name = "no-tls", .flag = &choices.no_tls},
+                                         {.name = "galera", .flag = &choices.galera},
+                                         {.name = "several-writers", .flag = &choices.several_writers},
                                          {.name = "yes", .letter = 'y', .flag = &choices.yes},
                                          {0}};
     struct setup_spec spec = {.role = SETUP_FIRST};
@@ -196,11 +205,12 @@ enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv)
     snprintf(spec.node, sizeof spec.node, "%s", node);
     snprintf(spec.interface, sizeof spec.interface, "%s", interface);
     result = set_up(ctl, &spec, &choices);
+    bool galera = spec.galera.on;
     explicit_bzero(&spec, sizeof spec);
     if (result != CTL_OK || choices.dry_run)
         return result;
     source_forget();
-    result = wait_until_it_serves(ctl);
+    result = wait_until_it_serves(ctl, galera);
     if (choices.source.from)
         print_after_restore(&choices.source, ctl->out);
     return result;

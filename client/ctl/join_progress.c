@@ -1,6 +1,9 @@
 /* How far a host that joins has come, by the status of its own agent or arbiter. Pure. */
 #include "client/ctl/ctl.h"
 
+#define GALERA_STATE_SYNCED 4
+#define GALERA_STARTS_TRIED 2
+
 /* Its server is empty, and the primary's log does not go back to the beginning: nothing is lost with what it
  * has, so that no further question is needed. */
 static bool wants_copy(const Mha__StatusReply *status, const Mha__DbObservation *db)
@@ -24,6 +27,36 @@ static bool stands_by(const Mha__StatusReply *status, const Mha__NodeStatus *nod
     return !needed && node->voter && node->database && node->database->standing_by;
 }
 
+static enum join_progress galera_progress(const Mha__StatusReply *status, const Mha__NodeStatus *node,
+                                          char *text, size_t size)
+{
+    const Mha__GaleraState *galera = node->database->galera;
+    bool synced = galera->phase == MHA__GALERA_PHASE__GALERA_RUNNING && galera->primary && galera->ready &&
+                  galera->local_state == GALERA_STATE_SYNCED;
+    bool has_role = status_primary(status) == node || node->database->read_only != galera->several_writers;
+
+    if (synced && has_role && (node->voter || status->n_nodes == 2)) {
+        snprintf(text, size, "%s %s, and its server is in sync", status->self,
+                 node->voter ? "votes" : "is a member");
+        return JOIN_DONE;
+    }
+    if (galera->phase == MHA__GALERA_PHASE__GALERA_STARTING && galera->full_transfer &&
+        (galera->transfer_bytes || !galera->failed_starts)) {
+        snprintf(text, size, "the server of %s is receiving a copy of the data: %llu MB", status->self,
+                 (unsigned long long)galera->transfer_bytes >> 20);
+        return JOIN_COPIES;
+    }
+    if (!synced && galera->failed_starts >= GALERA_STARTS_TRIED) {
+        snprintf(text, size,
+                 "%s. The hosts must reach each other on Galera's ports, by default 4444, 4567 and 4568",
+                 galera->error);
+        return JOIN_IS_REFUSED;
+    }
+    snprintf(text, size, "%s: %s", status->self,
+             node->waiting_for[0] ? node->waiting_for : "its server is joining Galera");
+    return JOIN_GOES_ON;
+}
+
 enum join_progress join_progress(const Mha__StatusReply *status, char *text, size_t size)
 {
     const Mha__NodeStatus *node = status_find_name(status, status->self);
@@ -42,6 +75,8 @@ enum join_progress join_progress(const Mha__StatusReply *status, char *text, siz
                                    : "is a member and is catching up");
         return waits_for_third || votes ? JOIN_DONE : JOIN_GOES_ON;
     }
+    if (db && db->galera)
+        return galera_progress(status, node, text, size);
     rebuild_describe(node, text, size);
     if (text[0])
         return JOIN_COPIES;

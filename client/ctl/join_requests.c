@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "client/ctl/joining.h"
+#include "client/setup/galera.h"
 #include "client/setup/plan.h"
 #include "common/base/clock.h"
 
@@ -31,6 +32,7 @@ static enum error_code ask(const struct joining *joining, Mha__JoinStep step, Mh
     request.version = 1;
     request.step = step;
     request.takes_over = true;
+    request.knows_galera = true;
     request.name = (char *)joining->spec.node;
     request.address = (char *)joining->own_address;
     request.arbiter = joining->arbiter;
@@ -61,6 +63,24 @@ static bool add_node(struct setup_spec *spec, const char *name, const char *addr
            take_text(node->address, sizeof node->address, address);
 }
 
+static bool take_bytes(char *out, size_t size, ProtobufCBinaryData bytes)
+{
+    snprintf(out, size, "%.*s", (int)bytes.len, bytes.len ? (const char *)bytes.data : "");
+    return bytes.len < size;
+}
+
+static bool take_galera(struct setup_galera *galera, const Mha__JoinGalera *told)
+{
+    char description[GALERA_DESCRIPTION_BYTES];
+    bool fits = take_bytes(description, sizeof description, told->description);
+
+    galera_read_description(description, galera);
+    galera->on = true;
+    galera->has_garbd = told->has_garbd;
+    return fits && take_text(galera->uuid, sizeof galera->uuid, told->uuid) &&
+           take_bytes(galera->certificate, sizeof galera->certificate, told->certificate);
+}
+
 /* false: something does not fit. */
 static bool fill_spec(struct joining *joining, const Mha__JoinReply *reply)
 {
@@ -73,6 +93,7 @@ static bool fill_spec(struct joining *joining, const Mha__JoinReply *reply)
         take_text(spec->agent_password, sizeof spec->agent_password, reply->agent_password) &&
         take_text(spec->replication_password, sizeof spec->replication_password, reply->replication_password);
 
+    fits = fits && (!reply->galera || take_galera(&spec->galera, reply->galera));
     fits = fits && reply->n_settings <= SETUP_SETTINGS_MAX &&
            add_node(spec, spec->node, joining->own_address, joining->arbiter);
     for (size_t i = 0; i < reply->n_nodes && fits; i++)

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "client/ctl/joining.h"
+#include "client/setup/garbd.h"
 #include "common/base/clock.h"
 
 #define REPLICATES_US (600 * 1000000ull) /* not counting a copy of the data that is advancing */
@@ -139,7 +140,7 @@ static enum ctl_exit take_status(struct ctl *ctl, const Mha__StatusReply *status
     else if (now_us >= waiting->accepted_us + REFUSED_US)
         return give_up(ctl, "its server cannot replicate", text);
     if (strcmp(text, waiting->text) != 0) {
-        if (waiting->progress == JOIN_COPIES && node && node->rebuild->done_bytes)
+        if (waiting->progress == JOIN_COPIES && node && (!node->rebuild || node->rebuild->done_bytes))
             waiting->deadline_us = now_us + REPLICATES_US;
         if (waiting->progress == JOIN_GOES_ON || waiting->progress == JOIN_COPIES ||
             (waiting->progress == JOIN_WANTS_COPY && !waiting->copies))
@@ -201,10 +202,14 @@ static void mention_subnet(const struct joining *joining)
 enum ctl_exit join_become_member(const struct joining *joining)
 {
     enum ctl_exit result = wait_until_ready(joining, false);
+    bool has_account = !joining->arbiter && !joining->spec.galera.on;
+    struct error err;
 
-    if (result == CTL_OK && !joining->arbiter && !primary_defers_accounts(joining))
+    if (result == CTL_OK && joining->runs_garbd && garbd_wait(&joining->spec, &err) != ERR_OK)
+        return join_fail(joining, &err);
+    if (result == CTL_OK && has_account && !primary_defers_accounts(joining))
         result = wait_for_account(joining->ctl);
-    if (result != CTL_OK && !joining->arbiter)
+    if (result != CTL_OK && has_account)
         mention_subnet(joining);
     if (result == CTL_OK && joining->replaces[0])
         result = join_take_over(joining);

@@ -14,6 +14,7 @@ struct joining {
     const char *host, *node, *address, *interface, *server;
     char code[2 * INVITATION_TEXT_BYTES]; /* as it was typed */
     bool arbiter, dry_run;
+    bool runs_garbd;
     bool keep_settings, gives_configuration, uses_jobs;
     Mha__JoinReply *configuration; /* NULL: none */
     struct join_listener listener;

@@ -3,17 +3,15 @@
 
 #include <inttypes.h>
 #include <locale.h>
-#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
+#include "client/setup/find.h"
 #include "client/setup/notice.h"
 #include "client/setup/postgresql.h"
 #include "client/setup/run.h"
 #include "common/base/edit.h"
-#include "common/base/io.h"
 #include "db/access_rules.h"
 
 #define AGAIN ", and run this command again"
@@ -90,17 +88,6 @@ static bool has_locale(const char *name)
     if (locale)
         freelocale(locale);
     return locale != NULL;
-}
-
-static bool is_free(unsigned port)
-{
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    bool bound = fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0 &&
-                 bind(fd, (struct sockaddr *)&address, sizeof address) == 0;
-
-    io_close(&fd);
-    return bound;
 }
 
 /* It uses up the two lists. */
@@ -297,7 +284,7 @@ static enum error_code decide(struct setup_plan *plan, const struct words *prima
     file_read(path, &earlier, NULL);
     file_read(hidden, &earlier, NULL);
     if (code == ERR_OK && server != SETUP_POSTGRESQL)
-        code = file_read_sample(server == SETUP_MARIADB ? "mariadb.cnf" : "mysql.cnf", &ours, err);
+        code = file_read_sample(plan->options_sample, &ours, err);
     const struct carry_host host = {.server = carry_server(server),
                                     .variables = own.variables.data,
                                     .earlier = earlier.data ? earlier.data : "",
@@ -345,7 +332,7 @@ enum error_code carry_plan(struct setup_plan *plan, const struct setup_spec *spe
     struct carry carry = {0};
     enum error_code code = ERR_OK;
 
-    if (port != plan->host.port && !is_free(port))
+    if (port != plan->host.port && !find_port_is_free(port))
         return error_set(err, ERR_REFUSED,
                          "the primary's server has port %u, which is in use on this host: free it (`ss "
                          "-ltnp` shows what has it)" AGAIN,

@@ -133,7 +133,7 @@ static enum error_code read_own(struct setup_spec *spec, struct error *err)
                          spec->cluster);
     if (code == ERR_OK)
         code = read_secret(conf.data, "database.password_file", spec->agent_password, err);
-    if (code == ERR_OK)
+    if (code == ERR_OK && !spec->galera.on)
         code = read_secret(conf.data, "database.replication_password_file", spec->replication_password, err);
     if (code == ERR_OK && spec->node_count == 0)
         read_nodes(conf.data, spec);

@@ -11,6 +11,7 @@
 
 #include "client/setup/encryption.h"
 #include "client/setup/files.h"
+#include "client/setup/galera.h"
 #include "client/setup/postgresql.h"
 #include "client/setup/run.h"
 #include "client/setup/units.h"
@@ -92,6 +93,17 @@ enum error_code find_address(const char *toward, struct setup_host *host, struct
         err, ERR_REFUSED,
         "no interface of this host has an address that can reach %s: give it one in that subnet first",
         toward);
+}
+
+bool find_port_is_free(unsigned port)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    bool bound = fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0 &&
+                 bind(fd, (struct sockaddr *)&address, sizeof address) == 0;
+
+    io_close(&fd);
+    return bound;
 }
 
 /* ---- the server's program ---- */
@@ -381,6 +393,8 @@ static enum error_code find_settings(const char *program, struct setup_host *hos
         host->port = (unsigned)strtoul(port, NULL, 10);
     if (code == ERR_OK)
         encryption_read_options(help.data, host);
+    if (code == ERR_OK && host->server == SETUP_MARIADB)
+        galera_find(help.data, host);
     text_free(&help);
     return code;
 }

@@ -31,5 +31,7 @@ enum error_code find_check_includer(const char *root, const struct setup_host *h
 /* The address and interface of this host in the subnet of `toward`, or else those by which it would send
  * there. ERR_REFUSED: no way there. */
 enum error_code find_address(const char *toward, struct setup_host *host, struct error *err);
+/* Whether a server could listen on this TCP port now. */
+bool find_port_is_free(unsigned port);
 
 #endif

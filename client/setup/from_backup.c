@@ -70,8 +70,10 @@ static struct arguments make_arguments(const char *verb, const char *argument,
     return arguments;
 }
 
-static const char *kind_name(const struct setup_host *host)
+static const char *kind_name(const struct setup_spec *spec, const struct setup_host *host)
 {
+    if (spec->galera.on)
+        return "galera";
     return host->server == SETUP_POSTGRESQL ? "postgresql"
            : host->server == SETUP_MARIADB  ? "mariadb"
                                             : "mysql";
@@ -128,7 +130,7 @@ static enum error_code check_case(const struct setup_host *host, const char *pla
 enum error_code source_check(const struct backup_source *source, const struct setup_spec *spec,
                              const struct setup_host *host, FILE *out, struct error *err)
 {
-    struct arguments arguments = make_arguments("for-setup", kind_name(host), source, spec);
+    struct arguments arguments = make_arguments("for-setup", kind_name(spec, host), source, spec);
     struct text plan = {0};
     struct error said;
     const char *cause;
@@ -257,6 +259,10 @@ static enum error_code check_server(const struct setup_spec *spec, const struct 
         return error_set(err, ERR_REFUSED,
                          "%s is not running, so its contents cannot be checked; start it: systemctl start %s",
                          host->unit, host->unit);
+    if (host->galera.runs)
+        return error_set(err, ERR_REFUSED,
+                         "this server is a node of a running Galera cluster, and --from begins a new one: "
+                         "remove wsrep_on from its options, and restart it");
     if (setup_plan(spec, host, &plan, err) != ERR_OK)
         return err->code;
     setup_plan_free(plan);
@@ -279,7 +285,7 @@ static enum error_code select_option_files(struct setup_host *host, struct error
 static enum error_code replace_files(const struct backup_source *source, const struct setup_spec *spec,
                                      struct setup_host *host, struct attempt *attempt, struct error *err)
 {
-    struct arguments arguments = make_arguments("for-setup", kind_name(host), source, spec);
+    struct arguments arguments = make_arguments("for-setup", kind_name(spec, host), source, spec);
     struct child child = CHILD_NONE;
     struct error ignored;
 

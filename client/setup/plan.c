@@ -9,6 +9,7 @@
 #include "client/setup/carry.h"
 #include "client/setup/encryption.h"
 #include "client/setup/find.h"
+#include "client/setup/galera.h"
 #include "client/setup/notice.h"
 #include "client/setup/postgresql.h"
 #include "client/setup/render.h"
@@ -89,7 +90,7 @@ static enum error_code plan_secrets(struct setup_plan *plan, const struct setup_
     if (code == ERR_OK)
         code = plan_secret(plan, FILES_PASSWORD, spec->agent_password, "the password of the agent's account",
                            err);
-    if (code == ERR_OK)
+    if (code == ERR_OK && !spec->galera.on)
         code = plan_secret(plan, FILES_REPLICATION_PASSWORD, spec->replication_password,
                            "the password of the replication accounts", err);
     return code;
@@ -112,7 +113,7 @@ static enum error_code check_server(const struct setup_spec *spec, const struct 
     server_variable(facts, "wsrep_on", value, sizeof value);
     if (strcasecmp(value, "ON") == 0)
         return error_set(err, ERR_REFUSED,
-                         "Galera replicates this server (wsrep_on): its writes wait for no acknowledgement; "
+                         "Galera replicates this server (wsrep_on), but this is no Galera cluster; "
                          "remove it from the server's options first");
     server_variable(facts, "thread_handling", value, sizeof value);
     if (value[0] && strcasecmp(value, "one-thread-per-connection") != 0)
@@ -256,8 +257,8 @@ static enum error_code plan_mysql(struct setup_plan *plan, const struct renderin
     if (code == ERR_OK)
         code = encryption_plan(plan, rendering, err);
     if (code == ERR_OK)
-        code = plan_file(plan, rendering, host->options_file, mariadb ? "mariadb.cnf" : "mysql.cnf",
-                         render_options_file, "the server's options", &options, err);
+        code = plan_file(plan, rendering, host->options_file, plan->options_sample, render_options_file,
+                         "the server's options", &options, err);
     plan_includer(plan, host, err, &code); /* a server that is to read a folder does not start without it */
     if (code == ERR_OK && !unit_is("mha4rdb-agent.service", "ActiveState", "active")) {
         plan_settings(plan, rendering, options.data);
@@ -270,6 +271,18 @@ static enum error_code plan_mysql(struct setup_plan *plan, const struct renderin
     return code;
 }
 
+static enum error_code plan_galera(struct setup_plan *plan, const struct rendering *rendering,
+                                   struct error *err)
+{
+    enum error_code code = carry_plan(plan, rendering->spec, rendering->facts, NULL, err);
+
+    plan_units(plan, rendering->host); /* first: a boot must not start it with half of its options */
+    if (code == ERR_OK && !rendering->host->galera.managed)
+        code = galera_plan(plan, rendering, err);
+    plan_includer(plan, rendering->host, err, &code);
+    return code;
+}
+
 static enum error_code plan_database(struct setup_plan *plan, const struct rendering *rendering,
                                      struct error *err)
 {
@@ -277,10 +290,11 @@ static enum error_code plan_database(struct setup_plan *plan, const struct rende
                                            "mha4rdb-nodes.path", NULL};
     static const char *const rebuilds[] = {POSTGRESQL_RECEIVE_SOCKET, NULL};
     bool postgresql = plan->host.server == SETUP_POSTGRESQL;
+    bool galera = rendering->spec->galera.on;
+    const char *sample = postgresql ? "agent-postgresql.conf" : galera ? "agent-galera.conf" : "agent.conf";
     unsigned files = plan->count, changed;
     enum error_code code =
-        plan_file(plan, rendering, FILES_AGENT, postgresql ? "agent-postgresql.conf" : "agent.conf",
-                  render_agent, "the agent's configuration", NULL, err);
+        plan_file(plan, rendering, FILES_AGENT, sample, render_agent, "the agent's configuration", NULL, err);
 
     if (code == ERR_OK)
         code = plan_file(plan, rendering, FILES_VIPD, "vipd.conf", render_vipd_file,
@@ -291,7 +305,9 @@ static enum error_code plan_database(struct setup_plan *plan, const struct rende
                          "runuser -u mha4rdb -- mha4rdb-agent -t");
         plan_add_command(plan, STEP_COMMAND, "check vipd's configuration", "mha4rdb-vipd -t");
     }
-    if (code == ERR_OK)
+    if (code == ERR_OK && galera)
+        code = plan_galera(plan, rendering, err);
+    else if (code == ERR_OK)
         code = postgresql ? postgresql_plan(plan, rendering->spec, err) : plan_mysql(plan, rendering, err);
     if (code == ERR_OK && postgresql)
         plan_enable(plan, rebuilds, "enable the socket that rebuilds use");
@@ -306,12 +322,16 @@ enum error_code setup_plan(const struct setup_spec *spec, const struct setup_hos
     struct setup_plan *plan = calloc(1, sizeof *plan);
     struct server_facts facts = {0};
     const struct rendering rendering = {spec, host, &facts};
+    bool answers_nothing = spec->galera.on && host->galera.runs && !host->galera.ready;
     enum error_code code = ERR_OK;
 
     *out = NULL;
     if (!plan)
         return error_set(err, ERR_NO_MEMORY, "no memory for a plan");
     plan->host = *host;
+    plan->options_sample = spec->galera.on                 ? "galera.cnf"
+                           : host->server == SETUP_MARIADB ? "mariadb.cnf"
+                                                           : "mysql.cnf";
     if (!host->agent_configured && access(SETUP_STORE "/identity", F_OK) == 0)
         code = error_set(err, ERR_REFUSED,
                          "this host was a member of a cluster (%s): run `mhactl leave` to clear that",
@@ -320,10 +340,12 @@ enum error_code setup_plan(const struct setup_spec *spec, const struct setup_hos
         code = error_set(err, ERR_REFUSED, "this changes the host's files and services: run this as root");
     else if (!host->agent_configured)
         code = setup_arbiter_check_beside(spec, err);
-    if (code == ERR_OK && host->server != SETUP_POSTGRESQL && host->runs)
+    if (code == ERR_OK && host->server != SETUP_POSTGRESQL && host->runs && !answers_nothing)
         code = setup_server_probe(host, &facts, err);
     plan->holds_data = !facts.asked || facts.databases > 0;
-    if (code == ERR_OK && facts.asked)
+    if (code == ERR_OK && spec->galera.on)
+        code = galera_check(&rendering, err);
+    else if (code == ERR_OK && facts.asked)
         code = check_server(spec, host, &facts, err);
     if (code == ERR_OK)
         code = plan_secrets(plan, spec, err);

@@ -34,6 +34,7 @@ struct step {
 struct setup_plan {
     struct setup_host host;
     struct server_login primary;
+    const char *options_sample; /* of MariaDB and MySQL */
     unsigned count;
     struct step steps[PLAN_STEPS_MAX];
     bool failed; /* no memory */

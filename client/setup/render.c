@@ -81,8 +81,8 @@ static void set_port(const struct setup_host *host, unsigned number, struct text
 
 static void set_database(const struct setup_host *host, unsigned number, struct text *text)
 {
-    if (host->server != SETUP_POSTGRESQL) /* which has a sample of its own */
-        conf_set_string(text, "database.kind", host->server == SETUP_MARIADB ? "mariadb" : "mysql");
+    if (host->server == SETUP_MYSQL) /* the other kinds have samples of their own */
+        conf_set_string(text, "database.kind", "mysql");
     conf_set_string(text, "database.socket", host->socket);
     conf_set_string(text, "database.host", host->address);
     set_port(host, number, text);
@@ -220,7 +220,8 @@ void render_options(const struct rendering *rendering, struct text *text)
     char number[32];
 
     snprintf(number, sizeof number, "%lu", choose_server_id(rendering));
-    option_set(text, "server_id", number);
+    if (!rendering->spec->galera.on) /* whose nodes share one */
+        option_set(text, "server_id", number);
     keep_log(rendering->facts, text);
     keep_expiry(rendering->facts, text);
     keep_larger(rendering->facts, "slave_parallel_threads", text);

@@ -106,7 +106,8 @@ static const char questions[] =
     "OR User IN ('', 'root', 'mysql', 'mariadb.sys', 'debian-sys-maint')));\n"
     "SELECT 'database' FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN ('mysql', 'sys', 'test', "
     "'mha4rdb', "
-    "'information_schema', 'performance_schema');\n";
+    "'information_schema', 'performance_schema', '#mysql50#lost+found')"
+    " AND SCHEMA_NAME NOT LIKE '#mysql50#.%';\n";
 
 static void note(struct server_facts *facts, const char *line, size_t length)
 {

@@ -28,6 +28,7 @@
 #include <stdio.h>
 
 #include "common/base/error.h"
+#include "db/galera_handover.h"
 
 #define SETUP_NAME_BYTES 64
 #define SETUP_ADDRESS_BYTES 280 /* host:port */
@@ -64,6 +65,20 @@ struct setup_setting {
     char value[SETUP_NAME_BYTES];
 };
 
+/* A Galera cluster (galera.h). */
+struct setup_galera {
+    bool on; /* false: the cluster is of another kind */
+    /* Its description; zeros if it was set up by hand. */
+    char name[SETUP_NAME_BYTES]; /* wsrep_cluster_name */
+    unsigned port;
+    bool created; /* by setup, so the sample has its settings; else they are its operator's */
+    bool encrypted;
+    /* What a joining host learns besides. */
+    char uuid[SETUP_NAME_BYTES];
+    bool has_garbd;
+    char certificate[GALERA_CERTIFICATE_BYTES];
+};
+
 /* What is to be. "" and 0 are filled in by setup_complete where the comment says so. */
 struct setup_spec {
     enum setup_role role;
@@ -83,6 +98,7 @@ struct setup_spec {
     unsigned setting_count;
     struct setup_setting settings[SETUP_SETTINGS_MAX];
     const char *configuration; /* of the primary's server, for carry.h; NULL: nothing is carried */
+    struct setup_galera galera;
 };
 
 /* Where a PostgreSQL server has its files. Debian keeps the configuration outside the data directory, Red Hat
@@ -95,6 +111,21 @@ struct setup_postgresql {
     char hba_file[SETUP_PATH_BYTES];
     char ident_file[SETUP_PATH_BYTES];
     char start_file[SETUP_PATH_BYTES]; /* Debian's start.conf; "" elsewhere */
+};
+
+/* What a MariaDB host has of Galera. */
+struct setup_galera_host {
+    bool member;  /* agent.conf says so */
+    bool managed; /* ... and its agent has run */
+    enum { GALERA_OPTIONS_NONE, GALERA_OPTIONS_OURS, GALERA_OPTIONS_THEIRS } options; /* that turn it on */
+    char datadir[SETUP_PATH_BYTES];
+    char provider[SETUP_PATH_BYTES];
+    char missing[SETUP_NAME_BYTES];   /* packages that our options need, each after a blank */
+    char own_start[SETUP_PATH_BYTES]; /* an operator's drop-in that sets ExecStart; "": none */
+    /* From galera_ask. */
+    bool runs, ready, encrypted;
+    char name[SETUP_NAME_BYTES], uuid[SETUP_NAME_BYTES];
+    unsigned port;
 };
 
 /* What is there. */
@@ -117,6 +148,7 @@ struct setup_host {
     char options_includer[SETUP_PATH_BYTES]; /* a file that must include that folder first; "": it is read */
     unsigned port;
     struct setup_postgresql postgresql; /* zeros for the other servers */
+    struct setup_galera_host galera;
 };
 
 /* Examines this host. `toward`: an IPv4 address that the cluster uses: the virtual one, or a member's; "":

@@ -8,6 +8,8 @@
 #include "client/setup/carry.h"
 #include "client/setup/certificate.h"
 #include "client/setup/from_backup.h"
+#include "client/setup/galera.h"
+#include "client/setup/notice.h"
 #include "client/setup/plan.h"
 #include "client/setup/postgresql.h"
 #include "client/setup/server.h"
@@ -208,14 +210,19 @@ static enum error_code plan_undo(struct setup_plan *plan, const char *conf, stru
     struct server_facts facts = {0};
     enum error_code code = ERR_OK;
     bool database = conf != NULL, postgresql = plan->host.server == SETUP_POSTGRESQL;
+    bool galera = plan->host.galera.member, opens = database && !postgresql;
 
     if (postgresql)
         postgresql_plan_close(plan);
+    else if (galera && plan->host.runs) /* only whether root gets in */
+        code = galera_ask(&plan->host, err);
     else if (database && plan->host.runs)
         code = setup_server_probe(&plan->host, &facts, err);
     stop_programs(plan);
     if (postgresql)
         code = postgresql_plan_open(plan, conf, err);
+    else if (galera)
+        galera_plan_release(plan);
     else if (database && !plan->host.runs) /* crash recovery needs the binary log, which our options name */
         plan_add_command(plan, STEP_COMMAND, "start the server", "systemctl start %s", plan->host.unit);
     forget_group(plan);
@@ -225,10 +232,12 @@ static enum error_code plan_undo(struct setup_plan *plan, const char *conf, stru
     /* Also where setup came later, and kept only what it has changed then. */
     if (code == ERR_OK && !undo_log_made(FILES_AGENT))
         remove_manual(plan, conf);
-    if (code == ERR_OK && database && !postgresql && !plan->host.runs)
+    if (code == ERR_OK && galera)
+        opens = galera_plan_return(plan);
+    else if (code == ERR_OK && opens && !plan->host.runs)
         plan_add_command(plan, STEP_COMMAND, "restart the server with its own options",
                          "systemctl restart %s", plan->host.unit);
-    if (code == ERR_OK && database && !postgresql)
+    if (code == ERR_OK && opens)
         open_server(plan, &facts);
     /* By that file a leave that goes on where another one failed knows that there is a server to open. */
     move_to_end(plan, FILES_AGENT);
@@ -255,6 +264,8 @@ enum error_code setup_undo(bool dry_run, FILE *out, struct error *err)
         code = ERR_OK;
     if (code == ERR_OK)
         code = plan_undo(plan, database ? conf.data : NULL, err);
+    if (code == ERR_OK && out && plan->host.galera.member)
+        notice_print(plan, out);
     if (code == ERR_OK && dry_run && out)
         setup_print(plan, out);
     else if (code == ERR_OK && !dry_run)

@@ -134,6 +134,8 @@ systemd-tmpfiles --create mha4rdb-arbiter.conf
 %preun arbiter
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
     systemctl disable --now mha4rdb-arbiter.service
+    systemctl disable mha4rdb-garbd@.service
+    systemctl stop 'mha4rdb-garbd@*.service'
     systemctl disable --now mha4rdb-nodes.path 2>/dev/null || :
     systemctl disable mha4rdb-jobs@.service 2>/dev/null || :
     systemctl stop 'mha4rdb-jobs@*.service'
@@ -163,6 +165,7 @@ fi
 %{_sbindir}/mha4rdb-rebuild
 %{_sbindir}/mha4rdb-vipd
 %{_libexecdir}/mha4rdb
+%exclude %{_libexecdir}/mha4rdb/garbd-run
 %{_unitdir}/mha4rdb-agent.service
 %{_unitdir}/mha4rdb-vip.socket
 %{_unitdir}/mha4rdb-vip@.service
@@ -193,6 +196,9 @@ fi
 %{_datadir}/mha4rdb/samples/accounts-mysql.sql
 %{_datadir}/mha4rdb/samples/accounts.sql
 %{_datadir}/mha4rdb/samples/agent.conf
+%{_datadir}/mha4rdb/samples/accounts-galera.sql
+%{_datadir}/mha4rdb/samples/agent-galera.conf
+%{_datadir}/mha4rdb/samples/galera.cnf
 %{_datadir}/mha4rdb/samples/gate.conf
 %{_datadir}/mha4rdb/samples/hooks.conf
 %{_datadir}/mha4rdb/samples/backup.conf
@@ -202,6 +208,7 @@ fi
 %{_mandir}/man7/mha4rdb-metrics.7.gz
 %{_mandir}/man8/mha4rdb-agent.8.gz
 %{_mandir}/man8/mha4rdb-dbworker.8.gz
+%{_mandir}/man8/mha4rdb-galera.8.gz
 %{_mandir}/man8/mha4rdb-gate.8.gz
 %{_mandir}/man8/mha4rdb-hooks.8.gz
 %{_mandir}/man8/mha4rdb-backup.8.gz
@@ -212,6 +219,9 @@ fi
 %dir %{_sysconfdir}/mha4rdb
 %{_sbindir}/mha4rdb-arbiter
 %{_unitdir}/mha4rdb-arbiter.service
+%{_unitdir}/mha4rdb-garbd@.service
+%dir %{_libexecdir}/mha4rdb
+%{_libexecdir}/mha4rdb/garbd-run
 %{_sysusersdir}/mha4rdb-arbiter.conf
 %{_tmpfilesdir}/mha4rdb-arbiter.conf
 %{_docdir}/mha4rdb-arbiter
