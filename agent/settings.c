@@ -121,6 +121,11 @@ static void check_rebuild(struct config_file *file, const config_setting_t *root
                         out->database.kind->words.product);
         return;
     }
+    if (out->database.kind->galera) {
+        if (group)
+            config_fail(file, at, "Galera copies a node itself, by wsrep_sst_method; remove \"rebuild\"");
+        return;
+    }
     if (out->database.kind->copies_itself) {
         if (rebuild->donate[0] || rebuild->receive[0])
             config_fail(file, at,
@@ -263,6 +268,9 @@ static void read_all(struct config_file *file, struct agent_settings *out)
     snprintf(out->database.node, sizeof out->database.node, "%s", out->group.node);
     if (file->failed)
         return;
+    if (out->durability_available && out->database.kind->galera)
+        config_fail(file, config_place(root, "durability"),
+                    "durability = \"available\" has no meaning for Galera; remove it");
     check_nodes(file, root, out);
     check_accounts(file, root, out);
     for (unsigned i = 0; i < out->group.node_count; i++) {

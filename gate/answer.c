@@ -125,6 +125,11 @@ void gate_answer(const struct status_view *view, const char *target, struct gate
         out->code = health.code;
         wrong = health.why;
     }
+    /* The text says no more than the code, and some proxies look for it. */
+    if (out->code != 400 && strcmp(query.path, HEALTH_CLUSTERCHECK) == 0)
+        answer_text(out, out->code,
+                    out->code == 200 ? "Galera Cluster Node is synced."
+                                     : "Galera Cluster Node is not synced.");
     if (view->codes_only)
         return;
     if (orchestrator_is_asked(target))

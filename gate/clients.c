@@ -150,7 +150,7 @@ static enum channel_result answer(struct client *client, const struct request *r
     if (!request->refused) {
         view_for(client, &view);
         view.wants_page = request->wants_page;
-        gate_answer(&view, request->target, &answer);
+        gate_answer(&view, client->listener->route[0] ? client->listener->route : request->target, &answer);
     }
     /* Clients that keep asking never stall, and would keep the budget to themselves. */
     client->stays = request->stays && !answer.goes_on && !memory_budget_is_wanted(budget_of(client));

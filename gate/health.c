@@ -1,4 +1,6 @@
 #include "gate/health.h"
+#include "common/status/drained.h"
+#include "common/status/galera.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -22,6 +24,7 @@ struct wanted {
     uint64_t lag_ms;
     const char *wrong; /* a parameter that cannot be answered; NULL: none */
     bool tags_differ;
+    bool when_donor, only_writable; /* clustercheck's options */
 };
 
 static const char *read_lag(const char *text, uint64_t *ms)
@@ -43,6 +46,13 @@ static const char *read_lag(const char *text, uint64_t *ms)
     return NULL;
 }
 
+static bool read_switch(const char *text, struct wanted *out)
+{
+    if (strcmp(text, "0") != 0 && strcmp(text, "1") != 0)
+        out->wrong = "available_when_donor and available_when_readonly must be 0 or 1";
+    return text[0] == '1';
+}
+
 static void read_wanted(const struct status_view *view, const struct query *query, struct wanted *out)
 {
     for (unsigned i = 0; i < query->count && !out->wrong; i++) {
@@ -52,6 +62,10 @@ static void read_wanted(const struct status_view *view, const struct query *quer
         } else if (strcmp(name, "replication_state") == 0) {
             if (strcmp(value, "streaming") != 0)
                 out->wrong = "replication_state can only be streaming";
+        } else if (strcmp(name, "available_when_donor") == 0) {
+            out->when_donor = read_switch(value, out);
+        } else if (strcmp(name, "available_when_readonly") == 0) {
+            out->only_writable = !read_switch(value, out);
         } else if (strncmp(name, "tag_", 4) == 0) {
             const char *tag = health_tag(view, name + 4);
             out->tags_differ |= !tag || strcmp(tag, value) != 0;
@@ -120,6 +134,25 @@ static const char *judge_role(const struct status_view *view, unsigned asks, con
     return not_wanted(view, asks, wanted);
 }
 
+/* The writer stays available while it donates: no other node could take its clients. */
+static const char *judge_clustercheck(const struct status_view *view, const struct wanted *wanted)
+{
+    const Mha__NodeStatus *self = status_view_self(view);
+    const char *not_writer = status_view_not_primary(view), *why = status_view_not_up(view);
+
+    if (!node_galera(self))
+        return why ? why : "not a Galera server";
+    if (!not_writer)
+        return self->in_sync ? NULL : galera_not_ready(view->status, self, true);
+    if (why)
+        return why;
+    if (node_is_drained(view->status, self))
+        return "taken out of service";
+    if (wanted->only_writable && !node_galera(self)->several_writers)
+        return "read-only";
+    return galera_not_ready(view->status, self, wanted->when_donor);
+}
+
 static const struct route *find_route(const char *path)
 {
     for (unsigned i = 0; i < sizeof routes / sizeof routes[0]; i++)
@@ -137,6 +170,8 @@ void health_judge(const struct status_view *view, const struct query *query, str
     read_wanted(view, query, &wanted);
     if (route)
         why = judge_role(view, route->asks, &wanted);
+    else if (strcmp(query->path, HEALTH_CLUSTERCHECK) == 0)
+        why = judge_clustercheck(view, &wanted);
     else if (strcmp(query->path, "/health") == 0)
         why = status_view_not_up(view);
     else if (strcmp(query->path, "/liveness") == 0 || strcmp(query->path, "/live") == 0)

@@ -7,6 +7,8 @@
 
 #include "gate/query.h"
 
+#define HEALTH_CLUSTERCHECK "/clustercheck"
+
 struct health {
     int code;        /* 200, 503; 400 for a parameter that cannot be answered; 404: no route of health */
     const char *why; /* "" with 200 */

@@ -7,6 +7,7 @@
 
 #include "common/status/backup.h"
 #include "common/status/drained.h"
+#include "common/status/galera.h"
 #include "common/status/jobs_verdict.h"
 #include "common/status/status.h"
 
@@ -365,6 +366,22 @@ static void write_node(struct writer *writer, const struct status_view *view, co
            "Whether this host holds saved errant transactions.");
 }
 
+static void write_galera(struct writer *writer, const Mha__StatusReply *status, const Mha__NodeStatus *self)
+{
+    const Mha__GaleraState *state = node_galera(self);
+
+    if (!state)
+        return;
+    simple(writer, "galera_ready", !galera_not_ready(status, self, false),
+           "Whether this Galera server should get clients.");
+    simple(writer, "galera_cluster_size", state->primary ? state->cluster_size : 0,
+           "Members of its Primary component; 0 outside one.");
+    simple(writer, "galera_receive_queue", (int64_t)state->receive_queue,
+           "Write sets waiting to be applied.");
+    simple(writer, "galera_failed_starts", state->failed_starts,
+           "Starts in a row that failed before it was synced.");
+}
+
 static void write_host(struct writer *writer, const Mha__StatusReply *status)
 {
     counter(
@@ -404,6 +421,7 @@ char *metrics_write(const struct status_view *view, size_t *size)
     if (self && !status_is_arbiters(view->status)) {
         write_cluster(&writer, view->status);
         write_node(&writer, view, self);
+        write_galera(&writer, view->status, self);
         write_backups(&writer, view->status, self);
     }
     if (view->status->jobs)

@@ -53,13 +53,35 @@ static void read_routes(struct config_file *file, const config_setting_t *group,
                     routes);
 }
 
+static bool is_health_route(const char *route)
+{
+    static const struct status_view nothing = {0};
+    struct health health;
+    struct query query;
+
+    if (query_parse(route, &query))
+        return false;
+    health_judge(&nothing, &query, &health);
+    return health.code != 400 && health.code != 404;
+}
+
+static void check_route(struct config_file *file, const config_setting_t *group, const char *route)
+{
+    if (!file->failed && !is_health_route(route))
+        config_fail(file, config_place(group, "route"),
+                    "\"%s\" is not a route; write \"/primary\" or \"/replica\"", route);
+}
+
 static void read_listener(struct config_file *file, const config_setting_t *group,
                           struct gate_listener_settings *out)
 {
-    static const char *const keys[] = {"listen", "routes", "certificate", "key", "client_ca", NULL};
+    static const char *const keys[] = {"listen", "routes", "route", "certificate", "key", "client_ca", NULL};
 
     read_address(file, group, out);
     read_routes(file, group, out);
+    config_get_string(file, group, "route", "", out->route, sizeof out->route);
+    if (out->route[0])
+        check_route(file, group, out->route);
     config_get_string(file, group, "certificate", "", out->tls.certificate, sizeof out->tls.certificate);
     config_get_string(file, group, "key", "", out->tls.key, sizeof out->tls.key);
     config_get_string(file, group, "client_ca", "", out->tls.client_ca, sizeof out->tls.client_ca);
@@ -74,18 +96,6 @@ static void read_listener(struct config_file *file, const config_setting_t *grou
             "\"key\"");
 }
 
-static bool is_health_route(const char *route)
-{
-    static const struct status_view nothing = {0};
-    struct health health;
-    struct query query;
-
-    if (query_parse(route, &query))
-        return false;
-    health_judge(&nothing, &query, &health);
-    return health.code != 400 && health.code != 404;
-}
-
 static void read_agent_check(struct config_file *file, const config_setting_t *group,
                              struct gate_listener_settings *out)
 {
@@ -94,9 +104,7 @@ static void read_agent_check(struct config_file *file, const config_setting_t *g
     read_address(file, group, out);
     config_get_string(file, group, "route", "/primary", out->agent_check, sizeof out->agent_check);
     config_finish_group(file, group, keys);
-    if (!file->failed && !is_health_route(out->agent_check))
-        config_fail(file, config_place(group, "route"),
-                    "\"%s\" is not a route; write \"/primary\" or \"/replica\"", out->agent_check);
+    check_route(file, group, out->agent_check);
 }
 
 static void read_list(struct config_file *file, const config_setting_t *root, const char *name,

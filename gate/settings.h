@@ -21,6 +21,7 @@ struct gate_listener_settings {
     char host[64];                /* a numeric address; "": all */
     unsigned port;                /* 1 .. 65535 */
     bool codes_only;              /* routes = "health" */
+    char route[128];              /* answers every request, whatever its path; "": none */
     struct certificate_files tls; /* none: plain HTTP */
     char agent_check[64];         /* the health route of an agent check; "": HTTP */
 };

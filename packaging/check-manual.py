@@ -68,7 +68,7 @@ def check_metrics():
 
 
 def check_routes():
-    code = set(re.findall(r'"(/[a-z_-]*)"', read("gate/health.c") + read("gate/answer.c")))
+    code = set(re.findall(r'"(/[a-z_-]*)"', read("gate/health.h") + read("gate/health.c") + read("gate/answer.c")))
     page = read("man/mha4rdb-gate.8").split(".Sh SIGNALS")[0]
     tags = " ".join(re.findall(r"^\.It Pa (/.*)", page, re.M))
     compare("the gate's route", code, "mha4rdb-gate(8)", set(tags.replace("/api/...", "").replace(",", " ").split()))

@@ -54,8 +54,14 @@ bool api_config_accept(const struct agent *agent, const Mha__ConfigRequest *aske
 
     if (!parse(asked, &change, error, size) || !timeouts_fit(agent, &change, error, size))
         return false;
+    if (change.to.values[DYNAMIC_DURABILITY] && file->database.kind->galera) {
+        snprintf(error, size,
+                 "durability = available has no meaning for Galera, whose commits always wait for the other "
+                 "nodes");
+        return false;
+    }
     if (change.to.values[DYNAMIC_REJOIN] && !file->database.kind->copies_itself &&
-        !file->rebuild.receive[0]) {
+        !file->database.kind->galera && !file->rebuild.receive[0]) {
         snprintf(error, size,
                  "rejoin = auto rebuilds a node automatically, but agent.conf of %s lacks the %s \"receive\" "
                  "of the group \"rebuild\"; see mha4rdb.conf(5)",

@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "client/ctl/ctl.h"
+#include "common/status/galera.h"
 
 static bool in_sync_set(const Mha__StatusReply *status, const Mha__NodeStatus *node)
 {
@@ -36,20 +37,20 @@ void failover_explain(const struct ctl *ctl, const Mha__StatusReply *status, con
 {
     const Mha__NodeStatus *target = status_find_name(status, to);
     const Mha__NodeStatus *primary = status_primary(status);
+    bool galera = status_is_galera(status);
 
     if (!target || target->kind != MHA__MEMBER_KIND__MEMBER_DATA) {
         fprintf(ctl->err, "\"%s\" is not a database node of cluster %s; `mhactl status` lists them.\n", to,
                 status->cluster);
         return;
     }
-    if (target == primary) {
+    if (target == primary && (!galera || target->in_sync)) {
         fprintf(ctl->err, "%s is already the primary.\n", to);
         return;
     }
-    if (in_sync_set(status, target) && target->promotable) {
-        fprintf(ctl->err,
-                "%s is in the sync set and has every acknowledged write: there is no need to risk data. ",
-                to);
+    if ((galera || in_sync_set(status, target)) && target->promotable) {
+        fprintf(ctl->err, "%s is in the %s and has every acknowledged write: there is no need to risk data. ",
+                to, galera ? "Primary component" : "sync set");
         if (status->leader[0])
             fprintf(ctl->err, "Use `mhactl switchover --to %s`.\n", to);
         else
@@ -61,9 +62,9 @@ void failover_explain(const struct ctl *ctl, const Mha__StatusReply *status, con
             "A manual failover to %s may lose acknowledged writes: those that %s has not received are lost "
             "to the cluster for good, and any node that has them must then be rewound or rebuilt.\n",
             to, to);
-    if (!in_sync_set(status, target))
+    if (!galera && !in_sync_set(status, target))
         fprintf(ctl->err, "- %s is not in the sync set: commits were acknowledged without it.\n", to);
-    if (target->waiting_for[0])
+    if (!galera && target->waiting_for[0])
         fprintf(ctl->err, "- %s is not promoted automatically: %s.\n", to, target->waiting_for);
     if (lacks[0])
         fprintf(ctl->err, "%s%s", lacks, lacks[strlen(lacks) - 1] == '\n' ? "" : "\n");
@@ -75,7 +76,10 @@ void failover_explain(const struct ctl *ctl, const Mha__StatusReply *status, con
             "- %s is unreachable, so its fence cannot be confirmed. If you know that it is powered off, add "
             "--old-primary-is-off; if it is still running, clients may be reading and writing there.\n",
             primary->name);
-    fprintf(ctl->err, "If possible, bring %s back instead.\n", primary ? primary->name : "the last primary");
+    fprintf(ctl->err, "If possible, bring %s back instead.\n",
+            galera    ? "the missing nodes"
+            : primary ? primary->name
+                      : "the last primary");
     if (!accepted)
         fprintf(ctl->err,
                 "To continue anyway, run:\n"

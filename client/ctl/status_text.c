@@ -7,6 +7,7 @@
 #include "common/base/text.h"
 #include "common/status/backup.h"
 #include "common/status/drained.h"
+#include "common/status/galera.h"
 #include "common/status/jobs_verdict.h"
 #include "common/status/priority.h"
 
@@ -83,6 +84,20 @@ static void show_sync(struct table *facts, const Mha__StatusReply *status)
                   sync->acks == 1 ? "" : "s");
 }
 
+static void show_galera_view(struct table *facts, const Mha__StatusReply *status)
+{
+    const Mha__GaleraRecord *record = status->state ? status->state->galera : NULL;
+    char names[TABLE_CELL_BYTES / 2] = "";
+
+    heading(facts, "last view");
+    for (size_t i = 0; record && i < record->n_members; i++)
+        text_append(names, sizeof names, "%s%s", i ? ", " : "", status_node_name(status, record->members[i]));
+    if (record)
+        table_set(facts, 1, CTL_PLAIN, "{%s}, from seqno %" PRIu64, names, record->seqno);
+    else
+        table_set(facts, 1, CTL_YELLOW, "none known");
+}
+
 /* Replicas whose acknowledgements never count: they wait to be taken in, or for somebody to leave. */
 static void show_standing_by(struct table *facts, const Mha__StatusReply *status)
 {
@@ -156,13 +171,16 @@ static void show_exclusions(struct table *facts, const Mha__StatusReply *status)
         if (exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN) {
             heading(facts, exclusion->reason[0] ? exclusion->reason : "drained");
             table_set(facts, 1, CTL_YELLOW, "%s: %s", status_node_name(status, exclusion->node),
-                      exclusion->note[0] ? exclusion->note : "it is kept out of the sync set");
+                      exclusion->note[0]         ? exclusion->note
+                      : status_is_galera(status) ? "it is not made the writer"
+                                                 : "it is kept out of the sync set");
             continue;
         }
         heading(facts, "rebuild");
         table_set(facts, 1, CTL_YELLOW, "%s%s: %s%s%s%s", status_node_name(status, exclusion->node),
                   exclusion->cancelled ? ", being cancelled" : "",
                   progress[0]             ? progress
+                  : node_galera(node)     ? galera_state_name(node_galera(node))
                   : node && node->in_sync ? "waiting for it to leave the sync set"
                                           : "about to begin",
                   exclusion->reason[0] ? " (" : "", exclusion->reason, exclusion->reason[0] ? ")" : "");
@@ -190,8 +208,9 @@ static void show_under_way(struct table *facts, const Mha__StatusReply *status)
         heading(facts, "first start");
         table_set(facts, 1, CTL_YELLOW, "an operator chose %s%s",
                   status_node_name(status, status->state->init->node),
-                  status->state->init->discard_others ? "; errant transactions of the other nodes are saved"
-                                                      : "");
+                  status->state->init->discard_others && !status_is_galera(status)
+                      ? "; errant transactions of the other nodes are saved"
+                      : "");
     }
     show_exclusions(facts, status);
     if (force) {
@@ -319,7 +338,7 @@ static void show_health(struct table *nodes, unsigned column, const Mha__NodeSta
 {
     const char *health = short_health(node);
     int length = (int)strlen(health);
-    bool cut = length > HEALTH_WIDTH && (node->n_findings || node->failing[0]);
+    bool cut = length > HEALTH_WIDTH && (node->n_findings || node->failing[0] || node_galera(node));
 
     if (cut)
         for (length = HEALTH_WIDTH - 3; length > 0 && health[length] != ' ';)
@@ -341,14 +360,17 @@ static void show_node(struct table *nodes, const Mha__StatusReply *status, const
     if (node->database)
         position = node->database->received[0] ? node->database->received : node->database->executed;
     status_moving_position(status, position, shown, sizeof shown);
+    if (node_galera(node))
+        galera_short_position(node_galera(node), shown, sizeof shown);
     table_add_row(nodes);
     table_set(nodes, 0, CTL_BOLD, "%s%s", node->name, node->leader ? " *" : "");
     table_set(nodes, 1, CTL_PLAIN, "%s", status_kind_name(node->kind));
     table_set(nodes, 2, CTL_PLAIN, "%s", node->role[0] ? node->role : "unknown");
     table_set(nodes, 3, synced ? CTL_PLAIN : CTL_YELLOW, "%s",
-              !is_data(node) || !databases_known ? "-"
-              : node->in_sync                    ? "yes"
-                                                 : "no");
+              !is_data(node) || !databases_known                       ? "-"
+              : node->in_sync && galera_not_ready(status, node, false) ? galera_state_name(node_galera(node))
+              : node->in_sync                                          ? "yes"
+                                                                       : "no");
     show_lag(nodes, 4, node);
     table_set(nodes, 5, CTL_PLAIN, "%s", shown);
     show_agent(nodes, 6, node);
@@ -522,7 +544,11 @@ static void print_notes(const struct ctl *ctl, const Mha__StatusReply *status)
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
         bool primary = strcmp(node->role, "primary") == 0;
-        if (node->database && !is_stopped_on_purpose(node))
+        bool galera_down = node_galera(node) && node->database->state == MHA__DB_STATE__DB_DOWN;
+
+        if (node_galera(node) && strlen(short_health(node)) > HEALTH_WIDTH && !node->n_findings)
+            show_note(ctl, &any, node->name, "%s", node->health);
+        if (node->database && !is_stopped_on_purpose(node) && !galera_down)
             note_database(ctl, &any, status, node);
         if (node->database)
             note_receiver(ctl, &any, status, node);
@@ -566,7 +592,10 @@ void status_print(const struct ctl *ctl, const Mha__StatusReply *status)
         show_primary(&table, status);
         show_vip(&table, status);
         show_vip_change(&table, status);
-        show_sync(&table, status);
+        if (status_is_galera(status))
+            show_galera_view(&table, status);
+        else
+            show_sync(&table, status);
         show_standing_by(&table, status);
         show_priorities(&table, status);
         show_durability(&table, status);

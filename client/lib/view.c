@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/status/drained.h"
+#include "common/status/galera.h"
 
 /* ---- one node ---- */
 
@@ -35,7 +36,8 @@ static bool is_usable(const Mha__StatusReply *told, const Mha__NodeStatus *node,
     if (role == MHA4RDB_PRIMARY)
         return strcmp(node->role, "primary") == 0 && database->open;
     return role == MHA4RDB_REPLICA && !database->open && database->receiving && database->applying &&
-           !node_is_drained(told, node);
+           !node_is_drained(told, node) &&
+           (!database->galera || (node->in_sync && galera_state_is_ready(database->galera)));
 }
 
 /* ---- the whole ---- */

@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "common/base/text.h"
+#include "common/status/galera.h"
 #include "common/status/jobs.h"
 #include "common/status/status.h"
 #include "common/status/writes_hang.h"
@@ -96,6 +97,8 @@ bool status_has_open_primary(const Mha__StatusReply *status)
      * on a member that has not caught up with the log yet. Only a pause keeps a primary open beyond its term.
      */
     if (primary->database && (primary->database->state != MHA__DB_STATE__DB_UP || !primary->database->open))
+        return false;
+    if (node_galera(primary) && !primary->in_sync)
         return false;
     if (status->term > status_epoch(status) && !status_pause(status))
         return false;

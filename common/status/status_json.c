@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/status/galera.h"
 #include "common/status/json.h"
 #include "common/status/priority.h"
 #include "common/status/status.h"
@@ -143,6 +144,31 @@ static json_t *node_to_json(const Mha__NodeStatus *node)
         text_or_null(node->set_aside));
 }
 
+static json_t *galera_to_json(const Mha__GaleraState *state)
+{
+    return json_pack("{s:s s:o s:o s:o s:o s:o s:o s:o s:o}", "state", galera_state_name(state), "uuid",
+                     text_or_null(state->uuid), "seqno", state->uuid[0] ? number(state->seqno) : json_null(),
+                     "cluster_size", number(state->cluster_size), "receive_queue",
+                     number(state->receive_queue), "transfer_bytes",
+                     state->full_transfer ? number(state->transfer_bytes) : json_null(), "failed_starts",
+                     number(state->failed_starts), "error", text_or_null(state->error), "donor_error",
+                     text_or_null(state->donor_error));
+}
+
+static json_t *galera_record_to_json(const Mha__StatusReply *status)
+{
+    const Mha__GaleraRecord *record = status->state->galera;
+    json_t *members = json_array();
+
+    for (size_t i = 0; i < record->n_members; i++)
+        json_array_append_new(members, text_to_json(status_node_name(status, record->members[i])));
+    return json_pack("{s:o s:o s:o s:o s:o s:o s:b}", "uuid", text_or_null(record->uuid), "conf_id",
+                     number(record->conf_id), "seqno", number(record->seqno), "members", members, "unmanaged",
+                     number(record->unmanaged), "keeper",
+                     text_or_null(status_node_name(status, record->keeper)), "bootstrapping",
+                     record->bootstrap_term != 0);
+}
+
 static json_t *nodes_to_json(const Mha__StatusReply *status)
 {
     json_t *array = json_array();
@@ -153,6 +179,8 @@ static json_t *nodes_to_json(const Mha__StatusReply *status)
         bool known = node->kind == MHA__MEMBER_KIND__MEMBER_DATA && !status_is_arbiters(status);
 
         json_object_set_new(json, "priority", known ? number(node_priority(status, node)) : json_null());
+        if (node_galera(node))
+            json_object_set_new(json, "galera", galera_to_json(node_galera(node)));
         json_array_append_new(array, json);
     }
     return array;
@@ -338,14 +366,14 @@ static json_t *vip_change_to_json(const Mha__StatusReply *status)
 
 json_t *status_to_json(const Mha__StatusReply *status)
 {
-    json_t *vip = json_null();
+    json_t *json, *vip = json_null();
     char lost[STATUS_WHY_BYTES];
     bool redundant = status_is_redundant(status, lost, sizeof lost);
 
     if (status->vip[0])
         vip = json_pack("{s:o s:o s:o}", "address", text_to_json(status->vip), "holder",
                         text_or_null(status->vip_holder), "change", vip_change_to_json(status));
-    return json_pack(
+    json = json_pack(
         "{s:o s:o s:o s:o s:b s:b s:b s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o "
         "s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o}",
         "cluster", text_to_json(status->cluster), "self", text_to_json(status->self), "serving",
@@ -368,4 +396,7 @@ json_t *status_to_json(const Mha__StatusReply *status)
         status->feature_level ? number(status->feature_level) : json_null(), "upgrade",
         text_or_null(status->upgrade), "backup", backup_to_json(status), "jobs",
         jobs_summary_to_json(status->jobs));
+    if (status->state && status->state->galera)
+        json_object_set_new(json, "galera", galera_record_to_json(status));
+    return json;
 }

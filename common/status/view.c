@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/status/drained.h"
+#include "common/status/galera.h"
 
 const Mha__NodeStatus *status_view_self(const struct status_view *view)
 {
@@ -69,5 +70,5 @@ const char *status_view_not_replica(const struct status_view *view)
         return "taken out of service";
     if (!self->database->receiving)
         return "does not receive";
-    return self->database->applying ? NULL : "does not apply";
+    return self->database->applying ? galera_not_ready(view->status, self, false) : "does not apply";
 }

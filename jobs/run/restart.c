@@ -13,6 +13,7 @@
 #include "common/base/message.h"
 #include "common/net/control_client.h"
 #include "common/status/drained.h"
+#include "common/status/galera.h"
 #include "common/status/status.h"
 
 #define REASON "rolling restart"
@@ -23,6 +24,7 @@
 #define NO_START_US 600000000u /* for the server to answer again */
 #define CATCH_UP_US 600000000u
 #define CAUGHT_UP_MS 1000
+#define GALERA_STARTS_MAX 3
 #define LEVEL_WITH_NOTES 5 /* from this feature level on, a maintenance keeps its reason */
 #define WHY_BYTES STATUS_WHY_BYTES
 
@@ -176,7 +178,8 @@ static enum verdict all_is_well(struct restart *restart, char why[WHY_BYTES])
                  : strcmp(node->health, "ok") == 0 ? "it is catching up"
                                                    : node->health);
         if ((!node->self && !node->reachable) ||
-            (replicates && (node_is_drained(status, node) || !follows(status, node->database))))
+            (replicates && (node_is_drained(status, node) || !follows(status, node->database) ||
+                            galera_not_ready(status, node, false))))
             return WAIT;
     }
     snprintf(why, WHY_BYTES, "%s", status->summary);
@@ -215,6 +218,9 @@ static enum verdict server_is_back(struct restart *restart, char why[WHY_BYTES])
         return READY;
     snprintf(why, WHY_BYTES, "%s%s", up ? "the old server is still running" : restart->self->health,
              !up && restart->self->failing[0] ? "; see the server's own log there" : "");
+    if (node_galera(restart->self) && (node_galera(restart->self)->unreadable ||
+                                       node_galera(restart->self)->failed_starts >= GALERA_STARTS_MAX))
+        return FAILED;
     return !up && restart->self->failing[0] ? FAILED : WAIT;
 }
 
@@ -262,7 +268,7 @@ static enum verdict begin_maintenance(struct restart *restart, char why[WHY_BYTE
 {
     if (is_in_own_maintenance(restart)) {
         snprintf(why, WHY_BYTES, "it is still in the sync set");
-        return restart->self->in_sync ? WAIT : READY;
+        return restart->self->in_sync && !node_galera(restart->self) ? WAIT : READY;
     }
     return set_maintenance(restart, true, why) ? READY : is_primary(restart) ? FAILED : WAIT;
 }

@@ -1,4 +1,5 @@
 /* What balancers get from the gate: a code for each route, and HAProxy's agent check. */
+#include "common/status/galera.h"
 #include "tests/unit/gate_fixture.h"
 
 static void expect_check(const char *route, const char *says)
@@ -226,6 +227,48 @@ static void test_codes_only(void)
     }
 }
 
+static Mha__GaleraState wsrep[2];
+
+static void stand_beside_galera(unsigned on)
+{
+    stand_beside(on);
+    for (unsigned i = 0; i < 2; i++) {
+        mha__galera_state__init(it.database[i].galera = &wsrep[i]);
+        wsrep[i].primary = wsrep[i].ready = true;
+        wsrep[i].local_state = WSREP_SYNCED;
+    }
+}
+
+static void test_clustercheck(void)
+{
+    stand_beside(1);
+    expect_code("/clustercheck", 503);
+    stand_beside_galera(1);
+    expect_code("/clustercheck", 200);
+    expect_code("/clustercheck?available_when_readonly=no", 400);
+    expect_code("/clustercheck?available_when_readonly=0", 503);
+    wsrep[1].several_writers = true;
+    expect_code("/clustercheck?available_when_readonly=0", 200);
+    wsrep[1].receive_queue = GALERA_SHORT_QUEUE + 1;
+    expect_code("/clustercheck", 503);
+    expect_code("/readiness", 503);
+
+    stand_beside_galera(1);
+    wsrep[1].local_state = WSREP_DONOR;
+    expect_code("/clustercheck", 503);
+    expect_code("/clustercheck?available_when_donor=1", 200);
+    it.node[0].in_sync = false;
+    expect_code("/clustercheck", 200);
+    maintain_db2();
+    expect_code("/clustercheck", 503);
+
+    stand_beside_galera(0);
+    wsrep[0].local_state = WSREP_DONOR;
+    expect_code("/clustercheck?available_when_readonly=0", 200);
+    it.node[0].in_sync = false;
+    expect_code("/clustercheck", 503);
+}
+
 static void add(CU_pSuite suite)
 {
     CU_ADD_TEST(suite, test_routes);
@@ -236,6 +279,7 @@ static void add(CU_pSuite suite)
     CU_ADD_TEST(suite, test_parameters);
     CU_ADD_TEST(suite, test_bad_requests);
     CU_ADD_TEST(suite, test_codes_only);
+    CU_ADD_TEST(suite, test_clustercheck);
 }
 
 int main(void)
