@@ -110,7 +110,7 @@ uint64_t datadir_fingerprint(const struct server_options *options)
     if (!folder)
         return digest;
     while ((entry = readdir(folder)))
-        if (is_folder(folder, entry))
+        if ((entry->d_name[0] != '.' || strcmp(entry->d_name, ".sst") == 0) && is_folder(folder, entry))
             digest += digest_bytes(DIGEST_BEGIN, entry->d_name, strlen(entry->d_name)); /* in any order */
     closedir(folder);
     return digest;

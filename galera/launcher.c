@@ -14,6 +14,7 @@
 
 #define BUSY_TURN_MS 20
 #define IDLE_TURN_MS 250
+#define ABORT_US 15000000
 #define MEASURE_TRANSFER_US 500000
 #define MEASURE_DATA_US 60000000
 #define MEASURE_PAUSE_FACTOR 20 /* with many tables, measuring takes long */
@@ -122,7 +123,7 @@ static enum error_code start_server(struct launcher *launcher, const Mha__Launch
     launcher->started = time(NULL);
     launcher->awaits_transfer = !bootstrap;
     launcher->full_transfer = !bootstrap && !position.uuid[0];
-    launcher->measure_us = 0;
+    launcher->measure_us = launcher->aborting_us = 0;
     return server_run_start(&launcher->run, launcher->command, &extra,
                             options->logs_to_file ? options->log_error : "", request->node, err);
 }
@@ -208,6 +209,15 @@ static void see_synced(struct launcher *launcher)
     launcher->facts.disowned = false;
 }
 
+/* A server that hangs on its way out would look like a long transfer. */
+static void see_abort(struct launcher *launcher)
+{
+    if (!launcher->aborting_us)
+        launcher->aborting_us = clock_now_us();
+    else if (clock_now_us() >= launcher->aborting_us + ABORT_US)
+        child_kill(&launcher->run.child);
+}
+
 static void server_ended(struct launcher *launcher, const char *how, bool well)
 {
     const struct server_log *log = &launcher->run.log;
@@ -215,7 +225,8 @@ static void server_ended(struct launcher *launcher, const char *how, bool well)
 
     io_close(&launcher->greeting_fd);
     snprintf(text, sizeof text, "the server %s", how);
-    if (!launcher->told_to_stop && !log->synced && !(well && log->shuts_down && !log->error[0])) {
+    if (!launcher->told_to_stop && (!log->synced || launcher->phase == MHA__GALERA_PHASE__GALERA_STARTING) &&
+        !(well && log->shuts_down && !log->error[0])) {
         start_failed(launcher, log->error[0] ? log->error : text);
         return;
     }
@@ -240,10 +251,12 @@ static void see_server(struct launcher *launcher)
     memcpy(launcher->donor, log->donor, sizeof launcher->donor);
     if (launcher->awaits_transfer)
         see_transfer(launcher, changed);
-    if (log->synced)
+    if (log->synced && launcher->phase != MHA__GALERA_PHASE__GALERA_STARTING)
         see_synced(launcher);
     if (ended)
         server_ended(launcher, how, well);
+    else if (log->aborts && launcher->phase == MHA__GALERA_PHASE__GALERA_STARTING)
+        see_abort(launcher);
     else if (log->shuts_down)
         launcher->phase = MHA__GALERA_PHASE__GALERA_STOPPING;
     else if (launcher->phase == MHA__GALERA_PHASE__GALERA_RUNNING)

@@ -34,6 +34,7 @@ struct launcher {
 
     /* the last start */
     time_t started;
+    uint64_t aborting_us; /* when it gave up; 0: it has not */
     int greeting_fd;      /* a connection on which the starting server will speak first */
     bool awaits_transfer; /* it joins, and its engines have not started */
     bool full_transfer;

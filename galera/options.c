@@ -138,9 +138,9 @@ static void complete_log(struct server_options *options, const char *host_name)
     char *extension;
 
     if (!named && options->pid_file[0])
-        strcpy(options->log_error, basename(options->pid_file));
+        strcpy(options->log_error, options->pid_file);
     else if (!named)
-        snprintf(options->log_error, OPTION_BYTES, "%s.pid", base);
+        snprintf(options->log_error, OPTION_BYTES, "%s", base);
     make_absolute(options->log_error, options->datadir);
     extension = strrchr(strrchr(options->log_error, '/'), '.');
     if (extension && !named)

@@ -89,8 +89,6 @@ static enum error_code start_recovery(struct launcher *launcher, struct error *e
     /* It listens for a moment, and must not be taken for the server. */
     extra_options_add(&extra, "--skip-networking");
     extra_options_add(&extra, "--socket=%s.probe", launcher->options.socket);
-    extra_options_add(&extra, "--innodb-buffer-pool-load-at-startup=0");
-    extra_options_add(&extra, "--innodb-buffer-pool-dump-at-shutdown=0");
     return server_run_start(&launcher->run, launcher->command, &extra, "", "", err);
 }
 

@@ -1,6 +1,7 @@
 #include "galera/run.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -236,6 +237,26 @@ static void read_log_file(struct server_run *run)
         server_log_feed(&run->log, &run->file_line, bytes, (size_t)got);
 }
 
+/* The SST script only names mariabackup's own log. This puts that log's error in place of its name. */
+static void look_up_cause(char text[SERVER_LOG_TEXT_BYTES])
+{
+    static const char mark[] = "Check syslog or '";
+    char *hint = strstr(text, mark), path[SERVER_LOG_TEXT_BYTES], cause[SERVER_LOG_TEXT_BYTES] = "";
+    int fd = -1;
+
+    if (!hint)
+        return;
+    snprintf(path, sizeof path, "%.*s", (int)strcspn(hint + strlen(mark), "'"), hint + strlen(mark));
+    if (strncmp(basename(path), "maria", 5) == 0)
+        fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    child_last_words(fd, cause, sizeof cause);
+    io_close(&fd);
+    if (cause[0])
+        *hint = '\0';
+    for (const char *c = cause; *c; c++)
+        text_append(text, SERVER_LOG_TEXT_BYTES, "%c", isprint((unsigned char)*c) ? *c : '?');
+}
+
 void server_run_read(struct server_run *run)
 {
     static char bytes[PIPE_BYTES];
@@ -250,6 +271,8 @@ void server_run_read(struct server_run *run)
     read_log_file(run);
     open_log(run);
     read_log_file(run);
+    look_up_cause(run->log.error);
+    look_up_cause(run->log.donor_error);
 }
 
 bool server_run_reap(struct server_run *run, char *how, size_t size, bool *well)

@@ -30,12 +30,19 @@ static void take_member(const char *text, char name[DB_NODE_BYTES])
 static void keep_first(char kept[SERVER_LOG_TEXT_BYTES], const char *text)
 {
     const char *stamp = strrchr(text, '(');
+    const char *arguments = strstr(text, " --role "), *cause = after(text, "': ");
     size_t size = strlen(text);
 
     /* The scripts end each line with the time, and frame some errors with asterisks. */
     if (stamp && stamp > text && strspn(stamp + 1, "0123456789") == 8)
         size = (size_t)(stamp - text) - 1;
-    if (!kept[0] && text[0] != '*')
+    if (kept[0] || text[0] == '*')
+        return;
+    /* The server quotes a script's whole command line, which may have a password, before the cause. */
+    if (arguments)
+        snprintf(kept, SERVER_LOG_TEXT_BYTES, "%.*s%s", (int)(arguments - text), text,
+                 cause ? cause - 2 : "");
+    else
         snprintf(kept, SERVER_LOG_TEXT_BYTES, "%.*s", (int)size, text);
 }
 
@@ -48,6 +55,8 @@ static void see_error(struct server_log *log, const char *line)
         text = line;
     if (!text)
         return;
+    if (strcmp(text, "Aborting") == 0 || strstr(text, "Need to abort"))
+        log->aborts = true;
     keep_first(log->error, text);
     if (strcasestr(line, "wsrep_sst"))
         keep_first(log->script_error, text);
@@ -78,7 +87,6 @@ static void see_line(struct server_log *log, const char *line)
 
     if (position)
         log->recovered = wsrep_position_parse(position, &log->position);
-    /* Galera starts the engines after a failed transfer too, so that line alone proves nothing. */
     if (strstr(line, "[Note] WSREP: Server status change") && strstr(line, "-> initializing") &&
         !log->script_error[0])
         log->engines_started = true;

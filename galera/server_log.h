@@ -13,7 +13,7 @@ struct server_log {
     char node[DB_NODE_BYTES]; /* its wsrep_node_name */
     bool recovered;
     struct wsrep_position position;
-    bool engines_started, synced, shuts_down;
+    bool engines_started, synced, shuts_down, aborts;
     char donor[DB_NODE_BYTES];
     char error[SERVER_LOG_TEXT_BYTES]; /* the first since it last advanced: later ones follow from it */
     char script_error[SERVER_LOG_TEXT_BYTES]; /* likewise, of the transfer that it is sending */

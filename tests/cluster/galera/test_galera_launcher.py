@@ -1,17 +1,19 @@
 """The launcher and the dbworker on real servers. The tests give the orders that an agent would."""
 
 import contextlib
+import itertools
 import os
 import pathlib
 import signal
 import socket
 import sys
+import threading
 
 import pytest
 
 from bed.galera_cluster import FORMS
 from bed.host import REPOSITORY, now_us, wait_for
-from bed.server import as_user, create_schema, settle
+from bed.server import ERRORS, as_user, create_schema, settle
 
 sys.path.append(os.path.join(REPOSITORY, "tests/db"))
 
@@ -148,6 +150,34 @@ def test_positions_survive_stops_and_crashes_and_a_join_is_incremental(workers):
     assert {o["state"] for o in one.observations + two.observations if o["galera"]["phase"] == "GALERA_STARTING"} == {"DB_DOWN"}
 
 
+@pytest.mark.parametrize("extra", ["", "skip_log_bin\n"], ids=["binlog", "none"])
+def test_the_position_after_a_crash_under_load_matches_the_rows(workers, extra):
+    one, _ = workers(server_extra=extra)
+    founded(one)
+    keys, acknowledged, rows = itertools.count(), set(), set()
+
+    def insert():
+        with contextlib.suppress(*ERRORS), one.server.connect() as connection:
+            for key in keys:
+                connection.cursor().execute("INSERT INTO shop.writes VALUES (%d, 11, 'row')" % key)
+                connection.commit()
+                acknowledged.add(key)
+
+    for _ in range(5):
+        offset = int(one.server.wsrep()["last_committed"]) - len(rows)
+        threads = [threading.Thread(target=insert) for _ in range(8)]
+        for thread in threads:
+            thread.start()
+        wait_for("rows are written", lambda: len(acknowledged) > len(rows) + 200)
+        one.crash()
+        for thread in threads:
+            thread.join()
+        seqno = one.launch()["seqno"]
+        one.begin(BOOTSTRAP)
+        rows = {row["k"] for row in one.server.query("SELECT k FROM shop.writes")}
+        assert (acknowledged - rows, len(rows)) == (set(), seqno - offset)
+
+
 def test_a_new_history_survives_a_crash(workers):
     one, _ = workers()
     old = founded(one)["uuid"]
@@ -175,17 +205,19 @@ def test_whole_copies_that_fail_or_are_interrupted(workers, log):
     one, two = workers(server_extra=log)
     founded(one)
     two.launch()
-    with one.server.donating("fail"):
-        two.order(JOIN, afresh=True)
-        state = two.phase("WAITING", failed_starts=1, error=bool)
-        assert (state["uuid"], state["has_data"], state["unreadable"], state["donor"]) == ("", False, False, "db1")
-        assert "stranger" in one.phase("RUNNING", donor_error=bool, cluster_size=1)["donor_error"]
+    one.server.query("SET GLOBAL wsrep_sst_auth = 'stranger:x'")
+    two.order(JOIN, afresh=True)
+    state = two.phase("WAITING", failed_starts=1, error=bool)
+    assert (state["uuid"], state["has_data"], state["unreadable"], state["donor"]) == ("", False, False, "db1")
+    assert "stranger" in one.phase("RUNNING", donor_error=bool, cluster_size=1)["donor_error"]
+    one.server.query("SET GLOBAL wsrep_sst_auth = 'root:'")
     with one.server.donating("hold"):
         two.order(JOIN)
         two.phase("STARTING", full_transfer=True, donor="db1")
         wait_for("the donor has begun", lambda: one.server.donations() == 2 and two.host.processes("socat"), 120)
         server = two.server.pid()
         two.restart()
+        two.phase("STARTING")
         assert two.ask("fence", reason="test")["observation"]["state"] == "DB_DOWN" and two.server.pid() == server
         os.kill(*two.host.processes("mha4rdb-galera"), signal.SIGKILL)
         two.phase("STOPPED")
@@ -243,13 +275,17 @@ def test_failures_are_reported_with_their_cause(workers):
     for count in (1, 2):
         one.order(BOOTSTRAP)
         assert "no.such" in one.phase("WAITING", failed_starts=count, uuid=uuid)["error"]
-    one.stop()
     config.write_text(good + "no_such_option=1\n")
+    one.order(BOOTSTRAP)
+    assert "no_such_option" in one.phase("WAITING", failed_starts=3, uuid=uuid)["error"]
+    one.stop()
+    config.write_text(good)
+    (one.data / "ib_logfile0").rename(one.data / "moved")
     state = one.launch()
-    assert state["unreadable"] and "no_such_option" in state["error"]
+    assert state["unreadable"] and "ib_logfile0" in state["error"]
     with pytest.raises(Refused, match="cannot recover"):
         one.order(BOOTSTRAP, afresh=True)
-    config.write_text(good)
+    (one.data / "moved").rename(one.data / "ib_logfile0")
     one.phase("WAITING", uuid=uuid, unreadable=False, error="")
 
 
