@@ -22,7 +22,7 @@ here=${0%/*}
 echo "$*" >>"$here/calls"
 case " $* " in *" --backup "*)
     while [ -e "$here/hold" ]; do sleep 0.1; done
-    [ ! -e "$here/fail" ] || set -- "$@" --user=stranger
+    [ ! -e "$here/fail" ] || export MYSQL_PWD=wrong
 esac
 exec /usr/bin/mariadb-backup "$@"
 """
@@ -142,8 +142,10 @@ class FreshGalera(MariaDB):
         return self.replicating_from(other) and self.status_value("wsrep_last_committed") == other.status_value("wsrep_last_committed")
 
     def checksums(self):
+        """Each worker writes to mha4rdb.probe for its own node alone."""
         tables = self.query("SELECT table_schema AS s, table_name AS t FROM information_schema.tables WHERE table_type = 'BASE TABLE' AND "
-                            "table_schema NOT IN ('mysql', 'sys', 'performance_schema')", timeout_s=60)
+                            "table_schema NOT IN ('mysql', 'sys', 'performance_schema') AND "
+                            "(table_schema, table_name) != ('mha4rdb', 'probe')", timeout_s=60)
         names = ", ".join("`%s`.`%s`" % (row["s"].replace("`", "``"), row["t"].replace("`", "``")) for row in tables)
         return {row["Table"]: row["Checksum"] for row in self.query("CHECKSUM TABLE " + names, timeout_s=60)} if tables else {}
 
