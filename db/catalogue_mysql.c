@@ -19,7 +19,7 @@ const struct catalogue_group catalogue_mysql[] = {
 
     {CATALOGUE_GALERA, EQUAL,
      .names = "wsrep_gtid_domain_id wsrep_gtid_mode",
-     .why = "the nodes would give the same transaction different GTIDs, and backups could not go on from another node"},
+     .why = "readers of the binary log would find Galera's transactions in a different GTID domain on each node"},
     {CATALOGUE_GALERA, EQUAL,
      .names = "wsrep_auto_increment_control wsrep_max_ws_rows wsrep_max_ws_size wsrep_mode wsrep_sync_wait",
      .why = "clients would see the database behave differently after a change of the primary"},

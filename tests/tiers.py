@@ -47,7 +47,7 @@ SUITES = {
     "gate": ("cluster/test_gate", "cluster/test_haproxy.py", "cluster/test_page.py", "cluster/test_prometheus.py", "cluster/test_remote.py"),
     "backup": ("cluster/backup/",),
     "jobs": ("cluster/jobs/",),
-    "galera": ("cluster/galera/",),
+    "galera": ("cluster/galera/", "db/test_galera_"),
     "hooks": ("cluster/test_hooks.py",),
     "client": ("cluster/test_operator.py", "cluster/test_remedies", "cluster/test_join.py", "cluster/test_config.py", "cluster/test_history.py",
                "cluster/test_members.py", "cluster/test_remote.py", "cluster/upgrade/test_scripts.py"),

@@ -42,7 +42,7 @@ const struct sql_wanted galera_wanted[] = {
     {"log_slave_updates", "ON", false, "its binary log, which backups read, lacks what other nodes wrote",
      "[mysqld] log_slave_updates = 1   (and a restart)"},
     {"wsrep_gtid_mode", "ON", false,
-     "each node numbers its binary log for itself, so backups cannot go on from another node",
+     "backups cannot tell Galera's transactions in its binary log from local ones",
      "[mysqld] wsrep_gtid_mode = ON   (and a restart)"},
     {NULL, NULL, false, NULL, NULL},
 };
@@ -171,6 +171,8 @@ static void check_variable(void *context, MYSQL_ROW row)
 
     if (!name || !value)
         return;
+    if (strcasecmp(name, "innodb_flush_log_at_trx_commit") == 0 && strcmp(value, "3") == 0)
+        return; /* it syncs even more than 1 */
     sql_check_wanted(reading->kind, name, value, reading->out);
     sql_check_setting(CATALOGUE_MARIADB, name, value, reading->out);
     if (strcasecmp(name, "wsrep_provider_options") == 0)

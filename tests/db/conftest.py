@@ -10,6 +10,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from clients import create_orders  # noqa: E402
 from dbworker import Worker  # noqa: E402
 from disks import Disk  # noqa: E402
+from galera_nodes import make_node  # noqa: E402, F401
 from kinds import SERVERS, add_marker, parametrize, templates  # noqa: E402, F401
 from sql_server import SINGLE_USER  # noqa: E402
 

@@ -39,6 +39,7 @@ class Worker:
             os.chmod(path, 0o600)
             give(path, uid or 0)
         values = {"probe_interval_ms": 100, "probe_timeout_ms": server.PROBE_TIMEOUT_MS, **settings}
+        replication = f'replication_user = "{replication_user}"; replication_password_file = "{self.dir}/replication";'
         with open(self.config, "w") as f:
             f.write(f'cluster = "{cluster}";\n' if cluster else "")
             f.write(f'''node = "n{server.server_id}";
@@ -46,7 +47,7 @@ log_level = "debug";
 database = {{
     kind = "{server.kind}"; socket = "{server.socket}"; host = "{server.host}"; port = {server.port};
     user = "{AGENT_USER}"; password_file = "{self.dir}/password";
-    replication_user = "{replication_user}"; replication_password_file = "{self.dir}/replication";
+    {"" if server.kind == "galera" else replication}
     start = "false"; start_to_follow = "false"; stop = "false";
     kill = "{kill if kill is not None else f"kill -9 {server.process.pid if server.process else 0}"}";
 ''' + "".join(f"    {k} = {v};\n" for k, v in values.items()) + "};\n")

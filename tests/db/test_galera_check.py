@@ -1,0 +1,127 @@
+"""What `mhactl check` finds on a Galera server, and its remedies carried out."""
+
+import os
+import pathlib
+import re
+
+import pytest
+from dbworker import cures
+from galera_nodes import SCRIPTS, until
+from sql_server import ROOT
+
+pytestmark = pytest.mark.full
+
+HARMFUL = {"binlog_format": "MIXED", "thread_handling": "pool-of-threads", "innodb_flush_log_at_trx_commit": 2, "sync_binlog": 0,
+           "innodb_doublewrite": 0, "innodb_autoinc_lock_mode": 1, "wsrep_osu_method": "RSU", "log_slave_updates": 0, "wsrep_gtid_mode": 0,
+           "wsrep_on": 0}
+
+
+@pytest.fixture
+def worker(make_node, make_worker):
+    worker = make_worker(make_node().found())
+    worker.open(3)
+    return worker
+
+
+def found(worker, key="name", **asked):
+    return sorted(finding[key] for finding in worker.ask("check", 30, **asked)["findings"])
+
+
+def restart(worker):
+    worker.end()
+    worker.server.stop()
+    worker.server.start()
+    worker.start().up()
+
+
+def cure(worker, **asked):
+    node, remedies = worker.server, found(worker, "remedy", **asked)
+    for remedy in remedies:
+        node.settings.update(re.findall(r"(?:\[mysqld\]|my\.cnf:) (\w+) = (\S+)", remedy))
+        node.provider.update(re.findall(r"put (\S+)=(\S+) into wsrep_provider_options", remedy))
+        if remedy.split("   ")[0].endswith(";"):
+            node.script(remedy.split("   ")[0].replace("(...)", "(id)"))
+    if any("start" in remedy for remedy in remedies):
+        restart(worker)
+    until(lambda: node.status("local_state") == "4")
+    assert found(worker, **asked) == []
+
+
+def test_each_setting(worker):
+    table = pathlib.Path(ROOT, "db/galera/galera_check_settings.c").read_text()
+    assert set(re.findall(r'(?m)^ +\{"(\w+)", "', table)) == set(HARMFUL)
+    worker.server.settings.update(HARMFUL, binlog_expire_logs_seconds=0)
+    restart(worker)
+    assert found(worker, "subject") == sorted([*HARMFUL, "binlog_expire_logs_seconds"])
+    assert not worker.wait(lambda o: "wsrep_on is off" in o["trouble"])["galera"]["ready"]
+    cure(worker)
+
+
+def test_a_server_that_boots_writable(worker):
+    worker.server.settings["read_only"] = 0
+    restart(worker)
+    worker.wait(lambda o: o["fenced"])
+    assert found(worker) == ["boots-writable"]
+    cure(worker)
+
+
+@cures("galera-option", "galera-cache")
+def test_the_providers_options(worker):
+    node = worker.server
+    node.query("SET GLOBAL wsrep_provider_options = 'pc.ignore_sb=yes;pc.ignore_quorum=1'")
+    assert found(worker, "subject") == ["pc.ignore_quorum", "pc.ignore_sb"] and all(found(worker, "fatal"))
+    cure(worker)
+    node.script("USE shop; CREATE TABLE big (id INT PRIMARY KEY, v LONGTEXT); INSERT INTO big SELECT seq, REPEAT('x', 100000) FROM seq_1_to_100;")
+    node.provider["gcache.recover"] = "no"
+    restart(worker)
+    assert found(worker, "subject") == ["gcache.recover", "gcache.size"]
+    cure(worker)
+
+
+@cures("galera-even")
+def test_an_even_number_of_votes(worker):
+    worker.server.add_garbd()
+    assert found(worker) == ["galera-even"]
+    worker.server.add_garbd()
+    assert found(worker) == []
+
+
+@cures("galera-program")
+def test_a_missing_script(worker, tmp_path, monkeypatch):
+    monkeypatch.setenv("PATH", f"{os.environ['PATH']}:{tmp_path}")
+    worker.server.settings["wsrep_sst_method"] = "ours"
+    restart(worker)
+    assert found(worker, "problem")[0].startswith("wsrep_sst_ours is not installed")
+    (tmp_path / "wsrep_sst_ours").symlink_to(f"{SCRIPTS}/wsrep_sst_mariabackup")
+    assert found(worker) == []
+
+
+def test_tables_and_accounts(worker):
+    worker.server.script("CREATE TABLE shop.a (id INT PRIMARY KEY) ENGINE = MyISAM; CREATE TABLE shop.b (id INT);"
+                         "GRANT READ_ONLY ADMIN ON *.* TO app; ALTER USER mha4rdb@localhost PASSWORD EXPIRE INTERVAL 9 DAY;")
+    assert found(worker) == ["account-writes", "passwords-expire", "tables-not-innodb", "tables-without-key"]
+    cure(worker)
+
+
+def test_each_grant(worker):
+    rights = re.findall(r'\{\{"([A-Z_ ]+)"', pathlib.Path(ROOT, "db/galera/galera_check.c").read_text())
+    assert "SUPER" in rights
+    for grant in [f"{right} ON *.*" for right in rights] + ["SELECT ON mysql.*"]:
+        worker.server.query(f"REVOKE {grant} FROM mha4rdb@localhost")
+        assert [f"GRANT {grant}" in remedy for remedy in found(worker, "remedy")] == [True], grant
+        cure(worker)
+
+
+@cures("galera-not-ready")
+def test_before_a_switchover(worker):
+    with worker.server.root() as backup:
+        backup.execute("FLUSH TABLES WITH READ LOCK")
+        assert found(worker, switchover=True) == ["backup-lock"]
+        assert worker.wait(lambda o: o["trouble_kind"] == "DB_TROUBLE_WRITES_HELD")["state"] == "DB_UP"
+    worker.ask("close", timeout_us=5000000)
+    for setting in ("wsrep_desync = ON", "wsrep_reject_queries = 'ALL'"):
+        worker.wait(lambda o: o["galera"]["ready"] and o["galera"]["local_state"] == 4)
+        worker.server.query(f"SET GLOBAL {setting}")
+        worker.wait(lambda o: not o["galera"]["ready"] or o["galera"]["local_state"] == 2)
+        assert found(worker, switchover=True) == ["galera-not-ready"]
+        cure(worker, switchover=True)
