@@ -46,7 +46,7 @@ static const char *const texts[] = {
     [STATEMENT_GALERA_REJECT] = "SET GLOBAL wsrep_reject_queries = 'ALL'",
     [STATEMENT_GALERA_REJECTS] = "SELECT " REJECTS,
     /* One statement, so that a worker that dies cannot leave it half done. */
-    [STATEMENT_GALERA_REJECT_END] = "BEGIN NOT ATOMIC SET STATEMENT lock_wait_timeout = 0 FOR SET GLOBAL "
+    [STATEMENT_GALERA_REJECT_END] = "SET STATEMENT lock_wait_timeout = 0 FOR BEGIN NOT ATOMIC SET GLOBAL "
                                     "read_only = 1; SET GLOBAL wsrep_reject_queries = 'NONE'; END",
 
     [STATEMENT_GALERA_DATA_BYTES] = "SET STATEMENT max_statement_time = 3 FOR SELECT SUM(FILE_SIZE) FROM "
