@@ -77,7 +77,8 @@ static void log_command(const struct agent *agent, const struct cluster_command 
     switch (command->kind) {
     case COMMAND_PROMOTE:
         log_last_change(agent);
-        log_sync(agent, "");
+        if (!state->galera.version)
+            log_sync(agent, "");
         break;
     case COMMAND_OPENED:
         log_notice("epoch %llu is open on %s from %s", (unsigned long long)command->epoch,
