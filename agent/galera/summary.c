@@ -8,6 +8,7 @@
 #include "common/base/text.h"
 
 #define MB 1000000u
+#define STALL_MS 1000u
 
 static const struct policy_node *writer_of(const struct policy_input *input)
 {
@@ -123,12 +124,38 @@ const char *galera_health(const struct policy_input *input, const struct policy_
     return text[0] ? text : general;
 }
 
+/* Any member can hold all commits up: by its silence until it is evicted, or through flow control. */
+static void describe_stall(const struct policy_input *input, const struct policy_node *writer, char *text,
+                           size_t size)
+{
+    snprintf(text, size, "%s is writable, but commits have waited for Galera for %" PRIu64 " s", writer->name,
+             policy_fresh_db(input, writer)->acknowledgement_wait_ms / 1000);
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        const Mha__GaleraState *state = galera_state(input, node);
+        char words[POLICY_WHY_BYTES];
+        if (!galera_view_has(galera_state(input, writer)->view, node))
+            continue;
+        if (!galera_is_synced(input, node))
+            text_append(text, size, "; %s: %.60s", node->name,
+                        galera_health(input, node, words, sizeof words));
+        else if (state->receive_queue)
+            text_append(text, size, "; %s has %" PRIu64 " write sets to apply", node->name,
+                        state->receive_queue);
+    }
+    text_append(text, size, ".");
+}
+
 static void describe_service(const struct policy_input *input, const struct policy_node *writer, char *text,
                              size_t size)
 {
     const Mha__GaleraState *state = galera_state(input, writer);
     unsigned unmanaged = input->state->galera.unmanaged;
 
+    if (policy_fresh_db(input, writer)->acknowledgement_wait_ms >= STALL_MS) {
+        describe_stall(input, writer, text, size);
+        return;
+    }
     snprintf(text, size, "%s serves; Galera's Primary component has %u member%s%s.", writer->name,
              state->cluster_size, state->cluster_size == 1 ? "" : "s",
              state->several_writers ? ", and every server in it accepts writes" : "");

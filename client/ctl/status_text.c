@@ -420,7 +420,7 @@ static void note_database(const struct ctl *ctl, bool *any, const Mha__StatusRep
         show_note(ctl, any, node->name, "%s", kind);
     /* of one that is not heard it is what was */
     if (database->waiting_commits > 0 && database->open && strcmp(node->role, "unknown") != 0 &&
-        !acknowledged(status, node))
+        !database->galera && !acknowledged(status, node))
         show_note(ctl, any, node->name, "%u commit%s for an acknowledgement", database->waiting_commits,
                   database->waiting_commits == 1 ? " waits" : "s wait");
 }
