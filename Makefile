@@ -98,7 +98,7 @@ $(BUILD)/proto/%.o: $(BUILD)/proto/%.c | $(PROTO_H)
 	@echo "  CC    $@"
 	$(Q)$(CC) $(ALL_CFLAGS) -c $< -o $@
 
-$(BUILD)/db/mysql/%.o $(BUILD)/db/galera/%.o $(BUILD)/rebuild/mysql/%.o $(BUILD)/backup/mysql/%.o: ALL_CFLAGS += $(MYSQL_CFLAGS) -pthread
+$(BUILD)/db/mysql/%.o $(BUILD)/db/galera/%.o $(BUILD)/rebuild/mysql/%.o $(BUILD)/backup/mysql/%.o $(BUILD)/backup/galera/%.o: ALL_CFLAGS += $(MYSQL_CFLAGS) -pthread
 $(BUILD)/db/postgres/%.o $(BUILD)/db/opengauss/%.o $(BUILD)/rebuild/postgres/%.o $(BUILD)/backup/postgres/%.o: ALL_CFLAGS += $(PQ_CFLAGS) -pthread
 $(BUILD)/dbworker/%.o $(BUILD)/rebuild/%.o: ALL_CFLAGS += -pthread
 $(BUILD)/vipd/%.o: ALL_CFLAGS += $(NL_CFLAGS)
@@ -143,7 +143,7 @@ $(POSTGRES_LIB): $(call library_of,db/postgres db/opengauss rebuild/postgres bac
 $(AGENT_LIB): $(call library_of,agent agent/*)
 $(DBWORKER_LIB): $(call objects,dbworker)
 $(REBUILD_LIB): $(call library_of,rebuild rebuild/mysql)
-$(BACKUP_LIB): $(call library_of,backup backup/base backup/repository backup/archive backup/restore backup/mysql)
+$(BACKUP_LIB): $(call library_of,backup backup/base backup/repository backup/archive backup/restore backup/mysql backup/galera)
 $(VIPD_LIB): $(call library_of,vipd)
 $(ARBITER_LIB): $(call library_of,arbiter)
 $(CLIENT_LIB): $(BUILD)/db/postgres/rule.o $(call library_of,client/ctl client/setup)

@@ -75,6 +75,9 @@ static void gather_local(struct agent *agent)
     facts->server_command = agent->server_command != NULL;
     gather_vip(agent);
     facts->restoring = restore_files_locked(agent->settings->data_dir);
+    if (agent->settings->database.kind->galera && !facts->restoring &&
+        rebuild_child_unfinished(agent->rebuild))
+        restore_files_abandon(agent->settings->data_dir);
     facts->restored = restore_files_read_note(agent->settings->data_dir);
     facts->rebuilding = rebuild_child_running(agent->rebuild);
     facts->rebuild_unfinished = rebuild_child_unfinished(agent->rebuild);

@@ -157,6 +157,13 @@ static enum error_code check_host(const struct init *init, struct error *err)
     return ERR_OK;
 }
 
+static enum error_code check_server(void *context, struct error *err)
+{
+    const struct command *command = context;
+
+    return command->kind->check_server ? command->kind->check_server(&command->settings, err) : ERR_OK;
+}
+
 static enum error_code stage_secrets(struct init *init, struct error *err)
 {
     const struct command_options *options = &init->command->options;
@@ -383,6 +390,7 @@ static enum error_code run_steps(struct init *init, struct error *err)
 {
     if (backup_settings_set_repository(init->settings, init->command->options.argument, err) != ERR_OK ||
         check_host(init, err) != ERR_OK || ask_status(init, err) != ERR_OK ||
+        command_work_as(init->service, check_server, init->command, err) != ERR_OK ||
         stage_secrets(init, err) != ERR_OK ||
         command_work_as(init->service, read_repository, init, err) != ERR_OK ||
         choose_identity(init, err) != ERR_OK)

@@ -32,6 +32,10 @@ struct log_kind {
     /* Connects when it needs to, also after an error. NULL: no memory. */
     struct log_source *(*open)(const struct backup_settings *settings);
     void (*close)(struct log_source *source);
+    /* Only where the archive has positions of its own: the log's end, which then stands for `settled`. `joined`:
+     * a node may have begun a new log since the last call. Such a kind's fetch gets the last piece's detail. */
+    enum error_code (*find_end)(struct log_source *source, bool joined, struct position *end,
+                                struct error *err);
     /* Where a new line begins, so that it covers a copy that a replica starts now; and the server's mark. */
     enum error_code (*begin)(struct log_source *source, const struct position *settled, struct position *from,
                              uint64_t *mark, struct error *err);
@@ -88,6 +92,8 @@ struct backup_kind {
     const struct log_kind *log;
     const struct local_kind *local; /* restore/local.h */
 
+    /* Optional. Whether the local server's settings allow backups. */
+    enum error_code (*check_server)(const struct backup_settings *settings, struct error *err);
     /* Stores the local server's streams, and fills the manifest's server_version, from, to, mark and detail. */
     enum error_code (*copy)(const struct backup_settings *settings, struct repository *repository,
                             struct line_name line, struct manifest *manifest, struct error *err);
@@ -99,7 +105,7 @@ struct backup_kind {
 };
 
 /* Each is linked only into the program that lists it. */
-extern const struct log_kind log_mariadb, log_mysql, log_postgresql;
-extern const struct backup_kind backup_mariadb, backup_mysql, backup_postgresql;
+extern const struct log_kind log_mariadb, log_mysql, log_galera, log_postgresql;
+extern const struct backup_kind backup_mariadb, backup_mysql, backup_galera, backup_postgresql;
 
 #endif

@@ -74,6 +74,7 @@ static void report_to(struct service *service, struct client *client, const char
     launcher_state(service->launcher, &state);
     report.state = &state;
     report.server_pid = (uint32_t)service->launcher->run.child.pid;
+    report.datadir = service->launcher->options.datadir;
     report.answers = refusal != NULL;
     if (refusal)
         report.refusal = (char *)refusal;

@@ -8,6 +8,7 @@
 
 #include "common/base/io.h"
 #include "common/base/note.h"
+#include "db/rebuild_lines.h"
 #include "db/restore_note.h"
 
 bool restore_files_locked(const char *data_dir)
@@ -35,6 +36,17 @@ uint64_t restore_files_read_note(const char *data_dir)
     note_read(path, text, sizeof text);
     id = strtoull(text, NULL, 10);
     return id ? id : UINT64_MAX;
+}
+
+void restore_files_abandon(const char *data_dir)
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/" RESTORE_NOTE_FILE, data_dir);
+    if (access(path, F_OK) == 0 && !note_write(path, "0\n"))
+        return;
+    snprintf(path, sizeof path, "%s/" REBUILD_CHILD_MARKER, data_dir);
+    unlink(path);
 }
 
 void restore_files_remove_note(const char *data_dir)

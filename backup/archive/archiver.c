@@ -10,6 +10,7 @@
 #include "backup/base/task.h"
 #include "backup/kind.h"
 #include "common/base/clock.h"
+#include "common/base/digest.h"
 #include "common/base/io.h"
 #include "common/base/repeat.h"
 
@@ -27,6 +28,10 @@ struct archiver {
     struct position goal; /* settled at goal_us, wall clock */
     uint64_t goal_us;
     bool behind; /* the goal stands until it is reached */
+    /* With log_kind's find_end: the goal as the agent named it, and the nodes that were ready then. */
+    struct position settled;
+    uint64_t ready_digest;
+    unsigned ready_count;
 
     /* The end of the newest line. */
     uint64_t loaded_us; /* 0: it must be read again */
@@ -112,19 +117,44 @@ static enum error_code load(struct archiver *archiver, struct error *err)
     return code;
 }
 
+static enum error_code translate_goal(struct archiver *archiver, struct error *err)
+{
+    const Mha__StatusReply *status = archiver->view.status;
+    uint64_t digest = DIGEST_BEGIN;
+    unsigned count = 0;
+    bool joined;
+
+    for (size_t i = 0; i < status->n_nodes; i++)
+        if (status->nodes[i]->in_sync && status->nodes[i]->database) {
+            digest = digest_number(digest, status->nodes[i]->database->incarnation);
+            count++;
+        }
+    joined = digest != archiver->ready_digest && count >= archiver->ready_count && database(archiver)->open;
+    archiver->settled = archiver->goal;
+    task_phase("reading the server's log", 0);
+    if (archiver->command->kind->log->find_end(archiver->source, joined, &archiver->goal, err) != ERR_OK)
+        return err->code;
+    archiver->ready_digest = digest;
+    archiver->ready_count = count;
+    return ERR_OK;
+}
+
 static enum error_code set_goal(struct archiver *archiver, struct error *err)
 {
+    bool translates = archiver->command->kind->log->find_end;
     struct position executed;
 
     if (ask_agent(archiver, err) != ERR_OK)
         return err->code;
-    if (!archiver->view.status->settled[0] ||
+    if ((!archiver->view.status->settled[0] && !translates) ||
         !position_parse(archiver->view.status->settled, &archiver->goal))
         return error_set(
             err, ERR_BUSY,
             "the agent does not know yet which transactions the replicas hold; see mhactl status");
     archiver->goal_us = archiver->view.wall_us;
     archiver->incarnation = database(archiver)->incarnation;
+    if (translates)
+        return translate_goal(archiver, err);
     /* In a new epoch the members that count may still be behind what an earlier one settled. */
     if (!archiver->why_new[0] && position_contains(&archiver->end.to, &archiver->goal) &&
         position_parse(database(archiver)->executed, &executed) &&
@@ -143,6 +173,8 @@ static enum error_code fetch(struct archiver *archiver, struct piece_head *head,
     task_phase("reading the server's log", 0);
     io_close(plain);
     *head = (struct piece_head){.from = archiver->end.to, .mark = archiver->end.mark};
+    if (log->find_end && !archiver->why_new[0])
+        strcpy(head->detail, archiver->end.detail);
     if (state_dir_scratch(settings, plain, err) != ERR_OK ||
         (archiver->why_new[0] &&
          log->begin(archiver->source, &archiver->goal, &head->from, &head->mark, err) != ERR_OK))
@@ -239,13 +271,19 @@ static enum error_code extend(struct archiver *archiver, struct error *err)
     return code;
 }
 
-static void describe(const struct archiver *archiver, struct archived *out)
+/* The agent compares the position with its server's. */
+static void describe(const struct archiver *archiver, bool reached, struct archived *out)
 {
+    bool translates = archiver->command->kind->log->find_end;
+
     if (archiver->why_new[0])
         return;
     out->line = archiver->line.number;
     out->archived_us = MAX(out->archived_us, archiver->end.time_us);
-    if (!position_format(&archiver->end.to, out->position, sizeof out->position))
+    if (translates && !reached)
+        return;
+    if (!position_format(translates ? &archiver->settled : &archiver->end.to, out->position,
+                         sizeof out->position))
         out->position[0] = '\0';
 }
 
@@ -269,7 +307,7 @@ enum error_code archiver_round(const struct command *command, uint64_t epoch, un
             code = set_goal(&archiver, err);
         if (code == ERR_OK)
             code = extend(&archiver, err);
-        describe(&archiver, out);
+        describe(&archiver, code == ERR_OK && !archiver.behind, out);
     }
     if (code != ERR_OK) {
         archiver.loaded_us = 0;

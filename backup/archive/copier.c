@@ -108,7 +108,7 @@ static enum error_code choose_line(struct copier *copier, struct error *err)
     if (code == ERR_OK && !line.piece_count)
         code = error_set(err, ERR_BUSY, "%s has no log from the primary; all hosts must use the same storage",
                          copier->command->settings.repository);
-    else if (code == ERR_OK && !line.copy_count)
+    else if (code == ERR_OK && !line.copy_count && !copier->command->kind->log->find_end)
         code = await_replica(copier, err);
     if (code == ERR_OK)
         code = choose_name(copier, &line, err);

@@ -80,12 +80,24 @@ static bool has_service(const Mha__NodeStatus *node)
            node->backup->silent_s < SILENT_S && !node->backup->archive_error[0];
 }
 
+/* Galera's names for the nodes need not be ours. */
+static bool may_send_state(const Mha__NodeStatus *from, const Mha__NodeStatus *to)
+{
+    const Mha__GaleraState *donor = from->database ? from->database->galera : NULL;
+    const Mha__GaleraState *joiner = to->database ? to->database->galera : NULL;
+
+    return donor && joiner && to->reachable && joiner->phase == MHA__GALERA_PHASE__GALERA_STARTING &&
+           joiner->full_transfer && (!joiner->donor[0] || strcmp(joiner->donor, donor->name) == 0);
+}
+
 /* MySQL allows one clone at a time, and MariaDB one backup lock. Redundancy comes first. */
 static bool is_donor(const Mha__StatusReply *status, const Mha__NodeStatus *self)
 {
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
 
+        if (may_send_state(self, node))
+            return true;
         if (node->reachable && node->rebuild && node->rebuild->phase[0] &&
             strcmp(node->rebuild->donor, self->name) == 0)
             return true;

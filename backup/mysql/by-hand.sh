@@ -1,6 +1,8 @@
 # shellcheck shell=bash disable=SC2154
-# MariaDB and MySQL. STOP is before:GTID, or a time such as "2026-12-26 13:15:00 UTC"; without it, all the log is replayed.
+# MariaDB, Galera and MySQL. STOP is before:GTID, or a time such as "2026-12-26 13:15:00 UTC"; without it, all the log is replayed.
 # Use the same release series of the server as made the copy.
+galera=false
+[[ $kind != galera ]] || galera=true kind=mariadb
 PATH=$PATH:/usr/sbin:/usr/libexec
 options=("--datadir=$into" --skip-networking --skip-log-bin --event-scheduler=OFF --max-allowed-packet=1G)
 if [[ $kind == mariadb ]]; then
@@ -79,6 +81,7 @@ bounds() {
     echo "SET $exec_mode = (SELECT IF(COUNT(*), 'IDEMPOTENT', 'STRICT') FROM information_schema.TABLES
         WHERE ENGINE = 'MEMORY' AND TABLE_TYPE = 'BASE TABLE');"
     echo 'FLUSH PRIVILEGES;' # lets the log change accounts; only this session keeps its privileges
+    ! $galera || printf 'DELETE FROM mysql.wsrep_%s;\n' cluster cluster_members streaming_log
     end=0
     for path in $(pieces); do
         piece "$path" >plain
@@ -94,6 +97,7 @@ bounds() {
 clean_up
 pid=''
 rm -f "$into/auto.cnf"
+! $galera || : >"$into/mha4rdb.no-history" # the seqno in InnoDB is still the copy's
 sync -f "$into"
 echo "Done. Start a server on it, without a network:"
 printf ' %q' env -C "$into" "$server" --no-defaults "${options[@]}" --socket=restored.sock --tmpdir=.

@@ -63,14 +63,12 @@ static enum error_code refuse_encryption(struct query *own, struct error *err)
     return code;
 }
 
-enum error_code copy_begin(const struct backup_settings *settings, struct query *own,
-                           struct manifest *manifest, uint64_t *bytes, struct error *err)
+enum error_code copy_describe(struct query *own, struct manifest *manifest, uint64_t *bytes,
+                              struct error *err)
 {
     char size[32] = "";
-    enum error_code code = query_connect_own(own, &settings->database, COPY_READ_S, err);
+    enum error_code code = refuse_encryption(own, err);
 
-    if (code == ERR_OK)
-        code = refuse_encryption(own, err);
     if (code == ERR_OK)
         code = query_text(own, manifest->server_version, sizeof manifest->server_version, err,
                           "SELECT LEFT(@@version, 60)");
@@ -81,6 +79,16 @@ enum error_code copy_begin(const struct backup_settings *settings, struct query 
                           "SELECT SUM(FILE_SIZE) FROM information_schema.INNODB_%sTABLESPACES",
                           own->mariadb ? "SYS_" : "");
     *bytes = strtoull(size, NULL, 10);
+    return code;
+}
+
+enum error_code copy_begin(const struct backup_settings *settings, struct query *own,
+                           struct manifest *manifest, uint64_t *bytes, struct error *err)
+{
+    enum error_code code = query_connect_own(own, &settings->database, COPY_READ_S, err);
+
+    if (code == ERR_OK)
+        code = copy_describe(own, manifest, bytes, err);
     if (code == ERR_OK)
         code = cut_read_mark(own, &manifest->mark, err);
     return code == ERR_OK ? query_position(own, &manifest->from, err) : code;

@@ -8,6 +8,7 @@
 #define COPY_STREAM "base"
 #define COPY_READ_S 120u
 
+struct donor_request;
 struct query;
 
 enum error_code copy_by_mariadb_backup(const struct backup_settings *settings, struct repository *repository,
@@ -19,8 +20,14 @@ enum error_code copy_restore_mariadb(const struct restore_order *order, struct f
 enum error_code copy_restore_mysql(const struct restore_order *order, struct feed *feed, struct text *advice,
                                    struct error *err);
 
-/* Connects `own`, refuses encrypted data, and fills server_version, mark, detail, and `from` with the server's
- * position. *bytes: the size of InnoDB's files. The caller closes `own`. */
+/* Stores mariadb-backup's stream of about `bytes`. `request` gets its report. */
+enum error_code copy_stream_mariadb(const struct backup_settings *settings, struct repository *repository,
+                                    struct line_name line, struct manifest *manifest, uint64_t bytes,
+                                    struct donor_request *request, struct error *err);
+/* Refuses encrypted data, and fills server_version and detail. *bytes: the size of InnoDB's files. */
+enum error_code copy_describe(struct query *own, struct manifest *manifest, uint64_t *bytes,
+                              struct error *err);
+/* Connects `own`, does that, and fills mark, and `from` with the server's position. The caller closes `own`. */
 enum error_code copy_begin(const struct backup_settings *settings, struct query *own,
                            struct manifest *manifest, uint64_t *bytes, struct error *err);
 /* Connects again, since a change of role ends sessions, and fills `to` with the server's position. ERR_REFUSED:

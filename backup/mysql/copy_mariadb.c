@@ -79,10 +79,26 @@ static enum error_code set_position(struct query *own, const char *report, struc
     return ERR_OK;
 }
 
+enum error_code copy_stream_mariadb(const struct backup_settings *settings, struct repository *repository,
+                                    struct line_name line, struct manifest *manifest, uint64_t bytes,
+                                    struct donor_request *request, struct error *err)
+{
+    enum error_code code;
+
+    *request = (struct donor_request){.verb = "backup", .folder = "", .locks = true};
+    code = stream_writer_open(repository, line, manifest, COPY_STREAM, &request->writer, err);
+    if (code == ERR_OK) {
+        task_phase("copying", bytes);
+        code = donor_run(settings, request, err);
+    }
+    stream_writer_free(request->writer);
+    return code;
+}
+
 enum error_code copy_by_mariadb_backup(const struct backup_settings *settings, struct repository *repository,
                                        struct line_name line, struct manifest *manifest, struct error *err)
 {
-    struct donor_request request = {.verb = "backup", .folder = "", .locks = true};
+    struct donor_request request;
     struct query own;
     uint64_t bytes;
     enum error_code code = copy_begin(settings, &own, manifest, &bytes, err);
@@ -91,12 +107,7 @@ enum error_code copy_by_mariadb_backup(const struct backup_settings *settings, s
         code = leave_out_unchanged(&own, &manifest->from, err);
     query_close(&own);
     if (code == ERR_OK)
-        code = stream_writer_open(repository, line, manifest, COPY_STREAM, &request.writer, err);
-    if (code == ERR_OK) {
-        task_phase("copying", bytes);
-        code = donor_run(settings, &request, err);
-    }
-    stream_writer_free(request.writer);
+        code = copy_stream_mariadb(settings, repository, line, manifest, bytes, &request, err);
     if (code == ERR_OK)
         code = copy_end(settings, &own, manifest, err);
     if (code == ERR_OK)

@@ -107,21 +107,22 @@ static enum error_code refused(const struct dump *dump, const char *user, const 
                      "cannot read the binary log %s: %.*s", file, (int)text.size, text.data);
 }
 
-static enum error_code receive_events(int fd, const char *user, struct gather *gather, struct error *err)
+static enum error_code receive_events(int fd, const char *user, const struct dump_reader *reader,
+                                      struct error *err)
 {
     struct dump dump = {.fd = fd};
     enum error_code code = ERR_OK;
 
-    while (code == ERR_OK && !gather->done) {
+    while (code == ERR_OK && !*reader->done) {
         dump.continued = true;
         code = receive_part(&dump, err);
         if (code != ERR_OK || !dump.size || dump.part[0] == STATUS_END)
             break;
         if (dump.part[0])
-            return refused(&dump, user, gather->place.file, err);
-        code = gather_event(gather, dump.part + 1, dump.size - 1, err);
+            return refused(&dump, user, reader->place->file, err);
+        code = reader->take(reader->context, true, dump.part + 1, dump.size - 1, err);
         while (code == ERR_OK && goes_on(&dump) && (code = receive_part(&dump, err)) == ERR_OK && dump.size)
-            code = gather_more(gather, dump.part, dump.size, err);
+            code = reader->take(reader->context, false, dump.part, dump.size, err);
     }
     return code;
 }
@@ -161,17 +162,18 @@ static enum error_code log_in(MYSQL *mysql, const struct db_settings *database, 
                : ERR_OK;
 }
 
-enum error_code dump_read(const struct db_settings *database, struct gather *gather, struct error *err)
+enum error_code dump_read(const struct db_settings *database, const struct dump_reader *reader,
+                          struct error *err)
 {
     MYSQL *mysql = connection_new(CONNECT_S, SILENCE_S);
     enum error_code code;
 
     if (!mysql)
         return error_set(err, ERR_NO_MEMORY, "no memory for a connection");
-    if (log_in(mysql, database, err) != ERR_OK || request(mysql, &gather->place, err) != ERR_OK)
+    if (log_in(mysql, database, err) != ERR_OK || request(mysql, reader->place, err) != ERR_OK)
         code = error_prefix(err, "cannot ask this server for its binary log");
     else
-        code = receive_events(connection_fd(mysql), database->user, gather, err);
+        code = receive_events(connection_fd(mysql), database->user, reader, err);
     mysql_close(mysql);
     return code;
 }

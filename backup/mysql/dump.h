@@ -8,9 +8,18 @@
 
 #include "backup/mysql/gather.h"
 
-/* Feeds `gather` from its place until it is done or the log ends. Errors as gather_event; ERR_REFUSED also
+struct dump_reader {
+    const struct log_place *place;
+    const bool *done;
+    /* As gather_event if an event `begins`, otherwise as gather_more. */
+    enum error_code (*take)(void *context, bool begins, const uint8_t *bytes, size_t size, struct error *err);
+    void *context;
+};
+
+/* Feeds `reader` from its place until it is done or the log ends. Errors as gather_event; ERR_REFUSED also
  * when the server cannot read its log there. */
-enum error_code dump_read(const struct db_settings *database, struct gather *gather, struct error *err);
+enum error_code dump_read(const struct db_settings *database, const struct dump_reader *reader,
+                          struct error *err);
 /* The error for an account that 0.1.0 made. */
 enum error_code dump_lacks_privilege(const char *user, struct error *err);
 

@@ -5,6 +5,8 @@
 #include <zlib.h>
 
 #define VERSION_BYTES 50
+#define FORMAT_AT_STARTED (EVENT_HEADER_BYTES + 52)
+#define FLAG_IN_USE 0x1
 #define GTID_STANDALONE 0x01
 #define GTID_COMPLETED_XA 0x80
 #define ORIGINAL_TIME_FOLLOWS (1ull << 55)
@@ -56,6 +58,24 @@ void event_set_checksum(uint8_t *bytes)
     uint32_t covered = event_get(bytes + EVENT_AT_SIZE) - EVENT_CHECKSUM_BYTES;
 
     event_put(bytes + covered, (uint32_t)crc32(0, bytes, covered));
+}
+
+uint64_t event_end(const struct event *event, uint64_t offset)
+{
+    /* The lower half of the offset; 0 within a transaction since MariaDB 11.4. */
+    uint32_t end = event_get(event->bytes + EVENT_AT_END);
+
+    return offset + (end ? (uint32_t)(end - offset) : event->size);
+}
+
+void event_copy_format(const struct event *event, uint8_t out[EVENT_FORMAT_BYTES_MAX])
+{
+    memcpy(out, event->bytes, event->size);
+    out[EVENT_AT_FLAGS] &= (uint8_t)~FLAG_IN_USE;
+    event_put(out + EVENT_AT_END, BINLOG_MAGIC_BYTES + event->size);
+    /* Or each piece of the file would tell an applier that the server had restarted. */
+    event_put(out + FORMAT_AT_STARTED, 0);
+    event_set_checksum(out);
 }
 
 struct span event_statement(const struct event *event, struct span *database)

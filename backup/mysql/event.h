@@ -9,6 +9,7 @@
 #define BINLOG_MAGIC_BYTES 4
 #define EVENT_HEADER_BYTES 19
 #define EVENT_CHECKSUM_BYTES 4
+#define EVENT_CHECKSUM_RESIDUE 0x2144df1cu /* the CRC-32 of anything that ends with its own */
 #define EVENT_FORMAT_BYTES_MAX 512
 /* Enough of any event: a statement follows at most 64 KiB of its session's settings. */
 #define EVENT_KNOWN_BYTES (96u << 10)
@@ -70,6 +71,10 @@ void event_put(uint8_t *bytes, uint32_t value);
 bool event_open(const uint8_t *bytes, size_t known, bool checksums, struct event *out);
 /* Needs the whole event. */
 void event_set_checksum(uint8_t *bytes);
+/* Where a transaction's event ends in the server's file, if the last such event ended at `offset`. */
+uint64_t event_end(const struct event *event, uint64_t offset);
+/* A file's format event, as a piece begins with it. */
+void event_copy_format(const struct event *event, uint8_t out[EVENT_FORMAT_BYTES_MAX]);
 /* The statement of a query event, compressed or not, and its default database. */
 struct span event_statement(const struct event *event, struct span *database);
 /* The state in MariaDB's EVENT_GTID_LIST. */

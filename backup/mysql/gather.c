@@ -8,10 +8,6 @@
 #include "backup/mysql/describe.h"
 #include "backup/mysql/gtid.h"
 
-#define FORMAT_AT_STARTED (EVENT_HEADER_BYTES + 52)
-#define FLAG_IN_USE 0x1
-#define CHECKSUM_RESIDUE 0x2144df1cu /* the CRC-32 of anything that ends with its own */
-
 static void check_done(struct gather *gather)
 {
     struct piece_head *head = gather->head;
@@ -69,12 +65,7 @@ static enum error_code take_format(struct gather *gather, const struct event *ev
     gather->place.created = created;
     gather->taking = false; /* a crash rolled it back */
     gather->done = gather->head->transactions > 0;
-    memcpy(gather->format, event->bytes, event->size);
-    gather->format[EVENT_AT_FLAGS] &= (uint8_t)~FLAG_IN_USE;
-    event_put(gather->format + EVENT_AT_END, BINLOG_MAGIC_BYTES + event->size);
-    /* Or each piece of the file would tell an applier that the server had restarted. */
-    event_put(gather->format + FORMAT_AT_STARTED, 0);
-    event_set_checksum(gather->format);
+    event_copy_format(event, gather->format);
     return ERR_OK;
 }
 
@@ -157,10 +148,7 @@ static enum error_code end_transaction(struct gather *gather, struct error *err)
 
 static enum error_code take_part(struct gather *gather, const struct event *event, struct error *err)
 {
-    /* The lower half of the offset; 0 within a transaction since MariaDB 11.4. */
-    uint32_t end = event_get(event->bytes + EVENT_AT_END);
-
-    gather->offset += end ? (uint32_t)(end - gather->offset) : event->size;
+    gather->offset = event_end(event, gather->offset);
     if (gather->role == ROLE_ENDS && is_local(gather, event))
         gather->taking = false;
     return gather->role == ROLE_BEGINS ? begin_transaction(gather, err) : ERR_OK;
@@ -187,7 +175,7 @@ enum error_code gather_more(struct gather *gather, const uint8_t *bytes, size_t 
     gather->left -= (uint32_t)size;
     if (gather->parser.checksums && (kept || gather->role == ROLE_BEGINS)) {
         gather->checksum = (uint32_t)crc32(gather->checksum, bytes, (uInt)size);
-        if (!gather->left && gather->checksum != CHECKSUM_RESIDUE)
+        if (!gather->left && gather->checksum != EVENT_CHECKSUM_RESIDUE)
             return fault(gather, ERR_REFUSED, "a wrong checksum", err);
     }
     if (kept && put(gather, bytes, size, err) != ERR_OK)

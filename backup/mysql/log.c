@@ -162,17 +162,24 @@ static enum error_code damaged(const struct fetch *fetch, struct error *err)
     return err->code = ERR_IO;
 }
 
+static enum error_code feed_gather(void *gather, bool begins, const uint8_t *bytes, size_t size,
+                                   struct error *err)
+{
+    return (begins ? gather_event : gather_more)(gather, bytes, size, err);
+}
+
 /* Reads from the source's place, and moves it on. A place that led to an error is forgotten. */
 static enum error_code read_once(struct fetch *fetch, struct error *err)
 {
     struct log_place *place = &fetch->source->place;
+    struct dump_reader reader = {&fetch->gather.place, &fetch->gather.done, feed_gather, &fetch->gather};
     bool seeks = !place->file[0] || place->offset > UINT32_MAX; /* a request has 32 bits for it */
     enum error_code code = seeks ? seek(fetch, place, err) : ERR_OK;
 
     if (code != ERR_OK)
         return code;
     gather_begin(&fetch->gather, place, fetch->settled, fetch->head, fetch->out);
-    code = dump_read(fetch->source->database, &fetch->gather, err);
+    code = dump_read(fetch->source->database, &reader, err);
     *place = fetch->gather.place;
     if (code != ERR_OK) {
         place->file[0] = '\0';

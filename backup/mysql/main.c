@@ -3,7 +3,7 @@
 
 int main(int argc, char **argv)
 {
-    static const struct backup_kind *const kinds[] = {&backup_mariadb, &backup_mysql, NULL};
+    static const struct backup_kind *const kinds[] = {&backup_mariadb, &backup_mysql, &backup_galera, NULL};
 
     return backup_main(argc, argv, kinds);
 }

@@ -44,6 +44,20 @@ static bool begins(const char *text, const char *prefix)
     return text && strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
+/* Under the backup's lock Galera is paused, and whoever waits for it shows no state that says so. */
+static bool pauses_galera(struct pump *pump)
+{
+    struct error ignored;
+    char paused[8];
+
+    return pump->settings->database.kind->galera &&
+           query_run(&pump->sql, &ignored, "SET wsrep_sync_wait = 0") == ERR_OK &&
+           query_text(&pump->sql, paused, sizeof paused, &ignored,
+                      "SELECT VARIABLE_VALUE > @@wsrep_desync FROM information_schema.GLOBAL_STATUS "
+                      "WHERE VARIABLE_NAME = 'wsrep_desync_count'") == ERR_OK &&
+           paused[0] == '1';
+}
+
 /* Without an answer, the last one stands. */
 static void look(struct pump *pump)
 {
@@ -52,15 +66,17 @@ static void look(struct pump *pump)
     MYSQL_ROW row;
     struct error ignored;
     char closed[32];
+    bool paused;
 
     if (!query_is_connected(&pump->sql) &&
         query_connect_own(&pump->sql, &pump->settings->database, LOOK_READ_S, &ignored) != ERR_OK)
         return;
+    paused = pauses_galera(pump);
     if (query_ask(&pump->sql, false, &result, &ignored, "SHOW PROCESSLIST") != ERR_OK) {
         query_close(&pump->sql);
         return;
     }
-    pump->waiting = false;
+    pump->waiting = paused;
     while ((row = mysql_fetch_row(result))) {
         if (!begins(row[STATE], "Waiting for backup lock"))
             continue;

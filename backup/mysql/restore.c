@@ -24,7 +24,8 @@
 #include "common/base/shell.h"
 #include "db/mysql/connection.h"
 
-#define STATE_FILE "mysql-bin.state" /* for the sample's log_bin */
+#define STATE_FILE "mysql-bin.state"         /* for the sample's log_bin */
+#define NO_HISTORY_FILE "mha4rdb.no-history" /* mha4rdb-galera(8) */
 #define OPTION_FILE "restored.cnf"
 #define SOCKET_FILE "restored.sock"
 
@@ -138,7 +139,7 @@ static enum error_code prepare(const struct scratch *scratch, struct text *advic
 
 static enum error_code delete_rows(struct query *sql, const char *rows, struct error *err)
 {
-    enum error_code code = query_run(sql, err, "DELETE FROM mha4rdb.%s", rows);
+    enum error_code code = query_run(sql, err, "DELETE FROM %s", rows);
 
     return sql->last_errno == ER_NO_SUCH_TABLE || sql->last_errno == ER_BAD_DB_ERROR ? ERR_OK : code;
 }
@@ -159,13 +160,13 @@ static enum error_code set_new_mark(struct query *sql, struct error *err)
 /* Row 3 of `probe`, and `unchanged`, describe the donor's own binary log. */
 static enum error_code reset_records(struct scratch *scratch, struct error *err)
 {
-    enum error_code code = delete_rows(&scratch->sql, "probe WHERE id = 3", err);
+    enum error_code code = delete_rows(&scratch->sql, "mha4rdb.probe WHERE id = 3", err);
 
     if (code == ERR_OK)
-        code = delete_rows(&scratch->sql, "unchanged", err);
+        code = delete_rows(&scratch->sql, "mha4rdb.unchanged", err);
     if (code != ERR_OK || scratch->order->as_replica)
         return code;
-    code = delete_rows(&scratch->sql, "epoch", err);
+    code = delete_rows(&scratch->sql, "mha4rdb.epoch", err);
     return code == ERR_OK ? set_new_mark(&scratch->sql, err) : code;
 }
 
@@ -228,6 +229,40 @@ static enum error_code set_numbers(struct scratch *scratch, struct error *err)
     return code == ERR_OK ? replay_set_applied(scratch, &state, err) : code;
 }
 
+/* The agent first logs in when all of Galera's old servers have been stopped. */
+static enum error_code check_agent_account(struct scratch *scratch, struct error *err)
+{
+    const char *user = scratch->order->settings->database.user;
+    char quoted[2 * DB_TEXT_BYTES + 3] = "", found[8];
+
+    query_quote(&scratch->sql, user, quoted, sizeof quoted);
+    if (query_text(&scratch->sql, found, sizeof found, err,
+                   "SELECT 1 FROM mysql.global_priv WHERE User = %s AND 'localhost' LIKE Host AND "
+                   "NOT JSON_CONTAINS(Priv, '{\"account_locked\": true}')",
+                   quoted) != ERR_OK)
+        return err->code;
+    return found[0]
+               ? ERR_OK
+               : error_set(err, ERR_REFUSED,
+                           "the agent's account %s is missing or locked at the target; choose another target",
+                           user);
+}
+
+/* InnoDB keeps the copy's seqno, which the replay has made wrong, and no statement removes it. */
+static enum error_code forget_galera(struct scratch *scratch, struct error *err)
+{
+    static const char *const tables[] = {"mysql.wsrep_cluster", "mysql.wsrep_cluster_members",
+                                         "mysql.wsrep_streaming_log"};
+    enum error_code code =
+        restore_sets_passwords(scratch->order) ? check_agent_account(scratch, err) : ERR_OK;
+
+    for (size_t i = 0; code == ERR_OK && i < sizeof tables / sizeof tables[0]; i++)
+        code = delete_rows(&scratch->sql, tables[i], err);
+    if (code == ERR_OK)
+        code = query_run(&scratch->sql, err, "SET GLOBAL gtid_slave_pos = ''");
+    return code == ERR_OK ? scratch_write(scratch, NO_HISTORY_FILE, &(struct text){0}, err) : code;
+}
+
 static enum error_code advise_on_xa(struct scratch *scratch, struct text *advice, struct error *err)
 {
     MYSQL_RES *result;
@@ -282,7 +317,7 @@ static enum error_code finish(struct scratch *scratch, struct text *advice, stru
     if (code == ERR_OK && restore_sets_passwords(scratch->order))
         code = set_passwords(scratch, advice, err);
     if (code == ERR_OK && scratch->mariadb)
-        code = set_numbers(scratch, err);
+        code = (scratch->order->settings->database.kind->galera ? forget_galera : set_numbers)(scratch, err);
     if (code == ERR_OK)
         code = advise_on_xa(scratch, advice, err);
     if (code == ERR_OK)

@@ -13,10 +13,11 @@ struct local_places {
 struct local_kind {
     const char *script; /* in libexec */
     const char *option; /* for the script; may be NULL */
+    bool has_launcher;  /* which locks the data directory while it runs */
     /* With the agent's account. ERR_IO: the server is down, or still starting. */
     enum error_code (*ask)(const struct db_settings *settings, struct local_places *out, struct error *err);
 };
 
-extern const struct local_kind local_mariadb, local_mysql, local_postgresql;
+extern const struct local_kind local_mariadb, local_mysql, local_galera, local_postgresql;
 
 #endif

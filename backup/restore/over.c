@@ -71,6 +71,10 @@ static void print_course(const struct over *over)
 
     if (over->without_primary)
         printf("%s becomes the primary.", name);
+    else if (over->command->settings.database.kind->galera)
+        printf("%s %sbecomes the primary. At the end, writes stop while all servers shut down and this one "
+               "starts.",
+               name, hands_over_first(over) ? "switches over to another node first, and then " : "");
     else if (hands_over_first(over))
         printf("%s switches over to a replica first, and becomes the primary again with the restored data. "
                "Writes stop briefly both times.",

@@ -81,9 +81,13 @@ static const Mha__Restore *under_way(const struct over *over)
     return restore && restore->id == over->id ? restore : NULL;
 }
 
+/* A Galera node leaves by stopping its server, and only the writer is needed. */
 static bool may_swap(const struct over *over)
 {
-    return under_way(over) && (under_way(over)->stopped || !over->self->in_sync);
+    bool needed = over->command->settings.database.kind->galera ? status_primary(over->status) == over->self
+                                                                : over->self->in_sync;
+
+    return under_way(over) && (under_way(over)->stopped || !needed);
 }
 
 static bool serves(const struct over *over)

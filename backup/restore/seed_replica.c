@@ -330,6 +330,11 @@ static enum error_code seed_replica(const struct command *command, bool joining,
 
     if (!named)
         return error_set(err, ERR_INVALID, "name the node to rebuild");
+    if (command->settings.database.kind->galera)
+        return error_set(err, ERR_REFUSED,
+                         "a Galera node takes its data from another node, not from a backup; run: mhactl "
+                         "rebuild --node %s",
+                         named);
     if (strcmp(named, seed.node) != 0 || geteuid() != 0)
         return error_set(err, ERR_REFUSED,
                          "a restore replaces the server's files, so run this as root on %s itself: mhactl "

@@ -26,6 +26,7 @@
 #include "db/server_process.h"
 
 #define PLACES_NOTE "restore.places" /* below data_dir: a server with half of its files cannot be asked */
+#define TURN_FILE "restore.turn"     /* likewise: locked instead of a data directory that a launcher holds */
 #define SCRIPT_OPTIONS 5
 #define POLL_US 20000u
 #define LOCK_US 20000000u
@@ -68,12 +69,12 @@ enum error_code swap_write_note(const struct swap *swap, const char *name, const
 }
 
 /* flock(2) has no descriptor to wait on. */
-static enum error_code lock(const char *path, const char *holder, int *fd, struct error *err)
+static enum error_code lock(const char *path, int flags, const char *holder, int *fd, struct error *err)
 {
     uint64_t until_us = clock_now_us() + LOCK_US;
     enum error_code code = ERR_OK;
 
-    *fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    *fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | flags, 0600);
     if (*fd < 0)
         return error_set(err, ERR_IO, "%s cannot be opened: %s", path, strerror(errno));
     while (code == ERR_OK && flock(*fd, LOCK_EX | LOCK_NB) != 0) {
@@ -223,7 +224,7 @@ static enum error_code find_places(struct swap *swap, struct error *err)
             return error_set(err, ERR_REFUSED, "the server runs in %s, not in %s; leave out --datadir",
                              datadir, named);
         return note_places(swap, err);
-    } else if (swap->was_unfinished) {
+    } else if (swap->was_unfinished || command->kind->local->has_launcher) {
         recall_places(swap);
     }
     if (named[0] && strcmp(named, datadir) != 0) {
@@ -236,6 +237,20 @@ static enum error_code find_places(struct swap *swap, struct error *err)
         err, "the server cannot be asked for its data directory, so name that with --datadir DIRECTORY");
 }
 
+static bool has_launcher(const struct swap *swap)
+{
+    return swap->command->kind->local->has_launcher && swap->command->settings.member;
+}
+
+static enum error_code take_turn(struct swap *swap, struct error *err)
+{
+    struct path turn = agent_file(swap, TURN_FILE);
+
+    if (!has_launcher(swap))
+        return lock(swap->places.datadir, 0, "another restore or a rebuild", &swap->lock, err);
+    return lock(turn.text, O_CREAT | O_NOFOLLOW, "another restore", &swap->lock, err);
+}
+
 enum error_code swap_open(const struct command *command, struct swap *swap, struct error *err)
 {
     *swap = (struct swap){.command = command, .lock = -1};
@@ -243,8 +258,7 @@ enum error_code swap_open(const struct command *command, struct swap *swap, stru
         return error_set(err, ERR_REFUSED, "this replaces the server's files: run it as root");
     swap->was_unfinished =
         command->settings.member && access(agent_file(swap, REBUILD_CHILD_MARKER).text, F_OK) == 0;
-    if (find_places(swap, err) != ERR_OK ||
-        lock(swap->places.datadir, "another restore or a rebuild", &swap->lock, err) != ERR_OK)
+    if (find_places(swap, err) != ERR_OK || take_turn(swap, err) != ERR_OK)
         return err->code;
     snprintf(swap->staged, sizeof swap->staged, "%s/.mha4rdb-new", swap->places.datadir);
     return run_script(swap, "clear", err);
@@ -257,10 +271,17 @@ enum error_code swap_check(const struct swap *swap, struct error *err)
 
 enum error_code swap_files(struct swap *swap, bool as_replica, struct error *err)
 {
+    enum error_code code;
+    int datadir = -1;
+
     task_phase("replacing the server's files", 0);
-    swap->touched = true;
-    if (run_script(swap, as_replica ? "replica" : "new", err) != ERR_OK)
+    if (has_launcher(swap) && lock(swap->places.datadir, 0, "mha4rdb-galera", &datadir, err) != ERR_OK)
         return err->code;
+    swap->touched = true;
+    code = run_script(swap, as_replica ? "replica" : "new", err);
+    io_close(&datadir);
+    if (code != ERR_OK)
+        return code;
     if (swap->command->settings.member) /* the worker's note of the old data's epoch record */
         unlink(agent_file(swap, "dbworker.lock.epoch").text);
     return ERR_OK;
@@ -328,7 +349,7 @@ enum error_code swap_stop(struct swap *swap, struct error *err)
                         "A restore began to replace this node's database and did not finish.\n"
                         "The agent does not use the data. Run the restore again, or rebuild this node.\n",
                         err) != ERR_OK ||
-        lock(agent_file(swap, "dbworker.lock").text, "the agent's worker or a rebuild", &worker, err) !=
+        lock(agent_file(swap, "dbworker.lock").text, 0, "the agent's worker or a rebuild", &worker, err) !=
             ERR_OK)
         return err->code;
     io_close(&worker);

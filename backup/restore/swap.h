@@ -17,7 +17,7 @@ struct swap {
     const struct command *command;
     struct local_places places;
     char staged[BACKUP_PATH_BYTES + 16]; /* DATADIR/.mha4rdb-new */
-    int lock;                            /* of DATADIR: no other restore or rebuild works there */
+    int lock;                            /* no other restore or rebuild works in DATADIR */
     bool was_unfinished;                 /* the marker was there before swap_stop */
     bool touched;                        /* the old files are no longer whole */
 };

@@ -50,24 +50,6 @@ def drop(backups, server, table):
     return "before:" + re.search(r"[0-9a-f]+-[-0-9a-f:]+", events[at - 1]["Info"])[0]
 
 
-def environment(backups):
-    return {"PATH": (mysql.prefix() + "/bin:") * (backups.cluster.kind == "mysql") + os.environ["PATH"]}
-
-
-def by_hand(backups, *stop):
-    """Returns the directory and the script's result."""
-    folder = backups.new_directory()
-    os.mkdir(folder)
-    with contextlib.ExitStack() as stack:
-        for node in (n for n in backups.cluster.data if n.host.pid):
-            node.host.stop("backup")
-            stack.callback(node.host.start, "backup")
-        subprocess.run(["cp", "-r", backups.folder, backups.key, folder], check=True)
-    subprocess.run(["chown", "-R", str(backups.run.users.database), folder], check=True)
-    return folder + "/data", subprocess.run([*as_user(backups.run), "bash", "shop/restore-by-hand.sh", "backup.key", "data", *stop],
-                                            cwd=folder, env=environment(backups), text=True, capture_output=True)
-
-
 @contextlib.contextmanager
 def started_as_printed(backups, directory, printed):
     start, connect = (re.search(pattern, printed, re.M)[1] for pattern in (r"^ +(.*--datadir=.*) &$", r"^ +(.*--protocol=socket.*)$"))
@@ -81,7 +63,7 @@ def started_as_printed(backups, directory, printed):
         assert len(pathlib.Path("/proc/%d/net/tcp" % process.pid).read_text().splitlines()) == 1
         assert server.variable("skip_networking") and server.variable("event_scheduler") == "OFF"
         yield server
-        subprocess.run(connect + " -u root -e SHUTDOWN", shell=True, env=environment(backups), check=True)
+        subprocess.run(connect + " -u root -e SHUTDOWN", shell=True, env=backups.environment(), check=True)
         assert process.wait(60) == 0
     finally:
         process.kill()
@@ -130,7 +112,7 @@ def test_exact_target_with_xa_and_a_switchover(make_cluster, kind):
         else:
             assert restored.variable("server_uuid") not in server.position()
 
-    directory, result = by_hand(backups, target)
+    directory, result = backups.by_hand(target)
     assert result.returncode == 0, result.stderr
     with backups.serving(directory) as restored:
         assert contents(restored) == before and rows.written(restored) == written and restored.has_user("later")
@@ -182,7 +164,7 @@ def test_odd_settings_and_data(make_cluster, monkeypatch, kind):
     with started_as_printed(backups, directory, printed) as restored:
         assert contents(restored) == expected and restored.has_user("odd")
         assert not restored.query("SELECT * FROM xtrabackup_x.t")
-    directory, result = by_hand(backups)
+    directory, result = backups.by_hand()
     assert result.returncode == 0, result.stderr
     with backups.serving(directory, *("--" + option for option in fixed + extra.split())) as restored:
         assert contents(restored) == expected
@@ -219,7 +201,7 @@ def test_tables_outside_the_data_directory_are_left_alone(make_cluster, run, kin
     directories = [backups.new_directory()]
     backups.mhactl("restore", "--to", "latest", "--into", directories[0], node=primary)
     if kind == "mariadb":
-        directory, result = by_hand(backups)
+        directory, result = backups.by_hand()
         assert result.returncode == 0, result.stderr
         directories.append(directory)
     for directory in directories:
@@ -256,11 +238,11 @@ def test_failures_name_their_cause_and_no_password_is_needed(make_cluster, kind)
     assert re.search(r"the replay stopped.*d\.unlogged' doesn't exist", refused())
     with backups.restored(moment) as restored:
         assert len(restored.query("SELECT * FROM d.item")) == 1
-    directory, result = by_hand(backups, moment)
+    directory, result = backups.by_hand(moment)
     assert result.returncode == 0, result.stderr
     with backups.serving(directory) as restored:
         assert len(restored.query("SELECT * FROM d.item")) == 1
-    result = by_hand(backups)[1]
+    result = backups.by_hand()[1]
     assert result.returncode != 0 and "d.unlogged" in result.stderr
     manifest = pathlib.Path(backups.copies()[-1], "manifest.json")
     manifest.write_text(manifest.read_text().replace(json.loads(manifest.read_text())["server_version"], "5.5.1"))

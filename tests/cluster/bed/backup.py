@@ -149,6 +149,22 @@ class Backups:
     def new_directory(self):
         return os.path.join(self.run.dir, "r%d" % next(self.numbers))
 
+    def environment(self):
+        return {"PATH": (mysql.prefix() + "/bin:") * (self.cluster.kind == "mysql") + os.environ["PATH"]}
+
+    def by_hand(self, *stop):
+        """Not for PostgreSQL. Returns the directory and the script's result."""
+        folder = self.new_directory()
+        os.mkdir(folder)
+        with contextlib.ExitStack() as stack:
+            for node in (n for n in self.cluster.data if n.host.pid):
+                node.host.stop(SERVICE)
+                stack.callback(node.host.start, SERVICE)
+            subprocess.run(["cp", "-r", self.folder, self.key, folder], check=True)
+        subprocess.run(["chown", "-R", str(self.run.users.database), folder], check=True)
+        return folder + "/data", subprocess.run([*as_user(self.run), "bash", "shop/restore-by-hand.sh", "backup.key", "data", *stop],
+                                                cwd=folder, env=self.environment(), text=True, capture_output=True)
+
     @contextlib.contextmanager
     def restored(self, target="latest", *options, node=None):
         directory = self.new_directory()
