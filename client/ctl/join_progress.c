@@ -53,7 +53,8 @@ static enum join_progress galera_progress(const Mha__StatusReply *status, const 
         return JOIN_IS_REFUSED;
     }
     snprintf(text, size, "%s: %s", status->self,
-             node->waiting_for[0] ? node->waiting_for : "its server is joining Galera");
+             galera->phase == MHA__GALERA_PHASE__GALERA_WAITING ? node->health
+                                                                : "its server is joining Galera");
     return JOIN_GOES_ON;
 }
 

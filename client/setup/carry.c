@@ -289,6 +289,7 @@ static enum error_code decide(struct setup_plan *plan, const struct words *prima
                                     .variables = own.variables.data,
                                     .earlier = earlier.data ? earlier.data : "",
                                     .ours = ours.data ? ours.data : "",
+                                    .galera = plan->galera,
                                     .memory_mb = configuration_memory_mb()};
     if (code == ERR_OK)
         code = carry_decide(primary, &host, carry, err);

@@ -22,6 +22,7 @@ struct carry_host {
     const char *earlier; /* the file of an earlier join, or "" */
     const char *ours;    /* the sample of our option file, whose settings carry_render_options sets; or "" */
     uint64_t memory_mb;
+    bool galera;
 };
 
 /* Zeroed at first. No secret is in `carried`, `scaled` or `left`, which are lists for people. */

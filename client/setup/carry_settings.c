@@ -242,6 +242,8 @@ enum error_code carry_decide(const struct words *primary, const struct carry_hos
             option_get(host->earlier, catalogue_option(host->server, setting.name), earlier, sizeof earlier);
         if (!setting.known && !setting.chosen && host->variables[0]) /* this version lacks it */
             continue;
+        if (host->galera && strncmp(setting.name, "auto_increment_", 15) == 0) /* they follow the view */
+            continue;
         if (carry_setting(host, &setting, words_number(primary, CONFIGURATION_MEMORY), out, err) != ERR_OK)
             return err->code;
     }

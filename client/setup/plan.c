@@ -329,6 +329,7 @@ enum error_code setup_plan(const struct setup_spec *spec, const struct setup_hos
     if (!plan)
         return error_set(err, ERR_NO_MEMORY, "no memory for a plan");
     plan->host = *host;
+    plan->galera = spec->galera.on;
     plan->options_sample = spec->galera.on                 ? "galera.cnf"
                            : host->server == SETUP_MARIADB ? "mariadb.cnf"
                                                            : "mysql.cnf";

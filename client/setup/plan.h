@@ -35,6 +35,7 @@ struct setup_plan {
     struct setup_host host;
     struct server_login primary;
     const char *options_sample; /* of MariaDB and MySQL */
+    bool galera;
     unsigned count;
     struct step steps[PLAN_STEPS_MAX];
     bool failed; /* no memory */

@@ -78,7 +78,7 @@ def test_galera_on_three_new_hosts(hosts):
     assert "nothing was changed" in db1.shell(SETUP + " --galera")
     hosts.start_application()
     join(db1, db2)
-    join(db2, db3)
+    assert "auto_increment" not in join(db2, db3)
     assert_whole(hosts, servers, 3)
     print(db1.shell("mhactl status; mhactl check"))
     assert "socket.ssl = YES" in db3.sql("SELECT @@wsrep_provider_options")
