@@ -16,7 +16,11 @@ NAME = "shop"
 GROUP_PORT, IST_PORT, SST_PORT = 4567, 4568, 4444
 SCRIPTS = os.path.join(REPOSITORY, "build/servers/galera/usr/bin")
 
-# The state transfer script finds this first. It notes each call, and lets a test hold or break a donation.
+# What bash runs before the state transfer script. The server has put /usr/bin before the PATH that it was given.
+FIRST = """PATH={0}:$PATH
+while [ -e {0}/late ]; do sleep 0.1; done
+"""
+# The script's mariadb-backup. It notes each call, and lets a test hold or break a donation.
 BACKUP = """#!/bin/sh
 here=${0%/*}
 echo "$*" >>"$here/calls"
@@ -51,7 +55,7 @@ class FreshGalera(MariaDB):
     CLIENT_ENVIRONMENT = {"BED_SERVER_ID": "@@report_port"}
     MODES = ("",)
     MOST_IN_SYNC = None
-    PACE_MS = 10
+    PACE_MS = 20
     DISK_MB = 400
     GCACHE = "32M"
     HAS_HISTORY = False
@@ -75,7 +79,7 @@ class FreshGalera(MariaDB):
         self.transfers = host.directory("transfers", users.database)
         host.file("transfers/mariadb-backup", BACKUP, mode=0o755)
         host.file("transfers/calls", "", users.database)
-        first = host.file("transfers/path", "PATH=%s:$PATH\n" % self.transfers)  # the server puts /usr/bin before the PATH that it is given
+        first = host.file("transfers/first", FIRST.format(self.transfers))
         self.environment = {"PATH": search_path(self.run), "BASH_ENV": first, "TMPDIR": os.path.join(host.dir, "mysqld-tmp"),
                             "ASAN_OPTIONS": "log_path=%s/log/sanitizer:detect_leaks=0:verify_asan_link_order=0" % host.dir,
                             "UBSAN_OPTIONS": "log_path=%s/log/sanitizer:print_stacktrace=1" % host.dir, **(environment or {})}
@@ -179,6 +183,10 @@ class FreshGalera(MariaDB):
 
     def made_anew(self):
         return self.copies() > 0
+
+    def asking_late(self):
+        """Meanwhile it can enter a view, but does not ask for a state transfer."""
+        return self.donating("late")
 
     @contextlib.contextmanager
     def donating(self, how):

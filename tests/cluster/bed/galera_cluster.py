@@ -10,8 +10,8 @@ from .server import create_schema
 # Options for Cluster, by the number of data nodes.
 FORMS = {count: {"kind": "galera", "data": tuple("db%d" % (i + 1) for i in range(count)), "arbiter": "arb" if count == 2 else None}
          for count in (2, 3, 5)}
-# As its unit does: garbd ends whenever it finds no Primary component.
-RESTARTING = 'trap \'kill $!; wait; exit\' TERM; while :; do "$@" & wait $!; sleep 1; done'
+# As its unit does: garbd ends whenever it is alone.
+RESTARTING = 'trap "kill -KILL 0" TERM; while :; do rm -f "$RUNTIME_DIRECTORY"/*; "$@" & wait $!; sleep 1; done'
 
 
 class GaleraCluster(Cluster):
@@ -20,16 +20,25 @@ class GaleraCluster(Cluster):
     def configure(self):
         super().configure()
         if self.arbiter:
-            host, uid = self.arbiter.host, self.run.users.arbiter
-            host.service("garbd", ["/bin/sh", "-c", RESTARTING, "sh", "/usr/bin/garbd", "--group", galera.NAME, "--address",
-                                   galera.group_address(len(self.data)), "--workdir", host.directory("garbd", uid)], uid, group_stop=signal.SIGTERM)
+            self.configure_garbd()
             self.arbiter.helpers.append("garbd")
+
+    def configure_garbd(self, plain=False):
+        """For its next start: by the packages' script, or `plain` as an operator's own."""
+        host, uid = self.arbiter.host, self.run.users.arbiter
+        folder = host.directory("garbd", uid)
+        command = (["garbd", "--group", galera.NAME, "--address", galera.group_address(len(self.data)), "--workdir", folder] if plain else
+                   ["/bin/sh", host.program("garbd-run"), "shop"])
+        host.service("garbd", ["/bin/sh", "-c", RESTARTING, "sh", *command], uid, group_stop=signal.SIGTERM, env={
+            "PATH": host.program("") + ":/usr/bin:/bin", "RUNTIME_DIRECTORY": folder, "ARBITER_SOCKET": self.arbiter.control,
+            "GROUP": galera.NAME, "SERVER_PORT": galera.GROUP_PORT, "LISTEN_PORT": galera.GROUP_PORT, "ASAN_OPTIONS": "detect_leaks=0"})
 
     def first_start(self):
         running = any(node.server.answers() for node in self.data)
         self.start()
         if self.server_class.HAS_HISTORY and not running:
             self.init(self.data[0])
+            self.wait_component(self.nodes.values())  # before any DDL: see test_transfers.py for what that can do to a joiner
 
     def init(self, node):
         """It is refused until the agents have met and know the positions."""
@@ -37,6 +46,8 @@ class GaleraCluster(Cluster):
 
         def accepted():
             answers.append(self.mhactl("init", "--primary", node.name, node=node, timeout_s=120))
+            if self.dead(node):
+                raise BedError("the agent of %s has ended" % node.name)
             return answers[-1].returncode == 0 or node.server.bootstraps()
         try:
             wait_for("mhactl init is accepted", accepted, 90, 0.3)
@@ -52,9 +63,18 @@ class GaleraCluster(Cluster):
             node.server.start_plain("--read-only=0", *["--wsrep-new-cluster"] * (count == 1))
             self.wait_component(self.data[:count])
         if self.arbiter:
+            self.configure_garbd(plain=True)
             self.arbiter.host.start("garbd")
             self.wait_component(self.nodes.values())
         create_schema(self.data[0].server)
+
+    def reported(self, node):
+        """What its own agent says of Galera there: for waiting, never for a verdict."""
+        nodes = (self.status(node) or {}).get("nodes", [])
+        return next((told.get("galera") for told in nodes if told["name"] == node.name), None) or {}
+
+    def wait_recovered(self, nodes):
+        wait_for("they know their positions", lambda: all(self.reported(node).get("state") == "waiting" for node in nodes), 90, 0.2)
 
     def wait_component(self, nodes, timeout_s=180.0):
         """Exactly these are a Primary component, and synced, by the servers' own word. The arbiter stands for garbd."""

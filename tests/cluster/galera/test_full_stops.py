@@ -1,0 +1,84 @@
+"""All nodes stop under load, and come back in the worst order: who stopped first returns first. Nobody needs an SST."""
+
+import pytest
+
+from bed.cluster import ONE_DISK
+from bed.galera import Galera
+from bed.galera_cluster import FORMS
+from bed.host import wait_for
+from galera_steps import FULL, Clean, Killed, PowerCut, begun, bootstraps, ends_well, serves, wait_for_missing, whole
+
+pytestmark = FULL
+
+# Who stops while there is still a majority: w is the writer of that moment, r another node. The rest then stops at once.
+ORDERS = {3: ("", "ww", "wr", "rw", "rr"), 2: ("", "w", "r"), 5: ("", "wrw")}
+WAYS = {"killed": Killed, "clean": Clean, "power_cut": PowerCut}
+CASES = [pytest.param(nodes, way, marks=[pytest.mark.separate_users] * (way == "power_cut"))
+         for nodes in ORDERS for way in WAYS if (nodes, way) != (5, "killed")]
+
+
+def stop_all(cluster, way, roles):
+    """Returns the nodes in the order in which they stopped."""
+    left, stopped = list(cluster.data), []
+    for role in roles:
+        writer = cluster.wait_primary(60)
+        node = writer if role == "w" else next(n for n in left if n is not writer)
+        way.down([node])
+        left.remove(node)
+        stopped.append(node)
+        if 2 * len(stopped) < len(cluster.nodes):
+            serves(cluster, but=node)
+    way.down(left)
+    return stopped + left
+
+
+@pytest.mark.parametrize("nodes, way", CASES)
+def test_in_every_order(make_cluster, nodes, way):
+    disks = {"disk_mb": Galera.DISK_MB, "disk_folders": ONE_DISK} if way == "power_cut" else {}
+    cluster, *_ = begun(make_cluster, nodes, **disks)
+    for roles in ORDERS[nodes]:
+        print("order: %r" % roles)
+        before = bootstraps(cluster)
+        *early, last = stop_all(cluster, WAYS[way], roles)
+        WAYS[way].up(early)
+        wait_for_missing(cluster, early, last)
+        WAYS[way].up([last])
+        whole(cluster)
+        assert bootstraps(cluster) == before + 1
+    ends_well(cluster)
+
+
+def test_all_servers_are_killed_and_restarted_at_once(make_cluster):
+    cluster, *_ = begun(make_cluster)
+    for node in cluster.data:
+        node.host.kill("database")
+    ends_well(cluster)
+    assert bootstraps(cluster) == 2
+
+
+@pytest.mark.parametrize("garbd", ["ours", "plain"])
+def test_garbd_is_left_alone_as_the_primary_component(make_cluster, garbd):
+    """Ours ends then; a plain one stays."""
+    cluster = make_cluster(**FORMS[2])
+    cluster.configure_garbd(plain=garbd == "plain")
+    writer = cluster.begin()
+    other = cluster.other(writer)
+    Clean.down([other, writer])
+    wait_for("garbd is alone", lambda: "primary = yes, bootstrap = no, my_idx = 0, memb_num = 1" in cluster.arbiter.host.log("garbd"))
+    Clean.up([other, writer])
+    writer = whole(cluster)
+
+    PowerCut.down([writer])  # garbd's vote counts again
+    serves(cluster, but=writer)
+    PowerCut.up([writer])
+    ends_well(cluster)
+    assert bootstraps(cluster) == 2
+
+
+def test_two_nodes_come_back_without_the_arbiter(make_cluster):
+    cluster, *_ = begun(make_cluster, 2)
+    PowerCut.down(list(cluster.nodes.values()))
+    PowerCut.up(cluster.data)
+    whole(cluster)
+    PowerCut.up([cluster.arbiter])
+    ends_well(cluster)

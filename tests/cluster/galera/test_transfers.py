@@ -1,0 +1,76 @@
+"""Whole copies (SST): when, from whom, and what happens when they fail."""
+
+from bed.galera import FreshGalera
+from bed.host import wait_for
+from galera_steps import FULL, Clean, begun, bootstraps, ends_well, leave_behind, order, serves, shown, wait_recorded, whole
+from steps import kill_database
+
+pytestmark = FULL
+
+
+def replace_disk(node):
+    Clean.down([node])
+    node.server.renew()
+    Clean.up([node])
+
+
+def test_empty_servers_form_a_cluster_by_themselves(make_cluster):
+    cluster, *_ = begun(make_cluster, server_class=FreshGalera)
+    assert bootstraps(cluster) == 1
+    ends_well(cluster, copied=[node for node in cluster.data if not node.server.bootstraps()])
+
+
+def test_a_node_that_missed_more_than_the_cache_holds(make_cluster):
+    cluster, writer, donor, joiner = begun(make_cluster)
+    leave_behind(cluster, joiner)
+    writer.server.query("CREATE TABLE shop.large (k INT PRIMARY KEY, v LONGBLOB)",
+                        *["INSERT INTO shop.large VALUES (%d, REPEAT('x', 1000000))" % k for k in range(48)], timeout_s=60)
+    Clean.up([joiner])
+    ends_well(cluster, copied=[joiner])
+    assert (writer.server.donations(), donor.server.donations()) == (0, 1)
+
+
+def test_of_two_nodes_the_writer_donates_and_stays_open(make_cluster):
+    cluster, writer, joiner = begun(make_cluster, 2)
+    with writer.server.donating("hold"):
+        order(cluster, writer, "rebuild", "--node", joiner.name)
+        wait_for("the writer donates", writer.server.donations, 90)
+        assert serves(cluster) is writer
+    ends_well(cluster, copied=[joiner])
+    assert writer.server.starts() == 1
+
+
+def test_a_transfer_fails_three_times(make_cluster):
+    cluster, writer, donor, joiner = begun(make_cluster)
+    with donor.server.donating("fail"), writer.server.donating("fail"):
+        replace_disk(joiner)
+        wait_for("three have begun", lambda: donor.server.donations() + writer.server.donations() >= 3, 300, 0.2)
+        wait_for("the status has the donor's error", lambda: "Access denied" in shown(cluster, writer), 60, 0.2)
+        assert serves(cluster) is writer
+    ends_well(cluster, copied=[joiner])
+    assert (writer.server.starts(), donor.server.starts()) == (1, 1)
+
+
+def test_the_donor_dies(make_cluster):
+    cluster, writer, donor, joiner = begun(make_cluster)
+    with donor.server.donating("hold"):
+        replace_disk(joiner)
+        wait_for("it donates", donor.server.donations, 90)
+        assert writer.server.donations() == 0
+        kill_database(donor)
+    ends_well(cluster, copied=[joiner])
+
+
+def test_ddl_and_another_view_come_before_a_joiner_asks(make_cluster):
+    """It then gets the DDL both by IST and from the group. In Galera 26.4.23 that ends its applier, and its flow control stops all commits."""
+    cluster, writer, joiner, third = begun(make_cluster)
+    leave_behind(cluster, joiner)
+    with joiner.server.asking_late():
+        Clean.up([joiner])
+        wait_recorded(cluster, cluster.data)
+        writer.server.query("CREATE DATABASE more", *["CREATE TABLE more.t%d (k INT PRIMARY KEY)" % i for i in range(3)], timeout_s=30)
+        leave_behind(cluster, third)
+    cluster.wait_component([writer, joiner])
+    Clean.up([third])
+    whole(cluster)
+    assert cluster.judge() == []
