@@ -51,7 +51,7 @@ spec:
         - {name: Message, priority: 1, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].message'}
       schema:
         openAPIV3Schema:
-          description: A MySQL, MariaDB or PostgreSQL cluster with automatic failover. Deleting it keeps its volumes and Secrets.
+          description: A MySQL, MariaDB, Galera or PostgreSQL cluster with automatic failover. Deleting it keeps its volumes and Secrets.
           type: object
           required: [spec]
           x-kubernetes-validations:
@@ -79,9 +79,12 @@ spec:
               x-kubernetes-validations:
                 - rule: >-
                     !has(self.image) || !self.image.matches('(^|/)(mysql|mariadb|postgres)([:@][^/]*)?$') ||
-                    self.engine.startsWith(self.image.find('(mysql|mariadb|postgres)([:@][^/]*)?$').find('[a-z]+'))
+                    (self.engine == 'galera' ? 'mariadb' : self.engine).startsWith(self.image.find('(mysql|mariadb|postgres)([:@][^/]*)?$').find('[a-z]+'))
                   fieldPath: .image
-                  message: this image is for another server; set engine to match it (mysql, mariadb or postgresql)
+                  message: this image is for another server; set engine to match it (mysql, mariadb or postgresql); galera runs on MariaDB's
+                - rule: self.engine != 'galera' || self.replicas != 2
+                  fieldPath: .replicas
+                  message: two Galera pods would both stop when one fails, and the operator runs no garbd; choose 1, 3, 5 or 7, or engine mariadb
                 - rule: >-
                     self.engine != 'postgresql' ||
                     size((has(oldSelf.image) ? oldSelf.image.find('postg[a-z]*:[12][0-9]([.@-][^/]*)?$').find('[0-9]+') : '17')) == 0 ||
@@ -91,9 +94,9 @@ spec:
                   message: PostgreSQL's major version cannot be changed; create a new cluster and copy the data with pg_dump or logical replication
               properties:
                 engine:
-                  description: The database server. It cannot be changed.
+                  description: The database server; galera is MariaDB with Galera's replication. It cannot be changed.
                   type: string
-                  enum: [mysql, mariadb, postgresql]
+                  enum: [mysql, mariadb, galera, postgresql]
                   x-kubernetes-validations:
                     - rule: self == oldSelf
                       message: the engine cannot be changed; create a new cluster
@@ -118,7 +121,7 @@ spec:
                   type: array
                   items: {type: object, required: [name], properties: {name: {type: string}}}
                 replicas:
-                  description: The number of database pods, including the primary. Choose 1, 2 (which adds a small arbiter pod), 3, 5 or 7.
+                  description: The number of database pods, including the primary. Choose 1, 2 (which adds a small arbiter pod; not for galera), 3, 5 or 7.
                   type: integer
                   default: 3
                   x-kubernetes-validations:
@@ -461,7 +464,7 @@ spec:
         - {name: Message, priority: 1, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].message'}
       schema:
         openAPIV3Schema:
-          description: A MySQL or MariaDB cluster with automatic failover. Deleting it keeps its volumes and Secrets.
+          description: A MySQL, MariaDB or Galera cluster with automatic failover. Deleting it keeps its volumes and Secrets.
           type: object
           required: [spec]
           x-kubernetes-validations:
@@ -489,9 +492,12 @@ spec:
               x-kubernetes-validations:
                 - rule: >-
                     !has(self.image) || !self.image.matches('(^|/)(mysql|mariadb|postgres)([:@][^/]*)?$') ||
-                    self.engine.startsWith(self.image.find('(mysql|mariadb|postgres)([:@][^/]*)?$').find('[a-z]+'))
+                    (self.engine == 'galera' ? 'mariadb' : self.engine).startsWith(self.image.find('(mysql|mariadb|postgres)([:@][^/]*)?$').find('[a-z]+'))
                   fieldPath: .image
-                  message: this image is for another server; set engine to match it (mysql, mariadb or postgresql)
+                  message: this image is for another server; set engine to match it (mysql, mariadb or postgresql); galera runs on MariaDB's
+                - rule: self.engine != 'galera' || self.replicas != 2
+                  fieldPath: .replicas
+                  message: two Galera pods would both stop when one fails, and the operator runs no garbd; choose 1, 3, 5 or 7, or engine mariadb
                 - rule: >-
                     self.engine != 'postgresql' ||
                     size((has(oldSelf.image) ? oldSelf.image.find('postg[a-z]*:[12][0-9]([.@-][^/]*)?$').find('[0-9]+') : '17')) == 0 ||
@@ -501,15 +507,15 @@ spec:
                   message: PostgreSQL's major version cannot be changed; create a new cluster and copy the data with pg_dump or logical replication
               properties:
                 engine:
-                  description: The database server. It cannot be changed.
+                  description: The database server; galera is MariaDB with Galera's replication. It cannot be changed.
                   type: string
                   default: mysql
                   maxLength: 20
                   x-kubernetes-validations:
                     - rule: self == oldSelf
                       message: the engine cannot be changed; create a new cluster
-                    - rule: self in ['mysql', 'mariadb']
-                      message: choose mysql or mariadb; for postgresql use the kind DatabaseCluster
+                    - rule: self in ['mysql', 'mariadb', 'galera']
+                      message: choose mysql, mariadb or galera; for postgresql use the kind DatabaseCluster
                 image:
                   description: The server's image, which needs nothing from mha4rdb. The default is mysql:8.4, mariadb:11.4 or postgres:17.
                   type: string
@@ -531,7 +537,7 @@ spec:
                   type: array
                   items: {type: object, required: [name], properties: {name: {type: string}}}
                 replicas:
-                  description: The number of database pods, including the primary. Choose 1, 2 (which adds a small arbiter pod), 3, 5 or 7.
+                  description: The number of database pods, including the primary. Choose 1, 2 (which adds a small arbiter pod; not for galera), 3, 5 or 7.
                   type: integer
                   default: 3
                   x-kubernetes-validations:

@@ -14,8 +14,8 @@
  *   size       the number of database pods, NAME-0 and so on; any number up to 7 while it is scaled
  *   arbiter    whether NAME-arbiter-0 exists
  *   restore    no volume has data, and NAME-0 is to restore the backup
- *   order      {verb: add|remove|replace|switchover, node, id, term}, for the leader of that term. `id` is
- *              the identity to admit; a switchover's `node` may be "".
+ *   order      {verb: add|remove|replace|switchover|init, node, id, term}, for the leader of that term. `id`
+ *              is the identity to admit; a switchover's `node` may be "".
  *
  * Each pod writes its report (reporter/report.h) under its own name into the ConfigMap NAME-reports. */
 #ifndef MHA_KUBE_CONTRACT_H

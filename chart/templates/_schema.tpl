@@ -4,7 +4,7 @@
 {{- $duration := "'^([0-9]+([.][0-9]+)?(ms|s|m))+$'" -}}
 {{- $writers := "(has(self.spec.masterService) ? self.spec.masterService : self.metadata.name + '-primary')" -}}
 {{- $readers := "(has(self.spec.slaveService) ? self.spec.slaveService : self.metadata.name + '-replicas')" -}}
-description: A {{ ternary "MySQL or MariaDB" "MySQL, MariaDB or PostgreSQL" $mysql }} cluster with automatic failover. Deleting it keeps its volumes and Secrets.
+description: A {{ ternary "MySQL, MariaDB or Galera" "MySQL, MariaDB, Galera or PostgreSQL" $mysql }} cluster with automatic failover. Deleting it keeps its volumes and Secrets.
 type: object
 required: [spec]
 x-kubernetes-validations:
@@ -32,9 +32,12 @@ properties:
     x-kubernetes-validations:
       - rule: >-
           !has(self.image) || !self.image.matches('(^|/)(mysql|mariadb|postgres)([:@][^/]*)?$') ||
-          self.engine.startsWith(self.image.find('(mysql|mariadb|postgres)([:@][^/]*)?$').find('[a-z]+'))
+          (self.engine == 'galera' ? 'mariadb' : self.engine).startsWith(self.image.find('(mysql|mariadb|postgres)([:@][^/]*)?$').find('[a-z]+'))
         fieldPath: .image
-        message: this image is for another server; set engine to match it (mysql, mariadb or postgresql)
+        message: this image is for another server; set engine to match it (mysql, mariadb or postgresql); galera runs on MariaDB's
+      - rule: self.engine != 'galera' || self.replicas != 2
+        fieldPath: .replicas
+        message: two Galera pods would both stop when one fails, and the operator runs no garbd; choose 1, 3, 5 or 7, or engine mariadb
       - rule: >-
           self.engine != 'postgresql' ||
           size({{ include "mha4rdb.major" "oldSelf" }}) == 0 ||
@@ -44,20 +47,20 @@ properties:
         message: PostgreSQL's major version cannot be changed; create a new cluster and copy the data with pg_dump or logical replication
     properties:
       engine:
-        description: The database server. It cannot be changed.
+        description: The database server; galera is MariaDB with Galera's replication. It cannot be changed.
         type: string
         {{- if $mysql }}
         default: mysql
         maxLength: 20
         {{- else }}
-        enum: [mysql, mariadb, postgresql]
+        enum: [mysql, mariadb, galera, postgresql]
         {{- end }}
         x-kubernetes-validations:
           - rule: self == oldSelf
             message: the engine cannot be changed; create a new cluster
           {{- if $mysql }}
-          - rule: self in ['mysql', 'mariadb']
-            message: choose mysql or mariadb; for postgresql use the kind DatabaseCluster
+          - rule: self in ['mysql', 'mariadb', 'galera']
+            message: choose mysql, mariadb or galera; for postgresql use the kind DatabaseCluster
           {{- end }}
       image:
         description: The server's image, which needs nothing from mha4rdb. The default is mysql:8.4, mariadb:11.4 or postgres:17.
@@ -80,7 +83,7 @@ properties:
         type: array
         items: {type: object, required: [name], properties: {name: {type: string}}}
       replicas:
-        description: The number of database pods, including the primary. Choose 1, 2 (which adds a small arbiter pod), 3, 5 or 7.
+        description: The number of database pods, including the primary. Choose 1, 2 (which adds a small arbiter pod; not for galera), 3, 5 or 7.
         type: integer
         default: 3
         x-kubernetes-validations:

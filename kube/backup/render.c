@@ -56,10 +56,11 @@ enum error_code render_remote(const json_t *section, const char *key_id, const c
 enum error_code render_backup_settings(const json_t *section, const char *engine, struct text *conf,
                                        struct error *err)
 {
+    bool mariadb = strcmp(engine, "mariadb") == 0 || strcmp(engine, "galera") == 0;
     struct cron schedule;
 
     text_add(conf, "keep_days = %lld;\n", object_number(section, "keep"));
-    conf_set_string(conf, "donate", strcmp(engine, "mariadb") == 0 ? DONATE_MARIADB : DONATE);
+    conf_set_string(conf, "donate", mariadb ? DONATE_MARIADB : DONATE);
     if (cron_parse(object_text(section, "schedule"), &schedule, err) != ERR_OK)
         return error_prefix(err, "copies are made daily at 02:00 UTC, because spec.backup.schedule is wrong");
     conf_set_string(conf, "copy_at", object_text(section, "schedule"));

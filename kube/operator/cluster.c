@@ -202,6 +202,8 @@ static const char *find_trouble(const struct seat *seat)
         return "its claim was deleted, so its data is lost when the pod ends";
     if (seat->member && seat->joiner && seat_has_joined(seat))
         return "its volume has lost the member's identity; to replace it, delete its claim and its pod";
+    if (object_at(seat->member, "inComponent") && !object_is(seat->member, "health", "ok"))
+        return object_text(seat->member, "health");
     return "";
 }
 

@@ -60,6 +60,16 @@ static bool restart_idle(const struct cluster *cluster, const json_t *plan, stru
     return false;
 }
 
+/* A new group does not bootstrap an old Galera history by itself, because other servers may have more of it. By
+ * having the group formed again, the user has said that those are gone. */
+static bool initialise(const struct cluster *cluster, const json_t *plan, struct next *out)
+{
+    FOR_SEATS (seat, cluster)
+        if (object_number(plan, "formation") > 1 && object_is(cluster->report, "mostAdvanced", seat->name))
+            return choose(out, NEXT_INIT, seat, "Reforming", "bootstrapping Galera from %s", seat->name);
+    return false;
+}
+
 static bool admit(const struct cluster *cluster, struct next *out)
 {
     /* An old claim that shows up empty may be a disk that failed to mount: that is for the user to judge. */
@@ -100,6 +110,17 @@ static bool may_act(const struct cluster *cluster, const struct seat *on)
     return cluster_primary(cluster) && object_flag(cluster->report, "quiet") && !find_unwell(cluster, on);
 }
 
+/* A removed member's server counts for Galera's quorum until its pod has ended. */
+static bool wait_for_removed(const struct cluster *cluster, const json_t *plan, struct next *out)
+{
+    FOR_SEATS (seat, cluster)
+        if (seat->pod && !seat->member &&
+            (!seat_is_planned(seat, plan) || object_text(cluster->report, "changing")[0]) &&
+            object_flag(cluster->report, "outsiders"))
+            return choose(out, NEXT_WAIT, NULL, "Scaling", "waiting for %s to end", seat->name);
+    return false;
+}
+
 static bool shrink(const struct cluster *cluster, struct next *out)
 {
     const struct seat *primary = cluster_primary(cluster), *leaving = NULL;
@@ -136,10 +157,23 @@ static bool is_stalled(const struct cluster *cluster, const json_t *plan)
     return false;
 }
 
+/* Galera has a quorum of its own, in which a donor or a joiner counts though it is not ready. */
+static bool component_needs(const struct cluster *cluster, const struct seat *leaving)
+{
+    int balance = 0;
+
+    FOR_SEATS (seat, cluster)
+        if (seat->member)
+            balance += seat != leaving && seat_is_well(seat) ? 1 : -1;
+    return object_flag(leaving->member, "inComponent") && balance <= 0;
+}
+
 /* The update may be the cure for what keeps the cluster from being redundant. But a replica that only lags still
  * acknowledges. */
 static bool may_update(const struct cluster *cluster, const json_t *plan, const struct seat *seat)
 {
+    if (component_needs(cluster, seat))
+        return false;
     if (!seat_is_ready(seat) && !object_flag(seat->member, "well"))
         return cluster_primary(cluster) && all_others_vote(cluster, seat) && !is_stalled(cluster, plan);
     return may_act(cluster, seat) && (is_redundant(cluster) || !object_is(seat->member, "health", "ok"));
@@ -190,7 +224,8 @@ void next_choose(const struct cluster *cluster, const json_t *plan, struct next 
         choose(out, NEXT_WAIT, NULL, "Starting", "waiting for all pods, to form the cluster");
     else if (!cluster->led)
         choose(out, NEXT_WAIT, NULL, "NoLeader", "waiting for a leader's report");
-    else if (!admit(cluster, out) && !shrink(cluster, out) && !update(cluster, plan, out))
+    else if (!initialise(cluster, plan, out) && !admit(cluster, out) &&
+             !wait_for_removed(cluster, plan, out) && !shrink(cluster, out) && !update(cluster, plan, out))
         wait_for_rest(cluster, out);
 }
 
@@ -199,7 +234,8 @@ json_t *next_order(const struct cluster *cluster, const struct next *next)
     static const char *const verbs[] = {[NEXT_ADD] = "add",
                                         [NEXT_REPLACE] = "replace",
                                         [NEXT_REMOVE] = "remove",
-                                        [NEXT_SWITCHOVER] = "switchover"};
+                                        [NEXT_SWITCHOVER] = "switchover",
+                                        [NEXT_INIT] = "init"};
 
     if (!verbs[next->verb])
         return NULL;

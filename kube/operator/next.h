@@ -7,7 +7,7 @@
 
 #include "kube/operator/cluster.h"
 
-enum next_verb { NEXT_WAIT, NEXT_RESTART, NEXT_ADD, NEXT_REPLACE, NEXT_REMOVE, NEXT_SWITCHOVER };
+enum next_verb { NEXT_WAIT, NEXT_RESTART, NEXT_ADD, NEXT_REPLACE, NEXT_REMOVE, NEXT_SWITCHOVER, NEXT_INIT };
 
 struct next {
     enum next_verb verb;

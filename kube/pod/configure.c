@@ -8,6 +8,7 @@
 
 #include "common/base/edit.h"
 #include "kube/api/object.h"
+#include "kube/pod/galera.h"
 
 #define NAME_BYTES 128
 #define VALUE_BYTES_MAX 1900 /* escaped, it fits a line of an option file */
@@ -39,6 +40,7 @@ static const char fixed_mysql[] =
 static const char fixed_postgresql[] =
     "config_file data_directory external_pid_file hba_file ident_file include "
     "include_* mha4rdb_guard.* port recovery_target* unix_socket_*";
+static const char fixed_galera[] = "default_storage_engine gtid_domain_id innodb_autoinc_lock_mode";
 /* The catalogue requires something of these, but many values will do. `mhactl check` names the others. */
 static const char tunable[] = "binlog_transaction_compression innodb_flush_method max_binlog_size "
                               "replica_transaction_retries slave_parallel_mode slave_transaction_retries "
@@ -56,14 +58,16 @@ static bool is_listed(const char *patterns, const char *name, bool shortened)
     return false;
 }
 
-static bool is_fixed(enum catalogue_server id, const char *name)
+static bool is_fixed(const struct engine *engine, const char *name)
 {
+    enum catalogue_server id = engine->id;
     const unsigned ours = CATALOGUE_MANAGED | CATALOGUE_REQUIRED | CATALOGUE_LISTENS;
     /* MariaDB takes any unambiguous beginning of an option's name. */
     bool shortened = id == CATALOGUE_MARIADB && !catalogue_classes(id, name);
     char names[CATALOGUE_NAMES_BYTES];
 
-    if (is_listed(id == CATALOGUE_POSTGRESQL ? fixed_postgresql : fixed_mysql, name, shortened))
+    if (is_listed(id == CATALOGUE_POSTGRESQL ? fixed_postgresql : fixed_mysql, name, shortened) ||
+        (engine->galera && is_listed(fixed_galera, name, shortened)))
         return true;
     catalogue_names(id, ours, names);
     if (is_listed(names, name, shortened))
@@ -71,7 +75,7 @@ static bool is_fixed(enum catalogue_server id, const char *name)
                (catalogue_carry(id, name, "") == CARRY_NEVER && !is_listed(tunable, name, false));
     return id != CATALOGUE_POSTGRESQL &&
            is_listed("loose_* skip_* enable_* disable_* maximum_* autoset_*", name, false) &&
-           is_fixed(id, strchr(name, '_') + 1);
+           is_fixed(engine, strchr(name, '_') + 1);
 }
 
 static enum error_code check_setting(const struct engine *engine, const char *key, const json_t *value,
@@ -84,13 +88,15 @@ static enum error_code check_setting(const struct engine *engine, const char *ke
         name[i] = key[i] == '-' ? '_' : (char)tolower((unsigned char)key[i]);
     if (key[i] || !isalpha((unsigned char)key[0]))
         return error_set(err, ERR_INVALID, "spec.settings: \"%.128s\" is not the name of a setting", key);
-    if (is_fixed(engine->id, name))
+    if (is_fixed(engine, name) && !(engine->galera && is_listed(GALERA_TUNABLE, name, false)))
         return error_set(err, ERR_INVALID,
                          "spec.settings.%s cannot be set, because mha4rdb depends on it; remove it", key);
     if (!json_is_integer(value) && (!json_is_string(value) || json_string_length(value) > VALUE_BYTES_MAX))
         return error_set(err, ERR_INVALID,
                          "spec.settings.%s must be an integer, or a string of up to %d bytes", key,
                          VALUE_BYTES_MAX);
+    if (strcmp(name, GALERA_PROVIDER_OPTIONS) == 0)
+        return galera_check_provider_options(json_string_value(value) ?: "it", err);
     return ERR_OK;
 }
 
@@ -215,15 +221,20 @@ static void add_agent(const struct kube_pod *pod, const struct engine *engine, s
              "    host = \"%s\";\n"
              "    user = \"mha4rdb\";\n"
              "    password_file = \"" KUBE_SECRETS "/db.password\";\n"
-             "    replication_user = \"mha4rdb_%s\";\n"
-             "    replication_password_file = \"" KUBE_SECRETS "/replication.password\";\n"
-             "    start = \"" POD_SELF " server start\";\n%s"
+             "    start = \"" POD_SELF " server start\";\n"
              "    stop = \"" POD_SELF " server stop\";\n"
-             "    kill = \"" POD_SELF " server kill\";\n"
+             "    kill = \"" POD_SELF " server kill\";\n",
+             engine->name, engine->socket, pod->address);
+    if (engine->galera) {
+        text_add(out, "};\n");
+        return;
+    }
+    text_add(out,
+             "    replication_user = \"mha4rdb_%s\";\n"
+             "    replication_password_file = \"" KUBE_SECRETS "/replication.password\";\n%s"
              "};\n"
              "rejoin = \"auto\";\n"
              "rebuild = { %s };\n",
-             engine->name, engine->socket, pod->address,
              engine->id == CATALOGUE_POSTGRESQL ? "replication" : "%n",
              engine->id == CATALOGUE_MARIADB ? "    start_to_follow = \"" POD_SELF " server follow\";\n" : "",
              engine->rebuild);
@@ -294,6 +305,8 @@ static void add_settings(const json_t *spec, const struct pod_server *server, st
             snprintf(text, sizeof text, "%s", json_string_value(value));
         if (server->guard[0] && strcasecmp(key, LIBRARIES) == 0)
             text_append(text, sizeof text, "%s%s", text[strspn(text, " ")] ? ", " : "", server->guard);
+        if (is_listed("wsrep?provider?options", key, false))
+            snprintf(text, sizeof text, GALERA_DEFAULT_OPTIONS ";%s", json_string_value(value));
         add_quoted(key, text, server->engine->id == CATALOGUE_POSTGRESQL ? '\'' : '"', out);
     }
 }
@@ -329,7 +342,10 @@ void configure_server(const struct kube_pod *pod, const struct pod_server *serve
         return;
     }
     snprintf(id, sizeof id, "%u", FIRST_SERVER_ID + pod->ordinal);
-    option_set(out, "server_id", id);
+    if (server->engine->galera)
+        galera_fill_sample(pod, server, out);
+    else
+        option_set(out, "server_id", id);
     text_add(out, "[mysqld]\ndatadir = " POD_SERVER_DATA "\nsocket = " POD_MYSQL_SOCKET "\nport = 3306\n"
                   "pid_file = " KUBE_RUN "/mysqld.pid\nrelay_log = relay\nskip_log_error\n");
     if (server->engine->id == CATALOGUE_MYSQL) /* the image's folder is read-only, if it exists */

@@ -13,8 +13,9 @@ struct pod_passwords {
 /* What was found in the pod. */
 struct pod_server {
     const struct engine *engine;
-    unsigned version; /* as engine_read_version */
-    char guard[128];  /* the path of mha4rdb_guard for that version; "": we have none */
+    unsigned version;   /* as engine_read_version */
+    char guard[128];    /* the path of mha4rdb_guard for that version; "": we have none */
+    char provider[128]; /* the path of Galera's library */
     struct pod_passwords passwords;
 };
 

@@ -19,11 +19,13 @@
 #define NEW_DATA KUBE_DATA "/server.new"
 #define SERIES_FILE KUBE_DATA "/series" /* of the MariaDB whose system tables these are: 1104 for 11.4 */
 #define ORIGIN_FILE KUBE_DATA "/origin" /* the digest of the spec.restore that the data came from */
+#define GALERA_FILE KUBE_DATA "/galera" /* exists if the volume was made for that engine */
 #define ACCOUNTS_FILE KUBE_RUN "/accounts.sql"
 /* An interrupted attempt begins again, so nothing has to survive a crash. */
 #define BUILDING                                                                                      \
     "--datadir=" NEW_DATA, "--skip-log-bin", "--read-only=OFF", "--innodb-flush-log-at-trx-commit=0", \
         "--innodb-doublewrite=0"
+#define NO_GALERA "--loose-wsrep-on=OFF"
 #define PRIVATE "--skip-networking", "--event-scheduler=OFF", "--innodb-buffer-pool-load-at-startup=OFF"
 
 static enum error_code run_quietly(const char *input, const char *const *argv, struct error *err)
@@ -59,11 +61,11 @@ static enum error_code build_mariadb(const char *accounts, bool restored, struct
 {
     /* --rpm: no name is looked up. --user=: whoever the image's files name gets nothing. */
     if (!restored && run_quietly(NULL,
-                                 ARGV("mariadb-install-db", SERVER_OPTIONS, BUILDING, "--rpm",
+                                 ARGV("mariadb-install-db", SERVER_OPTIONS, BUILDING, NO_GALERA, "--rpm",
                                       "--user=", "--skip-test-db", "--auth-root-socket-user=root"),
                                  err) != ERR_OK)
         return err->code;
-    return run_quietly(accounts, ARGV("mariadbd", SERVER_OPTIONS, BUILDING, "--bootstrap"), err);
+    return run_quietly(accounts, ARGV("mariadbd", SERVER_OPTIONS, BUILDING, NO_GALERA, "--bootstrap"), err);
 }
 
 static enum error_code build_mysql(const struct pod_server *server, const char *accounts, bool restored,
@@ -166,7 +168,8 @@ static enum error_code create(const struct kube_pod *pod, const struct pod_serve
     int fd;
 
     /* The right to continue a repository goes with the data that was restored from it. */
-    if (run_quietly(NULL, ARGV("rm", "-rf", NEW_DATA, RUNNER_STATE), err) != ERR_OK ||
+    if (run_quietly(NULL, ARGV("rm", "-rf", NEW_DATA, RUNNER_STATE, GALERA_FILE), err) != ERR_OK ||
+        (server->engine->galera && volume_write(GALERA_FILE, "", err) != ERR_OK) ||
         volume_write(ORIGIN_FILE, object_text(origin, ""), err) != ERR_OK ||
         (restores && restore(err) != ERR_OK) || build(pod, server, restores, err) != ERR_OK ||
         note_series(server, err) != ERR_OK || volume_write(POD_APPLICATION_PENDING, "", err) != ERR_OK)
@@ -193,13 +196,15 @@ static unsigned read_number(const char *path)
 static enum error_code check_data(const struct pod_server *server, struct error *err)
 {
     unsigned major = read_number(POD_SERVER_DATA "/PG_VERSION"), series = read_number(SERIES_FILE);
+    bool galera = access(GALERA_FILE, F_OK) == 0;
 
     for (const struct engine *other = engines; other->name; other++) {
         char path[PATH_MAX];
         struct stat found;
 
         snprintf(path, sizeof path, POD_SERVER_DATA "/%s", other->telltale);
-        if (other != server->engine && stat(path, &found) == 0 && S_ISREG(found.st_mode))
+        if (other != server->engine && other->galera == galera && stat(path, &found) == 0 &&
+            S_ISREG(found.st_mode))
             return error_set(
                 err, ERR_REFUSED,
                 "the volume holds a %s database, but spec.engine is %s; create the resource with "
@@ -240,7 +245,7 @@ static void upgrade_mariadb(const struct pod_server *server)
 
     kube_note_write(KUBE_NOTE_START, "upgrading the system tables");
     if (pod_server_before_start(server->engine, &err) != ERR_OK ||
-        run_with_server(server, ARGV("mariadbd", SERVER_OPTIONS, PRIVATE),
+        run_with_server(server, ARGV("mariadbd", SERVER_OPTIONS, PRIVATE, NO_GALERA),
                         ARGV("mariadb-upgrade", "--defaults-file=" JOB_FILE, "--force", "--skip-write-binlog",
                              "--upgrade-system-tables"),
                         NULL, &err) != ERR_OK ||

@@ -12,13 +12,15 @@
 
 #define OWN_PATH KUBE_PROGRAMS "/bin:" KUBE_PROGRAMS "/libexec:"
 #define SCRIPT_TOOLS "/bin/sh awk find grep sed sync "
+#define MARIADB_TOOLS \
+    SCRIPT_TOOLS "tac flock mountpoint mariadb-install-db mariadb-backup mbstream mariadb-binlog"
 
 const struct engine engines[] = {
     {.name = "mariadb",
      .id = CATALOGUE_MARIADB,
      .server = "mariadbd",
      .client = "mariadb",
-     .tools = SCRIPT_TOOLS "tac flock mountpoint mariadb-install-db mariadb-backup mbstream mariadb-binlog",
+     .tools = MARIADB_TOOLS,
      .backup_tools = "setsid",
      .socket = POD_MYSQL_SOCKET,
      .telltale = "aria_log_control",
@@ -26,6 +28,19 @@ const struct engine engines[] = {
      .accounts_sample = "accounts.sql",
      .rebuild = "donate = \"env MYSQL_HOME=" KUBE_ETC " mariadb-donate --user=" POD_COPY_USER "\"; "
                 "receive = \"mariadb-receive --datadir=" POD_SERVER_DATA "\";",
+     .oldest = 100600,
+     .stop_signal = SIGTERM},
+    {.name = "galera",
+     .id = CATALOGUE_MARIADB,
+     .galera = true,
+     .server = "mariadbd",
+     .client = "mariadb",
+     .tools = MARIADB_TOOLS " wsrep_sst_mariabackup /bin/bash my_print_defaults ps socat ss|lsof",
+     .backup_tools = "setsid",
+     .socket = POD_MYSQL_SOCKET,
+     .telltale = "aria_log_control",
+     .settings_sample = "galera.cnf",
+     .accounts_sample = "accounts-galera.sql",
      .oldest = 100600,
      .stop_signal = SIGTERM},
     {.name = "mysql",
@@ -90,8 +105,8 @@ enum error_code engine_read_version(const struct engine *engine, const char *pri
     *version = major * 10000 + minor * 100 + patch;
     if (*version < engine->oldest)
         return error_set(err, ERR_REFUSED, "the image has %s %u.%u.%u; set spec.image to %u.%u.%u or later",
-                         engine->name, major, minor, patch, engine->oldest / 10000,
-                         engine->oldest / 100 % 100, engine->oldest % 100);
+                         engine->galera ? "mariadb" : engine->name, major, minor, patch,
+                         engine->oldest / 10000, engine->oldest / 100 % 100, engine->oldest % 100);
     return ERR_OK;
 }
 

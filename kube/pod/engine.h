@@ -8,13 +8,14 @@
 struct engine {
     const char *name; /* spec.engine */
     enum catalogue_server id;
+    bool galera;
     const char *server, *client;
-    const char *tools;        /* what else the image needs, separated by spaces */
+    const char *tools;        /* what else the image needs, separated by spaces; a|b is either */
     const char *backup_tools; /* and with spec.backup or spec.restore */
     const char *socket;
     const char *telltale; /* a file that only this server's data directory has */
     const char *settings_sample, *accounts_sample;
-    const char *rebuild; /* that group of agent.conf */
+    const char *rebuild; /* that group of agent.conf; NULL: none */
     unsigned oldest;     /* as engine_read_version */
     int stop_signal;
 };

@@ -17,6 +17,7 @@
 #include "common/base/loop.h"
 #include "common/base/note.h"
 #include "common/base/program.h"
+#include "common/status/galera.h"
 #include "common/status/watch.h"
 #include "kube/api/object.h"
 #include "kube/pod/application.h"
@@ -226,13 +227,19 @@ static void read_input(struct pod *pod)
         terminate(pod, MEMBER);
 }
 
-static void write_start_note(const struct pod *pod, bool server_is_up)
+static void write_start_note(const struct pod *pod, const struct status_view *view)
 {
+    const Mha__NodeStatus *self = status_view_self(view);
+    const Mha__GaleraState *galera = node_galera(self);
+    bool server_is_up = !status_view_not_up(view);
     char text[ERROR_TEXT_BYTES];
 
-    if (server_is_up)
+    if (server_is_up || (galera && galera->phase == MHA__GALERA_PHASE__GALERA_WAITING))
         unlink(POD_SERVER_FAILURE);
     note_read(POD_SERVER_FAILURE, text, sizeof text);
+    /* The launcher outlives a server that fails to start. */
+    if (galera && galera->phase == MHA__GALERA_PHASE__GALERA_WAITING && galera->error[0])
+        snprintf(text, sizeof text, "%s", self->health);
     for (unsigned which = GATE; which >= MEMBER; which--) {
         const struct process *process = &pod->processes[which];
 
@@ -275,7 +282,7 @@ static void keep_running(struct pod *pod)
 
     if (pod->watch)
         status_watch_view(pod->watch, &view);
-    write_start_note(pod, !status_view_not_up(&view));
+    write_start_note(pod, &view);
     if (object_is(pod->self.spec, "engine", "postgresql"))
         write_settings_note(pod, !status_view_not_primary(&view));
     tend_application(pod, &view);

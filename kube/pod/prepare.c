@@ -1,4 +1,5 @@
 /* All that must happen in a new container before its agent or arbiter starts. */
+#include <glob.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -9,13 +10,39 @@
 #include "kube/pod/output.h"
 #include "kube/pod/volume.h"
 
-static enum error_code check_tools(const json_t *spec, struct error *err)
+#define GALERA_LIBRARY "libgalera_smm.so"
+
+static bool has_any(const char *choices)
+{
+    char names[64], *rest = names;
+
+    snprintf(names, sizeof names, "%s", choices);
+    for (const char *name; (name = strsep(&rest, "|"));)
+        if (program_path_find(NULL, name, NULL))
+            return true;
+    return false;
+}
+
+static bool find_provider(struct pod_server *server)
+{
+    glob_t found;
+
+    if (glob("/usr/{,local/mysql/}lib{,64}/{galera*/,}" GALERA_LIBRARY, GLOB_BRACE, NULL, &found) != 0)
+        return false;
+    snprintf(server->provider, sizeof server->provider, "%s", found.gl_pathv[0]);
+    globfree(&found);
+    return true;
+}
+
+static enum error_code check_image(const json_t *spec, struct pod_server *server, struct error *err)
 {
     char names[512], missing[512] = "", *rest = names;
 
+    if (server->engine->galera && !find_provider(server))
+        strcpy(missing, "/usr/lib/galera/" GALERA_LIBRARY);
     engine_list_tools(spec, names, sizeof names);
     for (const char *name; (name = strsep(&rest, " "));)
-        if (!program_path_find(NULL, name, NULL))
+        if (!has_any(name))
             text_append(missing, sizeof missing, "%s%s", missing[0] ? ", " : "", name);
     if (missing[0])
         return error_set(err, ERR_REFUSED,
@@ -75,7 +102,7 @@ static enum error_code prepare_server(const struct kube_pod *pod, struct error *
     struct pod_server server = {.engine = engine_of(pod->spec)};
 
     /* The agent's test comes before a password that it refuses gets into the accounts. */
-    if (check_tools(pod->spec, err) != ERR_OK || find_version(&server, err) != ERR_OK ||
+    if (check_image(pod->spec, &server, err) != ERR_OK || find_version(&server, err) != ERR_OK ||
         read_passwords(&server.passwords, err) != ERR_OK || write_server_files(pod, &server, err) != ERR_OK ||
         volume_write(KUBE_ETC "/gate.conf", configure_gate, err) != ERR_OK ||
         (access(POD_SERVER_DATA, F_OK) != 0 &&

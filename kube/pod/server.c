@@ -20,11 +20,13 @@
 #include "common/base/note.h"
 #include "common/base/program.h"
 #include "common/base/program_path.h"
+#include "db/launcher_socket.h"
 #include "db/server_process.h"
 #include "kube/pod/configure.h"
 #include "kube/pod/output.h"
 
 #define KEEPER_LOCK KUBE_RUN "/server.lock"
+#define LAUNCHER KUBE_PROGRAMS "/libexec/mha4rdb-galera"
 #define START_POLL_US 10000
 #define KILL_AGAIN_MS 5
 #define STOP_AGAIN_MS 1000 /* a server that is still starting may miss the signal */
@@ -99,8 +101,9 @@ static void reap_orphans(pid_t server)
 
 static enum error_code run_server(const struct engine *engine, bool follow, struct error *err)
 {
-    char program[PATH_MAX];
+    char program[PATH_MAX], user[16];
     const char *argv[] = {program, SERVER_OPTIONS, NULL, NULL, NULL};
+    const char *launcher[] = {LAUNCHER, "--agent-user", user, "--", program, SERVER_OPTIONS, NULL};
     struct pod_job job = {0};
 
     if (!program_path_find(NULL, engine->server, program))
@@ -115,7 +118,8 @@ static enum error_code run_server(const struct engine *engine, bool follow, stru
     if (pod_server_before_start(engine, err) != ERR_OK)
         return err->code;
     unsetenv("MYSQL_HOME");
-    if (pod_job_start(&job, argv, err) != ERR_OK)
+    snprintf(user, sizeof user, "%u", geteuid());
+    if (pod_job_start(&job, engine->galera ? launcher : argv, err) != ERR_OK)
         return err->code;
     setpriority(PRIO_PROCESS, (id_t)job.child.pid, KUBE_SERVER_NICE);
     while (!pod_job_has_ended(&job, 10000))
@@ -148,6 +152,17 @@ static int keep(const struct engine *engine, bool follow, int lock)
 
 /* ---- the commands ---- */
 
+/* Galera's server starts only when the agent tells the launcher to. */
+static bool has_started(const struct engine *engine)
+{
+    int fd;
+
+    if (!engine->galera)
+        return pod_server_accepts(engine);
+    fd = io_connect(POD_MYSQL_SOCKET LAUNCHER_SOCKET_SUFFIX, SOCK_SEQPACKET);
+    return fd >= 0 && close(fd) == 0;
+}
+
 static enum error_code start(const struct engine *engine, bool follow, int lock, struct error *err)
 {
     char why[ERROR_TEXT_BYTES];
@@ -159,7 +174,7 @@ static enum error_code start(const struct engine *engine, bool follow, int lock,
             _exit(keep(engine, follow, lock));
         if (own < 0)
             return error_set(err, ERR_IO, "cannot start a process: %s", strerror(errno));
-        if (pod_server_accepts(engine))
+        if (has_started(engine))
             return own || !follow ? ERR_OK
                                   : error_set(err, ERR_BUSY,
                                               "the log of a running server is not truncated; stop it first");

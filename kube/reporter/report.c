@@ -7,6 +7,7 @@
 #include "common/base/text.h"
 #include "common/status/backup.h"
 #include "common/status/drained.h"
+#include "common/status/galera.h"
 #include "common/status/json.h"
 #include "kube/api/object.h"
 
@@ -18,12 +19,42 @@ bool report_is_reader(const Mha__StatusReply *status, const Mha__NodeStatus *nod
 
     return (node->self || node->reachable) && strcmp(node->role, "replica") == 0 && database &&
            database->state == MHA__DB_STATE__DB_UP && database->receiving && database->applying &&
-           database->lag_ms <= READER_LAG_MAX_MS && !node_is_drained(status, node);
+           !galera_not_ready(status, node, false) && database->lag_ms <= READER_LAG_MAX_MS &&
+           !node_is_drained(status, node);
 }
 
 static bool leads(const Mha__StatusReply *status)
 {
     return status->has_quorum && strcmp(status->leader, status->self) == 0;
+}
+
+/* NULL: it is no Galera node, or is not heard. */
+static const Mha__GaleraState *galera_of(const Mha__NodeStatus *node)
+{
+    return node->self || node->reachable ? node_galera(node) : NULL;
+}
+
+/* NULL: the group has had a primary, a position is still unknown, or no node has a Galera history. */
+static const Mha__NodeStatus *find_most_advanced(const Mha__StatusReply *status)
+{
+    const Mha__NodeStatus *best = NULL;
+
+    for (size_t i = 0; i < status->n_nodes && !status_epoch(status); i++) {
+        const Mha__GaleraState *galera = galera_of(status->nodes[i]);
+
+        if (!galera || galera->phase != MHA__GALERA_PHASE__GALERA_WAITING)
+            return NULL;
+        if (galera->uuid[0] && (!best || galera->seqno > galera_of(best)->seqno))
+            best = status->nodes[i];
+    }
+    return best;
+}
+
+static bool has_outsiders(const Mha__StatusReply *status)
+{
+    const Mha__NodeStatus *primary = status_primary(status);
+
+    return primary && galera_of(primary) && galera_of(primary)->cluster_size > status->n_nodes;
 }
 
 static json_t *list_members(const Mha__StatusReply *status)
@@ -36,11 +67,15 @@ static json_t *list_members(const Mha__StatusReply *status)
         bool reader = report_is_reader(status, node);
         bool works =
             reader || node == status_primary(status) || node->kind == MHA__MEMBER_KIND__MEMBER_ARBITER;
+        json_t *member =
+            json_pack("{s:b s:o s:o s:b s:b}", "votes", votes, "name", text_to_json(node->name), "health",
+                      text_to_json(node->health), "reader", reader, "well", works && votes);
+        const Mha__GaleraState *galera = galera_of(node);
 
-        json_array_append_new(members,
-                              json_pack("{s:b s:o s:o s:b s:b}", "votes", votes, "name",
-                                        text_to_json(node->name), "health", text_to_json(node->health),
-                                        "reader", reader, "well", works && votes));
+        if (galera)
+            object_put(member, "inComponent",
+                       json_boolean(galera->primary || galera->phase == MHA__GALERA_PHASE__GALERA_STARTING));
+        json_array_append_new(members, member);
     }
     return members;
 }
@@ -83,6 +118,7 @@ static json_t *judge_backups(const Mha__StatusReply *status)
 json_t *report_make(const struct status_view *view)
 {
     const Mha__StatusReply *status = view->status;
+    const Mha__NodeStatus *advanced = status ? find_most_advanced(status) : NULL;
     char lost[STATUS_WHY_BYTES];
     json_t *report = json_object();
 
@@ -103,6 +139,8 @@ json_t *report_make(const struct status_view *view)
     object_put(report, "changing", text_to_json(status->changing));
     object_put(report, "members", list_members(status));
     object_put(report, "joiners", list_joiners(status));
+    object_put(report, "mostAdvanced", advanced ? text_to_json(advanced->name) : NULL);
+    object_put(report, "outsiders", has_outsiders(status) ? json_true() : NULL);
     object_put(report, "backup", judge_backups(status));
     return report;
 }
@@ -148,6 +186,8 @@ bool report_order_is_due(const Mha__StatusReply *status, const json_t *order)
         return false;
     if (object_is(order, "verb", "add") || object_is(order, "verb", "replace"))
         return node[0] && object_is(object_find(joiners, "id", object_text(order, "id")), "name", node);
+    if (object_is(order, "verb", "init"))
+        return find_most_advanced(status) != NULL;
     if (object_is(order, "verb", "remove"))
         return status_find_name(status, node) != NULL;
     return object_is(order, "verb", "switchover") && status_is_serving(status) && !status_switchover(status);

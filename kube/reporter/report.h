@@ -12,7 +12,10 @@
  *   term, leader, leads, epoch, primary, summary, redundancyLost, changing    as in `mhactl status`
  *   serving          this pod is the primary, under a lease, and clients can write
  *   quiet            no Service is changing; see SLICE_QUIET_MS
- *   members          [{name, health, votes, well, reader}]; well: it votes, and replicates if it should
+ *   members          [{name, health, votes, well, reader}]; well: it votes, and replicates if it should.
+ *                    A Galera node that is heard also has inComponent: it may count for Galera's quorum
+ *   mostAdvanced     the Galera node with the highest position, while all wait for a new group's first start
+ *   outsiders        present if Galera's component has more servers than the group has members
  *   joiners          [{name, id}], which ask to be admitted
  *   backup           {ok, message}; missing if no pod makes backups
  *   figures          the data of the ConfigMap NAME-raft-metrics */

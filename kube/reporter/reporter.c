@@ -83,10 +83,14 @@ static void begin_order(struct orders *orders)
     const char *verb = object_text(orders->order, "verb"), *node = object_text(orders->order, "node");
     const char *switchover[] = {MHACTL, verb, node[0] ? "--to" : NULL, node, NULL};
     const char *member[] = {MHACTL, "member", verb, node, strcmp(verb, "add") != 0 ? "--drain" : NULL, NULL};
-    struct child_order start = {
-        .argv = strcmp(verb, "switchover") == 0 ? switchover : member, .in = -1, .out = -1, .third = -1};
+    const char *init[] = {MHACTL, verb, "--primary", node, NULL};
+    struct child_order start = {.argv = member, .in = -1, .out = -1, .third = -1};
     struct error err;
 
+    if (strcmp(verb, "switchover") == 0)
+        start.argv = switchover;
+    else if (strcmp(verb, "init") == 0)
+        start.argv = init;
     log_info("the operator asks for: %s %s", verb, node);
     start.err = orders->output = io_memory_file("mhactl", "");
     if (child_start(&orders->mhactl, &start, &err) != ERR_OK)

@@ -283,6 +283,45 @@ static void test_two_broken_replicas_do_not_wait_for_each_other(void)
     EXPECT("");
 }
 
+static void test_an_update_spares_galeras_majority(void)
+{
+    begin(3);
+    for (int i = 1; i <= 2; i++) { /* a donor and its joiner */
+        set(stored("Pod", names[i]), "status.conditions", "[]");
+        set(json_array_get(object_at(leader, "members"), (size_t)i), "well", "false");
+        set(json_array_get(object_at(leader, "members"), (size_t)i), "inComponent", "true");
+    }
+    set(object_at(leader, "members.2"), "health", "'receiving a whole copy'");
+    set(cluster.resource, "spec.resources.limits.memory", "'2Gi'");
+    EXPECT("");
+    CU_ASSERT(says("UpToDate", "Updating", "shop-2: receiving a whole copy"));
+    set(object_at(leader, "members.2"), "inComponent", "false");
+    EXPECT("shop-2");
+}
+
+static void test_galera_servers_leave_one_at_a_time(void)
+{
+    begin(3);
+    set(cluster.resource, "spec.replicas", "1");
+    EXPECT("remove shop-2");
+    json_array_remove(object_at(leader, "members"), 2);
+    set(leader, "outsiders", "true");
+    EXPECT("");
+    CU_ASSERT(says("UpToDate", "Scaling", "shop-2 to end") && object_number(plan, "size") == 2);
+    json_object_del(leader, "outsiders");
+    EXPECT("remove shop-1");
+}
+
+static void test_only_a_reformed_galera_is_initialised(void)
+{
+    begin(3);
+    set(leader, "mostAdvanced", "'shop-2'");
+    EXPECT("");
+    for (int i = 0; i < 3; i++)
+        set(object_at(reports, names[i]), "formation", "2");
+    EXPECT("init shop-2");
+}
+
 static void test_a_stalled_update_spares_a_lagging_replica(void)
 {
     begin(3);
@@ -610,6 +649,9 @@ int main(void)
     CU_ADD_TEST(suite, test_edits_of_the_statefulset);
     CU_ADD_TEST(suite, test_backed_up_needs_a_primary);
     CU_ADD_TEST(suite, test_only_pending_claims_are_to_be_deleted);
+    CU_ADD_TEST(suite, test_an_update_spares_galeras_majority);
+    CU_ADD_TEST(suite, test_galera_servers_leave_one_at_a_time);
+    CU_ADD_TEST(suite, test_only_a_reformed_galera_is_initialised);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();

@@ -200,6 +200,72 @@ static void test_settings_override_defaults(void)
     }
 }
 
+static const char *galera_option(const char *name)
+{
+    static char value[256];
+
+    text_clear(&out);
+    configure_server(&pod, &server, sample("galera.cnf"), &out);
+    CU_ASSERT_TRUE(option_get(out.data, name, value, sizeof value));
+    return value;
+}
+
+static void test_galera_options(void)
+{
+    begin("galera");
+    pod.address = "10.0.0.7";
+    pod.ordinal = 2;
+    strcpy(server.provider, "/usr/lib64/galera-4/libgalera_smm.so");
+    CU_ASSERT_STRING_EQUAL(galera_option("wsrep_provider"), server.provider);
+    CU_ASSERT_STRING_EQUAL(galera_option("wsrep_node_address"), pod.address);
+    CU_ASSERT_STRING_EQUAL(galera_option("server_id"), "1");
+    LACKS(out.data, "192.0.2.");
+    HAS(out.data, "\nwsrep_sst_auth = \"mha4rdb-copy:a'?2\\\\\"\n");
+    object_put(pod.spec, "settings.wsrep-provider-options", json_string("gcs.fc_limit=99"));
+    HAS(galera_option("wsrep_provider_options"), "gcache.size=256M;gcs.fc_limit=99");
+
+    text_clear(&out);
+    configure_member(&pod, false, &out);
+    HAS(out.data, "kind = \"galera\"");
+    for (const char *const *key = ARGV("replication_", "start_to_follow", "rebuild", "rejoin"); *key; key++)
+        LACKS(out.data, *key);
+}
+
+static void test_galera_group_names(void)
+{
+    char first[256];
+
+    begin("galera");
+    pod.cluster = "a-name-with-forty-characters-01234567890";
+    strcpy(first, galera_option("wsrep_cluster_name"));
+    CU_ASSERT(strlen(first) < 32);
+    pod.name = "another";
+    CU_ASSERT_STRING_EQUAL(galera_option("wsrep_cluster_name"), first);
+    pod.namespace = "staging";
+    CU_ASSERT_STRING_NOT_EQUAL(galera_option("wsrep_cluster_name"), first);
+    pod.namespace = "web";
+    pod.plan = json_pack("{si}", "formation", 2);
+    CU_ASSERT_STRING_NOT_EQUAL(galera_option("wsrep_cluster_name"), first);
+}
+
+static void test_galera_refusals(void)
+{
+    expect_settings("galera", ERR_OK, ARGV("wsrep_sync_wait", "wsrep-slave-threads", "max_connections"));
+    expect_settings("galera", ERR_INVALID,
+                    ARGV("wsrep_cluster_address", "wsrep_new_cluster", "wsrep_sst_method", "gtid_domain_id",
+                         "loose_wsrep_provider_options", "wsrep_provider_opt", "innodb_autoinc_lock_mode"));
+    expect_settings("mariadb", ERR_INVALID, ARGV("wsrep_sync_wait"));
+    begin("galera");
+    object_put(pod.spec, "settings.wsrep_provider_options",
+               json_string("gcache.size=2G; evs.suspect_timeout=PT9S;"));
+    CU_ASSERT_EQUAL(configure_check(pod.spec, &err), ERR_OK);
+    object_put(pod.spec, "settings.wsrep_provider_options", json_string("gcache.size=2G; pc.ignore_sb=1"));
+    CU_ASSERT_EQUAL(configure_check(pod.spec, &err), ERR_INVALID);
+    HAS(err.text, "remove pc.ignore_sb");
+    object_put(pod.spec, "settings.wsrep_provider_options", json_integer(1));
+    CU_ASSERT_EQUAL(configure_check(pod.spec, &err), ERR_INVALID);
+}
+
 static void test_tools_for_backups(void)
 {
     for (const struct engine *engine = engines; engine->name; engine++)
@@ -225,14 +291,16 @@ static void test_accounts(void)
             CU_ASSERT_FALSE(at[1] >= '1' && at[1] <= '3');
         begin(engine->name);
         configure_accounts("shop", &server, text, true, &out);
-        for (const char *const *part = ARGV("'a''?2\\\\'", "'second'", "'third'"); *part; part++)
+        for (const char *const *part = ARGV("'a''?2\\\\'", "'third'", engine->galera ? NULL : "'second'");
+             *part; part++)
             HAS(out.data, *part);
         for (const char *const *part =
                  ARGV("password one", "password two", "192.0.2", "_db1", "_db2", "\n\n");
              *part; part++)
             LACKS(out.data, *part);
-        HAS(out.data, engine->id == CATALOGUE_POSTGRESQL ? "ALTER ROLE mha4rdb_replication"
-                                                         : "TO 'mha4rdb_shop-6'@'%'");
+        if (!engine->galera)
+            HAS(out.data, engine->id == CATALOGUE_POSTGRESQL ? "ALTER ROLE mha4rdb_replication"
+                                                             : "TO 'mha4rdb_shop-6'@'%'");
     }
     begin("mysql");
     configure_application(pod.spec, CONFIGURE_SET_UP, "it's", &out);
@@ -348,6 +416,9 @@ int main(void)
     CU_add_test(suite, "what is refused", test_refusals);
     CU_add_test(suite, "settings stay text", test_settings_stay_text);
     CU_add_test(suite, "settings override the defaults", test_settings_override_defaults);
+    CU_add_test(suite, "Galera's options", test_galera_options);
+    CU_add_test(suite, "Galera's group names", test_galera_group_names);
+    CU_add_test(suite, "what is refused for Galera", test_galera_refusals);
     CU_add_test(suite, "tools for backups", test_tools_for_backups);
     CU_add_test(suite, "accounts", test_accounts);
     CU_add_test(suite, "versions", test_versions);

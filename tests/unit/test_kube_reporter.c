@@ -1,6 +1,7 @@
 /* What a pod publishes, and which orders it obeys. */
 #include <CUnit/Basic.h>
 
+#include "common/status/galera.h"
 #include "kube/api/object.h"
 #include "kube/reporter/report.h"
 #include "kube/reporter/slice.h"
@@ -55,6 +56,56 @@ static void test_readers_fall_back_to_the_primary(void)
     status.nodes[0]->database->lag_ms = 0;
     status.nodes[0]->database->applying = false;
     CU_ASSERT(reads_at(&status, "10.0.0.1"));
+}
+
+static void test_only_ready_galera_nodes_get_readers(void)
+{
+    Mha__DbObservation database = {
+        .state = MHA__DB_STATE__DB_UP,
+        .receiving = true,
+        .applying = true,
+        .galera = &(Mha__GaleraState){.primary = true, .ready = true, .local_state = WSREP_SYNCED}};
+    Mha__NodeStatus node = {.role = (char *)"replica", .reachable = true, .database = &database};
+    Mha__StatusReply status = {0};
+
+    CU_ASSERT(!report_is_reader(&status, &node));
+    node.in_sync = true;
+    CU_ASSERT(report_is_reader(&status, &node));
+    node.database->galera->local_state = WSREP_JOINED;
+    CU_ASSERT(!report_is_reader(&status, &node));
+}
+
+static bool names_most_advanced(const Mha__StatusReply *status, const char *name)
+{
+    json_auto_t *report = report_make(&(struct status_view){.status = status});
+
+    return object_is(report, "mostAdvanced", name);
+}
+
+static void test_the_most_advanced_is_named_once_all_wait(void)
+{
+    static const char *const names[] = {"shop-0", "shop-1", "shop-2"};
+    Mha__StatusReply status = MHA__STATUS_REPLY__INIT;
+    Mha__NodeStatus nodes[3], *list[3];
+    Mha__DbObservation databases[3];
+    Mha__GaleraState states[3];
+
+    for (unsigned i = 0; i < 3; i++) {
+        mha__node_status__init(list[i] = &nodes[i]);
+        mha__db_observation__init(nodes[i].database = &databases[i]);
+        mha__galera_state__init(databases[i].galera = &states[i]);
+        nodes[i].name = (char *)names[i];
+        nodes[i].reachable = true;
+        states[i].phase = MHA__GALERA_PHASE__GALERA_WAITING;
+    }
+    status.nodes = list;
+    status.n_nodes = 3;
+    CU_ASSERT(names_most_advanced(&status, ""));
+    states[0].uuid = states[1].uuid = (char *)"history";
+    states[1].seqno = 9;
+    CU_ASSERT(names_most_advanced(&status, "shop-1"));
+    states[2].phase = MHA__GALERA_PHASE__GALERA_RECOVERING;
+    CU_ASSERT(names_most_advanced(&status, ""));
 }
 
 static void test_hosts_never_have_the_own_old_address(void)
@@ -128,6 +179,8 @@ int main(void)
     CU_ADD_TEST(suite, test_hosts_never_have_the_own_old_address);
     CU_ADD_TEST(suite, test_an_order_is_for_one_term_and_identity);
     CU_ADD_TEST(suite, test_clients_are_disconnected_only_after_the_slice_has_left);
+    CU_ADD_TEST(suite, test_only_ready_galera_nodes_get_readers);
+    CU_ADD_TEST(suite, test_the_most_advanced_is_named_once_all_wait);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();

@@ -134,6 +134,7 @@ class Kubernetes(Api):
         return name
 
     def server_image(self, engine):
+        engine = "mariadb" if engine == "galera" else engine
         return self.load(images.server(engine), images.NAMES[engine], WORKERS)
 
     def our_image(self):
