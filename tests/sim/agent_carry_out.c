@@ -70,6 +70,7 @@ static void send_order(struct cluster *cluster, unsigned host, uint64_t deadline
         request.standing_by = order->standing_by;
         request.counted_on = order->counted_on;
     }
+    request.galera = order->galera;
     request.id = agent->order_id = ++agent->next_id;
     worker_send_request(cluster, host, &request);
     cluster_after(cluster, host, PROCESS_AGENT, deadline_us - cluster_clock_us(cluster, host), on_timeout,

@@ -46,6 +46,8 @@ void agent_tell_settings(struct cluster *cluster, unsigned host)
                                                     .durability_available = config->available,
                                                     .lag_most_us = config->lag_most_us,
                                                     .kind = db_kind_that_waits(waits[config->kind])};
+    if (config->galera)
+        step->facts.settings.kind = db_kind_find("galera");
     step->facts.database_host = cluster_host_name(cluster, host);
     step->facts.database_port = 3306;
     step->facts.program_version = "";

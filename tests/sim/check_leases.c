@@ -117,8 +117,8 @@ void cluster_check_step(struct cluster *cluster)
         answering += writable && server_epoch(cluster->hosts[i].server) > 0 && check_can_answer(cluster, i);
     }
     /* With durability = "available" nothing but the fence keeps an old primary from it: "only power fencing
-     * helps". */
-    if (answering > 1 && !cluster->config.available)
+     * helps". Nor with Galera, which replicates what such a server takes. */
+    if (answering > 1 && !cluster->config.available && !cluster->galera)
         world_violate(cluster->world, "I3: %u servers can answer commits at once", answering);
     for (unsigned i = 0; addresses > 1 && i < cluster->data_count; i++)
         if (vip_address_is_here(cluster, i))

@@ -37,7 +37,7 @@ void cluster_check_archivable(struct cluster *cluster, unsigned host, const stru
     unsigned count = server->log.count;
     struct settled settled;
 
-    if (check->hosts[host].turns++ % TURNS_PER_LOOK != 0 || count == 0 ||
+    if (cluster->galera || check->hosts[host].turns++ % TURNS_PER_LOOK != 0 || count == 0 ||
         server->log.txns[count - 1].uid == row->uid)
         return;
     settled.epoch = settled.numbers_since_us = settled.position.count = 0;

@@ -12,6 +12,7 @@
 #include "tests/sim/clients.h"
 #include "tests/sim/cluster_check.h"
 #include "tests/sim/dbworker.h"
+#include "tests/sim/galera.h"
 #include "tests/sim/rebuild.h"
 #include "tests/sim/restore.h"
 #include "tests/sim/vip.h"
@@ -129,8 +130,6 @@ static void restart_vipd(struct cluster *cluster, unsigned host, const void *dat
         vip_daemon_start(cluster, host);
 }
 
-static void restart_later(struct cluster *cluster, unsigned host);
-
 /* Its service manager tries again for as long as it does not come up: its disk may be full, or fail. */
 static void restart_agent(struct cluster *cluster, unsigned host, const void *data)
 {
@@ -140,10 +139,10 @@ static void restart_agent(struct cluster *cluster, unsigned host, const void *da
         return;
     world_start(cluster->world, host);
     if (!cluster->world->nodes[host].up)
-        restart_later(cluster, host);
+        cluster_restart_agent_later(cluster, host);
 }
 
-static void restart_later(struct cluster *cluster, unsigned host)
+void cluster_restart_agent_later(struct cluster *cluster, unsigned host)
 {
     if (!cluster->hosts[host].powered || cluster->hosts[host].restart_due)
         return;
@@ -163,6 +162,8 @@ void cluster_kill(struct cluster *cluster, unsigned host, enum process process)
         world_kill(cluster->world, host);
         return;
     }
+    if (cluster->galera && process == PROCESS_SERVER)
+        galera_launcher_gone(cluster, host);
     if (!cluster_up(cluster, host, process))
         return;
     counts_add(&cluster->world->counts, killed[process], 1);
@@ -271,6 +272,8 @@ void cluster_power_off(struct cluster *cluster, unsigned host)
     for (int i = 0; i < PROCESS_COUNT; i++)
         if (i != PROCESS_AGENT)
             process_ends(cluster, host, (enum process)i);
+    if (cluster->galera)
+        galera_launcher_gone(cluster, host);
     rebuild_gone(cluster, host);
     restore_kill(cluster, host);
     world_crash(cluster->world, host, 500);
@@ -298,7 +301,9 @@ static void server_started(struct cluster *cluster, unsigned host, const void *d
                !process->up && cluster->faults.start_fails[host]);
     if (!process->up && !cluster->faults.start_fails[host] && !cluster->hosts[host].rebuild.running &&
         !cluster->hosts[host].rebuild.unfinished) {
-        if (server_may_start(cluster, host, start->to_follow)) {
+        if (cluster->galera) {
+            galera_launch(cluster, host);
+        } else if (server_may_start(cluster, host, start->to_follow)) {
             cluster_process_begins(cluster, host, PROCESS_SERVER);
             server_boot(cluster, host, start->to_follow);
         } else {
@@ -353,7 +358,7 @@ static void hook_stopped(struct world *world, unsigned host, void *context)
     process_ends(cluster, host, PROCESS_AGENT);
     if (cluster->hosts[host].agent)
         agent_stopped(cluster, host);
-    restart_later(cluster, host);
+    cluster_restart_agent_later(cluster, host);
 }
 
 static void hook_applied(struct world *world, unsigned host, const struct raft_entry *entry, void *context)
@@ -463,6 +468,8 @@ struct cluster *cluster_new(const struct cluster_config *config)
         host->agent = agent_model_new();
     }
     clients_start(cluster);
+    if (config->galera)
+        galera_model_start(cluster);
     return cluster;
 }
 
@@ -475,6 +482,8 @@ void cluster_free(struct cluster *cluster)
         agent_model_free(cluster, cluster->hosts[i].agent);
     }
     cluster_free_events(cluster);
+    if (cluster->galera)
+        galera_model_free(cluster->galera);
     while (cluster->kept) {
         struct kept *next = cluster->kept->next;
         free(cluster->kept);

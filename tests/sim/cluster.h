@@ -5,6 +5,7 @@
  *
  *   database.c          one server of three kinds: log, read_only, clients' commits, start and death
  *   postgres.c          what the third kind has beyond that: walsenders, checkpointer, timelines
+ *   galera*.c           Galera and its launcher, in place of replication.c
  *   rebuild.c           mha4rdb-rebuild
  *   restore.c           mhactl restore --over
  *   replication.c       receiver, relay log, applier, acknowledgements between servers
@@ -102,6 +103,7 @@ struct cluster_faults {
 struct cluster_config {
     struct world_config world;
     enum server_kind kind;
+    bool galera, several_writers; /* galera.h: it replicates for one-wait servers */
     bool volatile_commits; /* servers that the preflight objects to: they do not sync what they commit or
                               receive */
     unsigned tables_every; /* each so many'th transaction changes tables; 0: none */
@@ -134,6 +136,7 @@ struct cluster {
     unsigned data_count;
     struct cluster_event *events; /* all that wait, to be freed */
     struct cluster_check *check;
+    struct galera *galera; /* NULL without config.galera */
     uint64_t next_incarnation;
     uint64_t next_uid;
     FILE *trace;             /* decisions and events; NULL: no */
@@ -167,6 +170,8 @@ void cluster_stop_host(struct cluster *cluster, unsigned host, uint64_t for_us);
 void cluster_pause_machine(struct cluster *cluster, unsigned host, uint64_t for_us);
 void cluster_restart_server(struct cluster *cluster, unsigned host); /* by hand, in place */
 void cluster_agent_stop(struct cluster *cluster, unsigned host);     /* told to stop, as by its unit */
+
+void cluster_restart_agent_later(struct cluster *cluster, unsigned host); /* if it is down */
 
 /* Zeroed; freed with the cluster. */
 void *cluster_keep(struct cluster *cluster, size_t size);

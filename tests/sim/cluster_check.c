@@ -7,6 +7,7 @@
 
 #include "agent/cluster/step.h"
 #include "tests/sim/agent.h"
+#include "tests/sim/galera.h"
 
 struct cluster_check *cluster_check_new(struct cluster *cluster)
 {
@@ -235,6 +236,10 @@ void cluster_check_opening(struct cluster *cluster, unsigned host)
                       cluster_host_name(cluster, host), epoch, check->opened_epoch);
     check->opened_epoch = epoch;
     check->opened_host = host;
+    if (cluster->galera) {
+        galera_check_opening(cluster, host);
+        return;
+    }
     missing = missing_row(cluster, server, false);
     if (missing)
         world_violate(cluster->world,
@@ -471,6 +476,8 @@ void cluster_check_applied(struct cluster *cluster, uint64_t index, const struct
     check->changes += command->kind == COMMAND_PROMOTE;
     counts_add(&cluster->world->counts, COUNT_LEVEL_RAISED, command->kind == COMMAND_LEVEL);
     count_command(cluster, command, members);
+    if (cluster->galera)
+        galera_check_applied(cluster, command);
     if (command->kind == COMMAND_PROMOTE || command->kind == COMMAND_SYNC)
         check_members(cluster);
 }

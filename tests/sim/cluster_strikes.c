@@ -3,6 +3,7 @@
 #include "tests/sim/agent.h"
 #include "tests/sim/cluster_check.h"
 #include "tests/sim/database.h"
+#include "tests/sim/galera.h"
 #include "tests/sim/operator.h"
 
 /* ---- who ---- */
@@ -192,7 +193,7 @@ static void slow_replication(struct cluster *cluster, struct dice *dice)
 static void disturb_operations(struct cluster *cluster, struct dice *dice)
 {
     unsigned host = some_data(cluster, dice);
-    enum db_op op = (enum db_op)dice_between(dice, DB_OP_CLOSE, DB_OPS - 1);
+    enum db_op op = (enum db_op)dice_between(dice, DB_OP_CLOSE, DB_OP_SET_ACKNOWLEDGING);
 
     cluster->faults.op_fails_permille[host][op] =
         dice_chance(dice, 500) ? 0 : (unsigned)dice_between(dice, 100, 1000);
@@ -401,23 +402,44 @@ static const struct cluster_strike strikes[] = {
 
 #define STRIKES (sizeof strikes / sizeof strikes[0])
 
-const struct cluster_strike *cluster_strike_choose(struct dice *dice)
+const struct cluster_strike *cluster_strike_among(const struct cluster_strike *list, size_t count,
+                                                  struct dice *dice)
 {
     unsigned sum = 0;
     size_t i = 0;
     uint64_t roll;
 
-    for (size_t s = 0; s < STRIKES; s++)
-        sum += strikes[s].weight;
+    for (size_t s = 0; s < count; s++)
+        sum += list[s].weight;
     roll = dice_between(dice, 0, sum - 1);
-    for (; roll >= strikes[i].weight; i++)
-        roll -= strikes[i].weight;
-    return &strikes[i];
+    for (; roll >= list[i].weight; i++)
+        roll -= list[i].weight;
+    return &list[i];
+}
+
+const struct cluster_strike *cluster_strike_choose(struct dice *dice)
+{
+    return cluster_strike_among(strikes, STRIKES, dice);
+}
+
+static bool suits_galera(const struct cluster_strike *strike)
+{
+    static void (*const others[])(struct cluster *, struct dice *) = {
+        restart_replication, reset_numbers, slow_replication, force,
+        lose_all_but_one,    replace,       rebuild,          drain,
+        break_rebuilds};
+
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+        if (strike->strike == others[i])
+            return false;
+    return true;
 }
 
 const struct cluster_strike *cluster_strike_for(const struct cluster *cluster,
                                                 const struct cluster_strike *strike, struct dice *dice)
 {
+    if (cluster->galera && !strike->calm && (!suits_galera(strike) || dice_chance(dice, 450)))
+        return galera_strike_choose(dice);
     if (cluster->config.kind != SERVER_NAMED_WAIT ||
         (strike->strike != restart_replication && strike->strike != reset_numbers))
         return strike;
@@ -429,6 +451,8 @@ void cluster_chaos_repair(struct cluster *cluster)
     struct cluster_faults *faults = &cluster->faults;
 
     world_heal(cluster->world);
+    if (cluster->galera)
+        galera_repair(cluster);
     for (unsigned i = 0; i < cluster->world->node_count; i++) {
         for (unsigned op = 0; op < DB_OPS; op++)
             faults->op_fails_permille[i][op] = 0;

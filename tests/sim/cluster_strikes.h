@@ -14,6 +14,8 @@ struct cluster_strike {
 };
 
 const struct cluster_strike *cluster_strike_choose(struct dice *dice);
+const struct cluster_strike *cluster_strike_among(const struct cluster_strike *list, size_t count,
+                                                  struct dice *dice);
 /* What cannot happen to the cluster's kind of server gives way to something that can. */
 const struct cluster_strike *cluster_strike_for(const struct cluster *cluster,
                                                 const struct cluster_strike *strike, struct dice *dice);

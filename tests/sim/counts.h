@@ -16,18 +16,19 @@
 /* Which tests have it. */
 #define COUNT_OF_RAFT 1u    /* test_raft_random */
 #define COUNT_OF_CLUSTER 2u /* test_policy_random */
+#define COUNT_OF_GALERA 4u  /* test_galera_random */
 #define COUNT_OF_BOTH (COUNT_OF_RAFT | COUNT_OF_CLUSTER)
 
 /* X(NAME, name, whose) */
 #define COUNTS_LIST(X)                                                                                     \
     /* runs */                                                                                             \
-    X(SEEDS, seeds, COUNT_OF_BOTH)                                                                         \
-    X(VIOLATIONS, violations, COUNT_OF_BOTH)                                                               \
-    X(SIMULATED_US, simulated_us, COUNT_OF_BOTH)                                                           \
+    X(SEEDS, seeds, COUNT_OF_BOTH | COUNT_OF_GALERA)                                                       \
+    X(VIOLATIONS, violations, COUNT_OF_BOTH | COUNT_OF_GALERA)                                             \
+    X(SIMULATED_US, simulated_us, COUNT_OF_BOTH | COUNT_OF_GALERA)                                         \
     X(TOPOLOGY_1, topology_1, COUNT_OF_BOTH)                                                               \
-    X(TOPOLOGY_2_ARBITER, topology_2_arbiter, COUNT_OF_BOTH)                                               \
-    X(TOPOLOGY_3, topology_3, COUNT_OF_BOTH)                                                               \
-    X(TOPOLOGY_5, topology_5, COUNT_OF_BOTH)                                                               \
+    X(TOPOLOGY_2_ARBITER, topology_2_arbiter, COUNT_OF_BOTH | COUNT_OF_GALERA)                             \
+    X(TOPOLOGY_3, topology_3, COUNT_OF_BOTH | COUNT_OF_GALERA)                                             \
+    X(TOPOLOGY_5, topology_5, COUNT_OF_BOTH | COUNT_OF_GALERA)                                             \
     X(TOPOLOGY_7, topology_7, COUNT_OF_BOTH)                                                               \
     X(TOPOLOGY_SHARED_ARBITER, topology_shared_arbiter, COUNT_OF_CLUSTER)                                  \
     X(SERVERS_ONE_WAIT, servers_one_wait, COUNT_OF_CLUSTER)                                                \
@@ -126,28 +127,42 @@
     X(STOPPED_TO_FOLLOW, stopped_to_follow, COUNT_OF_CLUSTER) /* it had been promoted */                   \
     /* operators of clusters */                                                                            \
     X(SWITCHOVER_ASKED, switchover_asked, COUNT_OF_CLUSTER)                                                \
-    X(PAUSED, paused, COUNT_OF_CLUSTER)                                                                    \
+    X(PAUSED, paused, COUNT_OF_CLUSTER | COUNT_OF_GALERA)                                                  \
     X(TOLD_TO_STOP, told_to_stop, COUNT_OF_CLUSTER)                                                        \
     X(MAINTENANCE, maintenance, COUNT_OF_CLUSTER)                                                          \
-    X(RESTORED_OVER, restored_over, COUNT_OF_CLUSTER)                                                      \
+    X(RESTORED_OVER, restored_over, COUNT_OF_CLUSTER | COUNT_OF_GALERA)                                    \
     X(RESTORE_GIVEN_UP, restore_given_up, COUNT_OF_CLUSTER)                                                \
-    X(PRIORITY_SET, priority_set, COUNT_OF_CLUSTER)                                                        \
+    X(PRIORITY_SET, priority_set, COUNT_OF_CLUSTER | COUNT_OF_GALERA)                                      \
     X(UPGRADE, upgrade, COUNT_OF_CLUSTER)                                                                  \
     X(LEVEL_RAISED, level_raised, COUNT_OF_CLUSTER)                                                        \
-    X(FORCED, forced, COUNT_OF_CLUSTER)                                                                    \
-    X(ROWS_GIVEN_UP, rows_given_up, COUNT_OF_CLUSTER) /* acknowledged, lost by a forced failover */        \
+    X(FORCED, forced, COUNT_OF_CLUSTER | COUNT_OF_GALERA)                                                  \
+    X(ROWS_GIVEN_UP, rows_given_up,                                                                        \
+      COUNT_OF_CLUSTER | COUNT_OF_GALERA) /* acknowledged, lost by a forced failover */                    \
+    /* Galera */                                                                                           \
+    X(SEVERAL_WRITERS, several_writers, COUNT_OF_GALERA)                                                   \
+    X(BOOTSTRAPS, bootstraps, COUNT_OF_GALERA)                                                             \
+    X(EVICTIONS, evictions, COUNT_OF_GALERA)                                                               \
+    X(QUORUM_LOST, quorum_lost, COUNT_OF_GALERA)                                                           \
+    X(REMERGES, remerges, COUNT_OF_GALERA)                                                                 \
+    X(GRACEFUL_LEAVES, graceful_leaves, COUNT_OF_GALERA)                                                   \
+    X(QUEUES_LOST, queues_lost, COUNT_OF_GALERA)                                                           \
+    X(DATA_LOST, data_lost, COUNT_OF_GALERA)                                                               \
+    X(ISTS, ists, COUNT_OF_GALERA)                                                                         \
+    X(SSTS, ssts, COUNT_OF_GALERA)                                                                         \
+    X(TRANSFERS_FAILED, transfers_failed, COUNT_OF_GALERA)                                                 \
+    X(REBUILT_UNASKED, rebuilt_unasked, COUNT_OF_GALERA)                                                   \
     /* clusters */                                                                                         \
     X(FIRST_STARTS, first_starts, COUNT_OF_CLUSTER)                                                        \
-    X(FAILOVERS, failovers, COUNT_OF_CLUSTER)                                                              \
-    X(SWITCHOVERS, switchovers, COUNT_OF_CLUSTER)                                                          \
+    X(FAILOVERS, failovers, COUNT_OF_CLUSTER | COUNT_OF_GALERA)                                            \
+    X(SWITCHOVERS, switchovers, COUNT_OF_CLUSTER | COUNT_OF_GALERA)                                        \
     X(RESTARTS, restarts, COUNT_OF_CLUSTER)                                                                \
     X(SETTLED, settled, COUNT_OF_CLUSTER)                                                                  \
-    X(OPENINGS, openings, COUNT_OF_CLUSTER)                                                                \
+    X(OPENINGS, openings, COUNT_OF_CLUSTER | COUNT_OF_GALERA)                                              \
     X(JOINED, joined, COUNT_OF_CLUSTER) /* the sync set grew */                                            \
     X(LEFT, left, COUNT_OF_CLUSTER)     /* it shrank */                                                    \
-    X(WRITES_ACKNOWLEDGED, writes_acknowledged, COUNT_OF_CLUSTER)                                          \
+    X(WRITES_ACKNOWLEDGED, writes_acknowledged, COUNT_OF_CLUSTER | COUNT_OF_GALERA)                        \
     X(READS, reads, COUNT_OF_CLUSTER)                                                                      \
-    X(SERVED, served, COUNT_OF_CLUSTER) /* in the end */                                                   \
+    X(SERVED, served, COUNT_OF_CLUSTER | COUNT_OF_GALERA) /* in the end */                                 \
     X(RIGHTLY_NOT_SERVED, rightly_not_served, COUNT_OF_CLUSTER)                                            \
     X(UNDISTURBED, undisturbed, COUNT_OF_CLUSTER) /* clusters that kept serving beside others' trouble */
 

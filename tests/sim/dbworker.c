@@ -7,6 +7,7 @@
 
 #include "dbworker/timeouts.h"
 #include "tests/sim/agent.h"
+#include "tests/sim/galera.h"
 
 #define DOWN_INTERVAL_US 20000u
 #define SOCKET_MIN_US 20u
@@ -179,6 +180,8 @@ static void sample(struct cluster *cluster, unsigned host, struct worker_view *v
     view->not_in_log = server->not_in_log;
     if (server->kind == SERVER_NAMED_WAIT)
         worker_postgres_sample(cluster, host, view);
+    if (cluster->galera)
+        worker_galera_sample(cluster, host, view);
 }
 
 static uint64_t interval_us(struct cluster *cluster, unsigned host, uint64_t now_us)
@@ -411,7 +414,8 @@ static void on_watch(struct cluster *cluster, unsigned host, const void *data)
     struct worker_model *worker = worker_of(cluster, host);
     const uint64_t *message = data;
 
-    worker->watch_interval_us = message[0];
+    /* Galera is watched for seconds on end, which would take most of a run's time. */
+    worker->watch_interval_us = cluster->galera ? 40 * message[0] : message[0];
     worker->watch_until_us = cluster_clock_us(cluster, host) + message[1];
     worker_probe(cluster, host);
 }

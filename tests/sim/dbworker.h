@@ -22,6 +22,7 @@ struct worker_request {
     bool counted_on;  /* follow */
     bool has_target;  /* close */
     uint64_t timeout_us;
+    struct galera_order galera;
     struct named_rule nobody, rule; /* named-wait: what its statements set, one after the other */
 };
 
@@ -42,6 +43,10 @@ struct worker_view {
     bool not_in_log;
     char executed[512], received[512], own_passed[48], trouble[96];
     uint64_t received_log;
+    struct {
+        unsigned history, seqno, local_state;
+        bool primary, ready;
+    } galera;
 };
 
 /* What it remembers of the commit rule of one start of a named-wait server. */

@@ -7,6 +7,7 @@
 #include "dbworker/timeouts.h"
 #include "tests/sim/cluster_check.h"
 #include "tests/sim/dbworker.h"
+#include "tests/sim/galera.h"
 
 static struct worker_model *worker_of(struct cluster *cluster, unsigned host)
 {
@@ -85,7 +86,7 @@ static void on_result(struct cluster *cluster, unsigned host, const void *data)
         if (now_us >= worker->op_deadline_us)
             worker_give_up(cluster, host, "not in time");
         else
-            begin_statement(cluster, host, WORKER_POLL_US);
+            begin_statement(cluster, host, cluster->galera ? 20 * WORKER_POLL_US : WORKER_POLL_US);
         break;
     default:
         ended(cluster, host, result->outcome == OUTCOME_FAIL);
@@ -136,7 +137,7 @@ static void on_statement(struct cluster *cluster, unsigned host, const void *dat
         late_statement(cluster, host, statement);
         return;
     }
-    if (worker->running.op == DB_OP_PROMOTE) {
+    if (worker->running.op == DB_OP_PROMOTE && !cluster->galera) {
         server_lose_tail(cluster->hosts[host].server, cluster->faults.promotion_loses[host]);
         cluster->faults.promotion_loses[host] = 0;
     }
@@ -224,7 +225,8 @@ void worker_next_operation(struct cluster *cluster, unsigned host)
         return;
     worker->running = worker->pending;
     worker->pending.id = 0;
-    why = refusal(cluster, host, &worker->running);
+    why = worker->running.op == DB_OP_GALERA ? galera_take_order(cluster, host, &worker->running.galera)
+                                             : refusal(cluster, host, &worker->running);
     if (why) {
         uint64_t id = worker->running.id;
         worker->running.id = 0;

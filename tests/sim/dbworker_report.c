@@ -4,6 +4,7 @@
 
 #include "tests/sim/agent.h"
 #include "tests/sim/dbworker.h"
+#include "tests/sim/galera.h"
 
 #define SOCKET_MIN_US 20u
 #define SOCKET_MAX_US 300u
@@ -22,6 +23,7 @@ static uint64_t socket_delay_us(struct cluster *cluster)
 struct observation_room {
     char source[32];
     char *names[WORLD_NODES_MAX];
+    struct galera_room galera;
 };
 
 static void fill_observation(struct cluster *cluster, unsigned host, uint64_t observed_us,
@@ -128,6 +130,8 @@ static void send_reply(struct cluster *cluster, unsigned host, uint64_t id, cons
     if (worker_of(cluster, host)->agent_life != cluster->hosts[host].processes[PROCESS_AGENT].life)
         return;
     fill_observation(cluster, host, observed_us, &room, &observation);
+    if (cluster->galera)
+        worker_galera_report(cluster, host, &room.galera, &observation);
     reply.id = id;
     reply.error = (char *)error;
     reply.observation = &observation;

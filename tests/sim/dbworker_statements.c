@@ -5,6 +5,7 @@
 
 #include "tests/sim/cluster_check.h"
 #include "tests/sim/dbworker.h"
+#include "tests/sim/galera.h"
 
 static struct worker_model *worker_of(struct cluster *cluster, unsigned host)
 {
@@ -226,7 +227,7 @@ enum worker_outcome worker_carry_out(struct cluster *cluster, unsigned host)
     case DB_OP_FOLLOW:
         return follow(cluster, host);
     case DB_OP_PROMOTE:
-        return promote(cluster, host);
+        return cluster->galera ? worker_galera_promote(cluster, host) : promote(cluster, host);
     case DB_OP_OPEN:
         return open_server(cluster, host);
     case DB_OP_SET_COMMIT_RULE:

@@ -8,6 +8,7 @@
 #include "tests/sim/agent_internal.h"
 #include "tests/sim/cluster_check.h"
 #include "tests/sim/dbworker.h"
+#include "tests/sim/galera.h"
 
 #define POLL_US 20000u
 #define ROUND_US 100000u
@@ -92,10 +93,14 @@ static void replace_files(struct cluster *cluster, unsigned host)
         log_append(&log, &txn);
     }
     server_wiped(cluster, host);
+    if (cluster->galera) {
+        galera_check_disk_lost(cluster, host);
+        galera_lose_data(cluster, host);
+    }
     free(server->log.txns);
     server->log = log;
     server->passed = 0;
-    server->numbers_since_us = cluster->world->now_us;
+    server->numbers_since_us = cluster->galera ? 0 : cluster->world->now_us;
     if (server->kind == SERVER_NAMED_WAIT) {
         server->numbers_since_us = system_identifier;
         server->timeline = server->postgres.newest = 1000 * (uint32_t)model_of(cluster, host)->id;
@@ -107,7 +112,9 @@ static void start(struct cluster *cluster, unsigned host, const void *data)
 {
     if (is_void(cluster, host, data))
         return;
-    if (!cluster_up(cluster, host, PROCESS_SERVER)) {
+    if (cluster->galera) {
+        galera_launch(cluster, host);
+    } else if (!cluster_up(cluster, host, PROCESS_SERVER)) {
         cluster_process_begins(cluster, host, PROCESS_SERVER);
         server_boot(cluster, host, false);
     }

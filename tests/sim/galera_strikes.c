@@ -1,0 +1,212 @@
+/* What can happen to a Galera cluster, beyond cluster_strikes.c. */
+#include "tests/sim/cluster_strikes.h"
+#include "tests/sim/galera.h"
+
+/* Often the leader's. */
+static unsigned some_data(struct cluster *cluster, struct dice *dice)
+{
+    unsigned leader = world_leader(cluster->world);
+    unsigned any = (unsigned)dice_between(dice, 0, cluster->data_count - 1);
+
+    return dice_chance(dice, 400) && leader < cluster->data_count ? leader : any;
+}
+
+/* ---- what befalls a host, now or later ---- */
+
+static void crash(struct cluster *cluster, unsigned host, const void *data)
+{
+    (void)data;
+    if (!cluster->calm)
+        cluster_kill(cluster, host, PROCESS_SERVER);
+}
+
+static void crash_all(struct cluster *cluster, unsigned host, const void *data)
+{
+    (void)host;
+    for (unsigned i = 0; i < cluster->data_count; i++)
+        crash(cluster, i, data);
+}
+
+static void shut_down(struct cluster *cluster, unsigned host, const void *data)
+{
+    (void)data;
+    if (!cluster->calm)
+        galera_shut_down(cluster, host);
+}
+
+static void lose_power(struct cluster *cluster, unsigned host, const void *data)
+{
+    (void)data;
+    if (!cluster->calm)
+        cluster_power_off(cluster, host);
+}
+
+static void crash_all_and_lose_power(struct cluster *cluster, unsigned host, const void *data)
+{
+    crash_all(cluster, host, data);
+    lose_power(cluster, host, data);
+}
+
+static void lose_agent(struct cluster *cluster, unsigned host, const void *data)
+{
+    (void)data;
+    if (cluster->calm)
+        return;
+    cluster->faults.agent_stays_down[host] = true;
+    cluster_kill(cluster, host, PROCESS_AGENT);
+}
+
+static void restart_agent(struct cluster *cluster, unsigned host, const void *data)
+{
+    (void)data;
+    if (!cluster->calm)
+        cluster_kill(cluster, host, PROCESS_AGENT);
+}
+
+static void stop_worker(struct cluster *cluster, unsigned host, const void *data)
+{
+    (void)data;
+    if (!cluster->calm)
+        cluster_stop(cluster, host, PROCESS_WORKER, 4 * SECOND_US);
+}
+
+void galera_moment(struct cluster *cluster, unsigned host, enum galera_moment moment)
+{
+    cluster_call ambush = cluster->galera->ambush[moment];
+    uint64_t within_us;
+
+    if (!ambush || host >= cluster->data_count)
+        return;
+    cluster->galera->ambush[moment] = NULL;
+    within_us = world_chance(cluster->world, 300) ? 0 : SECOND_US / 2;
+    cluster_after(cluster, host, PROCESS_KERNEL, world_between(cluster->world, 0, within_us), ambush, NULL,
+                  0);
+}
+
+/* ---- strikes ---- */
+
+static void lay_ambush(struct cluster *cluster, struct dice *dice)
+{
+    static const cluster_call calls[] = {crash,      crash_all,     lose_power, crash_all_and_lose_power,
+                                         lose_agent, restart_agent, stop_worker};
+    cluster_call call = calls[dice_between(dice, 0, sizeof calls / sizeof calls[0] - 1)];
+
+    cluster->galera->ambush[dice_between(dice, 0, MOMENTS - 1)] = call;
+}
+
+static void stop_all(struct cluster *cluster, struct dice *dice)
+{
+    static const cluster_call calls[] = {crash, crash, crash, shut_down, lose_power};
+    uint64_t within_us = dice_chance(dice, 600) ? 1000 : 12 * SECOND_US;
+
+    for (unsigned i = 0; i < cluster->data_count; i++) {
+        cluster_call call = calls[dice_between(dice, 0, sizeof calls / sizeof calls[0] - 1)];
+        cluster_after(cluster, i, PROCESS_KERNEL, dice_between(dice, 0, within_us), call, NULL, 0);
+    }
+}
+
+static void stop_one(struct cluster *cluster, struct dice *dice)
+{
+    shut_down(cluster, some_data(cluster, dice), NULL);
+}
+
+static void end_agent(struct cluster *cluster, struct dice *dice)
+{
+    lose_agent(cluster, some_data(cluster, dice), NULL);
+}
+
+static void split(struct cluster *cluster, struct dice *dice)
+{
+    unsigned count = cluster->world->node_count;
+    bool agents_too = dice_chance(dice, 400);
+
+    for (unsigned i = 0; i < count; i++)
+        galera_node_of(cluster, i)->side = dice_chance(dice, 500) ? 0 : (unsigned)dice_between(dice, 1, 2);
+    for (unsigned a = 0; a < count && agents_too; a++)
+        for (unsigned b = 0; b < count; b++)
+            world_cut(cluster->world, a, b,
+                      galera_node_of(cluster, a)->side != galera_node_of(cluster, b)->side);
+}
+
+static void heal(struct cluster *cluster, struct dice *dice)
+{
+    (void)dice;
+    for (unsigned i = 0; i < cluster->world->node_count; i++)
+        galera_node_of(cluster, i)->side = 0;
+}
+
+static void hold_appliers(struct cluster *cluster, struct dice *dice)
+{
+    for (unsigned i = 0; i < cluster->data_count; i++)
+        if (cluster->hosts[i].server->read_only)
+            cluster->hosts[i].server->applier_held_until_us =
+                cluster->world->now_us + dice_between(dice, 0, 20 * SECOND_US);
+}
+
+static void hang_server(struct cluster *cluster, struct dice *dice)
+{
+    unsigned host = some_data(cluster, dice);
+
+    cluster_stop(cluster, host, PROCESS_SERVER, dice_between(dice, SECOND_US, 15 * SECOND_US));
+}
+
+static void lose_disk(struct cluster *cluster, struct dice *dice)
+{
+    unsigned host = some_data(cluster, dice);
+
+    if (cluster_is_frozen(cluster, host))
+        return;
+    (dice_chance(dice, 400) ? crash_all : crash)(cluster, host, NULL);
+    cluster_trace(cluster, host, "its data directory is lost");
+    counts_add(&cluster->world->counts, COUNT_DATA_LOST, 1);
+    galera_check_disk_lost(cluster, host);
+    galera_lose_data(cluster, host);
+}
+
+static void spoil_transfers(struct cluster *cluster, struct dice *dice)
+{
+    cluster->galera->transfer_fails_permille = (unsigned)dice_between(dice, 0, 600);
+    cluster->galera->cache_misses_permille = (unsigned)dice_between(dice, 0, 1000);
+}
+
+static void toggle_clients(struct cluster *cluster, struct dice *dice)
+{
+    (void)dice;
+    cluster->quiet = !cluster->quiet;
+}
+
+static void repair(struct cluster *cluster, struct dice *dice)
+{
+    (void)dice;
+    cluster_chaos_repair(cluster);
+}
+
+static const struct cluster_strike strikes[] = {
+    {"a fault waits for its moment", lay_ambush, 18, false},
+    {"all servers end", stop_all, 14, false},
+    {"a server is shut down", stop_one, 7, false},
+    {"an agent stays down", end_agent, 6, false},
+    {"Galera's network splits", split, 12, false},
+    {"Galera's network heals", heal, 7, false},
+    {"the appliers are held", hold_appliers, 5, false},
+    {"a server hangs", hang_server, 3, false},
+    {"a data directory is lost", lose_disk, 4, false},
+    {"transfers fail, and caches are too small", spoil_transfers, 5, false},
+    {"clients stop or resume", toggle_clients, 3, false},
+    {"repair", repair, 16, false},
+};
+
+const struct cluster_strike *galera_strike_choose(struct dice *dice)
+{
+    return cluster_strike_among(strikes, sizeof strikes / sizeof strikes[0], dice);
+}
+
+void galera_repair(struct cluster *cluster)
+{
+    heal(cluster, NULL);
+    cluster->galera->transfer_fails_permille = cluster->galera->cache_misses_permille = 0;
+    for (unsigned i = 0; i < cluster->data_count; i++) {
+        cluster->faults.agent_stays_down[i] = false;
+        cluster_restart_agent_later(cluster, i);
+    }
+}
