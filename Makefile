@@ -244,6 +244,8 @@ $(filter $(BUILD)/tests/unit/test_kube_%,$(UNIT_TESTS)): %: %.o $(KUBE_LIB) $(DB
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lcurl -ljansson -pthread
 $(filter $(BUILD)/tests/unit/test_jobs_%,$(UNIT_TESTS)): %: %.o $(JOBS_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson -lz
+$(BUILD)/tests/unit/test_galera_policy: %: %.o $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
+	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 $(BUILD)/tests/unit/test_launcher: %: %.o $(LAUNCHER_LIB) $(DBWORKER_LIB) $(COMMON_LIB)
 	$(link) -lcunit
 # These need common/ alone.

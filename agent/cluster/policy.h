@@ -197,10 +197,14 @@ struct policy_restore {
 struct policy_galera {
     uint64_t waiting_us; /* for an order to start */
     uint64_t hung_us;
-    uint64_t outside_us;   /* of a Primary component that it could be expected to rejoin */
-    uint64_t stranded_us;  /* outside, with none left to join */
-    uint64_t bootstrap_us; /* chosen for one */
-    uint64_t rebuild_id;   /* the exclusion for which it was last started without its position */
+    uint64_t outside_us;               /* of a Primary component that it could be expected to rejoin */
+    uint64_t stranded_us;              /* outside, with none left to join */
+    uint64_t bootstrap_us;             /* chosen for one */
+    uint64_t gathered_us;              /* outside, together with all other servers of the last view */
+    uint64_t launched_us;              /* its launcher was started, and has not been seen yet */
+    uint64_t stuck_us, stuck_seqno;    /* it has joined, and applies nothing */
+    uint64_t queued_us, queued_behind; /* so many others are to join first */
+    uint64_t rebuild_id;               /* the exclusion for which it was last started without its position */
 };
 
 /* Since when. Derived by policy_track; may be zeroed at any time. */

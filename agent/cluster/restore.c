@@ -241,7 +241,7 @@ static bool is_overdue(struct policy_restore *memory, const struct policy_input 
     if (state->restore.stopped && !is_placed_last(input))
         return input->now_us - memory->since_us > HAND_OVER_ELECTIONS * input->settings.election_us;
     /* No other node has the old data, so giving up would help nobody. */
-    if (state->restore.stopped && is_member(input) && state->sync.count == 1)
+    if (state->restore.stopped && is_member(input) && state->sync.count == 1 && !state->galera.version)
         return false;
     if (command_runs(input, restored_node(input)) && (state->restore.stopped || !is_member(input)))
         memory->since_us = input->now_us;

@@ -1,10 +1,12 @@
 /* choice.c - the bootstrap rule (design, section 14): who must be heard, and who is chosen. */
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 
 #include "agent/galera/galera.h"
 #include "common/base/text.h"
 
+#define FAILING_STARTS 3u
 #define ACCEPT_LOSS "To see what a bootstrap may lose, run: mhactl failover --to NODE"
 
 /* It may be the only node whose disk has some acknowledged write. */
@@ -66,12 +68,17 @@ static bool all_are_heard(const struct policy_input *input, char *why, size_t si
     return why[0] == '\0';
 }
 
-/* Of nodes at the same position: one that can then be the writer, and rather without a handover. */
+/* Of nodes at the same position: one whose server starts; the one chosen before, as its order may still take effect;
+ * one that can then be the writer, and rather without a handover. */
 static unsigned preference(const struct policy_input *input, const struct policy_node *node)
 {
     char why[POLICY_WHY_BYTES];
 
-    return 2 * (galera_is_eligible(input, node, why, sizeof why) ? policy_priority(input, node) : 0) +
+    if (galera_state(input, node)->failed_starts >= FAILING_STARTS)
+        return node->id == input->raft->leader;
+    if (input->state->galera.bootstrap_term && node->id == input->state->galera.keeper)
+        return UINT_MAX;
+    return 2 + 2 * (galera_is_eligible(input, node, why, sizeof why) ? policy_priority(input, node) : 0) +
            (node->id == input->raft->leader);
 }
 
@@ -139,7 +146,8 @@ static bool holds_all_acknowledged(const struct policy_input *input, const struc
         if (!galera_must_be_heard(input, node))
             continue;
         enum galera_data data = galera_data_of(input, node);
-        flushed = flushed || (state->clean && data == GALERA_DATA_OURS);
+        flushed = flushed || (state->clean && data == GALERA_DATA_OURS && best &&
+                              state->seqno >= galera_waiting(input, best)->seqno);
         if (!has_acknowledged(input, node))
             continue;
         if (data != GALERA_DATA_OURS)

@@ -12,6 +12,14 @@
 #define HUNG_ALONE_US 30000000u
 /* How long Galera gets to heal a partition by itself, once the agents hear each other. */
 #define OUTSIDE_US 30000000u
+/* ... and once its servers do: then only garbd is missing, which returns under a new identity. */
+#define GATHERED_US 2000000u
+/* A joiner's applier can die, and its flow control then stops all commits. */
+#define STUCK_US 30000000u
+/* How long a join waits for each node that is ahead of it. */
+#define TURN_US 30000000u
+/* How long a launcher may take to listen. */
+#define LAUNCH_US 5000000u
 /* How long a bootstrap waits for servers to stop that would otherwise connect to it. */
 #define OTHERS_STOP_US 20000000u
 /* Before a start that no agent's component vouches for: the others' reports may be about to arrive. */
@@ -24,6 +32,14 @@ static void track(uint64_t *since_us, bool holds, uint64_t now_us)
 {
     if (!holds || !*since_us)
         *since_us = holds ? now_us : 0;
+}
+
+/* Since when `value` has been the same, and not 0. */
+static void track_value(uint64_t *since_us, uint64_t *last, uint64_t value, uint64_t now_us)
+{
+    if (value != *last)
+        *since_us = value ? now_us : 0;
+    *last = value;
 }
 
 static bool has_lasted(const struct policy_input *input, uint64_t since_us, uint64_t length_us)
@@ -64,6 +80,15 @@ static bool could_have_rejoined(const struct policy_input *input)
     return !galera_unmanaged(input);
 }
 
+static bool all_have_gathered(const struct policy_input *input)
+{
+    unsigned servers = 0;
+
+    for (unsigned i = 0; i < input->node_count; i++)
+        servers += galera_must_be_heard(input, &input->nodes[i]);
+    return !galera_has_component(input) && input->db->galera->cluster_size >= servers;
+}
+
 void galera_track_server(struct policy_galera *since, const struct policy_input *input)
 {
     const struct galera_record *record = &input->state->galera;
@@ -73,6 +98,9 @@ void galera_track_server(struct policy_galera *since, const struct policy_input 
     bool outside = managed && db->state == MHA__DB_STATE__DB_UP && !own->primary;
     bool joining = managed && own->phase == MHA__GALERA_PHASE__GALERA_STARTING &&
                    !(record->bootstrap_term && record->keeper == input->self->id);
+    bool behind = managed && db->state == MHA__DB_STATE__DB_UP && own->primary && !own->ready &&
+                  own->local_state == WSREP_JOINED && own->receive_queue;
+    const struct cluster_exclusion *rebuild = galera_rebuild_of(input, input->self);
 
     track(&since->waiting_us, galera_waiting(input, input->self) != NULL, input->now_us);
     track(&since->hung_us,
@@ -81,6 +109,15 @@ void galera_track_server(struct policy_galera *since, const struct policy_input 
     track(&since->outside_us, outside && could_have_rejoined(input), input->now_us);
     track(&since->stranded_us, (outside || joining) && needs_bootstrap(input), input->now_us);
     track(&since->bootstrap_us, galera_bootstraps_here(input), input->now_us);
+    track(&since->gathered_us, since->outside_us && all_have_gathered(input), input->now_us);
+    track_value(&since->stuck_us, &since->stuck_seqno, behind ? own->seqno + 1 : 0, input->now_us);
+    if (!since->waiting_us || !galera_is_synced(input, leader_of(input)))
+        since->queued_behind = 0;
+    if (own && own->phase != MHA__GALERA_PHASE__GALERA_STOPPED)
+        since->launched_us = 0;
+    /* An earlier agent may have ordered this copy. */
+    if (rebuild && joining && own->full_transfer)
+        since->rebuild_id = rebuild->id;
 }
 
 bool galera_hang_is_due(const struct policy_galera *since, const struct policy_input *input)
@@ -138,23 +175,65 @@ static bool needs_copy(const struct policy_input *input, const struct policy_nod
     return galera_rebuild_of(input, node) || galera_data_of(input, node) == GALERA_DATA_NONE;
 }
 
-/* Whole copies are made one at a time, and a node that keeps failing goes last. NULL: it is this node's turn. */
-static const struct policy_node *copy_ahead(const struct policy_input *input)
+/* Of waiting nodes, one that keeps failing goes last, and whole copies go after the others. */
+static uint64_t place_in_queue(const struct policy_input *input, const struct policy_node *node)
 {
-    unsigned failed = input->db->galera->failed_starts;
+    return 2 * (uint64_t)galera_state(input, node)->failed_starts + needs_copy(input, node);
+}
+
+static bool is_copying(const Mha__GaleraState *state)
+{
+    return state->phase == MHA__GALERA_PHASE__GALERA_STARTING && state->full_transfer && state->donor[0];
+}
+
+static bool joins_first(const struct policy_input *input, const struct policy_node *node)
+{
+    const Mha__GaleraState *state = galera_state(input, node);
+    uint64_t place = place_in_queue(input, input->self);
+
+    if (!state || node->self)
+        return false;
+    if (is_copying(state))
+        return needs_copy(input, input->self);
+    if (state->phase != MHA__GALERA_PHASE__GALERA_WAITING)
+        return state->phase == MHA__GALERA_PHASE__GALERA_STARTING || (state->primary && !state->ready);
+    if (policy_is_too_old(node) ||
+        !(needs_copy(input, node) || galera_data_of(input, node) == GALERA_DATA_OURS))
+        return false;
+    return place_in_queue(input, node) < place ||
+           (place_in_queue(input, node) == place && node->id < input->self->id);
+}
+
+/* Nodes join one at a time: a view between a joiner's own and its state request can kill its applier. Only a whole
+ * copy waits without a limit, for another. */
+static bool has_turn(struct policy_galera *since, const struct policy_input *input,
+                     struct policy_output *output)
+{
+    unsigned ahead = 0;
+    bool copy = false;
 
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
-        const Mha__GaleraState *state = node->self ? NULL : galera_state(input, node);
-        if (!state)
+        if (!joins_first(input, node))
             continue;
-        if (state->phase == MHA__GALERA_PHASE__GALERA_STARTING)
-            return node;
-        if (galera_waiting(input, node) && needs_copy(input, node) && !policy_is_too_old(node) &&
-            (state->failed_starts < failed || (state->failed_starts == failed && node->id < input->self->id)))
-            return node;
+        ahead++;
+        copy = copy || is_copying(galera_state(input, node));
+        policy_set_reason(output, "%s until %s has joined",
+                          needs_copy(input, input->self) ? "it needs a whole copy, and waits" : "it waits",
+                          node->name);
     }
-    return NULL;
+    track_value(&since->queued_us, &since->queued_behind, copy ? 0 : ahead, input->now_us);
+    return !ahead || has_lasted(input, since->queued_us, (uint64_t)ahead * TURN_US);
+}
+
+/* Its server has found the component by itself, and its data may differ. */
+static bool has_forked_member(const struct policy_input *input)
+{
+    for (unsigned i = 0; i < input->node_count; i++)
+        if (galera_fork_of(input, &input->nodes[i]) &&
+            galera_view_has(galera_state(input, leader_of(input))->view, &input->nodes[i]))
+            return true;
+    return false;
 }
 
 /* Donors take turns after a failure. The writer is asked when there is no other, or each has failed three times.
@@ -181,7 +260,8 @@ static void name_peers(const struct policy_input *input, const struct cluster_ex
     if (asked)
         snprintf(order->donors, sizeof order->donors, "%s", asked->name);
     for (unsigned i = 0; i < count && !asked; i++)
-        text_append(order->donors, sizeof order->donors, "%s,", donors[(i + failed) % count]);
+        text_append(order->donors, sizeof order->donors, "%s%s", donors[(i + failed) % count],
+                    i + 1 == count && has_forked_member(input) ? "" : ",");
 }
 
 /* Only the leader's component is joined, as that is the one whose views are recorded. */
@@ -190,11 +270,13 @@ static bool may_join(const struct policy_input *input, const struct policy_node 
 {
     const struct galera_record *record = &input->state->galera;
     const Mha__GaleraState *theirs = galera_state(input, leader);
-    const struct policy_node *self = input->self, *ahead = needs_copy(input, self) ? copy_ahead(input) : NULL;
+    const struct policy_node *self = input->self;
     enum galera_data data = galera_data_of(input, self);
     char ignored[POLICY_WHY_BYTES];
 
+    /* A copy of the record that lacks that view may also lack this node's fork. */
     if (!record->version || record->bootstrap_term || leader->report->term != input->raft->term ||
+        !theirs->view || theirs->view->seqno != record->seqno || theirs->view->conf_id != record->conf_id ||
         !galera_is_current(input, leader, ignored, sizeof ignored))
         return galera_refuse(why, size, "waiting until %s has recorded its Primary view", leader->name);
     /* Until then the others may turn out to have no majority without it. */
@@ -203,8 +285,6 @@ static bool may_join(const struct policy_input *input, const struct policy_node 
     /* A state transfer may begin by deleting its files. */
     if (self->id == record->keeper && leader->report->promotable && !input->state->pause.id)
         return galera_refuse(why, size, "waiting until %s has taken over", leader->name);
-    if (ahead)
-        return galera_refuse(why, size, "it needs a whole copy, and waits until %s has joined", ahead->name);
     if (galera_rebuild_of(input, self))
         return true;
     if (data != GALERA_DATA_OURS && data != GALERA_DATA_NONE)
@@ -222,6 +302,7 @@ static void join(struct policy_galera *since, const struct policy_input *input, 
     const struct cluster_exclusion *rebuild = galera_rebuild_of(input, input->self);
 
     if (!may_join(input, leader_of(input), output->waiting_for, sizeof output->waiting_for) ||
+        !has_turn(since, input, output) ||
         !order_start(since, input, output, MHA__GALERA_ACTION__GALERA_JOIN, needs_copy(input, input->self)))
         return;
     name_peers(input, rebuild, &output->order.galera);
@@ -257,7 +338,10 @@ static const char *reason_to_stop(const struct policy_galera *since, const struc
         return NULL;
     if (galera_hang_is_due(since, input))
         return "it hangs";
-    if (has_lasted(input, since->stranded_us, input->settings.election_us / 2))
+    if (has_lasted(input, since->stuck_us, STUCK_US))
+        return "it has joined, but applies nothing";
+    if (has_lasted(input, since->stranded_us, input->settings.election_us / 2) ||
+        has_lasted(input, since->gathered_us, GATHERED_US))
         return "no Primary component is left, and a bootstrap needs its position";
     if (has_lasted(input, since->outside_us, OUTSIDE_US))
         return "it does not rejoin the Primary component";
@@ -295,8 +379,11 @@ void galera_keep_server(struct policy_galera *since, const struct policy_input *
         return;
     switch (own->phase) {
     case MHA__GALERA_PHASE__GALERA_STOPPED:
-        if (policy_can_start(input))
+        if (policy_can_start(input) &&
+            (!since->launched_us || has_lasted(input, since->launched_us, LAUNCH_US))) {
             output->server_op = SERVER_OP_START_IN_PLACE;
+            since->launched_us = input->now_us;
+        }
         break;
     case MHA__GALERA_PHASE__GALERA_WAITING: /* in a maintenance too: then the operator has started it */
         if (!policy_is_being_restored(input, input->self) && !input->state->restore.stopped)

@@ -154,6 +154,7 @@ static void write_epoch_record(const struct policy_input *input, struct policy_o
     const Mha__DbObservation *db = input->db;
 
     if (db->written_epoch != input->raft->term || !db->written_epoch_position[0]) {
+        galera_record_view(input, output);
         policy_set_reason(output, "waiting until Galera has committed the epoch record");
         policy_db_op(input, output, DB_OP_PROMOTE);
         output->order.epoch = input->raft->term;

@@ -18,6 +18,8 @@ A mutant is a text file, tests/mutants/NN-name.mutant:
 Further hunks may follow, each introduced by `--- text`, or by a `file:` line of its own first. What stands before the first
 key is a comment.
 
+A rule for what the simulator has no model of names a unit test instead: its source is the story, and its title the checker.
+
 Killed means: the unmutated program passes the same seeds (or the story), the mutant is reported by the named checker, first.
 A mutant that does not fit its file any more, does not build, crashes, fails an assertion, hangs or is reported by another checker
 is alive. The last line is `mutants: killed=N alive=N`; with any alive the exit status is 1.
@@ -43,6 +45,8 @@ PROGRAMS = {
     "raft": ("tests/sim/test_raft_random", False),
     "cluster": ("tests/sim/test_policy_random", False),
     "jobs": ("tests/sim/test_jobs_random", False),
+    "galera": ("tests/sim/test_galera_random", False),
+    "galera-unit": ("tests/unit/test_galera_policy", True),
     "raft-story": ("tests/sim/test_stories", True),
     "cluster-story": ("tests/sim/test_policy_stories", True),
 }
@@ -52,6 +56,11 @@ BLOCK = 20  # seeds that the unmutated program runs at a time
 
 VIOLATION = re.compile(r"^  seed (\d+) \([^)]*\): (?:at [0-9.]+ s: )?(.*)$")
 STORY_PROBLEM = re.compile(r"^  FAIL (\S+):\d+ \([0-9.]+ s\): (.*)$")
+UNIT_PROBLEM = re.compile(r"^  (Test): (.*) \.\.\.FAILED$")
+
+
+def problem_pattern(program: str) -> re.Pattern:
+    return UNIT_PROBLEM if program.endswith("-unit") else STORY_PROBLEM if PROGRAMS[program][1] else VIOLATION
 
 
 class Broken(Exception):
@@ -221,7 +230,7 @@ def first_problem(words, environment, pattern):
 
 def run(program, mutant):
     if mutant.is_story:
-        return first_problem([program, mutant.values["story"]], {}, STORY_PROBLEM)
+        return first_problem([program, mutant.values["story"]], {}, problem_pattern(mutant.program))
     environment = {"FIRST": str(mutant.first), "SEEDS": str(mutant.last - mutant.first + 1), "BAD": "1"}
     return first_problem([program], environment, VIOLATION)
 
@@ -244,7 +253,7 @@ class Unmutated:
                 future = self.known[key] = concurrent.futures.Future()
         if mine:
             words = [self.build.programs[program]] + ([story] if story else [])
-            future.set_result(first_problem(words, environment, STORY_PROBLEM if story else VIOLATION))
+            future.set_result(first_problem(words, environment, problem_pattern(program)))
         return future.result()
 
     def first_problem(self, mutant, last):

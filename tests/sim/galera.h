@@ -113,6 +113,7 @@ void galera_model_free(struct galera *galera);
 bool galera_is_member(const struct cluster *cluster, unsigned host);
 /* ... and no member of that is silent. */
 bool galera_can_commit(const struct cluster *cluster, unsigned host);
+unsigned galera_component_size(const struct cluster *cluster, unsigned host);
 void galera_found_group(struct cluster *cluster, unsigned host);
 /* The group that it can join now through one of `peers` ("": any host); NULL: none. */
 struct galera_group *galera_find_group(const struct cluster *cluster, unsigned host, const char *peers);

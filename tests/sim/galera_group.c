@@ -58,6 +58,13 @@ bool galera_can_commit(const struct cluster *cluster, unsigned host)
     return galera_is_member(cluster, host) && heard_by(cluster, host, group) == members_of(group);
 }
 
+unsigned galera_component_size(const struct cluster *cluster, unsigned host)
+{
+    const struct galera_group *group = run_of(cluster, host)->group;
+
+    return group ? (unsigned)__builtin_popcount(heard_by(cluster, host, group) | 1u << host) : 0;
+}
+
 /* ---- commits ---- */
 
 void galera_replicate(struct cluster *cluster, struct galera_group *group, uint64_t epoch)

@@ -145,7 +145,8 @@ static bool may_have_lost_data(const struct cluster *cluster)
         if (!cluster->hosts[i].powered ||
             ((i == keeper || cluster->config.several_writers) && !galera_node_of(cluster, i)->history))
             return true;
-    return false;
+    /* Nobody can tell what a forked node has acknowledged. */
+    return cluster->config.several_writers && cluster_check_state(cluster)->galera.fork_count;
 }
 
 static bool is_hopeless(const struct cluster *cluster)

@@ -79,6 +79,8 @@ void worker_galera_report(struct cluster *cluster, unsigned host, struct galera_
     state->several_writers = cluster->config.several_writers;
     state->failed_starts = node->failed_starts;
     state->full_transfer = node->run.full_transfer;
+    if (node->run.full_transfer)
+        state->donor = (char *)cluster_host_name(cluster, node->run.donor);
     fill_view(cluster, &node->kept, room);
     out->n_acknowledgers = 0;
     if (worker->has_view) {
@@ -87,7 +89,8 @@ void worker_galera_report(struct cluster *cluster, unsigned host, struct galera_
         state->primary = worker->view.galera.primary;
         state->ready = out->receiving = out->applying = worker->view.galera.ready;
         state->local_state = worker->view.galera.local_state;
-        state->cluster_size = (uint32_t)room->view.n_members;
+        state->cluster_size =
+            state->primary ? (uint32_t)room->view.n_members : galera_component_size(cluster, host);
         out->source = (char *)(state->ready ? "galera" : "");
         out->source_epoch = state->ready ? out->written_epoch : 0;
     } else if (state->phase == MHA__GALERA_PHASE__GALERA_WAITING ||

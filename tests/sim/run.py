@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Runs simulated groups and clusters under random faults: each seed once as a Raft group (test_raft_random) and once as a whole
-cluster (test_policy_random), in as many processes as there are cores.
+cluster (test_policy_random), in as many processes as there are cores. A tenth as many run as Galera clusters (test_galera_random).
 
     make sim                          what `make check-full` runs
     make soak SEEDS=20000 [FIRST=1] [JOBS=2]
@@ -11,6 +11,7 @@ a kind of fault never took effect in a run of enough seeds."""
 
 import argparse
 import collections
+import math
 import os
 import queue
 import re
@@ -21,8 +22,9 @@ import sys
 import threading
 import time
 
-# name: (executable, seeds in one process)
-PROGRAMS = {"raft": ("tests/sim/test_raft_random", 50), "cluster": ("tests/sim/test_policy_random", 10)}
+# name: (executable, seeds in one process, one seed for so many that are asked for)
+PROGRAMS = {"raft": ("tests/sim/test_raft_random", 50, 1), "cluster": ("tests/sim/test_policy_random", 10, 1),
+            "galera": ("tests/sim/test_galera_random", 10, 10)}
 ENOUGH_SEEDS = 1000  # with fewer a kind may be missing by chance
 HANG_S = 600
 SHOWN_MOST = 20
@@ -122,7 +124,7 @@ def print_table(totals):
     for counts in totals.counts.values():
         names += [name for name in counts if name not in names]
     names = [name for name in names if name not in HEAD]
-    print(f"{'':24}{'raft':>14}{'cluster':>14}")
+    print(" " * 24 + "".join(f"{program:>14}" for program in PROGRAMS))
     for name in names:
         cells = [str(counts[name]) if name in counts else "" for counts in totals.counts.values()]
         print(f"{name:24}" + "".join(f"{cell:>14}" for cell in cells))
@@ -147,9 +149,9 @@ def main():
     options = parser.parse_args()
 
     programs = [options.program] if options.program else list(PROGRAMS)
-    end = options.first + options.seeds
+    ends = {program: options.first + math.ceil(options.seeds / PROGRAMS[program][2]) for program in programs}
     ranges = [(program, first, min(PROGRAMS[program][1], end - first))
-              for program in programs for first in range(options.first, end, PROGRAMS[program][1])]
+              for program, end in ends.items() for first in range(options.first, end, PROGRAMS[program][1])]
     # Evenly mixed, so that the last ones to run are short.
     waiting = queue.Queue()
     for item in sorted(ranges, key=lambda item: (item[1], item[0])):
@@ -173,7 +175,7 @@ def main():
     for thread in threads:
         thread.join()
     took_s = time.monotonic() - began
-    seeds = min(totals.counts[program].get("seeds", 0) for program in programs)
+    seeds = min(totals.counts[program].get("seeds", 0) * PROGRAMS[program][2] for program in programs)
     if seeds < options.seeds:
         print(f"ended after {seeds} of {options.seeds} seeds")
     used = resource.getrusage(resource.RUSAGE_CHILDREN)

@@ -18,6 +18,7 @@ import sys
 PROGRAMS = {
     "raft": ("tests/sim/test_raft_random", range(0, 256), "none"),
     "cluster": ("tests/sim/test_policy_random", range(1, 65), "0"),
+    "galera": ("tests/sim/test_galera_random", range(1, 65), "0"),
 }
 TRACE = {"TRACE": "1"}
 HANG_S = 120

@@ -447,6 +447,7 @@ static bool operate(struct model *m, unsigned i)
 
     switch (output->order.op) {
     case DB_OP_NONE:
+    case DB_OP_GALERA:
         return true;
     case DB_OP_DRAIN:
         node->applied = node->count;

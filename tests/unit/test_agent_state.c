@@ -37,6 +37,21 @@ static void random_command(const struct cluster_state *state, struct cluster_com
         command->settings = (struct dynamic_change){.unset = command->settings.to.set};
     snprintf(command->priority.name, sizeof command->priority.name, "db%d", rand() % 30);
     command->priority.value = (unsigned)rand() % 4;
+    command->galera = (struct galera_record){.version = state->galera.version + 1,
+                                             .uuid = "new",
+                                             .conf_id = 2,
+                                             .seqno = (uint64_t)rand(),
+                                             .member_count = 2,
+                                             .members = {a, b},
+                                             .unmanaged = 3,
+                                             .lazy_commits = a == 1,
+                                             .several_writers = b == 1,
+                                             .keeper = a,
+                                             .epoch = 4,
+                                             .bootstrap_term = 5,
+                                             .fork_count = 1,
+                                             .forks = {{"db3", 6, true}},
+                                             .abandoned_uuid = "old"};
     snprintf(command->note, sizeof command->note, "disk %d", rand());
     command->timeout_us = (uint64_t)rand();
     command->length_us = (uint64_t)rand();

@@ -302,6 +302,12 @@ static void test_codec_round_trip(void)
         command.aside = MHA__ASIDE_KIND__ASIDE_DRAIN;
         command.donor = 16;
         command.rate_mb = 17;
+        command.galera = (struct galera_record){.version = 18,
+                                                .uuid = "ours",
+                                                .member_count = 1,
+                                                .members = {19},
+                                                .fork_count = 1,
+                                                .forks = {{"db3", 20, true}}};
         command.by_operator = command.discard_others = true;
         snprintf(command.position, sizeof command.position, "0-2-99");
         size_t size = cluster_command_pack(&command, LEVEL_NEWEST, bytes, sizeof bytes);

@@ -1,0 +1,568 @@
+/* Galera's policy, one decision at a time. Whole runs are in tests/sim/test_galera_random.c. */
+#include "agent/cluster/mode.h"
+#include "agent/galera/galera.h"
+#include "tests/unit/policy_fixture.h"
+
+#define OURS "ours"
+#define VIEW_SEQNO 10u
+#define SEQNO 20u
+#define RECORD (w.state.galera)
+#define ORDER (w.out.order.galera)
+
+static Mha__GaleraState servers[NODES];
+static struct {
+    Mha__GaleraView view;
+    Mha__GaleraMember members[NODES], *pointers[NODES];
+    char names[NODES][2];
+} views[NODES];
+static char why[POLICY_WHY_BYTES];
+
+/* ---- situations ---- */
+
+/* `names`: a letter each; x has no agent. */
+static void saw_view(unsigned id, uint64_t seqno, const char *names)
+{
+    Mha__GaleraView *view = servers[id].view = &views[id].view;
+
+    mha__galera_view__init(view);
+    view->uuid = (char *)OURS;
+    view->seqno = seqno;
+    view->members = views[id].pointers;
+    for (unsigned i = 0; names[i]; i++) {
+        Mha__GaleraMember *member = view->members[view->n_members++] = &views[id].members[i];
+        mha__galera_member__init(member);
+        member->name = views[id].names[i];
+        member->name[0] = names[i];
+    }
+}
+
+static void waits_at(unsigned id, const char *uuid, uint64_t seqno)
+{
+    mha__galera_state__init(&servers[id]);
+    servers[id].phase = MHA__GALERA_PHASE__GALERA_WAITING;
+    servers[id].name = w.report[id].database_host = (char *)w.nodes[id - 1].name;
+    servers[id].uuid = (char *)uuid;
+    servers[id].seqno = seqno;
+    servers[id].has_data = uuid[0] != '\0';
+    usable(&w.db[id], 100 + id);
+    w.db[id].state = MHA__DB_STATE__DB_DOWN;
+    w.db[id].galera = &servers[id];
+}
+
+static void is_synced(unsigned id, const char *members)
+{
+    waits_at(id, OURS, SEQNO);
+    servers[id].phase = MHA__GALERA_PHASE__GALERA_RUNNING;
+    servers[id].primary = servers[id].ready = true;
+    servers[id].local_state = WSREP_SYNCED;
+    saw_view(id, VIEW_SEQNO, members);
+    w.db[id].state = MHA__DB_STATE__DB_UP;
+    w.db[id].written_epoch = RECORD.epoch;
+}
+
+static void is_gone(unsigned id)
+{
+    w.nodes[id - 1].report = NULL;
+    w.nodes[id - 1].heard_us = 0;
+}
+
+static void has_fork(unsigned id, uint64_t seqno, bool forced)
+{
+    RECORD.forks[RECORD.fork_count++] = (struct galera_fork){{w.nodes[id - 1].name[0]}, seqno, forced};
+}
+
+static void is_to_be_rebuilt(unsigned id)
+{
+    w.state.exclusions[w.state.exclusion_count++] =
+        (struct cluster_exclusion){.id = 9, .node = id, .kind = MHA__ASIDE_KIND__ASIDE_REBUILD};
+}
+
+/* Three nodes wait at SEQNO. A was the writer, and leads a later term. */
+static void all_stopped(const char *members)
+{
+    group_is_well(3, DB_WAITS_ONE);
+    sync_is(1, 0);
+    w.input.settings.kind = db_kind_find("galera");
+    w.input.settings.rejoin_auto = true;
+    w.state.level = LEVEL_NEWEST;
+    w.state.primary.epoch = TERM - 1;
+    RECORD = (struct galera_record){
+        .version = 1, .uuid = OURS, .seqno = VIEW_SEQNO, .keeper = A, .epoch = TERM - 1};
+    for (; *members; members++)
+        RECORD.members[RECORD.member_count++] = (uint64_t)(A + *members - 'a');
+    for (unsigned id = A; id <= C; id++)
+        waits_at(id, OURS, SEQNO);
+}
+
+/* The nodes that are not named wait. */
+static void a_serves(const char *members)
+{
+    all_stopped(members);
+    w.state.primary.epoch = RECORD.epoch = TERM;
+    for (unsigned i = 0; i < RECORD.member_count; i++)
+        is_synced((unsigned)RECORD.members[i], members);
+    w.db[A].open = true;
+    w.db[A].read_only = w.db[A].fenced = false;
+}
+
+static void never_started(void)
+{
+    all_stopped("");
+    cluster_state_init(&w.state);
+    w.state.level = LEVEL_NEWEST;
+    for (unsigned id = A; id <= C; id++)
+        waits_at(id, "", 0);
+}
+
+/* ---- decisions ---- */
+
+static void turn_of(unsigned id)
+{
+    if (w.input.self->id != id) {
+        seen_from(id);
+        memset(&w.tracker, 0, sizeof w.tracker);
+    }
+    w.raft.role = w.raft.leader == id ? RAFT_LEADER : RAFT_FOLLOWER;
+    policy_track(&w.tracker, &w.input);
+    galera_mode.decide(&w.tracker, &w.input, &w.out);
+}
+
+static bool orders(unsigned id, Mha__GaleraAction action)
+{
+    turn_of(id);
+    return w.out.order.op == DB_OP_GALERA && ORDER.action == action;
+}
+
+#define joins(id) orders(id, MHA__GALERA_ACTION__GALERA_JOIN)
+#define bootstraps(id) orders(id, MHA__GALERA_ACTION__GALERA_BOOTSTRAP)
+#define stops(id) orders(id, MHA__GALERA_ACTION__GALERA_STOP)
+
+static bool proposes(unsigned id, enum cluster_command_kind kind)
+{
+    turn_of(id);
+    return w.out.propose && w.out.command.kind == kind;
+}
+
+static void commits(unsigned id, enum cluster_command_kind kind)
+{
+    CU_ASSERT_FATAL(proposes(id, kind));
+    applied();
+}
+
+static uint64_t chosen(void)
+{
+    const struct policy_node *node = galera_choose(&w.input, why, sizeof why);
+
+    return node ? node->id : 0;
+}
+
+static bool none_is_chosen(const char *because)
+{
+    return !chosen() && strstr(why, because);
+}
+
+static bool may_force(unsigned id, bool off)
+{
+    w.out.propose = galera_request_failover(&w.input, id, off, &w.out.command, why, sizeof why);
+    return w.out.propose;
+}
+
+static bool may_init(unsigned id, bool discard_others)
+{
+    w.out.propose = galera_request_init(&w.input, id, discard_others, &w.out.command, why, sizeof why);
+    return w.out.propose;
+}
+
+/* ---- the bootstrap rule ---- */
+
+static void test_highest(void)
+{
+    all_stopped("abc");
+    CU_ASSERT_EQUAL(chosen(), A);
+    servers[C].seqno++;
+    CU_ASSERT_FALSE(proposes(A, COMMAND_GALERA));
+    CU_ASSERT_EQUAL(w.out.transfer_to, C);
+}
+
+static void test_recorded_view(void)
+{
+    all_stopped("ab");
+    is_gone(C);
+    CU_ASSERT_EQUAL(chosen(), A);
+    w.report[B].term--;
+    CU_ASSERT(none_is_chosen("position of b"));
+    is_gone(B);
+    CU_ASSERT(none_is_chosen("b (unreachable)"));
+}
+
+static void test_later_view(void)
+{
+    all_stopped("ab");
+    is_gone(C);
+    saw_view(B, VIEW_SEQNO - 1, "abc");
+    CU_ASSERT_EQUAL(chosen(), A);
+    saw_view(B, VIEW_SEQNO + 1, "abc");
+    CU_ASSERT(none_is_chosen("c (unreachable)"));
+}
+
+static void test_keeper(void)
+{
+    all_stopped("ab");
+    RECORD.keeper = C;
+    servers[C].seqno++;
+    w.report[C].leaving = true;
+    CU_ASSERT(none_is_chosen("c has the last writes"));
+    waits_at(C, "", 0);
+    CU_ASSERT(none_is_chosen("it has no data"));
+    is_gone(C);
+    CU_ASSERT(none_is_chosen("c (unreachable)"));
+    RECORD.keeper = D;
+    CU_ASSERT(none_is_chosen("no longer a member"));
+}
+
+static void test_several_writers(void)
+{
+    a_serves("ab");
+    servers[B].several_writers = true;
+    commits(A, COMMAND_GALERA);
+    waits_at(A, OURS, SEQNO);
+    waits_at(B, OURS, SEQNO);
+    is_gone(C);
+    CU_ASSERT(none_is_chosen("c (unreachable)"));
+}
+
+static void test_old_disks(void)
+{
+    all_stopped("abc");
+    RECORD.seqno = SEQNO + 1;
+    CU_ASSERT(none_is_chosen("had reached seqno 21"));
+}
+
+static void test_lazy_commits(void)
+{
+    a_serves("ab");
+    servers[A].lazy_commits = true;
+    commits(A, COMMAND_GALERA);
+    waits_at(A, OURS, SEQNO);
+    waits_at(B, OURS, SEQNO);
+    CU_ASSERT(none_is_chosen("not synced to disk"));
+    servers[B].clean = true;
+    CU_ASSERT_EQUAL(chosen(), A);
+    servers[A].seqno++;
+    CU_ASSERT(none_is_chosen("not synced to disk"));
+}
+
+static void test_unmanaged(void)
+{
+    all_stopped("abc");
+    saw_view(B, VIEW_SEQNO + 1, "abcx");
+    CU_ASSERT(none_is_chosen("1 server without an agent"));
+    CU_ASSERT_FALSE(may_force(A, false));
+    CU_ASSERT_FALSE(joins(A));
+    later(3 * E_US);
+    CU_ASSERT(joins(A) && !ORDER.peers[0]);
+}
+
+static void test_bootstrap(void)
+{
+    all_stopped("abc");
+    CU_ASSERT_FALSE(bootstraps(A));
+    applied();
+    CU_ASSERT(bootstraps(A) && ORDER.seqno == SEQNO && !ORDER.afresh);
+    w.raft.lease_until_us = NOW_US;
+    CU_ASSERT_FALSE(bootstraps(A));
+    later(1);
+    w.raft.term = ++w.report[A].term;
+    CU_ASSERT_FALSE(bootstraps(A));
+}
+
+static void test_bootstrap_stays(void)
+{
+    all_stopped("b");
+    RECORD.keeper = B;
+    RECORD.bootstrap_term = TERM - 1;
+    CU_ASSERT_EQUAL(chosen(), B);
+    servers[B].failed_starts = 3;
+    CU_ASSERT_EQUAL(chosen(), A);
+}
+
+static void test_force(void)
+{
+    all_stopped("abc");
+    w.state.primary.node = RECORD.keeper = C;
+    is_gone(C);
+    CU_ASSERT_FALSE(may_force(A, false));
+    CU_ASSERT(may_force(A, true));
+    is_synced(B, "b");
+    CU_ASSERT_FALSE(may_force(A, true));
+}
+
+/* ---- forks ---- */
+
+static void test_forks_stay(void)
+{
+    all_stopped("ab");
+    has_fork(C, 5, true);
+    commits(A, COMMAND_GALERA);
+    CU_ASSERT(RECORD.forks[0].seqno == SEQNO && !RECORD.forks[0].forced);
+    CU_ASSERT(RECORD.forks[1].seqno == 5 && RECORD.forks[1].forced);
+}
+
+static void test_forked_component(void)
+{
+    all_stopped("ab");
+    has_fork(C, 5, false);
+    is_synced(C, "c");
+    CU_ASSERT_FALSE(galera_has_component(&w.input));
+    CU_ASSERT(stops(C));
+}
+
+static void test_old_component(void)
+{
+    all_stopped("a");
+    RECORD.keeper = C;
+    is_synced(A, "a");
+    CU_ASSERT(proposes(A, COMMAND_PROMOTE));
+    servers[C].seqno++;
+    CU_ASSERT_FALSE(proposes(A, COMMAND_PROMOTE));
+    is_gone(C);
+    w.db[A].written_epoch--;
+    CU_ASSERT_FALSE(proposes(A, COMMAND_PROMOTE));
+}
+
+static void test_epoch_record(void)
+{
+    a_serves("abc");
+    is_synced(A, "abc");
+    w.state.primary.opened = false;
+    w.db[A].written_epoch--;
+    CU_ASSERT(!proposes(A, COMMAND_OPENED) && w.out.order.op == DB_OP_PROMOTE);
+    w.db[A].written_epoch++;
+    w.db[A].written_epoch_position = (char *)"1-1-20";
+    CU_ASSERT(proposes(A, COMMAND_OPENED) && w.out.order.op == DB_OP_NONE);
+}
+
+/* ---- the first start ---- */
+
+static void test_first_start(void)
+{
+    never_started();
+    CU_ASSERT_EQUAL(chosen(), A);
+    servers[B].has_data = true;
+    CU_ASSERT_EQUAL(chosen(), B);
+    servers[C].has_data = true;
+    CU_ASSERT(none_is_chosen("both b and c have data"));
+    waits_at(C, OURS, SEQNO);
+    CU_ASSERT(none_is_chosen("mhactl init --primary c"));
+    is_gone(C);
+    CU_ASSERT(none_is_chosen("c (unreachable)"));
+}
+
+static void test_init(void)
+{
+    never_started();
+    waits_at(A, OURS, SEQNO);
+    waits_at(B, OURS, SEQNO + 1);
+    CU_ASSERT(may_init(B, false));
+    CU_ASSERT_FALSE(may_init(A, false));
+    CU_ASSERT(may_init(A, true));
+    applied();
+    commits(A, COMMAND_GALERA);
+    CU_ASSERT(bootstraps(A) && !ORDER.afresh);
+    CU_ASSERT(galera_is_rebuilt_unasked(&w.input, &w.nodes[B - 1]));
+}
+
+static void test_takeover(void)
+{
+    never_started();
+    is_synced(A, "ax");
+    w.db[A].open = w.db[A].foreign = true;
+    commits(A, COMMAND_GALERA);
+    CU_ASSERT(RECORD.unmanaged == 1 && RECORD.keeper == A && !RECORD.bootstrap_term);
+    CU_ASSERT(proposes(A, COMMAND_PROMOTE) && w.out.order.op == DB_OP_NONE);
+}
+
+/* ---- joining ---- */
+
+static void test_foreign(void)
+{
+    a_serves("ab");
+    CU_ASSERT(joins(C) && !ORDER.afresh);
+    servers[C].seqno++;
+    CU_ASSERT_FALSE(joins(C));
+    waits_at(C, "other", 3);
+    CU_ASSERT_FALSE(joins(C));
+    CU_ASSERT_FALSE(proposes(A, COMMAND_EXCLUSION));
+    is_to_be_rebuilt(C);
+    CU_ASSERT(joins(C) && ORDER.afresh);
+}
+
+static void test_keeper_joins(void)
+{
+    a_serves("ab");
+    saw_view(A, VIEW_SEQNO, "abc");
+    CU_ASSERT_FALSE(joins(C));
+    a_serves("ab");
+    RECORD.keeper = C;
+    CU_ASSERT_FALSE(joins(C));
+}
+
+static void test_lagging_log(void)
+{
+    a_serves("ab");
+    saw_view(A, VIEW_SEQNO + 5, "a");
+    CU_ASSERT_FALSE(joins(C));
+    commits(A, COMMAND_GALERA);
+    is_gone(B);
+    CU_ASSERT(joins(C));
+}
+
+static void test_donors(void)
+{
+    a_serves("ab");
+    CU_ASSERT(joins(C));
+    CU_ASSERT_STRING_EQUAL(ORDER.peers, "a,b");
+    CU_ASSERT_STRING_EQUAL(ORDER.donors, "b,");
+    servers[C].failed_starts = 3;
+    CU_ASSERT_FALSE(joins(C));
+    later(8 * E_US);
+    CU_ASSERT(joins(C));
+    CU_ASSERT_STRING_EQUAL(ORDER.donors, "a,b,");
+    has_fork(B, 5, false);
+    CU_ASSERT(joins(C));
+    CU_ASSERT_STRING_EQUAL(ORDER.donors, "a");
+}
+
+static void test_one_join(void)
+{
+    a_serves("a");
+    CU_ASSERT(joins(B));
+    CU_ASSERT_FALSE(joins(C));
+    servers[B].phase = MHA__GALERA_PHASE__GALERA_STARTING;
+    CU_ASSERT_FALSE(joins(C));
+    is_synced(B, "ab");
+    servers[B].ready = false;
+    later(29 * E_US);
+    CU_ASSERT_FALSE(joins(C));
+    later(E_US);
+    CU_ASSERT(joins(C));
+}
+
+static void test_one_copy(void)
+{
+    a_serves("a");
+    waits_at(B, "", 0);
+    CU_ASSERT_FALSE(joins(B));
+    servers[B].phase = MHA__GALERA_PHASE__GALERA_STARTING;
+    servers[B].full_transfer = true;
+    servers[B].donor = (char *)"a";
+    CU_ASSERT(joins(C));
+    waits_at(C, "", 0);
+    CU_ASSERT_FALSE(joins(C));
+    later(3600 * E_US);
+    CU_ASSERT_FALSE(joins(C));
+}
+
+/* ---- the own server ---- */
+
+static void test_copy_goes_on(void)
+{
+    a_serves("ab");
+    is_to_be_rebuilt(C);
+    servers[C].phase = MHA__GALERA_PHASE__GALERA_STARTING;
+    CU_ASSERT(stops(C));
+    servers[C].full_transfer = true;
+    CU_ASSERT_FALSE(stops(C));
+    is_synced(C, "abc");
+    CU_ASSERT(!stops(C) && w.out.aside_over == w.state.exclusions[0].id);
+}
+
+static void test_dead_applier(void)
+{
+    a_serves("abc");
+    servers[C].ready = false;
+    servers[C].local_state = WSREP_JOINED;
+    servers[C].receive_queue = 30;
+    for (unsigned i = 0; i < 3; i++) {
+        servers[C].seqno++;
+        CU_ASSERT_FALSE(stops(C));
+        later(30 * E_US);
+    }
+    CU_ASSERT(stops(C));
+}
+
+static void test_garbd_lost(void)
+{
+    all_stopped("ab");
+    for (unsigned id = A; id <= B; id++) {
+        is_synced(id, "ab");
+        servers[id].primary = false;
+        servers[id].cluster_size = 1;
+    }
+    CU_ASSERT_FALSE(stops(A));
+    later(10 * E_US);
+    CU_ASSERT_FALSE(stops(A));
+    servers[A].cluster_size = 2;
+    CU_ASSERT_FALSE(stops(A));
+    later(2 * E_US);
+    CU_ASSERT(stops(A));
+}
+
+static void test_slow_launcher(void)
+{
+    a_serves("ab");
+    servers[C].phase = MHA__GALERA_PHASE__GALERA_STOPPED;
+    for (unsigned second = 0; second <= 5; second++) {
+        turn_of(C);
+        CU_ASSERT_EQUAL(w.out.server_op != SERVER_OP_NONE, second % 5 == 0);
+        later(E_US);
+    }
+}
+
+static void test_restore_lost(void)
+{
+    all_stopped("abc");
+    w.state.primary.node = w.state.sync.members[0].node = RECORD.keeper = C;
+    w.state.restore = (struct cluster_restore){.id = 9, .node = C, .stopped = true};
+    CU_ASSERT_FALSE(proposes(A, COMMAND_RESTORE_END));
+    later(31 * E_US);
+    is_gone(C);
+    CU_ASSERT(proposes(A, COMMAND_RESTORE_END));
+}
+
+int main(void)
+{
+    static const struct policy_test tests[] = {
+        {"the highest position gets the leadership", test_highest},
+        {"the members of the recorded view are heard in this term", test_recorded_view},
+        {"so are those of a later view", test_later_view},
+        {"the keeper is heard, and has its data", test_keeper},
+        {"with several writers all are heard", test_several_writers},
+        {"disks from before the recorded view do not do", test_old_disks},
+        {"lazy commits need a clean stop at the highest position", test_lazy_commits},
+        {"a server without an agent is joined, and prevents a bootstrap", test_unmanaged},
+        {"a bootstrap is committed first, and holds for one lease", test_bootstrap},
+        {"a bootstrap stays with its node, unless that keeps failing", test_bootstrap_stays},
+        {"a forced bootstrap needs a fence, and no Primary component", test_force},
+        {"a fork outlives later bootstraps", test_forks_stay},
+        {"a component of forked nodes does not count, and is stopped", test_forked_component},
+        {"a component that was bootstrapped by hand from old data gets no writer", test_old_component},
+        {"the keeper changes only after the epoch record", test_epoch_record},
+        {"the first start is automatic only if nothing can be lost", test_first_start},
+        {"init discards nothing unasked", test_init},
+        {"a running cluster is taken over while it is open", test_takeover},
+        {"foreign data, and a node that is ahead, are left alone", test_foreign},
+        {"the keeper joins once it is evicted and replaced", test_keeper_joins},
+        {"a node whose log may lack its fork does not join", test_lagging_log},
+        {"the writer donates last, and a forked node never", test_donors},
+        {"nodes join one at a time, but do not wait for ever", test_one_join},
+        {"a whole copy goes last, and holds up only other copies", test_one_copy},
+        {"a restarted agent lets a rebuild's copy go on", test_copy_goes_on},
+        {"a joiner that applies nothing is stopped", test_dead_applier},
+        {"servers that lack only garbd do not wait for it", test_garbd_lost},
+        {"a launcher gets time to listen", test_slow_launcher},
+        {"a restore on a writer that is lost is given up", test_restore_lost},
+    };
+
+    return run_policy_tests("policy: Galera", tests, sizeof tests / sizeof tests[0]);
+}
