@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "client/ctl/ctl.h"
+#include "common/status/galera.h"
 
 #define INVITE_COMMAND_BYTES 400
 
@@ -47,8 +48,7 @@ static enum ctl_exit print_missing(struct ctl *ctl, bool arbiter, const char *wh
 /* In the Primary view of this host's server; 0: it is no Galera node. */
 static unsigned count_galera_servers(const Mha__StatusReply *status)
 {
-    const Mha__NodeStatus *self = status_find_name(status, status->self);
-    const Mha__GaleraState *galera = self && self->database ? self->database->galera : NULL;
+    const Mha__GaleraState *galera = node_galera(status_find_name(status, status->self));
     unsigned count = 0;
 
     for (size_t i = 0; galera && galera->view && i < galera->view->n_members; i++)

@@ -1,7 +1,7 @@
 /* How far a host that joins has come, by the status of its own agent or arbiter. Pure. */
 #include "client/ctl/ctl.h"
+#include "common/status/galera.h"
 
-#define GALERA_STATE_SYNCED 4
 #define GALERA_STARTS_TRIED 2
 
 /* Its server is empty, and the primary's log does not go back to the beginning: nothing is lost with what it
@@ -31,8 +31,7 @@ static enum join_progress galera_progress(const Mha__StatusReply *status, const 
                                           char *text, size_t size)
 {
     const Mha__GaleraState *galera = node->database->galera;
-    bool synced = galera->phase == MHA__GALERA_PHASE__GALERA_RUNNING && galera->primary && galera->ready &&
-                  galera->local_state == GALERA_STATE_SYNCED;
+    bool synced = galera->phase == MHA__GALERA_PHASE__GALERA_RUNNING && galera_state_is_ready(galera);
     bool has_role = status_primary(status) == node || node->database->read_only != galera->several_writers;
 
     if (synced && has_role && (node->voter || status->n_nodes == 2)) {
