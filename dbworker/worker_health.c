@@ -386,7 +386,7 @@ void worker_ask_log(struct worker *worker)
 {
     uint64_t now_us = clock_now_us();
 
-    if (worker->probed.waiting_commits)
+    if (worker->probed.waiting_commits && !worker->settings.kind->galera) /* Galera's do not hold the log */
         worker->waited_us = now_us;
     if (task_busy(&worker->log_task) || worker->permit.fencing)
         return;

@@ -83,8 +83,18 @@ static void judge_replication(struct probe_result *probed)
         strcpy(probed->source, "galera");
     probed->drained = node->receive_queue == 0;
     probed->lag_ms = node->receive_queue * LAG_MS_PER_WRITE_SET;
-    probed->logged = probed->received_log = node->seqno;
+    probed->acknowledged = probed->logged = probed->received_log = node->seqno;
     probed->acks_enforced = true;
+}
+
+/* Under flow control, or until a silent node is evicted. */
+static enum error_code probe_commits(struct session *session, struct probe_result *probed, struct error *err)
+{
+    uint64_t waiting;
+    enum error_code code = session_ask_number(session, STATEMENT_WAITING_ASK, NO_ARGUMENTS, &waiting, err);
+
+    probed->waiting_commits = (unsigned)waiting;
+    return code;
 }
 
 /* Appliers that wait for room in the binary log say so only in the process list. */
@@ -140,6 +150,8 @@ static enum error_code probe(struct adapter *adapter, struct session *session, b
     judge_variables(adapter, &variables, probed);
     code = galera_settle_role(adapter, session, began_us, variables.rejects, probed, err);
     judge_replication(probed);
+    if (code == ERR_OK && !probed->read_only)
+        code = probe_commits(session, probed, err);
     if (code == ERR_OK && !probed->drained)
         code = probe_appliers(session, probed, err);
     if (code == ERR_OK && write && !probed->read_only && !probed->foreign)

@@ -26,6 +26,9 @@ static const char *const texts[] = {
         "SET STATEMENT lock_wait_timeout = 0 FOR SELECT cluster_uuid, view_id, view_seqno, node_uuid, "
         "node_name, node_incoming_address = '' FROM mysql.wsrep_cluster JOIN mysql.wsrep_cluster_members "
         "USING (cluster_uuid) ORDER BY node_uuid",
+    [STATEMENT_WAITING_ASK] =
+        "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER <> 'system user' AND TIME_MS > 100 "
+        "AND (STATE = 'Commit' OR STATE LIKE 'Waiting for certification%' OR INFO LIKE 'COMMIT%')",
     [STATEMENT_PROBE_WRITE] = LOCAL_WRITE,
     [STATEMENT_WRITE_CLOSED] = LOCAL_WRITE,
     [STATEMENT_GALERA_PROBE_ROWS] = "SELECT COUNT(*) FROM mha4rdb.probe WHERE id = 1",

@@ -8,6 +8,7 @@ import subprocess
 import time
 
 import mariadb_server
+import pymysql
 import pytest
 from sql_server import AGENT_PASSWORD, ROOT, free_port
 
@@ -26,7 +27,7 @@ class Node(mariadb_server.Server):
     kind = "galera"
     START_S = 150
     PROBE_TIMEOUT_MS = 2000
-    OPTIONS = (*mariadb_server.SMALL, "--server-id=1")
+    OPTIONS = ("--server-id=1",)
 
     def __init__(self, template, number, **more):
         super().__init__(template, number, **more)
@@ -34,7 +35,8 @@ class Node(mariadb_server.Server):
         self.provider = {"gcache.size": "8M", "pc.recovery": "no", "gmcast.listen_addr": f"tcp://{self.address}",
                          "ist.recv_addr": f"127.0.0.1:{free_port()}"}
         self.settings = {"wsrep_node_name": f"n{number}", "wsrep_node_address": self.address, "wsrep_cluster_address": "gcomm://",
-                         "wsrep_sst_receive_address": f"127.0.0.1:{free_port()}", "wsrep_sst_auth": "root:"}
+                         "wsrep_sst_receive_address": f"127.0.0.1:{free_port()}", "wsrep_sst_auth": "root:",
+                         "innodb_log_file_size": "8M", "innodb_buffer_pool_size": "16M"}
         self.arbitrators = []
 
     def program(self):
@@ -49,10 +51,17 @@ class Node(mariadb_server.Server):
             c.execute(f"SHOW GLOBAL STATUS LIKE 'wsrep_{name}'")
             return c.fetchone()["Value"]
 
+    def settled(self):
+        assert self.alive(), pathlib.Path(self.log).read_text()[-5000:]
+        try:
+            return not self.value("@@global.wsrep_on") or self.status("ready") == "ON" and self.status("local_state") == "4"
+        except pymysql.OperationalError as error:  # a joining server drops connections
+            print(error)
+            return False
+
     def start(self, *extra):
         super().start(*extra)
-        if self.value("@@global.wsrep_on"):
-            until(lambda: self.status("ready") == "ON" and self.status("local_state") == "4")
+        until(self.settled)
         return self
 
     def script(self, statements):

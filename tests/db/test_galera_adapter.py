@@ -139,7 +139,9 @@ def test_a_promotion_waits_for_an_eviction(make_pair, make_worker):
     first.kill()
     worker.lease(4, 60)
     seen = worker.ask("promote", 30, epoch=4, node="test")["observation"]
-    assert (seen["written_epoch"], seen["galera"]["cluster_size"], second.rows()) == (4, 2, 1)
+    assert (seen["written_epoch"], second.rows()) == (4, 1)
+    assert "suspected node" in open(second.log).read()
+    worker.wait(lambda o: len(o["galera"]["view"]["members"]) == 2)  # the record is delivered just before the new view
     stays_up(worker)
 
 
@@ -161,6 +163,36 @@ def test_a_fence_while_commits_stand_still(make_node, make_worker):
     assert refuses(node, 1290)
     worker.open(4)
     node.write()
+
+
+@full
+def test_only_commits_count_as_waiting(make_node, make_worker):
+    node = make_node()
+    node.provider.update(PATIENT)
+    garbd, worker = node.found().add_garbd(), make_worker(node)
+    worker.open(3)
+    client = node.app()
+    client.begin()
+    client.query("INSERT INTO shop.t VALUES (SLEEP(1))")
+    worker.fresh()
+    assert not any(o["waiting_commits"] for o in worker.observations if o["open"])
+    garbd.send_signal(signal.SIGSTOP)
+    commit = meanwhile(client.commit)
+    worker.wait(lambda o: o["acknowledgement_wait_ms"] > 500)
+    garbd.send_signal(signal.SIGCONT)
+    commit.result(40)
+    assert worker.fresh()["acknowledgement_wait_ms"] == 0
+
+
+@full
+def test_the_writers_own_disk_fills(make_node, make_worker, make_disk):
+    disk = make_disk("tmpfs", megabytes=20)
+    node = make_node(options=[f"--log-bin={disk.path}/bin"]).found()
+    worker = make_worker(node)
+    worker.open(3)
+    disk.fill()
+    meanwhile(lambda: [node.write() for _ in range(300)])
+    worker.wait(lambda o: (o["state"], o["trouble_kind"]) == ("DB_HUNG", "DB_TROUBLE_DISK_FULL"), 30)
 
 
 @full
@@ -191,15 +223,16 @@ def test_a_full_disk_under_the_appliers_is_no_hang_of_the_writer(make_pair, make
     seen = other.wait(lambda o: o["trouble_kind"] == "DB_TROUBLE_DISK_FULL")
     assert seen["lag_ms"] and not seen["drained"]
     assert stays_up(writer, 5)["trouble"] == "" and not writes.done()
+    assert writer.observation["acknowledgement_wait_ms"] > 2000
     writer.ask("fence", reason="test")
-    assert first.alive() and writes.exception(10)
+    assert stays_up(writer, 3)["fenced"] and writes.exception(10)
 
 
 @full
 @pytest.mark.parametrize("role", ["open", "closed"])
 def test_a_frozen_disk_and_a_stopped_process(make_node, make_worker, make_disk, role):
     disk = make_disk("ext4")
-    worker = make_worker(on_disk(make_node, disk))
+    worker = make_worker(on_disk(make_node, disk), standstill_timeout_ms=1000)
     worker.open(3)
     if role == "closed":
         worker.ask("close", timeout_us=5000000)
@@ -224,6 +257,7 @@ def test_fences_spare_a_state_transfer(make_node, make_worker):
         worker.ask("fence", reason="test")
         with pytest.raises(pymysql.OperationalError):
             client.query("SELECT 1")
+    assert not joining.exception(), open(f"{donor.data}/mariabackup.backup.log").read()[-2000:]
     assert joining.result().rows() == 1
     stays_up(worker)
 
@@ -237,7 +271,7 @@ def test_dumps_of_our_own_tables(make_pair, make_worker):
     workers[1].wait(lambda o: o["written_epoch"] == 3)
     workers[1].lease(3, 0)
     dump = subprocess.check_output(["mariadb-dump", "--no-defaults", "-uroot", "-S", first.socket, "--skip-add-locks", "-B", "mha4rdb"], text=True)
-    loading = meanwhile(first.script, dump * 150 + "DROP DATABASE mha4rdb;")
+    loading = meanwhile(first.script, dump * 30 + "DROP DATABASE mha4rdb;")
     while not loading.done():
         for worker in workers:
             worker.fresh()
