@@ -22,7 +22,7 @@ import plan  # noqa: E402
 from bed import host as hosts  # noqa: E402
 from bed import rows, wire  # noqa: E402
 from bed.backup import SERVICE as BACKUP, Backups  # noqa: E402
-from bed.cluster import KINDS, ONE_DISK, VIP, Cluster  # noqa: E402
+from bed.cluster import EVERY_KIND, ONE_DISK, VIP, Cluster  # noqa: E402
 from bed.host import BedError, wait_for  # noqa: E402
 from bed.server import APP_USER, ERRORS  # noqa: E402
 from load import REGISTERS  # noqa: E402
@@ -33,6 +33,8 @@ ELECTION_MS = {"lan": 1000, "fast": 150}
 # A replica that met a full disk looks again after 60 s, of either kind.
 SERVES_S = 90
 SLOW_S = 10          # then its state is written down: slow is no failure, but somebody should look
+GALERA_SLOW_S = 30
+GALERA_FAULT_MS = 2000  # in place of the election time, so that long faults can outlast evs.suspect_timeout
 IN_SYNC_S = 150
 RESTART_S = 0.2       # as the units say
 KERNEL_NS = 1300 * MS  # how long the kernel may keep an address that nobody renews, and what it takes to be seen
@@ -94,12 +96,16 @@ class Chaos:
     def __init__(self, options, run):
         self.options, self.run = options, run
         self.election_ms = ELECTION_MS[options.profile]
+        galera = options.server == "galera"
+        self.table = plan.GALERA_KINDS if galera else plan.KINDS
+        self.fault_ms = GALERA_FAULT_MS if galera else self.election_ms
+        self.slow_s = GALERA_SLOW_S if galera else SLOW_S
         self.begun = time.monotonic()
         self.log_file = open(os.path.join(run.dir, "chaos.log"), "w")
         self.problems = []
         self.made, self.seen = collections.Counter(), collections.Counter()
         self.done = []        # (step, [fault, ...])
-        self.powering = False
+        self.powering = self.stopping_all = False
         self.slow = 0
         self.cluster = None
 
@@ -133,7 +139,7 @@ class Chaos:
         self.backups.begin()
         self.supervisor = Supervisor(self)
         self.supervisor.start()
-        self.kinds = tuple(k for k in plan.KINDS if (self.cluster.disk_mb or k not in faults.NEED_DISKS) and
+        self.kinds = tuple(k for k in self.table if (self.cluster.disk_mb or k not in faults.NEED_DISKS) and
                            (self.cluster.arbiter or not k.startswith("arbiter")) and
                            (k in options.only if options.only else k not in plan.ASIDE) and k not in options.without)
 
@@ -142,7 +148,8 @@ class Chaos:
         self.notes_path = os.path.join(client.dir, "load.notes")
         client.service("load", [sys.executable, os.path.join(HERE, "load.py"), VIP, str(self.cluster.port), APP_USER, self.cluster.app_password,
                                 self.notes_path, *map(str, options.workers), str(options.pace_ms)],
-                       env={"PYTHONPATH": os.path.join(os.path.dirname(HERE), "cluster"), "PYTHONDONTWRITEBYTECODE": "1"})
+                       env={"PYTHONPATH": os.path.join(os.path.dirname(HERE), "cluster"), "PYTHONDONTWRITEBYTECODE": "1",
+                            **self.cluster.server_class.CLIENT_ENVIRONMENT})
         client.start("load")
         self.tail = history.Tail(self.notes_path)
         self.wait_serves()
@@ -244,13 +251,13 @@ class Chaos:
         """A write that was sent after this moment is acknowledged through the address."""
         since = wire.now_ns()
         try:
-            wait_for("a client is acknowledged", lambda: self.tail.acknowledged_since(since), SLOW_S)
+            wait_for("a client is acknowledged", lambda: self.tail.acknowledged_since(since), self.slow_s)
         except BedError:
             self.slow += 1
             self.log("   does not serve yet: slow-%d.txt tells the state" % self.slow)
             self.describe_to("slow-%d.txt" % self.slow)
             try:
-                wait_for("a client is acknowledged", lambda: self.tail.acknowledged_since(since), SERVES_S - SLOW_S)
+                wait_for("a client is acknowledged", lambda: self.tail.acknowledged_since(since), SERVES_S - self.slow_s)
             except BedError as e:
                 self.violation("the cluster does not serve again: %s" % e)
         return (wire.now_ns() - since) / MS
@@ -278,7 +285,7 @@ class Chaos:
         number = options.first - 1
         while time.monotonic() < end and (not options.steps or number < options.first - 1 + options.steps):
             number += 1
-            step = plan.step(options.seed, number, self.election_ms, self.kinds)
+            step = plan.step(options.seed, number, self.fault_ms, self.kinds, self.table)
             self.run_step(step)
             serves_ms = self.wait_serves()
             waited = self.wait_in_sync() if step.wait_sync else None
@@ -334,6 +341,9 @@ class Chaos:
         for node in settled[1:]:
             if not held[node.name].same_as(final):
                 self.problem("%s does not hold the same rows as %s" % (node.name, settled[0].name))
+        if cluster.kind == "galera":
+            self.problems += cluster.server_class.quarrels([n.server for n in settled])
+            self.log("bootstraps: %d, SSTs: %d" % (sum(n.server.bootstraps() for n in cluster.data), sum(n.server.copies() for n in cluster.data)))
         self.judge_backups(settled[0], final)
         for death in self.supervisor.deaths:
             if "signalled" in death or death.startswith(BACKUP):
@@ -454,7 +464,7 @@ def main():
     arguments = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     arguments.add_argument("--seconds", type=int, default=90)
     arguments.add_argument("--seed", type=int, default=0, help="0: one is drawn and told")
-    arguments.add_argument("--server", choices=tuple(KINDS), default="mariadb")
+    arguments.add_argument("--server", choices=tuple(EVERY_KIND), default="mariadb")
     arguments.add_argument("--nodes", type=int, choices=(2, 3, 5), default=2)
     arguments.add_argument("--profile", choices=tuple(ELECTION_MS), default="lan")
     arguments.add_argument("--first", type=int, default=1, help="begin with this step of the seed")
@@ -467,9 +477,9 @@ def main():
     arguments.add_argument("--keep-logs", action="store_true", help="keep the logs of a run without a finding, too")
     arguments.add_argument("--keep", action="store_true", help="leave a cluster that failed up")
     options = arguments.parse_args()
-    # A MySQL replica that acknowledges syncs its relay log after every event, and all hosts share one disk.
-    options.pace_ms = options.pace_ms or (100 if options.server == "mysql" else 25)
-    os.environ.setdefault("BED_TRY_EVERY_MS", "40" if options.server == "mysql" else "10")
+    # A MySQL replica that acknowledges syncs its relay log after every event, every Galera node syncs each commit, and all hosts share one disk.
+    options.pace_ms = options.pace_ms or (100 if options.server in ("mysql", "galera") else 25)
+    os.environ.setdefault("BED_TRY_EVERY_MS", "40" if options.server in ("mysql", "galera") else "10")
     options.seed = options.seed or int.from_bytes(os.urandom(3), "big") + 1
     hosts.end_on_signals()
     try:

@@ -7,6 +7,7 @@ fault makes no sense in the present state (a switchover while nobody is the prim
 import contextlib
 import json
 import os
+import random
 import signal
 import subprocess
 import threading
@@ -14,6 +15,7 @@ import time
 
 from bed.cluster import VIP
 from bed.faults import hears
+from bed.galera import GROUP_PORT
 from bed.host import BedError, wait_for
 from bed.server import ERRORS
 
@@ -235,7 +237,7 @@ class ReplicationCut(Filtered):
 
     @property
     def port(self):
-        return self.bed.cluster.port
+        return GROUP_PORT if self.bed.cluster.kind == "galera" else self.bed.cluster.port
 
     def rules(self):
         name = self.node.name
@@ -315,6 +317,63 @@ class PowerCut(PowerOff):
 class PowerCutAll(PowerCut):
     def targets(self):
         return self.bed.cluster.data
+
+
+class AllInTurn(Fault):
+    """A full stop. The nodes go in one order and return in another; some pauses are long enough for the rest to form a view and go on."""
+
+    def begin(self):
+        if any(not n.host.pid or n.disk and n.disk.frozen for n in self.bed.cluster.data) or self.bed.stopping_all:
+            raise NotHere("a host is off or frozen, or all are stopped already")
+        self.bed.stopping_all = True
+        self.random = random.Random(self.plan.draw)
+        self.in_turn(self.down, (0, 0.3, 2, 8))
+        self.seen = not any(n.host.pid and n.server.processes() for n in self.bed.cluster.data)
+
+    def end(self):
+        self.in_turn(self.up, (0, 1, 5))
+        self.bed.stopping_all = False
+
+    def in_turn(self, act, pauses_s):
+        nodes = self.bed.cluster.data
+        for i, node in enumerate(self.random.sample(nodes, len(nodes))):
+            time.sleep(self.random.choice(pauses_s) if i else 0)
+            act(node)
+
+
+class AllOffInTurn(AllInTurn):
+    def down(self, node):
+        self.bed.power_off(node)
+
+    def up(self, node):
+        self.bed.power_on(node)
+
+
+class AllKilledInTurn(AllInTurn):
+    """The agents live, and cannot start the servers."""
+
+    def down(self, node):
+        node.server.forbid_start()
+        node.host.kill("database")
+
+    def up(self, node):
+        node.server.allow_start()
+
+
+class AllShutDownInTurn(AllKilledInTurn):
+    def down(self, node):
+        node.server.forbid_start()
+        with contextlib.suppress(TimeoutError):  # another fault may hold it up; then its unit kills it
+            node.host.ask("stop database", timeout_s=20)
+        node.host.kill("database")
+
+
+class GarbdKilled(Killed):
+    def all_pids(self):
+        found = self.host.pid and self.host.processes("garbd")
+        if not found:
+            raise NotHere("no garbd runs")
+        return found
 
 
 class DiskFault(Fault):
@@ -482,6 +541,11 @@ KINDS = {
     "clock_jump": ClockJump,
     "applier_stopped": ApplierStopped,
     "switchover": Switchover,
+    "all_killed_in_turn": AllKilledInTurn,
+    "all_shut_down_in_turn": AllShutDownInTurn,
+    "all_off_in_turn": AllOffInTurn,
+    "launcher_killed": killed("galera"),
+    "arbiter_garbd_killed": GarbdKilled,
 }
 NEED_DISKS = {"power_cut", "power_cut_all", "disk_full", "disk_frozen", "disk_read_only"}
 

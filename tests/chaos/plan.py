@@ -48,6 +48,18 @@ KINDS = {
     "switchover": Kind(7, ("replica",), "short"),
 }
 
+# A table of its own, so that the seeds of the other servers keep their steps.
+GALERA_KINDS = {
+    **{name: kind for name, kind in KINDS.items() if name != "applier_stopped"},
+    "power_off_all": Kind(4, ALL, "outage"),
+    "power_cut_all": Kind(4, ALL, "outage"),
+    "all_killed_in_turn": Kind(5, ALL, "outage"),
+    "all_shut_down_in_turn": Kind(5, ALL, "outage"),
+    "all_off_in_turn": Kind(5, ALL, "outage"),
+    "launcher_killed": Kind(3, DATA, "short"),
+    "arbiter_garbd_killed": Kind(3, ("arbiter",), "short"),
+}
+
 # Only where they are asked for by name. A MariaDB whose file system is made read-only rolls a transaction back whose event stays in its binary
 # log ("Error writing file 'binlog' (errno: 5)"; tried on 10.11): from then on its rows and its log differ, and nobody can see it.
 # Such a disk ends with a rebuild, not with a reboot.
@@ -67,20 +79,20 @@ def length_ms(random_, lengths, election_ms):
     return random_.uniform(500, 6000)
 
 
-def step(seed, number, election_ms, kinds=tuple(KINDS)):
-    """The step with that number; `kinds` are those that can be made here, or were asked for."""
+def step(seed, number, election_ms, kinds=tuple(KINDS), table=KINDS):
+    """The step with that number; `kinds` are those of the table that can be made here, or were asked for."""
     random_ = random.Random("%d/%d" % (seed, number))
     # every draw is made from all kinds, and again if it is not wanted: leaving kinds out changes only the steps that had them
     def draw_kind():
         while True:
-            kind = random_.choices(list(KINDS), [k.weight for k in KINDS.values()])[0]
+            kind = random_.choices(list(table), [k.weight for k in table.values()])[0]
             if kind in kinds:
                 return kind
     faults = []
     begins = 0.0
     for _ in range(2 if random_.random() < PAIRS else 1):
         name = draw_kind()
-        kind = KINDS[name]
+        kind = table[name]
         fault = Fault(name, random_.choice(kind.roles), round(begins), round(length_ms(random_, kind.lengths, election_ms)),
                       random_.random())
         faults.append(fault)
