@@ -3,11 +3,12 @@
  *
  * Steps are AgentMessages of one of the others; the control byte says of whom, moves the clock and changes
  * who leads. A reported DbObservation of this node itself stands for what its own worker says. Whatever is
- * reported: nothing is done without the power for it, what is proposed fits the state, and texts end. */
+ * reported: nothing is done without the power for it, what is proposed fits the state, and texts end. Each input
+ * runs again with Galera's policy. */
 #include <string.h>
 
 #include "agent.pb-c.h"
-#include "agent/cluster/policy.h"
+#include "agent/cluster/mode.h"
 #include "agent/cluster/verdict.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -79,6 +80,28 @@ static void begin(uint8_t how)
                                     .self = &w.nodes[0]};
 }
 
+/* A record that goes with the state of begin(). The own report is never missing in an agent. */
+static void use_galera(void)
+{
+    static const Mha__NodeReport empty = MHA__NODE_REPORT__INIT;
+
+    w.input.settings.kind = db_kind_find("galera");
+    w.input.settings.rejoin_auto = true;
+    w.nodes[0].report = &empty;
+    w.state.level = LEVEL_NEWEST;
+    if (!w.state.primary.node)
+        return;
+    w.state.galera = (struct galera_record){.version = 1,
+                                            .uuid = "alpha",
+                                            .member_count = 2,
+                                            .members = {A, B},
+                                            .keeper = w.state.primary.node,
+                                            .fork_count = w.state.sync.acks,
+                                            .forks = {{.name = "gamma"}}};
+    w.state.sync.acks = 0;
+    w.state.sync.count = 1;
+}
+
 static void take(unsigned node, const struct fuzz_step *step)
 {
     Mha__AgentMessage *message = mha__agent_message__unpack(NULL, step->size, step->data);
@@ -136,10 +159,15 @@ static void check_output(void)
         FUZZ_CHECK(serves() && out->order.epoch == w.raft.term,
                    "only the primary of this term is opened (I3)");
     if (out->order.op == DB_OP_OPEN)
-        FUZZ_CHECK(w.state.primary.opened && w.input.db->acks == w.state.sync.acks,
+        FUZZ_CHECK(w.state.primary.opened &&
+                       (w.input.settings.kind->galera || w.input.db->acks == w.state.sync.acks),
                    "it is opened under the committed rule");
     if (out->order.op == DB_OP_SET_COMMIT_RULE)
         FUZZ_CHECK(out->order.acks >= w.state.sync.acks, "no weaker rule than the committed one");
+    if (out->order.op == DB_OP_GALERA && out->order.galera.action == MHA__GALERA_ACTION__GALERA_BOOTSTRAP)
+        FUZZ_CHECK(w.raft.role == RAFT_LEADER && w.state.galera.keeper == A &&
+                       w.state.galera.bootstrap_term == w.raft.term,
+                   "only a committed bootstrap is ordered (I18)");
     if (out->order.op == DB_OP_FOLLOW)
         FUZZ_CHECK(out->order.host[0] && out->order.epoch == w.raft.term &&
                        w.state.primary.epoch == w.raft.term,
@@ -172,42 +200,46 @@ static void check_proposal(void)
 
 static void look(void)
 {
+    const struct policy_mode *mode = policy_mode(&w.input);
     char summary[256], error[256];
     struct verdict verdict;
     struct cluster_command command;
 
     memset(summary, 'x', sizeof summary);
-    policy_summary(&w.input, summary, sizeof summary);
+    mode->summary(&w.input, summary, sizeof summary);
     verdict_make(&w.input, NULL, &verdict);
     FUZZ_CHECK(memchr(summary, 0, sizeof summary) &&
                    memchr(verdict.if_one_fails, 0, sizeof verdict.if_one_fails),
                "the summary ends");
     for (unsigned i = 0; i < NODES; i++)
-        FUZZ_CHECK(policy_node_role(&w.input, &w.nodes[i]) && policy_node_health(&w.input, &w.nodes[i]),
+        FUZZ_CHECK(policy_node_role(&w.input, &w.nodes[i]) &&
+                       mode->health(&w.input, &w.nodes[i], error, sizeof error),
                    "each node has a role and a health");
-    policy_has_successor(&w.input);
+    mode->has_successor(&w.input);
     for (uint64_t to = 0; to <= NODES; to++) {
         struct cluster_state after = w.state;
         memset(error, 'x', sizeof error);
-        bool sound = policy_request_switchover(&w.input, to, 1000000, &command, error, sizeof error);
+        bool sound = mode->request_switchover(&w.input, to, 1000000, &command, error, sizeof error);
         FUZZ_CHECK(sound || memchr(error, 0, sizeof error), "a refusal is explained");
         FUZZ_CHECK(!sound || cluster_state_apply(&after, &command) == NULL,
                    "a switchover that is accepted applies");
     }
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static void run(const uint8_t *data, size_t size, bool galera)
 {
     struct fuzz_input input = {data, size};
     struct fuzz_step step;
 
     begin(fuzz_u8(&input));
+    if (galera)
+        use_galera();
     while (fuzz_next_step(&input, &step)) {
         change_world(step.control);
         if ((step.control & 3) < NODES)
             take(step.control & 3, &step);
         policy_track(&w.tracker, &w.input);
-        policy_decide(&w.tracker, &w.input, &w.output);
+        policy_mode(&w.input)->decide(&w.tracker, &w.input, &w.output);
         check_output();
         check_proposal();
         look();
@@ -215,5 +247,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (unsigned i = 0; i < NODES; i++)
         if (w.messages[i])
             mha__agent_message__free_unpacked(w.messages[i], NULL);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    run(data, size, false);
+    run(data, size, true);
     return 0;
 }

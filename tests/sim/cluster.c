@@ -237,6 +237,11 @@ void cluster_wipe(struct cluster *cluster, unsigned host)
     world_wipe(cluster->world, host);
     cluster_trace(cluster, host, "has new disks, and is member %" PRIu64, cluster->world->nodes[host].id);
     counts_add(&cluster->world->counts, COUNT_WIPED, 1);
+    if (cluster->galera && cluster->hosts[host].server) {
+        galera_check_disk_lost(cluster, host);
+        galera_lose_data(cluster, host);
+        galera_node_of(cluster, host)->kept = (struct primary_view){0};
+    }
     if (cluster->hosts[host].server)
         server_wiped(cluster, host);
     cluster->hosts[host].rebuild.unfinished = false;

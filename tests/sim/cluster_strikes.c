@@ -425,8 +425,7 @@ const struct cluster_strike *cluster_strike_choose(struct dice *dice)
 static bool suits_galera(const struct cluster_strike *strike)
 {
     static void (*const others[])(struct cluster *, struct dice *) = {
-        restart_replication, reset_numbers, slow_replication, force,
-        lose_all_but_one,    replace,       rebuild,          drain,
+        restart_replication, reset_numbers, slow_replication, force, lose_all_but_one, rebuild, drain,
         break_rebuilds};
 
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)

@@ -95,7 +95,7 @@ static void look(struct world *world, void *context)
 {
     struct habit *habit = context;
     struct cluster *cluster = habit->cluster;
-    struct reading status;
+    struct reading status = {0};
 
     for (unsigned i = 0; i < cluster->data_count; i++)
         if (read_status(cluster, i, &status) && !cluster->calm && world_chance(world, habit->permille))
@@ -136,17 +136,24 @@ static unsigned find_straggler(const struct cluster *cluster, unsigned writer, c
     return NO_HOST;
 }
 
-/* A host is gone, or the data of a server that may have acknowledged the last write. */
+/* A host is gone, or the data of a server that may have acknowledged the last write, or of all that had the
+ * recorded view. */
 static bool may_have_lost_data(const struct cluster *cluster)
 {
-    unsigned keeper = cluster_host_of(cluster_check_state(cluster)->galera.keeper);
+    const struct galera_record *record = &cluster_check_state(cluster)->galera;
+    const struct galera_group *newest = cluster->galera->groups;
+    bool several = cluster->config.several_writers, has_view = false;
 
-    for (unsigned i = 0; i < cluster->data_count; i++)
-        if (!cluster->hosts[i].powered ||
-            ((i == keeper || cluster->config.several_writers) && !galera_node_of(cluster, i)->history))
+    /* Nobody can tell what a forked writer has acknowledged. */
+    if (!newest || cluster->replacing || (several && record->fork_count))
+        return true;
+    for (unsigned i = 0; i < cluster->data_count; i++) {
+        bool has_data = galera_node_of(cluster, i)->history == newest->view.history;
+        if (!cluster->hosts[i].powered || (!has_data && (several || i == cluster_host_of(record->keeper))))
             return true;
-    /* Nobody can tell what a forked node has acknowledged. */
-    return cluster->config.several_writers && cluster_check_state(cluster)->galera.fork_count;
+        has_view = has_view || (has_data && galera_log_of(cluster, i)->count >= record->seqno);
+    }
+    return !has_view;
 }
 
 static bool is_hopeless(const struct cluster *cluster)
@@ -157,6 +164,8 @@ static bool is_hopeless(const struct cluster *cluster)
         data = data || (cluster->hosts[i].powered && server_epoch(cluster->hosts[i].server));
         all_there = all_there && cluster->hosts[i].powered;
     }
+    if (cluster->replacing && !all_there)
+        return true; /* two hosts are lost */
     return cluster_check_state(cluster)->galera.version ? !data && may_have_lost_data(cluster) : !all_there;
 }
 

@@ -384,7 +384,7 @@ static bool is_whole(const struct cluster *cluster)
             server_member_start(cluster->hosts[host].server) != state->sync.members[i].incarnation)
             return false;
     }
-    return state->sync.acks > 0;
+    return cluster->galera ? state->primary.opened : state->sync.acks > 0;
 }
 
 bool operator_replace(struct cluster *cluster, unsigned host)
