@@ -15,7 +15,6 @@
  *   worker_galera_state.c  a Galera server's phase, and its last Primary view
  *   worker_galera_stop.c   stops a Galera server
  *   worker_report.c        reports to the agent
- *   worker_galera.c        the connection to mha4rdb-galera
  *   worker_check.c         the agent's checks
  *   worker_late.c          how long to wait for a response
  *   worker_health.c        dead, hung or full
@@ -25,6 +24,7 @@
  *   worker_upkeep.c        repairs that need no request
  *   worker_server.c        the server's process
  *   worker_fence.c         the lease's end, the fence's steps
+ *   worker_galera.c        the connection to mha4rdb-galera
  *   worker_request.c       the agent's operations
  *   worker_observe.c       probes the server
  *   worker.c               start, the agent's socket, what follows an event, the end

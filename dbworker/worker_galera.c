@@ -79,6 +79,31 @@ static void take_report(struct worker *worker, Mha__LauncherReport *report)
         worker->probe_again = true;
 }
 
+static bool send_request(const struct worker *worker, const Mha__LauncherRequest *request)
+{
+    uint8_t packed[LAUNCHER_MESSAGE_BYTES]; /* twice what its texts can hold */
+
+    return send(event_get_fd(worker->galera.event), packed, mha__launcher_request__pack(request, packed),
+                MSG_DONTWAIT | MSG_NOSIGNAL) >= 0;
+}
+
+static void close_for_shutdown(struct worker *worker)
+{
+    const struct permit_facts seen = worker_seen(worker);
+    Mha__LauncherRequest request = MHA__LAUNCHER_REQUEST__INIT;
+
+    if (!worker->galera.report || !worker->galera.report->awaits_close)
+        return;
+    timer_set(worker->galera.timer, clock_now_us() + WORKER_DOWN_INTERVAL_US);
+    if (worker->permit.fencing || worker->state == MHA__DB_STATE__DB_UNKNOWN)
+        return;
+    request.closed = worker->permit.writable == WRITABLE_NO || permit_spares_server(&worker->permit, &seen);
+    if (request.closed)
+        send_request(worker, &request);
+    else
+        worker_fence(worker, "its service is being stopped", 0);
+}
+
 static void on_launcher(evutil_socket_t fd, short what, void *arg)
 {
     struct worker *worker = arg;
@@ -99,6 +124,7 @@ static void on_launcher(evutil_socket_t fd, short what, void *arg)
         if (worker->answering.id)
             report_news(worker); /* with the phase that came with the answer */
     }
+    close_for_shutdown(worker);
     report_news(worker);
 }
 
@@ -135,6 +161,7 @@ static void on_timer(void *arg)
         connect_launcher(worker);
     if (galera->ordered && now_us >= galera->ordered_us + timeout_operation_us(DB_OP_GALERA, 0))
         answer(worker, "mha4rdb-galera does not answer");
+    close_for_shutdown(worker);
     worker_see_galera_stop(worker);
     report_news(worker);
     idle = galera->reported_phase == MHA__GALERA_PHASE__GALERA_RUNNING;
@@ -145,7 +172,6 @@ static void order_start(struct worker *worker)
 {
     struct worker_galera *galera = &worker->galera;
     Mha__LauncherRequest request = MHA__LAUNCHER_REQUEST__INIT;
-    uint8_t packed[LAUNCHER_MESSAGE_BYTES]; /* twice what its texts can hold */
     struct db_order_request order;
 
     if (worker_galera_phase(worker) != MHA__GALERA_PHASE__GALERA_WAITING) {
@@ -159,8 +185,7 @@ static void order_start(struct worker *worker)
     request.host = worker->settings.host;
     request.deadline_us = galera->ordered_us + ORDER_VALID_US;
     galera->ordered = true;
-    if (send(event_get_fd(galera->event), packed, mha__launcher_request__pack(&request, packed),
-             MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
+    if (!send_request(worker, &request))
         disconnect(worker);
 }
 

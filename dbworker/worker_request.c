@@ -70,6 +70,9 @@ static const char *refusal(struct worker *worker, const struct operation *operat
         return "this kind of database has no such operation";
     if (worker->state == MHA__DB_STATE__DB_DOWN)
         return "the database is down";
+    if (worker->settings.kind->galera && worker_galera_phase(worker) == MHA__GALERA_PHASE__GALERA_STOPPING &&
+        operation->order.op != DB_OP_CLOSE)
+        return "the database is shutting down";
     return NULL;
 }
 

@@ -14,6 +14,7 @@
 #include "common/base/digest.h"
 #include "common/base/io.h"
 #include "common/base/note.h"
+#include "galera/gcache.h"
 
 #define GRASTATE "grastate.dat"
 #define NO_HISTORY "mha4rdb.no-history"
@@ -145,6 +146,14 @@ static void examine_folder(const char *datadir, const char *name, struct datadir
                               (strcmp(name, "test") != 0 && may_hold(path.text, "db.opt"));
 }
 
+static struct wsrep_position read_grastate(const struct server_options *options)
+{
+    char text[1024];
+
+    note_read(path_in(options->galera_dir, GRASTATE).text, text, sizeof text);
+    return wsrep_position_saved(text);
+}
+
 enum error_code datadir_examine(const struct server_options *options, struct datadir_facts *out,
                                 struct error *err)
 {
@@ -152,6 +161,7 @@ enum error_code datadir_examine(const struct server_options *options, struct dat
     const struct dirent *entry;
     char text[1024];
     uint64_t fingerprint;
+    int64_t seqno;
     unsigned stage;
 
     *out = (struct datadir_facts){.saved = WSREP_NO_POSITION};
@@ -166,12 +176,14 @@ enum error_code datadir_examine(const struct server_options *options, struct dat
             examine_folder(options->datadir, entry->d_name, out);
     }
     closedir(folder);
-    note_read(path_in(options->galera_dir, GRASTATE).text, text, sizeof text);
-    out->saved = wsrep_position_saved(text);
+    out->saved = read_grastate(options);
     note_read(path_in(options->datadir, RUN_NOTE).text, text, sizeof text);
-    if (sscanf(text, "v1 %u %" SCNx64, &stage, &fingerprint) == 2 && stage <= RUN_STARTED) {
+    if (sscanf(text, "v1 %u %" SCNx64 " %" SCNd64, &stage, &fingerprint, &seqno) == 3 &&
+        stage <= RUN_STARTED) {
         out->stage = (enum run_stage)stage;
         out->changed = fingerprint != datadir_fingerprint(options);
+        if (out->stage == RUN_JOINING_CLEAN && !out->changed && out->saved.uuid[0])
+            out->saved.seqno = seqno; /* Galera removes it as soon as it is loaded */
     }
     return ERR_OK;
 }
@@ -201,14 +213,16 @@ static enum error_code remove_file(const char *path, struct error *err)
     return gone ? ERR_OK : cannot("remove", path, err);
 }
 
-enum error_code datadir_note(const struct server_options *options, enum run_stage stage, struct error *err)
+enum error_code datadir_note(const struct server_options *options, enum run_stage stage, int64_t seqno,
+                             struct error *err)
 {
     struct path path = path_in(options->datadir, RUN_NOTE);
     char text[64];
 
     if (stage == RUN_NONE)
         return remove_file(path.text, err);
-    snprintf(text, sizeof text, "v1 %u %" PRIx64 "\n", (unsigned)stage, datadir_fingerprint(options));
+    snprintf(text, sizeof text, "v1 %u %" PRIx64 " %" PRId64 "\n", (unsigned)stage,
+             datadir_fingerprint(options), seqno);
     return note_write_public(path.text, text) ? ERR_OK : cannot("write", path.text, err);
 }
 
@@ -233,6 +247,7 @@ enum error_code datadir_prepare(const struct server_options *options, const stru
     /* The cache may hold a fork's transactions, which it would pass on under the cluster's numbers. */
     if (!position->uuid[0] && remove_file(options->gcache, err) != ERR_OK)
         return ERR_IO;
+    gcache_shorten_recovery(options->gcache);
     snprintf(text, sizeof text,
              "# GALERA saved state\nversion: 2.1\nuuid:    %s\nseqno:   %" PRId64 "\nsafe_to_bootstrap: %d\n",
              position->uuid[0] ? position->uuid : WSREP_ZERO_UUID, position->seqno, bootstrap);

@@ -19,8 +19,9 @@ enum error_code datadir_examine(const struct server_options *options, struct dat
 /* The size of the tables and of InnoDB's files, as far as they were changed at `since` or later. */
 uint64_t datadir_bytes(const struct server_options *options, time_t since);
 
-/* These are durable. ERR_IO. */
-enum error_code datadir_note(const struct server_options *options, enum run_stage stage, struct error *err);
+/* These are durable. ERR_IO. `seqno` matters only with RUN_JOINING_CLEAN. */
+enum error_code datadir_note(const struct server_options *options, enum run_stage stage, int64_t seqno,
+                             struct error *err);
 /* Ends datadir_facts.disowned. */
 enum error_code datadir_own_history(const struct server_options *options, struct error *err);
 /* Makes Galera's files say `position`, which may be none, and removes what would mislead the next start. */

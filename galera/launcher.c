@@ -14,6 +14,7 @@
 
 #define BUSY_TURN_MS 20
 #define IDLE_TURN_MS 250
+#define CLOSE_US 3000000
 #define ABORT_US 15000000
 #define MEASURE_TRANSFER_US 500000
 #define MEASURE_DATA_US 60000000
@@ -115,7 +116,8 @@ static enum error_code start_server(struct launcher *launcher, const Mha__Launch
                          options->datadir);
     if (launcher_renew_options(launcher, err) != ERR_OK ||
         choose_options(options, request, &position, &extra, err) != ERR_OK ||
-        datadir_note(options, bootstrap ? RUN_STARTED : stage_of_join(launcher->verdict), err) != ERR_OK ||
+        datadir_note(options, bootstrap ? RUN_STARTED : stage_of_join(launcher->verdict), position.seqno,
+                     err) != ERR_OK ||
         datadir_prepare(options, &position, bootstrap, err) != ERR_OK)
         return err->code;
     log_notice("starting the server to %s, %s its position", bootstrap ? "bootstrap" : "join",
@@ -151,7 +153,7 @@ static void note_stage(const struct launcher *launcher, enum run_stage stage)
 {
     struct error err;
 
-    if (datadir_note(&launcher->options, stage, &err) != ERR_OK)
+    if (datadir_note(&launcher->options, stage, -1, &err) != ERR_OK)
         log_warning("%s", err.text);
 }
 
@@ -271,8 +273,17 @@ static bool before_start(const struct launcher *launcher)
            launcher->phase == MHA__GALERA_PHASE__GALERA_WAITING;
 }
 
+void launcher_begin_shutdown(struct launcher *launcher)
+{
+    if (launcher->shutdown_us && launcher->run.child.pid)
+        kill(launcher->run.child.pid, SIGTERM);
+    launcher->shutdown_us = 0;
+}
+
 int launcher_turn(struct launcher *launcher)
 {
+    if (clock_now_us() >= launcher->shutdown_us)
+        launcher_begin_shutdown(launcher);
     if (before_start(launcher))
         launcher_find_position(launcher);
     else if (launcher->run.child.pid)
@@ -294,7 +305,7 @@ void launcher_stop(struct launcher *launcher)
     } else if (launcher->phase == MHA__GALERA_PHASE__GALERA_STARTING) {
         child_kill(&launcher->run.child); /* it may not heed SIGTERM until its transfer is over */
     } else if (launcher->phase == MHA__GALERA_PHASE__GALERA_RUNNING) {
-        kill(launcher->run.child.pid, SIGTERM);
+        launcher->shutdown_us = clock_now_us() + CLOSE_US;
     }
     launcher->told_to_stop = true;
     launcher->phase = MHA__GALERA_PHASE__GALERA_STOPPING;

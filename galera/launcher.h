@@ -20,6 +20,7 @@ struct launcher {
     Mha__GaleraPhase phase; /* STOPPED: exit with `exit_status` */
     int exit_status;
     bool told_to_stop;
+    uint64_t shutdown_us;  /* until then it waits for the dbworker to close the server; 0: it does not */
     struct server_run run; /* the recovery, or the server */
 
     /* what was found */
@@ -50,7 +51,10 @@ int launcher_turn(struct launcher *launcher);
 /* ERR_OK: the server is starting. */
 enum error_code launcher_order(struct launcher *launcher, const Mha__LauncherRequest *request,
                                struct error *err);
+/* A server that is shutting down cannot be fenced, only killed. So a running one is left alone until
+ * launcher_begin_shutdown, or for a few seconds. */
 void launcher_stop(struct launcher *launcher);
+void launcher_begin_shutdown(struct launcher *launcher);
 /* `out` points into `launcher`. */
 void launcher_state(struct launcher *launcher, Mha__GaleraState *out);
 

@@ -81,7 +81,7 @@ static enum error_code start_recovery(struct launcher *launcher, struct error *e
 
     /* The recovery changes the files, which must not look like an SST's work afterwards. */
     if (launcher->facts.stage != RUN_NONE && launcher->facts.stage != RUN_STARTED &&
-        datadir_note(&launcher->options, RUN_STARTED, err) != ERR_OK)
+        datadir_note(&launcher->options, RUN_STARTED, -1, err) != ERR_OK)
         return err->code;
     extra_options_add(&extra, "--wsrep-recover");
     extra_options_add(&extra, "--disable-log-error");

@@ -33,21 +33,44 @@ void extra_options_add(struct extra_options *extra, const char *format, ...)
     va_end(arguments);
 }
 
+/* The launcher alone speaks to the service manager. The caller frees the list. */
+static const char **child_environment(void)
+{
+    const char **list;
+    size_t count = 0, kept = 0;
+
+    while (environ[count])
+        count++;
+    list = calloc(count + 1, sizeof *list);
+    for (size_t i = 0; list && i < count; i++)
+        if (strncmp(environ[i], "NOTIFY_SOCKET=", 14) != 0)
+            list[kept++] = environ[i];
+    return list;
+}
+
 /* Runs the first `count` words of `command`, followed by `extra`. */
 static enum error_code spawn(struct child *child, char *const *command, size_t count,
                              const struct extra_options *extra, int output, struct error *err)
 {
-    const char **argv = calloc(count + extra->count + 1, sizeof *argv);
-    struct child_order order = {
-        .argv = argv, .in = -1, .out = output, .err = output, .third = -1, .dies_with_parent = true};
+    const char **argv = calloc(count + extra->count + 1, sizeof *argv), **env = child_environment();
+    struct child_order order = {.argv = argv,
+                                .env = env,
+                                .in = -1,
+                                .out = output,
+                                .err = output,
+                                .third = -1,
+                                .dies_with_parent = true};
     enum error_code code;
 
-    if (!argv)
-        return error_set(err, ERR_NO_MEMORY, "out of memory");
-    memcpy(argv, command, count * sizeof *argv);
-    for (unsigned i = 0; i < extra->count; i++)
-        argv[count + i] = extra->list[i];
-    code = child_start(child, &order, err);
+    if (argv && env) {
+        memcpy(argv, command, count * sizeof *argv);
+        for (unsigned i = 0; i < extra->count; i++)
+            argv[count + i] = extra->list[i];
+        code = child_start(child, &order, err);
+    } else {
+        code = error_set(err, ERR_NO_MEMORY, "out of memory");
+    }
+    free(env);
     free(argv);
     return code;
 }

@@ -75,6 +75,7 @@ static void report_to(struct service *service, struct client *client, const char
     report.state = &state;
     report.server_pid = (uint32_t)service->launcher->run.child.pid;
     report.datadir = service->launcher->options.datadir;
+    report.awaits_close = service->launcher->shutdown_us != 0;
     report.answers = refusal != NULL;
     if (refusal)
         report.refusal = (char *)refusal;
@@ -97,7 +98,6 @@ static void take_request(struct service *service, struct client *client)
     ssize_t got = recv(client->fd, packed, sizeof packed, MSG_TRUNC);
     struct error err = {ERR_INVALID, "the order is malformed"};
     Mha__LauncherRequest *request;
-    bool taken;
 
     if (got <= 0) {
         if (got == 0 || errno != EAGAIN)
@@ -105,10 +105,14 @@ static void take_request(struct service *service, struct client *client)
         return;
     }
     request = (size_t)got <= sizeof packed ? mha__launcher_request__unpack(NULL, (size_t)got, packed) : NULL;
-    taken = request && may_order(service, client->user, &err) &&
-            launcher_order(service->launcher, request, &err) == ERR_OK;
+    if (!request || !may_order(service, client->user, &err))
+        report_to(service, client, err.text);
+    else if (request->closed)
+        launcher_begin_shutdown(service->launcher);
+    else
+        report_to(service, client,
+                  launcher_order(service->launcher, request, &err) == ERR_OK ? "" : err.text);
     mha__launcher_request__free_unpacked(request, NULL);
-    report_to(service, client, taken ? "" : err.text);
 }
 
 static void accept_client(struct service *service)
@@ -158,6 +162,14 @@ static void wait_for_event(const struct service *service, int timeout_ms)
     poll(fds, sizeof fds / sizeof fds[0], timeout_ms);
 }
 
+static bool has_client(const struct service *service)
+{
+    for (unsigned i = 0; i < CLIENTS_MAX; i++)
+        if (service->clients[i].fd >= 0)
+            return true;
+    return false;
+}
+
 static bool serve_once(struct service *service)
 {
     int timeout_ms;
@@ -169,6 +181,8 @@ static bool serve_once(struct service *service)
     for (unsigned i = 0; i < CLIENTS_MAX; i++)
         if (service->clients[i].fd >= 0)
             take_request(service, &service->clients[i]);
+    if (!has_client(service))
+        launcher_begin_shutdown(service->launcher);
     timeout_ms = launcher_turn(service->launcher);
     if (service->launcher->phase == MHA__GALERA_PHASE__GALERA_STOPPED)
         return false;
@@ -218,7 +232,6 @@ enum error_code launcher_serve(struct launcher *launcher, uid_t agent, struct er
         return ERR_IO;
     /* The order may take days to come, and a boot or an upgrade must not wait for it. */
     notify_manager("READY=1");
-    unsetenv("NOTIFY_SOCKET");
     while (serve_once(&service))
         ;
     unlink(path);

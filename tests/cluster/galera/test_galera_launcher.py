@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import os
 import pathlib
+import re
 import signal
 import socket
 import sys
@@ -305,6 +306,28 @@ def test_a_server_that_starts_or_hangs_is_killed_to_stop_it(workers):
     os.kill(*one.host.processes("mha4rdb-galera"), signal.SIGSTOP)
     one.stop()
     assert "makes no progress" in one.tail()
+
+
+def test_an_open_server_is_closed_before_its_service_stops(workers):
+    one, _ = workers()
+    founded(one)
+    assert one.open(1)["open"]
+    one.host.stop("database")
+    one.phase("STOPPED")
+    assert "killed" not in one.tail() and one.launch()["clean"]
+
+
+def test_only_a_cache_that_has_wrapped_is_searched_after_a_crash(workers):
+    one, _ = workers()
+    founded(one)
+    one.server.query("CREATE TABLE shop.big (k INT PRIMARY KEY AUTO_INCREMENT, v LONGBLOB)")
+    for rows, offset in ((10, "1280"), (60, "-1")):
+        one.server.query(*["INSERT INTO shop.big (v) VALUES (REPEAT('x', 500000))"] * rows, timeout_s=60)
+        oldest = one.server.wsrep()["local_cached_downto"]
+        one.crash()
+        one.begin(BOOTSTRAP)
+        assert re.findall(r"Recovering GCache.*offset: (\S+)", one.host.log("database"))[-1] == offset
+        assert one.server.wsrep()["local_cached_downto"] == oldest
 
 
 def test_a_datadir_has_one_user(workers):
