@@ -87,20 +87,20 @@ def test_galera_on_three_new_hosts(hosts):
 
     cut_power(*servers)
     assert_whole(hosts, servers, 3)
-    for command in ("systemctl restart mariadb", "galera_new_cluster", "apt-get install -q -y --reinstall mariadb-server"):
-        host = hosts.primary()
-        before = wsrep(host, "gcomm_uuid")
-        host.shell(command)
-        assert_whole(hosts, servers, 3)
-        assert wsrep(host, "gcomm_uuid") != before and wsrep(host, "cluster_state_uuid") == history, command
-
     host = hosts.primary()
     host.shell("echo 10.5.0-MariaDB >/var/lib/mysql/mysql_upgrade_info")
     host.shut_down()
     host.boot()
     assert_whole(hosts, servers, 3)
     wait_for("Debian upgrades the system tables", lambda: "10.5.0" not in host.shell("cat /var/lib/mysql/*_upgrade_info"), 180, 1)
-    assert_whole(hosts, servers, 3)
+
+    writer = hosts.primary()
+    for node, command in ((host, "galera_new_cluster"), (host, "apt-get install -q -y --reinstall mariadb-server"),
+                          (writer, "systemctl restart mariadb")):
+        before = wsrep(node, "gcomm_uuid")
+        node.shell(command)
+        assert_whole(hosts, servers, 3)
+        assert wsrep(node, "gcomm_uuid") != before and wsrep(node, "cluster_state_uuid") == history, command
 
 
 def test_galera_with_garbd_and_hosts_that_leave(hosts):
