@@ -7,6 +7,7 @@
 #include "common/base/edit.h"
 
 #define PEM GALERA_CERTIFICATE_FILE
+#define NODE_NAME_MAX 31                /* a view cuts longer ones, and a joiner is known only by its name */
 #define NO_HISTORY "mha4rdb.no-history" /* mha4rdb-galera(8) */
 
 static bool gets_our_options(const struct setup_host *host)
@@ -64,6 +65,10 @@ static enum error_code check_plain(const struct rendering *rendering, struct err
     if (gets_our_options(host) && host->galera.missing[0])
         return error_set(err, ERR_REFUSED, "Galera needs packages that this host lacks: apt install%s",
                          host->galera.missing);
+    if (gets_our_options(host) && strlen(rendering->spec->node) > NODE_NAME_MAX)
+        return error_set(err, ERR_REFUSED,
+                         "a Galera node's name has at most %d characters: choose a shorter one with --node",
+                         NODE_NAME_MAX);
     if (!host->runs && !host->galera.options)
         return error_set(err, ERR_REFUSED,
                          "%s is not running, so its contents cannot be checked; start it: systemctl start %s",

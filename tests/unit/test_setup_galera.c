@@ -178,6 +178,8 @@ static void test_refusals(void)
     CU_ASSERT(refused("STOP SLAVE"));
     host.runs = false;
     CU_ASSERT(refused("systemctl start"));
+    memset(spec.node, 'x', 32);
+    CU_ASSERT(refused("--node"));
     strcpy(host.galera.missing, " socat");
     CU_ASSERT(refused("apt install socat"));
     strcpy(host.galera.own_start, "/etc/override.conf");
