@@ -1,4 +1,7 @@
-"""All nodes stop under load, and come back in the worst order: who stopped first returns first. Nobody needs an SST."""
+"""All nodes stop under load, and come back in the worst order: who stopped first returns first.
+
+Nobody needs an SST, except after a power cut: Galera does not sync its cache.
+"""
 
 import pytest
 
@@ -6,7 +9,7 @@ from bed.cluster import ONE_DISK
 from bed.galera import Galera
 from bed.galera_cluster import FORMS
 from bed.host import wait_for
-from galera_steps import FULL, Clean, Killed, PowerCut, begun, bootstraps, ends_well, serves, wait_for_missing, whole
+from galera_steps import FULL, Clean, Killed, PowerCut, begun, bootstraps, ends_well, serves, shown, wait_for_missing, whole
 
 pytestmark = FULL
 
@@ -45,7 +48,7 @@ def test_in_every_order(make_cluster, nodes, way):
         WAYS[way].up([last])
         whole(cluster)
         assert bootstraps(cluster) == before + 1
-    ends_well(cluster)
+    ends_well(cluster, copied=[node for node in cluster.data if disks and node.server.copies()])
 
 
 def test_all_servers_are_killed_and_restarted_at_once(make_cluster):
@@ -58,7 +61,7 @@ def test_all_servers_are_killed_and_restarted_at_once(make_cluster):
 
 @pytest.mark.parametrize("garbd", ["ours", "plain"])
 def test_garbd_is_left_alone_as_the_primary_component(make_cluster, garbd):
-    """Ours ends then; a plain one stays."""
+    """Ours ends then. A plain one never looks for the servers again, so the cluster is not redundant until an operator restarts it."""
     cluster = make_cluster(**FORMS[2])
     cluster.configure_garbd(plain=garbd == "plain")
     writer = cluster.begin()
@@ -66,6 +69,11 @@ def test_garbd_is_left_alone_as_the_primary_component(make_cluster, garbd):
     Clean.down([other, writer])
     wait_for("garbd is alone", lambda: "primary = yes, bootstrap = no, my_idx = 0, memb_num = 1" in cluster.arbiter.host.log("garbd"))
     Clean.up([other, writer])
+    if garbd == "plain":
+        cluster.wait_component(cluster.data)
+        assert "Galera loses its majority" in shown(cluster, serves(cluster))
+        cluster.arbiter.host.kill("garbd")
+        cluster.arbiter.host.start("garbd")
     writer = whole(cluster)
 
     PowerCut.down([writer])  # garbd's vote counts again

@@ -1,8 +1,12 @@
 """Whole copies (SST): when, from whom, and what happens when they fail."""
 
+import os
+
+import pytest
+
 from bed.galera import FreshGalera
 from bed.host import wait_for
-from galera_steps import FULL, Clean, begun, bootstraps, ends_well, leave_behind, order, serves, shown, wait_recorded, whole
+from galera_steps import FULL, Clean, PowerCut, begun, bootstraps, ends_well, leave_behind, order, serves, shown, wait_recorded, whole
 from steps import kill_database
 
 pytestmark = FULL
@@ -38,6 +42,20 @@ def test_of_two_nodes_the_writer_donates_and_stays_open(make_cluster):
         assert serves(cluster) is writer
     ends_well(cluster, copied=[joiner])
     assert writer.server.starts() == 1
+
+
+@pytest.mark.separate_users
+def test_the_writer_loses_power_right_after_its_copy(make_cluster):
+    """mariadb-backup leaves files unsynced."""
+    cluster, old, joiner = begun(make_cluster, 2, disk_mb=FreshGalera.DISK_MB)
+    order(cluster, old, "rebuild", "--node", joiner.name, "--watch")
+    cluster.wait_in_sync()
+    order(cluster, old, "switchover", "--to", joiner.name)
+    PowerCut.down([joiner])
+    assert not [name for name in ("aria_log_control", "shop/writes.frm") if not os.path.getsize(os.path.join(joiner.server.datadir, name))]
+    PowerCut.up([joiner])
+    ends_well(cluster, copied=[joiner])
+    assert joiner.server.copies() == 1
 
 
 def test_a_transfer_fails_three_times(make_cluster):
