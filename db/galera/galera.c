@@ -74,7 +74,7 @@ static enum error_code refuse_order(struct adapter *adapter, struct adapter_call
 static const struct sql_kind kind = {
     .status = &mariadb_status_names,
     .words = &mariadb_words,
-    .check = &galera_check,
+    .check = &galera_preflight,
     .written = written,
     .log_end = log_end,
     .rule = rule,

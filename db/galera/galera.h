@@ -31,7 +31,7 @@ struct galera_status {
 enum error_code galera_ask_status(struct session *session, struct galera_status *out, struct error *err);
 /* Fills in status->node.view, if the server has stored the Primary view that `status` is of. */
 enum error_code galera_ask_view(struct session *session, struct galera_status *status, struct error *err);
-bool galera_is_synced(const struct galera_probe *node);
+bool galera_probe_is_synced(const struct galera_probe *node);
 
 /* galera_role.c */
 adapter_operation galera_open;
@@ -59,6 +59,6 @@ enum error_code galera_check_settings(struct adapter *adapter, struct session *s
                                       struct db_findings *out, struct error *err);
 
 /* galera_check.c */
-extern const struct sql_check galera_check;
+extern const struct sql_check galera_preflight;
 
 #endif

@@ -30,7 +30,7 @@ static enum error_code check_target(struct adapter *adapter, struct session *ses
     if (rejects)
         sql_finding(out, true, FINDING_GALERA_NOT_READY, "SET GLOBAL wsrep_reject_queries = NONE;",
                     "it rejects queries");
-    else if (!galera_is_synced(&status.node))
+    else if (!galera_probe_is_synced(&status.node))
         sql_finding(out, true, FINDING_GALERA_NOT_READY,
                     status.node.local_state == GALERA_LOCAL_DONOR
                         ? "SET GLOBAL wsrep_desync = OFF;   (if it is on; otherwise wait for the copy or "
@@ -100,7 +100,7 @@ static enum error_code run(struct adapter *adapter, struct session *session,
     return code == ERR_OK && writer ? check_cluster(adapter, session, request->regular, out, err) : code;
 }
 
-const struct sql_check galera_check = {
+const struct sql_check galera_preflight = {
     .run = run,
     .wanted = galera_wanted,
     .log_expiry_remedy = "SET GLOBAL binlog_expire_logs_seconds = 864000;   and in my.cnf: "

@@ -3,10 +3,13 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/log.h"
 #include "db/galera/galera.h"
 
 /* Galera tells only the length of its queue. This is about one synced commit for each entry. */
 #define LAG_MS_PER_WRITE_SET 1
+/* Replicated DDL waits for no lock: on our own tables, as in a dump, it aborts the statement that holds one. */
+#define PROBE_TRIES 4
 
 struct variables {
     bool rejects, wsrep_on;
@@ -167,5 +170,13 @@ enum error_code galera_run_probe(struct adapter *adapter, bool write, struct pro
     memset(probed, 0, sizeof *probed);
     await_disk(adapter);
     code = sql_connect_probe(adapter, err);
-    return code == ERR_OK ? probe(adapter, &adapter->sessions[CONN_PROBE], write, probed, err) : code;
+    if (code != ERR_OK)
+        return code;
+    for (int tries = 1;; tries++) {
+        code = probe(adapter, &adapter->sessions[CONN_PROBE], write, probed, err);
+        if (code != ERR_REFUSED || tries == PROBE_TRIES)
+            return code;
+        log_debug("probing again: %s", err->text);
+        memset(probed, 0, sizeof *probed);
+    }
 }

@@ -50,8 +50,12 @@ static enum error_code stop_writes(struct adapter *adapter, struct session *sess
     uint64_t now_us = clock_now_us(), left_us = deadline_us > now_us ? deadline_us - now_us : 0;
     bool read_only;
 
+    if (code == ERR_OK)
+        code = sql_is_read_only(session, &read_only, err);
     if (code != ERR_OK)
         return code;
+    if (read_only)
+        return sql_end_record_conn(adapter, session, deadline_us, err);
     code = galera_read_only(adapter, session, now_us + left_us / READ_ONLY_SHARE, err);
     if (code == ERR_OK || code == ERR_IO)
         return code;
@@ -124,7 +128,7 @@ enum error_code galera_settle_role(struct adapter *adapter, struct session *sess
         /* The role ends with a restart of the server, but not by a probe that an opening has overtaken. */
         if (probed->read_only && since_us < began_us)
             atomic_compare_exchange_strong(&adapter->writer_since_us, &since_us, 0);
-        if (probed->read_only && !probed->foreign && galera_is_synced(&probed->galera))
+        if (probed->read_only && !probed->foreign && galera_probe_is_synced(&probed->galera))
             code = mariadb_writable(session, err);
         probed->read_only = probed->read_only || !since_us;
     } else if (rejects && !probed->read_only && !probed->foreign) {

@@ -110,7 +110,7 @@ enum error_code galera_ask_view(struct session *session, struct galera_status *s
     return code;
 }
 
-bool galera_is_synced(const struct galera_probe *node)
+bool galera_probe_is_synced(const struct galera_probe *node)
 {
     return node->primary && node->ready && node->local_state == GALERA_LOCAL_SYNCED;
 }

@@ -28,7 +28,7 @@ def stays_up(worker, seconds=0):
     end = time.monotonic() + seconds
     worker.fresh()
     last = worker.wait(lambda o: o["heard"] >= end, seconds + 10)
-    assert {(o["state"], o["view_is_old"]) for o in worker.observations if o["version"]} == {("DB_UP", False)}
+    assert [o["trouble"] for o in worker.observations if o["version"] and (o["state"] != "DB_UP" or o["view_is_old"])] == []
     return last
 
 
@@ -250,7 +250,7 @@ def test_fences_spare_a_state_transfer(make_node, make_worker):
     worker = make_worker(donor)
     worker.open(3)
     donor.write()
-    joining = meanwhile(joiner.join, donor)
+    joining = meanwhile(lambda: joiner.join(donor).rows())  # a server ends with the thread that started it
     worker.wait(lambda o: o["galera"]["local_state"] == 2, 60)
     while worker.fresh()["galera"]["local_state"] == 2:
         client = donor.app()
@@ -258,7 +258,7 @@ def test_fences_spare_a_state_transfer(make_node, make_worker):
         with pytest.raises(pymysql.OperationalError):
             client.query("SELECT 1")
     assert not joining.exception(), open(f"{donor.data}/mariabackup.backup.log").read()[-2000:]
-    assert joining.result().rows() == 1
+    assert joining.result() == 1
     stays_up(worker)
 
 

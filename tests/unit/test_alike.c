@@ -21,7 +21,7 @@ static bool is(const struct text *text, const char *expected)
 static enum error_code decide(enum catalogue_server server, const char *primary, const char *own,
                               const char *earlier)
 {
-    const struct carry_host host = {server, own, earlier, "skip_name_resolve = 1\n", 4000};
+    const struct carry_host host = {server, own, earlier, "skip_name_resolve = 1\n", 4000, false};
     struct words words;
     enum error_code code;
 
