@@ -67,6 +67,22 @@ static void propose(const struct policy_input *input, struct policy_output *outp
     galera_propose(input, output, &record);
 }
 
+/* A rebuild from before a forced bootstrap could discard what that leaves behind. true: the end of one is proposed. */
+static bool end_rebuilds(const struct policy_input *input, struct policy_output *output)
+{
+    for (unsigned i = 0; i < input->node_count && input->state->force.id; i++) {
+        const struct cluster_exclusion *rebuild = galera_rebuild_of(input, &input->nodes[i]);
+        if (!rebuild)
+            continue;
+        output->propose = true;
+        output->command = (struct cluster_command){.kind = COMMAND_EXCLUSION_END,
+                                                   .id = rebuild->id,
+                                                   .text = "failed: an operator forced a failover"};
+        return true;
+    }
+    return false;
+}
+
 void galera_bootstrap(const struct policy_input *input, struct policy_output *output)
 {
     const struct cluster_state *state = input->state;
@@ -88,7 +104,7 @@ void galera_bootstrap(const struct policy_input *input, struct policy_output *ou
         galera_yield(input, output, chosen);
     else if (input->raft->lease_ended)
         output->renew_term = true;
-    else if (!input->db_busy &&
+    else if (!input->db_busy && !end_rebuilds(input, output) &&
              (!galera_bootstraps_here(input) || galera_data_of(input, chosen) != GALERA_DATA_OURS ||
               input->db->galera->seqno < state->galera.seqno))
         propose(input, output, state->force.id != 0);

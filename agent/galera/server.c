@@ -110,7 +110,7 @@ void galera_track_server(struct policy_galera *since, const struct policy_input 
     track(&since->stranded_us, (outside || joining) && needs_bootstrap(input), input->now_us);
     track(&since->bootstrap_us, galera_bootstraps_here(input), input->now_us);
     track(&since->gathered_us, since->outside_us && all_have_gathered(input), input->now_us);
-    track_value(&since->stuck_us, &since->stuck_seqno, behind ? own->seqno + 1 : 0, input->now_us);
+    track_value(&since->stuck_us, &since->stuck_seqno, behind ? db->galera->seqno + 1 : 0, input->now_us);
     if (!since->waiting_us || !galera_is_synced(input, leader_of(input)))
         since->queued_behind = 0;
     if (own && own->phase != MHA__GALERA_PHASE__GALERA_STOPPED)

@@ -89,6 +89,13 @@ static void gather_local(struct cluster *cluster, unsigned host)
     facts->server_command = agent->server_command;
     if (cluster->config.has_vip)
         gather_vip(cluster, host);
+    if (cluster->galera && rebuild->unfinished &&
+        !cluster->hosts[host].restore.locked) { /* restore_files_abandon */
+        if (cluster->hosts[host].restore.note)
+            cluster->hosts[host].restore.note = UINT64_MAX;
+        cluster->hosts[host].rebuild.unfinished = false;
+        agent_database_returned(cluster, host);
+    }
     mha__rebuild_state__init(&agent->rebuild_state);
     agent->rebuild_state.phase = (char *)(rebuild->running ? "copying" : "");
     agent->rebuild_state.failed = agent->rebuild_error;

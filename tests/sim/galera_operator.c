@@ -148,7 +148,8 @@ static bool may_have_lost_data(const struct cluster *cluster)
     if (!newest || cluster->replacing || (several && record->fork_count))
         return true;
     for (unsigned i = 0; i < cluster->data_count; i++) {
-        bool has_data = galera_node_of(cluster, i)->history == newest->view.history;
+        bool has_data =
+            galera_node_of(cluster, i)->history == newest->view.history && !cluster->hosts[i].restore.note;
         if (!cluster->hosts[i].powered || (!has_data && (several || i == cluster_host_of(record->keeper))))
             return true;
         has_view = has_view || (has_data && galera_log_of(cluster, i)->count >= record->seqno);
@@ -164,7 +165,7 @@ static bool is_hopeless(const struct cluster *cluster)
         data = data || (cluster->hosts[i].powered && server_epoch(cluster->hosts[i].server));
         all_there = all_there && cluster->hosts[i].powered;
     }
-    if (cluster->replacing && !all_there)
+    if (cluster->replacing && !(all_there && cluster->hosts[cluster->world->node_count - 1].powered))
         return true; /* two hosts are lost */
     return cluster_check_state(cluster)->galera.version ? !data && may_have_lost_data(cluster) : !all_there;
 }

@@ -9,7 +9,7 @@
 #include "tests/sim/operator.h"
 #include "tests/sim/restore.h"
 
-#define RESTORE_EVERY 10 /* seeds */
+#define RESTORE_EVERY 10 /* seeds; with RESTORES in the environment, all */
 
 static uint64_t from_environment(const char *name, uint64_t otherwise)
 {
@@ -61,7 +61,7 @@ static void begin(struct cluster *cluster, uint64_t seed, struct dice *dice)
         world_run(world, 3 * world->config.election_us + cluster->data_count * 5 * SECOND_US);
     if (dice_chance(dice, 300))
         operator_meddle(cluster, *dice);
-    if (seed % RESTORE_EVERY == 0)
+    if (seed % RESTORE_EVERY == 0 || getenv("RESTORES"))
         restore_meddle(cluster, *dice);
 }
 

@@ -297,6 +297,16 @@ static void test_force(void)
     CU_ASSERT_FALSE(may_force(A, true));
 }
 
+static void test_force_ends_rebuilds(void)
+{
+    all_stopped("abc");
+    is_to_be_rebuilt(C);
+    CU_ASSERT(may_force(A, false));
+    applied();
+    commits(A, COMMAND_EXCLUSION_END);
+    CU_ASSERT(proposes(A, COMMAND_GALERA));
+}
+
 /* ---- forks ---- */
 
 static void test_forks_stay(void)
@@ -544,6 +554,7 @@ int main(void)
         {"a bootstrap is committed first, and holds for one lease", test_bootstrap},
         {"a bootstrap stays with its node, unless that keeps failing", test_bootstrap_stays},
         {"a forced bootstrap needs a fence, and no Primary component", test_force},
+        {"a forced bootstrap ends all rebuilds first", test_force_ends_rebuilds},
         {"a fork outlives later bootstraps", test_forks_stay},
         {"a component of forked nodes does not count, and is stopped", test_forked_component},
         {"a component that was bootstrapped by hand from old data gets no writer", test_old_component},
