@@ -124,7 +124,7 @@ static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, const stru
     if (code == ERR_OK)
         code = galera_ask(&host, &err);
     if (code == ERR_OK)
-        code = galera_choose(spec, &host, &galera, &err);
+        code = galera_apply_choices(spec, &host, &galera, &err);
     if (code == ERR_OK)
         code = setup_complete(spec, &host, &err);
     if (code == ERR_OK && !host.agent_configured)

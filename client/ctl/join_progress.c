@@ -32,7 +32,7 @@ static enum join_progress galera_progress(const Mha__StatusReply *status, const 
 {
     const Mha__GaleraState *galera = node->database->galera;
     bool synced = galera->phase == MHA__GALERA_PHASE__GALERA_RUNNING && galera_state_is_ready(galera);
-    bool has_role = status_primary(status) == node || node->database->read_only != galera->several_writers;
+    bool has_role = status_primary(status) == node || galera->several_writers || node->database->read_only;
 
     if (synced && has_role && (node->voter || status->n_nodes == 2)) {
         snprintf(text, size, "%s %s, and its server is in sync", status->self,

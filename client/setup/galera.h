@@ -28,8 +28,8 @@ struct galera_choices {
 
 /* For the first host: fills in spec->galera, which stays off for another kind of cluster. ERR_INVALID,
  * ERR_REFUSED: the options do not fit this host. */
-enum error_code galera_choose(struct setup_spec *spec, const struct setup_host *host,
-                              const struct galera_choices *choices, struct error *err);
+enum error_code galera_apply_choices(struct setup_spec *spec, const struct setup_host *host,
+                                     const struct galera_choices *choices, struct error *err);
 /* GALERA_DESCRIPTION_FILE. Pure. */
 void galera_read_description(const char *line, struct setup_galera *galera);
 void galera_write_description(const struct setup_galera *galera, struct text *line);
@@ -37,12 +37,12 @@ void galera_write_description(const struct setup_galera *galera, struct text *li
 /* ---- the plan (galera_plan.c) ---- */
 
 /* ERR_REFUSED: this server cannot become a node of that cluster. Pure. */
-enum error_code galera_check(const struct rendering *rendering, struct error *err);
+enum error_code galera_check_host(const struct rendering *rendering, struct error *err);
 
 struct galera_samples {
     const char *options, *accounts;
 };
-/* The steps and notices for a server that has passed galera_check, and that no agent has run yet. */
+/* The steps and notices for a server that has passed galera_check_host, and that no agent has run yet. */
 void galera_plan_server(struct setup_plan *plan, const struct rendering *rendering,
                         const struct galera_samples *samples);
 /* The same, with the installed samples. ERR_IO. */

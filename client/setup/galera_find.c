@@ -181,8 +181,8 @@ static enum error_code check_choices(const struct setup_host *host, const struct
     return ERR_OK;
 }
 
-enum error_code galera_choose(struct setup_spec *spec, const struct setup_host *host,
-                              const struct galera_choices *choices, struct error *err)
+enum error_code galera_apply_choices(struct setup_spec *spec, const struct setup_host *host,
+                                     const struct galera_choices *choices, struct error *err)
 {
     static const struct setup_setting several = {"database.several_writers", "true"};
     const struct setup_galera_host *here = &host->galera;

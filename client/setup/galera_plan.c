@@ -84,7 +84,7 @@ static enum error_code check_plain(const struct rendering *rendering, struct err
     return ERR_OK;
 }
 
-enum error_code galera_check(const struct rendering *rendering, struct error *err)
+enum error_code galera_check_host(const struct rendering *rendering, struct error *err)
 {
     const struct setup_host *host = rendering->host;
 

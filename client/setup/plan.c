@@ -345,7 +345,7 @@ enum error_code setup_plan(const struct setup_spec *spec, const struct setup_hos
         code = setup_server_probe(host, &facts, err);
     plan->holds_data = !facts.asked || facts.databases > 0;
     if (code == ERR_OK && spec->galera.on)
-        code = galera_check(&rendering, err);
+        code = galera_check_host(&rendering, err);
     else if (code == ERR_OK && facts.asked)
         code = check_server(spec, host, &facts, err);
     if (code == ERR_OK)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/ctl/ctl.h"
 #include "client/setup/galera.h"
 #include "client/setup/garbd.h"
 
@@ -41,7 +42,7 @@ static void begin(enum setup_role role, bool node, struct galera_choices choices
         host.galera.options = GALERA_OPTIONS_THEIRS;
         galera_read_answers(NODE, &host.galera);
     }
-    CU_ASSERT_EQUAL(galera_choose(&spec, &host, &choices, &(struct error){0}), ERR_OK);
+    CU_ASSERT_EQUAL(galera_apply_choices(&spec, &host, &choices, &(struct error){0}), ERR_OK);
 }
 
 static void begin_plain(enum setup_role role)
@@ -80,7 +81,7 @@ static void plan_server(void)
     struct setup_plan *plan = new_plan();
     struct text options = {0}, accounts = {0};
 
-    CU_ASSERT_EQUAL(galera_check(&rendering, NULL), ERR_OK);
+    CU_ASSERT_EQUAL(galera_check_host(&rendering, NULL), ERR_OK);
     CU_ASSERT_FATAL(file_read("packaging/samples/galera.cnf", &options, NULL) == ERR_OK &&
                     file_read("packaging/samples/accounts-galera.sql", &accounts, NULL) == ERR_OK);
     galera_plan_server(plan, &rendering, &(struct galera_samples){options.data, accounts.data});
@@ -103,7 +104,7 @@ static bool refused(const char *words)
 {
     struct error err;
 
-    return galera_check(&rendering, &err) == ERR_REFUSED && strstr(err.text, words);
+    return galera_check_host(&rendering, &err) == ERR_REFUSED && strstr(err.text, words);
 }
 
 static void test_new_cluster(void)
@@ -192,13 +193,14 @@ static void test_choices(void)
 
     begin(SETUP_FIRST, false, (struct galera_choices){0});
     CU_ASSERT_FALSE(spec.galera.on);
-    CU_ASSERT_EQUAL(galera_choose(&spec, &host, &(struct galera_choices){.several_writers = true}, &err),
-                    ERR_INVALID);
+    CU_ASSERT_EQUAL(
+        galera_apply_choices(&spec, &host, &(struct galera_choices){.several_writers = true}, &err),
+        ERR_INVALID);
     host.agent_configured = true;
-    CU_ASSERT(galera_choose(&spec, &host, &(struct galera_choices){.galera = true}, &err) &&
+    CU_ASSERT(galera_apply_choices(&spec, &host, &(struct galera_choices){.galera = true}, &err) &&
               strstr(err.text, "mhactl leave"));
     host.server = SETUP_MYSQL;
-    CU_ASSERT(galera_choose(&spec, &host, &(struct galera_choices){.galera = true}, &err) &&
+    CU_ASSERT(galera_apply_choices(&spec, &host, &(struct galera_choices){.galera = true}, &err) &&
               strstr(err.text, "needs MariaDB"));
 }
 
@@ -256,6 +258,34 @@ static void test_garbd(void)
     CU_ASSERT(!garbd_decide(&spec.galera, &here, &wanted, &err) && wanted);
 }
 
+static void test_progress(void)
+{
+    Mha__GaleraState galera = {
+        .phase = MHA__GALERA_PHASE__GALERA_STARTING, .full_transfer = true, .error = (char *)"no route"};
+    Mha__DbObservation db = {.galera = &galera};
+    Mha__NodeStatus node = MHA__NODE_STATUS__INIT, *nodes[] = {&node};
+    Mha__StatusReply status = MHA__STATUS_REPLY__INIT;
+    char text[256];
+
+    status.self = status.leader = node.name = (char *)"two";
+    status.formed = node.voter = true;
+    status.nodes = nodes;
+    status.n_nodes = 1;
+    node.id = 2;
+    node.database = &db;
+    CU_ASSERT_EQUAL(join_progress(&status, text, sizeof text), JOIN_COPIES);
+    galera.failed_starts = 2;
+    CU_ASSERT(join_progress(&status, text, sizeof text) == JOIN_IS_REFUSED && strstr(text, "no route"));
+
+    galera = (Mha__GaleraState){
+        .phase = MHA__GALERA_PHASE__GALERA_RUNNING, .primary = true, .ready = true, .local_state = 4};
+    CU_ASSERT_EQUAL(join_progress(&status, text, sizeof text), JOIN_GOES_ON);
+    db.read_only = true;
+    CU_ASSERT_EQUAL(join_progress(&status, text, sizeof text), JOIN_DONE);
+    galera.several_writers = true; /* such a node reports itself closed too */
+    CU_ASSERT_EQUAL(join_progress(&status, text, sizeof text), JOIN_DONE);
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -270,6 +300,7 @@ int main(void)
     CU_ADD_TEST(suite, test_choices);
     CU_ADD_TEST(suite, test_leave);
     CU_ADD_TEST(suite, test_garbd);
+    CU_ADD_TEST(suite, test_progress);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();
     CU_cleanup_registry();
