@@ -1,7 +1,7 @@
 """`make bench`: the gap that a client sees in each kind of event, what ordinary clients see of it, how long a hang goes unnoticed, what
 the commit rule costs, what the programs cost at rest, and how fast the replicated log, the gate and backups are. Ends with tables for
 docs/figures.md. PARTS=probe: how long busy servers take to answer. PARTS=arbiter: an arbiter of 10,000 clusters. PARTS=kubernetes: the operator.
-PARTS=jobs: the job queue.
+PARTS=jobs: the job queue. PARTS=galera: a Galera cluster.
 
 Every round is printed; a round that fails, loses a row or leaves a connected client waiting for ever fails the bench. The gap is the
 writer's own: from its last acknowledged row before to its first after. Release build.
@@ -21,6 +21,7 @@ import backups  # noqa: E402
 import clients  # noqa: E402
 import cost  # noqa: E402
 import events  # noqa: E402
+import galera  # noqa: E402
 import gate  # noqa: E402
 import jobs  # noqa: E402
 import kubernetes  # noqa: E402
@@ -199,7 +200,7 @@ def main():
     arguments.add_argument("--drivers", type=lambda s: [d for d in s.split(",") if d != "none"], default=list(DRIVERS),
                            help="of the ordinary clients: %s; none: no ordinary clients" % ", ".join(DRIVERS))
     arguments.add_argument("--parts", type=lambda s: s.split(","), default=["events", "cost", "rest", "log", "gate", "backup"],
-                           help="events, cost, rest, log, gate, backup, archive, probe, arbiter, kubernetes, jobs")
+                           help="events, cost, rest, log, gate, backup, archive, probe, arbiter, kubernetes, jobs, galera")
     arguments.add_argument("--rows", type=int, default=1500000, help="of the table that the loads of `probe` work on")
     arguments.add_argument("--loads", type=lambda s: s.split(","), default=None, help="of `probe`, some of %s" % ", ".join(probe.LOADS))
     arguments.add_argument("--seconds", type=int, default=6, help="of each measurement of the cost and the log")
@@ -234,6 +235,8 @@ def main():
             arbiter.bench_arbiter()
         if "jobs" in options.parts:
             jobs.bench_jobs(options.rounds, options.seconds)
+        if "galera" in options.parts:
+            galera.bench_galera(options.events, options.rounds)
         if "kubernetes" in options.parts:
             kubernetes.bench_kubernetes(options.servers, options.events, options.rounds)
     except KeyboardInterrupt:
