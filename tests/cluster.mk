@@ -55,6 +55,6 @@ cluster: test-deps servers releases next-release ## the scenario tests on namesp
 	$(AS_ROOT) env MHA_CASES="$(CASES)" MHA_VARIANT=san $(PYTEST) -v -n $(JOBS) --timeout 300 $(if $(TESTS),-k "$(TESTS)") tests/cluster
 
 # KEEP=1 leaves the cluster up.
-demo: test-deps ## show failovers and a switchover on real servers (SERVER=mariadb|postgresql; KEEP=1 leaves them up)
+demo: test-deps $(if $(filter galera,$(SERVER)),galera-scripts) ## show failovers and a switchover on real servers (SERVER=mariadb|postgresql|galera; KEEP=1 leaves them up)
 	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=release programs bed
 	@exec $(AS_ROOT) $(PYTHON) tests/cluster/demo.py --server $(or $(SERVER),mariadb) $(if $(KEEP),--keep)

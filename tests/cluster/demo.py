@@ -1,4 +1,5 @@
 """`make demo`: a two-node cluster with an arbiter on this machine's own kernel, three changes of primary, and the proof that nothing was lost.
+With Galera: three nodes, and a full stop as well.
 
 Everything that is printed is seen from outside: by a client that inserts through the VIP, a watcher on the bridge, and the rows and
 logs of the servers. Only the phases in brackets are the cluster's own account.
@@ -13,7 +14,8 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 from bed import host, rows, wire  # noqa: E402
-from bed.cluster import KINDS, VIP, Cluster  # noqa: E402
+from bed.cluster import EVERY_KIND, VIP, Cluster  # noqa: E402
+from bed.galera_cluster import FORMS  # noqa: E402
 from steps import set_aside  # noqa: E402
 
 MS = 1_000_000
@@ -23,7 +25,7 @@ ROWS_LEAST = 1000
 class Demo:
     def __init__(self, run, kind):
         self.run, self.kind = run, kind
-        self.program = os.path.basename(KINDS[kind].program()[0])
+        self.program = os.path.basename(EVERY_KIND[kind].program()[0])
         self.begun = time.monotonic()
         self.cluster = None
         self.gaps_ms = {}
@@ -32,7 +34,7 @@ class Demo:
         print("%6.1f s  %s" % (time.monotonic() - self.begun, text) if text else "", flush=True)
 
     def set_up(self):
-        self.say("three hosts on a bridge: db1, db2 with %s, arb the arbiter; a fourth, app, with the writer" % KINDS[self.kind].NAME)
+        self.say("three hosts on a bridge: db1, db2 with %s, arb the arbiter; a fourth, app, with the writer" % EVERY_KIND[self.kind].NAME)
         self.cluster = Cluster(self.run, self.kind)
         self.say("programs and servers are starting; the cluster forms itself and picks its first primary")
         primary = self.cluster.begin()
@@ -51,7 +53,7 @@ class Demo:
         self.say("== %s" % title.format(old=old.name, new=new.name))
         event = wire.now_ns()
         act(old, new)
-        cluster.wait_primary(30, but=old)
+        new = cluster.wait_primary(30, but=old)
         cluster.wait_acknowledged(wire.now_ns())
         phases = cluster.sights().phases(event, old.name, new.name, new.host.mac)
         gap = cluster.writes().gap_over(event + int(phases["new_address_taken"] * MS)) or cluster.writes().gap_after(event)
@@ -105,6 +107,17 @@ class Demo:
                 raise host.BedError("mhactl switchover: " + result.stdout + result.stderr)
         self.event("switchover", "planned: mhactl switchover --to {new}", act)
 
+    def show(self):
+        self.kill_database()
+        self.cut_host()
+        self.switch_over()
+
+    def judge_changes(self, primary, changes):
+        reigns = primary.server.reigns()
+        self.say("the acknowledged rows changed server %d times; the log of %s has the reigns %s"
+                 % (len(changes), primary.name, ", ".join(reigns)))
+        return ["three changes of primary were expected"] * (len(changes) != 3 or len(reigns) != 4)
+
     def judge(self):
         cluster = self.cluster
         self.say()
@@ -112,31 +125,24 @@ class Demo:
         cluster.end_writing()
         writes, sights = cluster.writes(), cluster.sights()
         primary = cluster.wait_settled()[0]
-        problems = []
         missing = {what for node in cluster.data for what in rows.missing(node.server, writes, sights)}
         two_writers = sights.two_writers() + primary.server.quarrels([n.server for n in cluster.data])
         two_addresses = sights.two_addresses()
-        changes = rows.changes(primary.server, writes)
-        reigns = primary.server.reigns()
-        self.say("%d rows were acknowledged, %d are missing on one server or both" % (len(writes.acks), len(missing)))
+        self.say("%d rows were acknowledged, %d are missing on some server" % (len(writes.acks), len(missing)))
         self.say("the watcher asked %d times who has %s: %d moments with two addresses"
                  % (sights.signs[-1][1], VIP, len(two_addresses)))
         self.say("it tried %d writes on the servers' own addresses: %d moments with two writable servers"
                  % (sights.signs[-1][2], len(two_writers)))
-        self.say("the acknowledged rows changed server %d times; the log of %s has the reigns %s"
-                 % (len(changes), primary.name, ", ".join(reigns)))
-        if len(changes) != 3 or len(reigns) != 4:
-            problems.append("three changes of primary were expected")
+        problems = self.judge_changes(primary, rows.changes(primary.server, writes))
         if len(writes.acks) < ROWS_LEAST:
             problems.append("fewer than %d rows were acknowledged" % ROWS_LEAST)
         if sights.blind_ms() > 1000:
             problems.append("the watcher stood still for %.0f ms" % sights.blind_ms())
         for what in (sorted(missing) + two_writers + two_addresses)[:20] + problems:
             self.say("PROBLEM: " + what)
-        self.line = ("demo: acknowledged=%d missing=%d two_addresses=%d two_writers=%d database_killed_ms=%d "
-                     "host_cut_ms=%d switchover_ms=%d"
+        self.line = ("demo: acknowledged=%d missing=%d two_addresses=%d two_writers=%d %s"
                      % (len(writes.acks), len(missing), len(two_addresses), len(two_writers),
-                        self.gaps_ms["database_killed"], self.gaps_ms["host_cut"], self.gaps_ms["switchover"]))
+                        " ".join("%s_ms=%d" % item for item in self.gaps_ms.items())))
         return not (missing or two_addresses or two_writers or problems)
 
     def keep(self):
@@ -168,19 +174,65 @@ Logs: {dir}/*/log/
             print("the cluster is taken down")
 
 
+class GaleraDemo(Demo):
+    def set_up(self):
+        self.say("three hosts on a bridge: db1, db2, db3 with MariaDB and Galera; a fourth, app, with the writer")
+        self.cluster = Cluster(self.run, **FORMS[3])
+        primary = self.cluster.begin(pace_ms=10)
+        self.say("%s is the primary and has the virtual IP %s; the others are synced and read-only" % (primary.name, VIP))
+        self.say("the writer inserts through %s and notes every row that was acknowledged" % VIP)
+        self.say("when a node fails, Galera itself holds all commits for about 6 s")
+        time.sleep(1.5)
+
+    def show(self):
+        super().show()
+        self.full_stop()
+
+    def full_stop(self):
+        cluster = self.cluster
+        last = cluster.primary()
+        stale, second = cluster.others(last)
+        self.say()
+        self.say("== a full stop: the hosts lose power one after the other")
+        stale.power_off()
+        cluster.wait_acknowledged(wire.now_ns(), count=100)
+        self.say("%s is off, and has missed 100 rows" % stale.name)
+        second.power_off()
+        last.power_off()
+        self.say("%s and %s are off too; Galera has marked no node as safe to bootstrap" % (second.name, last.name))
+        stale.power_on()
+        second.power_on()
+        cluster.wait_recovered([stale, second])
+        time.sleep(3)
+        self.say("%s and %s are back. They are a majority, but may lack rows, so they wait:" % (stale.name, second.name))
+        print("\n" + cluster.mhactl("status", node=stale).stdout, flush=True)
+        self.say("%s is back" % last.name)
+        back = wire.now_ns()
+        last.power_on()
+        cluster.wait_acknowledged(back, 60)
+        self.gaps_ms["bootstrap"] = round((cluster.writes().first_ack_after(back).acked - back) / MS)
+        self.say("%s has bootstrapped the cluster; the first row came after %d ms" % (cluster.wait_primary().name, self.gaps_ms["bootstrap"]))
+        cluster.wait_in_sync()
+        self.say("the others have rejoined")
+
+    def judge_changes(self, primary, changes):
+        """The bootstrap may or may not move the primary."""
+        copies = sum(node.server.copies() for node in self.cluster.data)
+        self.say("the acknowledged rows changed server %d times; %d rejoins needed a whole copy" % (len(changes), copies))
+        return ["three or four changes of primary and no whole copy were expected"] * (len(changes) not in (3, 4) or copies > 0)
+
+
 def main():
     arguments = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    arguments.add_argument("--server", choices=("mariadb", "postgresql"), default="mariadb")
+    arguments.add_argument("--server", choices=("mariadb", "postgresql", "galera"), default="mariadb")
     arguments.add_argument("--keep", action="store_true", help="leave the cluster up at the end")
     options = arguments.parse_args()
     host.end_on_signals()
     with host.Run("release", "demo") as run:
-        demo = Demo(run, options.server)
+        demo = (GaleraDemo if options.server == "galera" else Demo)(run, options.server)
         try:
             demo.set_up()
-            demo.kill_database()
-            demo.cut_host()
-            demo.switch_over()
+            demo.show()
             good = demo.judge()
             if options.keep:
                 print(demo.line, flush=True)
