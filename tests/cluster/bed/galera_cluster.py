@@ -38,7 +38,7 @@ class GaleraCluster(Cluster):
         self.start()
         if self.server_class.HAS_HISTORY and not running:
             self.init(self.data[0])
-            self.wait_component(self.nodes.values())  # before any DDL: see test_transfers.py for what that can do to a joiner
+            self.wait_component(self.nodes.values())  # joins are quicker without load
 
     def init(self, node):
         """It is refused until the agents have met and know the positions."""

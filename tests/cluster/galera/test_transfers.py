@@ -80,7 +80,7 @@ def test_the_donor_dies(make_cluster):
 
 
 def test_ddl_and_another_view_come_before_a_joiner_asks(make_cluster):
-    """It then gets the DDL both by IST and from the group. In Galera 26.4.23 that ends its applier, and its flow control stops all commits."""
+    """It then gets transactions both by IST and from the group. In Galera 26.4.23 such an overlap sometimes ends a joiner's applier."""
     cluster, writer, joiner, third = begun(make_cluster)
     leave_behind(cluster, joiner)
     with joiner.server.asking_late():
