@@ -476,7 +476,7 @@ static bool would_go_on_acknowledging(const struct policy_input *input, uint64_t
 
     if (policy_rule_names(input) || (input->db && input->db->acknowledgers_known))
         return false;
-    return theirs && !policy_dead(theirs) && theirs->source[0] != '\0';
+    return theirs && !theirs->galera && !policy_dead(theirs) && theirs->source[0] != '\0';
 }
 
 /* `lost`: it is the last primary, and does not exist any more. */
