@@ -58,6 +58,4 @@ void galera_fill_sample(const struct kube_pod *pod, const struct pod_server *ser
     /* By password, since the pod's user may have any number and name. */
     snprintf(text, sizeof text, POD_COPY_USER ":%s", server->passwords.agent);
     configure_option("wsrep_sst_auth", text, options);
-    /* Debian's option files would send the script's errors to a syslog that pods do not have. */
-    text_add(options, "[sst]\nsst-syslog = -1\n");
 }
