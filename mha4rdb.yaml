@@ -59,6 +59,8 @@ spec:
               message: the name becomes part of Service names; use at most 40 lower-case letters, digits and hyphens, starting with a letter
             - rule: self.spec.engine != 'mysql' || size(self.metadata.name) <= 22
               message: the name becomes part of MySQL's account names; shorten it to 22 characters
+            - rule: self.spec.engine != 'galera' || size(self.metadata.name) <= 29
+              message: the name becomes part of Galera's node names; shorten it to 29 characters
             - rule: "!self.metadata.name.endsWith('-arbiter')"
               message: names that end in -arbiter are reserved for arbiters; choose another
             - rule: "(has(self.spec.masterService) ? self.spec.masterService : self.metadata.name + '-primary') != (has(self.spec.slaveService) ? self.spec.slaveService : self.metadata.name + '-replicas')"
@@ -472,6 +474,8 @@ spec:
               message: the name becomes part of Service names; use at most 40 lower-case letters, digits and hyphens, starting with a letter
             - rule: self.spec.engine != 'mysql' || size(self.metadata.name) <= 22
               message: the name becomes part of MySQL's account names; shorten it to 22 characters
+            - rule: self.spec.engine != 'galera' || size(self.metadata.name) <= 29
+              message: the name becomes part of Galera's node names; shorten it to 29 characters
             - rule: "!self.metadata.name.endsWith('-arbiter')"
               message: names that end in -arbiter are reserved for arbiters; choose another
             - rule: "(has(self.spec.masterService) ? self.spec.masterService : self.metadata.name + '-primary') != (has(self.spec.slaveService) ? self.spec.slaveService : self.metadata.name + '-replicas')"

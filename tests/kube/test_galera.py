@@ -183,8 +183,7 @@ def test_a_new_cluster_is_restored_from_scheduled_backups(space):
     backed_up(db)
     delete(db)
 
-    # Galera shortens such a name, so that all pods have the same one in its views.
-    db = space.start("galera", "a-name-with-forty-characters-01234567890", restore={"cluster": "shop", "to": target, **CLAIM})
+    db = space.start("galera", "the-longest-name-that-will-do", restore={"cluster": "shop", "to": target, **CLAIM})
     db.verify()
     for pod in db.pods():
         keys = db.keys(db.address(pod))

@@ -51,6 +51,7 @@ def change(bare, before, after):
     ("name: my.shop", "Service names"),
     ("name: " + "a" * 23, "22 characters"),
     ("engine: mariadb, name: " + "a" * 41, "at most 40"),
+    ("engine: galera, name: " + "a" * 30, "29 characters"),
     ("name: shop-arbiter", "reserved for arbiters"),
     ("kind: DatabaseCluster", "spec.engine: Required"),
     ("kind: MysqlCluster, engine: postgresql", "use the kind DatabaseCluster"),
