@@ -146,6 +146,17 @@ def test_a_bootstrap_waits_for_the_last_writer(kube, space):
         stays("nobody bootstraps", lambda: not bootstrapped(db), 15)
     db.verify()
 
+    # Once more, and its volume is gone. The others have every row, but nobody can know that.
+    last, others = db.primary(), db.replicas()
+    db.client.stop()
+    wait_for("the others have every row", lambda: all(db.acknowledged() <= db.keys(db.address(pod)) for pod in others), 60, 0.5)
+    space.send(signal.SIGKILL, [pid for pod in others for pid in db.processes(pod)])
+    db.lose_volumes(last)
+    db.wait_condition("Ready", "False", "To see what a bootstrap may lose")
+    db.mhactl("failover", "--to", others[0], "--accept-data-loss", "--old-primary-is-off", "--yes", pod=others[0])
+    db.write()
+    db.verify()
+
 
 def test_one_volume_is_lost_and_then_two(space):
     db = space.start("galera")
