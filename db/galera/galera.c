@@ -89,8 +89,11 @@ static struct adapter *create(const struct db_settings *settings)
 {
     struct adapter *adapter = sql_create(&kind, settings);
 
-    if (adapter)
-        adapter->list.variant = &galera_sessions;
+    if (!adapter)
+        return NULL;
+    adapter->list.variant = &galera_sessions;
+    /* When replicated DDL aborts one of several statements, the rest may never be answered (tried on 10.11). */
+    adapter->sessions[CONN_PROBE].round = NULL;
     return adapter;
 }
 

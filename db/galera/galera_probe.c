@@ -143,7 +143,6 @@ static enum error_code probe(struct adapter *adapter, struct session *session, b
     uint64_t began_us = clock_now_us();
     enum error_code code;
 
-    session_begin_round(session);
     code = probe_node(session, &variables, probed, err);
     if (code == ERR_OK)
         code = sql_probe_epoch(adapter, session, probed, err);

@@ -23,6 +23,9 @@ def test_nodes_that_differ(make_cluster):
     other.host.start("agent")
     expected = {("settings-differ", other.name, name) for name in ("several_writers", "wsrep_gtid_domain_id")}
     found = wait_for("only these two are found", lambda: set(seen := look(cluster, writer)) == expected and seen, 60, 0.5)
-    for finding in found.values():
-        Operator(cluster, writer).carry_out(finding)
+    remedy = found["settings-differ", other.name, "several_writers"]["remedy"]
+    rewrite(other, "several_writers = true;", remedy.split("   ")[0].removeprefix("in agent.conf, database: "))
+    other.host.stop("agent")
+    other.host.start("agent")
+    Operator(cluster, writer).carry_out(found["settings-differ", other.name, "wsrep_gtid_domain_id"])
     expect_better(cluster, writer, {}, found)
