@@ -8,6 +8,8 @@
 #include "agent/settings_doubts.h"
 #include "db/server_place.h"
 
+#define GALERA_NODE_NAME_MAX 31
+
 static void read_vip(struct config_file *file, const config_setting_t *root, struct agent_settings *out)
 {
     static const char *const keys[] = {"address", "socket", "change_socket", NULL};
@@ -271,6 +273,10 @@ static void read_all(struct config_file *file, struct agent_settings *out)
     if (out->durability_available && out->database.kind->galera)
         config_fail(file, config_place(root, "durability"),
                     "durability = \"available\" has no meaning for Galera; remove it");
+    if (out->database.kind->galera && strlen(out->group.node) > GALERA_NODE_NAME_MAX)
+        config_fail(file, config_place(root, "node"),
+                    "Galera cuts a node's name after %d characters; choose a shorter one",
+                    GALERA_NODE_NAME_MAX);
     check_nodes(file, root, out);
     check_accounts(file, root, out);
     for (unsigned i = 0; i < out->group.node_count; i++) {

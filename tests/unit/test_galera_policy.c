@@ -175,6 +175,14 @@ static bool may_init(unsigned id, bool discard_others)
 
 /* ---- the bootstrap rule ---- */
 
+static void test_a_running_node_may_leave(void)
+{
+    a_serves("abc");
+    w.db[A].acknowledgers_known = false;
+    w.db[B].source = (char *)"galera";
+    CU_ASSERT(policy_may_leave(&w.input, B, why, sizeof why));
+}
+
 static void test_highest(void)
 {
     all_stopped("abc");
@@ -544,6 +552,7 @@ int main(void)
 {
     static const struct policy_test tests[] = {
         {"the highest position gets the leadership", test_highest},
+        {"a running node may leave the group", test_a_running_node_may_leave},
         {"the members of the recorded view are heard in this term", test_recorded_view},
         {"so are those of a later view", test_later_view},
         {"the keeper is heard, and has its data", test_keeper},
