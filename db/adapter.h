@@ -373,6 +373,7 @@ struct adapter_kind {
 };
 
 /* Each is linked only into the program that lists it. */
-extern const struct adapter_kind adapter_mariadb, adapter_galera, adapter_mysql, adapter_postgresql, adapter_gauss;
+extern const struct adapter_kind adapter_mariadb, adapter_galera, adapter_mysql, adapter_postgresql,
+    adapter_gauss;
 
 #endif

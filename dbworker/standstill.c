@@ -140,7 +140,8 @@ enum standstill_cause standstill_sample(struct standstill *still, pid_t pid, boo
         return STANDSTILL_NONE;
     if (stopped)
         return STANDSTILL_STOPPED;
-    if (standstill_waits_for_disk(pid) || (has_children && server_process_has_child(pid, is_in_disk_wait, NULL)))
+    if (standstill_waits_for_disk(pid) ||
+        (has_children && server_process_has_child(pid, is_in_disk_wait, NULL)))
         return STANDSTILL_DISK;
     still->still_us = 0;
     return STANDSTILL_NONE;
