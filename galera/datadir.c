@@ -179,7 +179,7 @@ enum error_code datadir_examine(const struct server_options *options, struct dat
     out->saved = read_grastate(options);
     note_read(path_in(options->datadir, RUN_NOTE).text, text, sizeof text);
     if (sscanf(text, "v1 %u %" SCNx64 " %" SCNd64, &stage, &fingerprint, &seqno) == 3 &&
-        stage <= RUN_STARTED) {
+        stage <= RUN_FLUSHING) {
         out->stage = (enum run_stage)stage;
         out->changed = fingerprint != datadir_fingerprint(options);
         if (out->stage == RUN_JOINING_CLEAN && !out->changed && out->saved.uuid[0])
@@ -224,6 +224,25 @@ enum error_code datadir_note(const struct server_options *options, enum run_stag
     snprintf(text, sizeof text, "v1 %u %" PRIx64 " %" PRId64 "\n", (unsigned)stage,
              datadir_fingerprint(options), seqno);
     return note_write_public(path.text, text) ? ERR_OK : cannot("write", path.text, err);
+}
+
+enum error_code datadir_flush(const struct server_options *options, struct error *err)
+{
+    const char *const folders[] = {options->datadir, options->innodb_data_dir, options->innodb_log_dir,
+                                   options->innodb_undo_dir, options->aria_log_dir};
+    enum error_code code = datadir_note(options, RUN_FLUSHING, -1, err);
+
+    for (size_t i = 0; code == ERR_OK && i < sizeof folders / sizeof folders[0]; i++) {
+        int fd;
+
+        if (i > 0 && strcmp(folders[i], options->datadir) == 0)
+            continue;
+        fd = open(folders[i], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (fd < 0 ? errno != ENOENT : syncfs(fd) != 0)
+            code = cannot("sync", folders[i], err);
+        io_close(&fd);
+    }
+    return code;
 }
 
 enum error_code datadir_own_history(const struct server_options *options, struct error *err)

@@ -22,6 +22,8 @@ uint64_t datadir_bytes(const struct server_options *options, time_t since);
 /* These are durable. ERR_IO. `seqno` matters only with RUN_JOINING_CLEAN. */
 enum error_code datadir_note(const struct server_options *options, enum run_stage stage, int64_t seqno,
                              struct error *err);
+/* Syncs the file systems that an SST has written to, which its scripts do not. */
+enum error_code datadir_flush(const struct server_options *options, struct error *err);
 /* Ends datadir_facts.disowned. */
 enum error_code datadir_own_history(const struct server_options *options, struct error *err);
 /* Makes Galera's files say `position`, which may be none, and removes what would mislead the next start. */

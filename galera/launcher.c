@@ -188,12 +188,26 @@ static void measure(struct launcher *launcher, bool receiving)
                            MEASURE_PAUSE_FACTOR * (clock_now_us() - began_us);
 }
 
+/* Before the server is reported as running, so that it cannot become the writer on files that are only in memory. */
+static void end_transfer(struct launcher *launcher)
+{
+    struct server_log *log = &launcher->run.log;
+    struct error err;
+
+    launcher->awaits_transfer = false;
+    launcher->measure_us = 0;
+    if ((!launcher->full_transfer || datadir_flush(&launcher->options, &err) == ERR_OK) &&
+        datadir_note(&launcher->options, RUN_STARTED, -1, &err) == ERR_OK)
+        return;
+    snprintf(log->error, sizeof log->error, "%s", err.text);
+    log->aborts = true;
+    child_kill(&launcher->run.child);
+}
+
 static void see_transfer(struct launcher *launcher, bool files_changed)
 {
-    if (launcher->run.log.engines_started || launcher->phase == MHA__GALERA_PHASE__GALERA_RUNNING) {
-        note_stage(launcher, RUN_STARTED);
-        launcher->awaits_transfer = false;
-        launcher->measure_us = 0;
+    if (launcher->run.log.engines_started || server_greets(launcher)) {
+        end_transfer(launcher);
     } else if (files_changed) {
         launcher->full_transfer = true;
         measure(launcher, true);
@@ -263,7 +277,8 @@ static void see_server(struct launcher *launcher)
         launcher->phase = MHA__GALERA_PHASE__GALERA_STOPPING;
     else if (launcher->phase == MHA__GALERA_PHASE__GALERA_RUNNING)
         measure(launcher, false);
-    else if (launcher->phase == MHA__GALERA_PHASE__GALERA_STARTING && server_greets(launcher))
+    else if (launcher->phase == MHA__GALERA_PHASE__GALERA_STARTING && !launcher->awaits_transfer &&
+             server_greets(launcher))
         launcher->phase = MHA__GALERA_PHASE__GALERA_RUNNING;
 }
 

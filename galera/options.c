@@ -29,6 +29,8 @@ static char *text_option(struct server_options *options, const char *name)
         {"pid-file", options->pid_file},
         {"innodb-data-home-dir", options->innodb_data_dir},
         {"innodb-log-group-home-dir", options->innodb_log_dir},
+        {"innodb-undo-directory", options->innodb_undo_dir},
+        {"aria-log-dir-path", options->aria_log_dir},
         {"wsrep-data-home-dir", options->galera_dir},
         {"wsrep-provider", options->provider},
         {"wsrep-provider-options", options->provider_options},
@@ -162,6 +164,8 @@ enum error_code server_options_complete(struct server_options *options, const ch
     make_absolute(options->socket, options->datadir);
     make_absolute(options->innodb_data_dir, options->datadir);
     make_absolute(options->innodb_log_dir, options->datadir);
+    make_absolute(options->innodb_undo_dir, options->datadir);
+    make_absolute(options->aria_log_dir, options->datadir);
     provider_option(options, "base_dir", options->galera_dir);
     make_absolute(options->galera_dir, options->datadir);
     provider_option(options, "gcache.dir", gcache_dir);

@@ -14,6 +14,7 @@ struct server_options {
     char datadir[OPTION_BYTES], socket[OPTION_BYTES], log_error[OPTION_BYTES];
     char log_basename[OPTION_BYTES], pid_file[OPTION_BYTES];
     char innodb_data_dir[OPTION_BYTES], innodb_log_dir[OPTION_BYTES];
+    char innodb_undo_dir[OPTION_BYTES], aria_log_dir[OPTION_BYTES];
     char galera_dir[OPTION_BYTES], gcache[OPTION_BYTES];
     char provider[OPTION_BYTES], provider_options[OPTION_BYTES];
     char cluster_address[OPTION_BYTES], node_address[OPTION_BYTES];

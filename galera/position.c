@@ -68,6 +68,8 @@ struct wsrep_position wsrep_position_saved(const char *grastate)
 
 static bool transfer_was_cut(const struct datadir_facts *facts)
 {
+    if (facts->stage == RUN_FLUSHING)
+        return true;
     /* Galera removes the uuid before it asks for a transfer, and writes one when that is complete. */
     if (facts->saved.uuid[0])
         return facts->sst_folder && !facts->system_tables;

@@ -31,6 +31,7 @@ enum run_stage {
     RUN_JOINING_CLEAN, /* the same, after a clean shutdown */
     RUN_INCOMPLETE,    /* joining over the remains of an SST */
     RUN_STARTED,
+    RUN_FLUSHING, /* an SST has arrived, but is not on the disk yet */
 };
 
 struct datadir_facts {
