@@ -43,7 +43,7 @@ void restore_files_abandon(const char *data_dir)
     char path[PATH_MAX];
 
     snprintf(path, sizeof path, "%s/" RESTORE_NOTE_FILE, data_dir);
-    if (access(path, F_OK) == 0 && !note_write(path, "0\n"))
+    if (access(path, F_OK) == 0 && !note_write_public(path, "0\n"))
         return;
     snprintf(path, sizeof path, "%s/" REBUILD_CHILD_MARKER, data_dir);
     unlink(path);
