@@ -94,7 +94,7 @@ MYSQLCLIENT_CFLAGS := -isystem $(MYSQL_USR)/include/mysql -isystem $(MYSQL_USR)/
 
 # The part of that which is quick enough for every `make check`: each library's headers lack names that the other's have.
 client-headers: servers $(PROTO_H)
-	$(Q)$(CC) -fsyntax-only $(ALL_CFLAGS) $(MYSQLCLIENT_CFLAGS) $(wildcard db/mysql/*.c db/galera/*.c rebuild/mysql/*.c backup/mysql/*.c)
+	$(Q)$(CC) -fsyntax-only $(ALL_CFLAGS) $(MYSQLCLIENT_CFLAGS) $(wildcard db/mysql/*.c db/galera/*.c rebuild/mysql/*.c backup/mysql/*.c backup/galera/*.c)
 
 client-libraries: servers ## build what talks to the server with MySQL's client library, too, and try it on both
 	@$(MAKE) --no-print-directory VARIANT=release BUILD=$(MYSQLCLIENT_BUILD) \

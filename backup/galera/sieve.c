@@ -12,6 +12,7 @@
 #define GTID_AT_NUMBER EVENT_HEADER_BYTES
 #define GTID_AT_DOMAIN (EVENT_HEADER_BYTES + 8)
 #define GTID_AT_FLAGS (EVENT_HEADER_BYTES + 12)
+#define EVENT_IGNORABLE 28
 #define GTID_DDL 0x20
 #define FLAG_ARTIFICIAL 0x20
 
@@ -260,6 +261,9 @@ enum error_code sieve_event(struct sieve *sieve, const uint8_t *bytes, size_t si
 {
     struct event event;
 
+    /* An applier may log one for a fragment of a streamed transaction, outside any transaction and without a checksum. */
+    if (size >= EVENT_HEADER_BYTES && bytes[EVENT_AT_TYPE] == EVENT_IGNORABLE && !sieve->left)
+        return ERR_OK;
     sieve->role = event_parse(&sieve->parser, bytes, size, &event);
     if (sieve->role == ROLE_DAMAGED || sieve->left)
         return fault(sieve, ERR_REFUSED, "an unreadable event", err);

@@ -64,7 +64,7 @@ static void rows(uint8_t domain, uint8_t xid)
 
 /* A digit: rows with that seqno. D: DDL. Local: r rows, d DDL, f FLUSH. +: a GTID that is not logged.
  * (: an unfinished transaction. !: an incident. ~: a wrong checksum. |: the next file, after R a rotation,
- * S a shutdown, or else a crash. */
+ * S a shutdown, or else a crash. i: an ignorable event. */
 static void play(const char *log)
 {
     err.code = ERR_OK;
@@ -93,6 +93,9 @@ static void play(const char *log)
             break;
         case '!':
             feed(EVENT_INCIDENT, 0, "", 0);
+            break;
+        case 'i':
+            sieve_event(&sieve, (uint8_t[19]){[EVENT_AT_TYPE] = 28, [EVENT_AT_SIZE] = 19}, 19, &err);
             break;
         case '~':
             rot = true;
@@ -145,6 +148,7 @@ static void test_numbers_come_from_seqnos(void)
 {
     CU_ASSERT(gives("D12D+D689", 1000, STAMP, "2000 2001 2002 6000 8000", NULL));
     CU_ASSERT(gives("+++2DD6", 2001, STAMP, "2002 6000", NULL));
+    CU_ASSERT(gives("i1i3", 1000, STAMP, "3000", NULL));
     CU_ASSERT(gives("r1rfD3", 1000, STAMP, "1001 3000", NULL) && sieve.left_out == 1);
 }
 

@@ -51,6 +51,7 @@ class Story(Backups):
     def switch_to(self, node):
         self.cluster.wait_in_sync()
         self.mhactl("switchover", "--to", node.name)
+        self.cluster.wait_in_sync()
         assert self.writer() is node
 
     def lines(self):
