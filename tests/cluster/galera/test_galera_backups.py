@@ -78,6 +78,8 @@ class Story(Backups):
 
     def all_have(self, expected):
         self.cluster.wait_in_sync(300)
+        for node in self.cluster.data:
+            node.server.query("SET wsrep_sync_wait = 1", "SELECT 1 FROM d.a", timeout_s=60)
         assert [contents(node.server) for node in self.cluster.data] == [expected] * len(self.cluster.data)
 
     def latest_is_exact(self):
@@ -108,7 +110,7 @@ def test_one_line_through_switchover_failover_sst_and_full_stop(make_cluster):
     second.power_off()
     cluster.wait_primary(120, but=second)
     story.change()
-    second.server.wipe()
+    second.server.renew()
     second.power_on()
     cluster.wait_in_sync()
     assert second.server.copies() == 1
@@ -162,7 +164,13 @@ def test_each_gap_begins_a_line_with_a_copy(make_cluster):
         node.server.query("SET wsrep_on = 0", "ALTER TABLE d.a ADD extra INT")
     story.sql("UPDATE d.a SET extra = 5")
     story.wait_line(3)
-    story.full_stop()
+    other = cluster.other(writer)
+    with story.not_archiving():
+        story.change()
+        story.all_have(contents(writer.server))
+        other.power_off()
+        other.power_on()
+        story.switch_to(other)
     story.wait_line(4)
     story.change()
     story.latest_is_exact()
