@@ -363,6 +363,11 @@ bool policy_request_restore(const struct policy_input *input, uint64_t id, bool 
                       policy_node_name(input, state->pause.holder),
                       serves ? "end it first with mhactl resume"
                              : "run this there, or power it off and add --old-primary-is-off");
+    if (state->galera.unmanaged && (serves || !old_primary_is_off))
+        return refuse(error, size, "Galera servers without an agent would go on with the old data; %s",
+                      serves
+                          ? "stop them, or add their hosts with mhactl invite"
+                          : "see for yourself that they are stopped, and only then add --old-primary-is-off");
     if (!serves && !without_primary)
         return refuse(error, size,
                       "no primary is serving now, so the last writes cannot be archived; see mhactl status, "

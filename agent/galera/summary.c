@@ -107,7 +107,9 @@ const char *galera_health(const struct policy_input *input, const struct policy_
     if (!state || policy_is_too_old(node) || policy_is_being_restored(input, node))
         return general;
     if (state->phase == MHA__GALERA_PHASE__GALERA_RECOVERING)
-        text_append(text, size, "recovering its position");
+        text_append(text, size, "recovering its position%s%s",
+                    state->error[0] && !state->failed_starts ? ": " : "",
+                    state->failed_starts ? "" : state->error);
     else if (state->phase == MHA__GALERA_PHASE__GALERA_WAITING)
         describe_waiting(input, node, text, size);
     else if (state->phase == MHA__GALERA_PHASE__GALERA_STARTING)

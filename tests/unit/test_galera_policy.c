@@ -1,5 +1,6 @@
 /* Galera's policy, one decision at a time. Whole runs are in tests/sim/test_galera_random.c. */
 #include "agent/cluster/mode.h"
+#include "agent/cluster/restore.h"
 #include "agent/galera/galera.h"
 #include "tests/unit/policy_fixture.h"
 
@@ -181,6 +182,28 @@ static void test_a_running_node_may_leave(void)
     w.db[A].acknowledgers_known = false;
     w.db[B].source = (char *)"galera";
     CU_ASSERT(policy_may_leave(&w.input, B, why, sizeof why));
+}
+
+static void test_no_restore_beside_unmanaged(void)
+{
+    struct cluster_command command;
+
+    a_serves("abc");
+    CU_ASSERT(policy_request_restore(&w.input, B, false, false, &command, why, sizeof why));
+    RECORD.unmanaged = 1;
+    CU_ASSERT(!policy_request_restore(&w.input, B, false, true, &command, why, sizeof why));
+    all_stopped("abc");
+    RECORD.unmanaged = 1;
+    CU_ASSERT(!policy_request_restore(&w.input, B, true, false, &command, why, sizeof why));
+    CU_ASSERT(policy_request_restore(&w.input, B, true, true, &command, why, sizeof why));
+}
+
+static void test_health_names_what_blocks_a_recovery(void)
+{
+    all_stopped("abc");
+    servers[B].phase = MHA__GALERA_PHASE__GALERA_RECOVERING;
+    servers[B].error = (char *)"another server is using it";
+    CU_ASSERT(strstr(galera_health(&w.input, &w.nodes[B - 1], why, sizeof why), servers[B].error) != NULL);
 }
 
 static void test_highest(void)
@@ -552,6 +575,8 @@ int main(void)
 {
     static const struct policy_test tests[] = {
         {"the highest position gets the leadership", test_highest},
+        {"no restore beside a server without an agent", test_no_restore_beside_unmanaged},
+        {"the health names what blocks a recovery", test_health_names_what_blocks_a_recovery},
         {"a running node may leave the group", test_a_running_node_may_leave},
         {"the members of the recorded view are heard in this term", test_recorded_view},
         {"so are those of a later view", test_later_view},
