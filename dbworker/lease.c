@@ -80,8 +80,9 @@ uint64_t lease_kill_cost_us(const struct write_lease *lease)
 uint64_t lease_fence_cost_us(const struct write_lease *lease)
 {
     uint64_t gentle_us = lease->fences.count ? largest(&lease->fences) * 3 / 2 : LEASE_FENCE_FIRST_US;
+    uint64_t min_us = lease->kill_is_costly ? LEASE_FENCE_COSTLY_US : LEASE_FENCE_MIN_US;
 
-    return (gentle_us > LEASE_FENCE_MIN_US ? gentle_us : LEASE_FENCE_MIN_US) + lease_kill_cost_us(lease);
+    return (gentle_us > min_us ? gentle_us : min_us) + lease_kill_cost_us(lease);
 }
 
 void lease_measured_us(struct write_lease *lease, uint64_t cost_us)

@@ -11,12 +11,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define LEASE_FENCE_MIN_US 20000   /* the gentle part of F is never taken for less */
-#define LEASE_FENCE_FIRST_US 30000 /* its value before any measurement */
-#define LEASE_KILL_FIRST_US 40000  /* the part for SIGKILL before one was measured */
+#define LEASE_FENCE_MIN_US 20000     /* the gentle part of F is never taken for less */
+#define LEASE_FENCE_COSTLY_US 160000 /* nor, with kill_is_costly, for less than this */
+#define LEASE_FENCE_FIRST_US 30000   /* its value before any measurement */
+#define LEASE_KILL_FIRST_US 40000    /* the part for SIGKILL before one was measured */
 #define LEASE_COSTS 8
 
 struct write_lease {
+    bool
+        kill_is_costly; /* set by the owner: it stalls the other servers too, so the gentle fence gets more time */
     uint64_t epoch_seen; /* the highest ever seen, in a lease or a request */
     uint64_t epoch;
     uint64_t deadline_us;

@@ -207,6 +207,7 @@ bool worker_galera_start(struct worker *worker)
 
     if (!worker->settings.kind->galera)
         return true;
+    worker->permit.lease.kill_is_costly = true;
     galera->timer = timer_new(worker->base, on_timer, worker);
     if (!galera->timer || !worker_galera_state_start(worker))
         return false;

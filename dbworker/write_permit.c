@@ -141,7 +141,9 @@ static uint64_t gentle_us(const struct write_permit *permit, const struct permit
     uint64_t deadline_us = lease_open_until_us(&permit->lease);
     uint64_t reserve_us = lease_kill_cost_us(&permit->lease);
     uint64_t left_us = deadline_us > now_us ? deadline_us - now_us : 0;
-    uint64_t time_us = seen->state == MHA__DB_STATE__DB_HUNG ? PERMIT_HUNG_US : PERMIT_ASKED_US;
+    uint64_t time_us = seen->state == MHA__DB_STATE__DB_HUNG ? PERMIT_HUNG_US
+                       : permit->lease.kill_is_costly        ? PERMIT_ASKED_COSTLY_US
+                                                             : PERMIT_ASKED_US;
 
     if (deadline_us) {
         if (reserve_us > left_us / 2)

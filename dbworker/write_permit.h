@@ -23,6 +23,7 @@
 /* A fence without a lease's deadline (asked for, or of a server that should not be open) has this long until
  * SIGKILL; one of a server that hangs less. */
 #define PERMIT_ASKED_US 250000
+#define PERMIT_ASKED_COSTLY_US 2000000
 #define PERMIT_HUNG_US 20000
 /* A server that survives SIGKILL for this long is sent it again. */
 #define PERMIT_KILL_AGAIN_US 2000000

@@ -120,7 +120,8 @@ static const char *trouble_of(struct policy_tracker *tracker, const struct polic
     if (db && db->incarnation && state->primary.opened && db->incarnation != state->primary.incarnation)
         return "its database has restarted";
     if (up && !galera_is_synced(input, input->self))
-        return "its server has left Galera's Primary component";
+        return db->galera && db->galera->primary ? "its server is not ready for queries"
+                                                 : "its server has left Galera's Primary component";
     if (galera_hang_is_due(&tracker->galera, input))
         return "its database hangs";
     if (input->raft->lease_ended && !(up && state->switchover.id && state->switchover.to != input->self->id))

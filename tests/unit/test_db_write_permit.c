@@ -147,6 +147,18 @@ static void test_which_leases_keep_it_open(void)
 
 /* ---- the fence's ladder ---- */
 
+static void test_a_costly_kill_waits_longer_but_not_beyond_the_lease(void)
+{
+    const struct permit_facts up = {.state = UP, .attached = true, .was_probed = true};
+    struct write_permit asked = {.lease.kill_is_costly = true}, leased = asked;
+
+    CU_ASSERT_EQUAL(permit_fence(&asked, &up, MS, "asked").at_us, MS + PERMIT_ASKED_COSTLY_US);
+    permit_renew(&leased, MS, 1, 900 * MS, false);
+    permit_operation_begins(&leased, MS, DB_OP_OPEN, 1);
+    CU_ASSERT_EQUAL(lease_fence_at_us(&leased.lease), 900 * MS - LEASE_FENCE_COSTLY_US - LEASE_KILL_FIRST_US);
+    CU_ASSERT_EQUAL(permit_fence(&leased, &up, MS, "asked").at_us, 900 * MS - LEASE_KILL_FIRST_US);
+}
+
 static void test_how_long_the_gentle_rung_may_take(void)
 {
     static const struct {
@@ -382,6 +394,7 @@ int main(void)
     CU_add_test(suite, "when the fence begins", test_when_the_fence_begins);
     CU_add_test(suite, "which leases keep it open", test_which_leases_keep_it_open);
     CU_add_test(suite, "how long the gentle rung may take", test_how_long_the_gentle_rung_may_take);
+    CU_ADD_TEST(suite, test_a_costly_kill_waits_longer_but_not_beyond_the_lease);
     CU_add_test(suite, "the gentle rung does it", test_the_gentle_rung_does_it);
     CU_add_test(suite, "SIGKILL, and again", test_sigkill_and_again);
     CU_add_test(suite, "a server that lets nobody in", test_who_lets_nobody_in);
