@@ -153,7 +153,9 @@ def test_a_bootstrap_waits_for_the_last_writer(kube, space):
     space.send(signal.SIGKILL, [pid for pod in others for pid in db.processes(pod)])
     db.lose_volumes(last)
     db.wait_condition("Ready", "False", "To see what a bootstrap may lose")
-    db.mhactl("failover", "--to", others[0], "--accept-data-loss", "--old-primary-is-off", "--yes", pod=others[0])
+    nodes = wait_for("a gate answers", lambda: db.gate(db.address(others[0])), 60, 0.5)["nodes"]
+    best = max((node["galera"]["seqno"], node["name"]) for node in nodes if node["name"] in others)[1]
+    db.mhactl("failover", "--to", best, "--accept-data-loss", "--old-primary-is-off", "--yes", pod=best)
     db.write()
     db.verify()
 
