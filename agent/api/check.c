@@ -201,7 +201,8 @@ static void compare(const struct gathering *gathering, struct findings *out)
                                   .primary = "",
                                   .port = settings->database.port,
                                   .cluster = settings->group.cluster,
-                                  .key_file = settings->group.key_file};
+                                  .key_file = settings->group.key_file,
+                                  .unmanaged = agent->state.galera.unmanaged > 0};
 
     agent_gather(agent);
     if (group_removed(agent->group)[0]) { /* the others refuse it, and are not at fault */

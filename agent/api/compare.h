@@ -34,6 +34,7 @@ struct compare_input {
     const char *vip;                /* without prefix length; "": none */
     unsigned port;                  /* of the primary's database */
     const char *cluster, *key_file; /* for remedies */
+    bool unmanaged;                 /* a Galera node has no agent yet */
 };
 
 /* Wall clocks that are further apart are reported: a second, beyond what the messages' transit time

@@ -167,8 +167,8 @@ static void check_voters(const struct compare_input *input, struct findings *out
     if (voters == 2)
         findings_add(out, "", false, FINDING_TWO_VOTERS,
                      input->count > 2 ? "mhactl member list   (it shows what the third is waiting for)"
-                     : arbiter        ? "mhactl invite"
-                                      : "mhactl invite --arbiter",
+                     : arbiter || input->unmanaged ? "mhactl invite"
+                                                   : "mhactl invite --arbiter",
                      "only two members vote: if either fails, no server can accept writes");
 }
 

@@ -63,13 +63,13 @@ static void add_replication(struct join_settings *all, const struct agent_settin
     add(all, "durability", "\"%s\"", settings->durability_available ? "available" : "quorum");
     if (settings->durability_available)
         add(all, "lag_most_ms", "%u", settings->lag_most_ms);
-    add(all, "rejoin", "\"%s\"", settings->rejoin_auto ? "auto" : "manual");
     add(all, "database.replication_user", "\"%s\"", settings->database.replication_user);
     add(all, "database.replication_tls", "%s", settings->database.replication_tls ? "true" : "false");
 }
 
 static void add_database_hosts(struct join_settings *all, const struct agent_settings *settings)
 {
+    add(all, "rejoin", "\"%s\"", settings->rejoin_auto ? "auto" : "manual");
     add(all, "switchover_timeout_ms", "%u", settings->switchover_timeout_ms);
     add(all, "pause_length_ms", "%u", settings->pause_length_ms);
     if (settings->database.kind->galera)

@@ -47,6 +47,9 @@ void galera_plan_server(struct setup_plan *plan, const struct rendering *renderi
                         const struct galera_samples *samples);
 /* The same, with the installed samples. ERR_IO. */
 enum error_code galera_plan(struct setup_plan *plan, const struct rendering *rendering, struct error *err);
+/* For a server that runs without Galera. With an earlier SST's marks, the launcher would take its data for the
+ * remains of that copy, and wipe them. */
+void galera_plan_forget_copy(struct setup_plan *plan);
 
 /* ---- the way back (galera_undo.c) ---- */
 

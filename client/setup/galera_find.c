@@ -113,6 +113,8 @@ void galera_read_answers(const char *rows, struct setup_galera_host *galera)
     const struct server_facts facts = {.variables.data = (char *)rows};
 
     galera->runs = answers(&facts, "wsrep_on", "ON") && !answers(&facts, "wsrep_provider", "none");
+    if (galera->runs && galera->options == GALERA_OPTIONS_NONE) /* from its command line */
+        galera->options = GALERA_OPTIONS_THEIRS;
     galera->ready =
         answers(&facts, "wsrep_ready", "ON") && answers(&facts, "wsrep_cluster_status", "Primary");
     galera->encrypted = strstr(rows, "socket.ssl = YES") || strstr(rows, "gmcast.listen_addr = ssl:");

@@ -65,10 +65,6 @@ static enum error_code check_plain(const struct rendering *rendering, struct err
     if (gets_our_options(host) && host->galera.missing[0])
         return error_set(err, ERR_REFUSED, "Galera needs packages that this host lacks: apt install%s",
                          host->galera.missing);
-    if (gets_our_options(host) && strlen(rendering->spec->node) > NODE_NAME_MAX)
-        return error_set(err, ERR_REFUSED,
-                         "a Galera node's name has at most %d characters: choose a shorter one with --node",
-                         NODE_NAME_MAX);
     if (!host->runs && !host->galera.options)
         return error_set(err, ERR_REFUSED,
                          "%s is not running, so its contents cannot be checked; start it: systemctl start %s",
@@ -80,7 +76,7 @@ static enum error_code check_plain(const struct rendering *rendering, struct err
         return error_set(
             err, ERR_REFUSED,
             "this server has data of its own, which a copy of the cluster's would overwrite. Dump "
-            "what you need, and drop its databases (SHOW DATABASES)");
+            "what you need, and drop its databases (SHOW DATABASES), including any tables in `test`");
     return ERR_OK;
 }
 
@@ -102,6 +98,12 @@ enum error_code galera_check_host(const struct rendering *rendering, struct erro
             "%s sets ExecStart, but mha4rdb-galera must start the server: move its options to an "
             "option file or MYSQLD_OPTS, and run: systemctl daemon-reload",
             host->galera.own_start);
+    if (strlen(rendering->spec->node) > NODE_NAME_MAX)
+        return error_set(err, ERR_REFUSED,
+                         "a Galera node's name has at most %d characters: choose a shorter one with --node",
+                         NODE_NAME_MAX);
+    if (server_check_threads(rendering->facts, err) != ERR_OK)
+        return ERR_REFUSED;
     return host->galera.runs ? check_node(rendering, err) : check_plain(rendering, err);
 }
 
@@ -193,6 +195,14 @@ static void plan_handover(struct setup_plan *plan, const struct rendering *rende
     plan_add_command(plan, STEP_COMMAND, "let the agent pass it on", "chmod 0640 " PEM);
 }
 
+void galera_plan_forget_copy(struct setup_plan *plan)
+{
+    /* A command is split at spaces, so the folder's name is kept out of rm's arguments. */
+    plan_add_command(plan, STEP_COMMAND, "remove any traces of an unfinished copy",
+                     "runuser -u %s -- env --chdir=%s rm -rf mha4rdb.sst .sst sst_in_progress",
+                     plan->host.tls.user, plan->host.galera.datadir);
+}
+
 /* The other nodes get them from Galera. */
 static void plan_accounts(struct setup_plan *plan, const struct rendering *rendering, const char *sample)
 {
@@ -276,9 +286,11 @@ void galera_plan_server(struct setup_plan *plan, const struct rendering *renderi
     if (rendering->spec->role == SETUP_FIRST && host->runs)
         plan_accounts(plan, rendering, samples->accounts);
     /* InnoDB keeps the position of an earlier cluster, whatever has been written since. */
-    if (host->runs && !host->galera.runs)
+    if (host->runs && !host->galera.runs) {
         plan_add_command(plan, STEP_COMMAND, "note that these data belong to no Galera cluster yet",
                          "runuser -u %s -- touch %s/" NO_HISTORY, host->tls.user, host->galera.datadir);
+        galera_plan_forget_copy(plan);
+    }
     plan_options(plan, rendering, samples->options);
     if (!host->galera.runs)
         plan_add_command(plan, STEP_COMMAND, "stop the server; the agent starts it with Galera",

@@ -36,6 +36,7 @@ bool galera_plan_return(struct setup_plan *plan)
     if (host->galera.options != GALERA_OPTIONS_THEIRS) {
         plan_add_command(plan, STEP_COMMAND, "start the server without Galera", "systemctl restart %s",
                          host->unit);
+        galera_plan_forget_copy(plan);
         return true;
     }
     if (host->runs) {

@@ -115,12 +115,8 @@ static enum error_code check_server(const struct setup_spec *spec, const struct 
         return error_set(err, ERR_REFUSED,
                          "Galera replicates this server (wsrep_on), but this is no Galera cluster; "
                          "remove it from the server's options first");
-    server_variable(facts, "thread_handling", value, sizeof value);
-    if (value[0] && strcasecmp(value, "one-thread-per-connection") != 0)
-        return error_set(err, ERR_REFUSED,
-                         "thread_handling is %s: waiting commits would fill that pool; set "
-                         "one-thread-per-connection first",
-                         value);
+    if (server_check_threads(facts, err) != ERR_OK)
+        return ERR_REFUSED;
     server_variable(facts, "gtid_mode", value, sizeof value);
     if (value[0] && strcasecmp(value, "ON") != 0 && (facts->replicas || facts->replicates))
         return error_set(err, ERR_REFUSED,

@@ -104,6 +104,7 @@ static const char questions[] =
     /* A login from 127.0.0.1 matches localhost only while names are resolved. */
     "AND NOT (Host = 'localhost' AND (plugin LIKE '%socket' OR User LIKE 'mysql.%' "
     "OR User IN ('', 'root', 'mysql', 'mariadb.sys', 'debian-sys-maint')));\n"
+    "SELECT 'database' FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'test' LIMIT 1;\n"
     "SELECT 'database' FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN ('mysql', 'sys', 'test', "
     "'mha4rdb', "
     "'information_schema', 'performance_schema', '#mysql50#lost+found')"
@@ -200,4 +201,17 @@ bool server_has_account(const struct server_facts *facts, const char *user)
         if ((at == facts->accounts.data || at[-1] == '\n') && at[length] == '\t')
             return true;
     return false;
+}
+
+enum error_code server_check_threads(const struct server_facts *facts, struct error *err)
+{
+    char value[64];
+
+    server_variable(facts, "thread_handling", value, sizeof value);
+    if (value[0] && strcasecmp(value, "one-thread-per-connection") != 0)
+        return error_set(err, ERR_REFUSED,
+                         "thread_handling is %s: waiting commits would fill that pool; set "
+                         "one-thread-per-connection first",
+                         value);
+    return ERR_OK;
 }

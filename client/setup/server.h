@@ -44,5 +44,7 @@ void server_facts_free(struct server_facts *facts);
 /* false and "" where the server has no such variable. */
 bool server_variable(const struct server_facts *facts, const char *name, char *value, size_t size);
 bool server_has_account(const struct server_facts *facts, const char *user);
+/* ERR_REFUSED: it uses a thread pool. */
+enum error_code server_check_threads(const struct server_facts *facts, struct error *err);
 
 #endif

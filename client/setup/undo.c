@@ -179,6 +179,8 @@ static void open_server(struct setup_plan *plan, const struct server_facts *fact
         if (value[0]) /* MySQL has it by a plugin */
             text_add(&text, "SET GLOBAL %s = 0;\n", rules[i]);
     }
+    if (plan->host.galera.member) /* should it still be a node, the other agents need their account */
+        text_add(&text, "SET SESSION wsrep_on = OFF;\n");
     text_add(&text, "SET SESSION sql_log_bin = 0;\n%s", facts->asked ? "" : drop_accounts);
     for (const char *line = facts->accounts.data; line && *line; line += strcspn(line, "\n") + 1) {
         size_t user = strcspn(line, "\t"), host = strcspn(line, "\n") - user - 1;
@@ -214,7 +216,7 @@ static enum error_code plan_undo(struct setup_plan *plan, const char *conf, stru
 
     if (postgresql)
         postgresql_plan_close(plan);
-    else if (galera && plan->host.runs) /* only whether root gets in */
+    else if (galera && plan->host.runs)
         code = galera_ask(&plan->host, err);
     else if (database && plan->host.runs)
         code = setup_server_probe(&plan->host, &facts, err);

@@ -7,6 +7,7 @@
 #include "client/setup/galera.h"
 #include "client/setup/garbd.h"
 
+#define FORGET_COPY "--chdir=/data rm -rf mha4rdb.sst .sst sst_in_progress"
 #define NODE                                                                                              \
     "wsrep_on\tON\nwsrep_provider\t/lib/galera.so\nwsrep_cluster_name\tOur \"shop\"\nwsrep_ready\tON\n"   \
     "wsrep_cluster_status\tPrimary\nwsrep_cluster_state_uuid\tsame\n"                                     \
@@ -119,6 +120,7 @@ static void test_new_cluster(void)
     /* A second run takes the option file as proof that both have been done. */
     CU_ASSERT(in_order("CREATE USER", "zz.cnf") && in_order("/data/mha4rdb.no-history", "zz.cnf"));
     CU_ASSERT(in_order("zz.cnf", "systemctl stop"));
+    CU_ASSERT(in_order(FORGET_COPY, "zz.cnf"));
 
     begin(SETUP_FIRST, false, (struct galera_choices){.galera = true, .no_tls = true});
     plan_server();
@@ -165,6 +167,13 @@ static void test_refusals(void)
     CU_ASSERT(refused("Primary component"));
 
     begin_node(SETUP_FIRST);
+    memset(spec.node, 'x', 32);
+    CU_ASSERT(refused("--node"));
+    spec.node[31] = '\0';
+    facts.variables.data = (char *)"thread_handling\tpool-of-threads\n";
+    CU_ASSERT(refused("one-thread-per-connection"));
+
+    begin_node(SETUP_FIRST);
     facts.listens_everywhere = false;
     CU_ASSERT(refused("bind_address"));
     facts.accounts.data = (char *)"mha4rdb\tlocalhost\n";
@@ -181,6 +190,7 @@ static void test_refusals(void)
     CU_ASSERT(refused("systemctl start"));
     memset(spec.node, 'x', 32);
     CU_ASSERT(refused("--node"));
+    spec.node[31] = '\0';
     strcpy(host.galera.missing, " socat");
     CU_ASSERT(refused("apt install socat"));
     strcpy(host.galera.own_start, "/etc/override.conf");
@@ -228,6 +238,11 @@ static void test_leave(void)
     host.runs = true;
     CU_ASSERT(plan_leave() && in_order("stop mariadb", "mha4rdb-member") &&
               in_order("mha4rdb-member", "restart mariadb"));
+    CU_ASSERT(in_order("restart mariadb", FORGET_COPY));
+
+    host.galera.options = GALERA_OPTIONS_NONE; /* as with MYSQLD_OPTS */
+    galera_read_answers(NODE, &host.galera);
+    CU_ASSERT(!plan_leave() && !has("mariadb.service"));
 }
 
 static void test_garbd(void)
