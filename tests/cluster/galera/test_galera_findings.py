@@ -27,5 +27,7 @@ def test_nodes_that_differ(make_cluster):
     rewrite(other, "several_writers = true;", remedy.split("   ")[0].removeprefix("in agent.conf, database: "))
     other.host.stop("agent")
     other.host.start("agent")
-    Operator(cluster, writer).carry_out(found["settings-differ", other.name, "wsrep_gtid_domain_id"])
+    Operator(cluster, writer).carry_out(found["settings-differ", other.name, "wsrep_gtid_domain_id"], restart=False)
+    other.host.stop("database")
+    cluster.wait_in_sync()
     expect_better(cluster, writer, {}, found)
