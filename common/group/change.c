@@ -295,7 +295,7 @@ const char *group_changing(const struct raft_group *group, char *text, size_t si
             snprintf(text, size,
                      "%s votes once there is a third member, as two voters are less available than one; "
                      "nothing fails over until then: mhactl invite%s",
-                     member->name, member->arbiter ? "" : " --arbiter");
+                     member->name, member->arbiter ? "" : " [--arbiter]");
         else if (!member->voter)
             snprintf(text, size, "%s has been added, and votes once it has caught up", member->name);
     }
