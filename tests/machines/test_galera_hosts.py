@@ -55,7 +55,7 @@ def cut_power(*machines):
 
 
 def assert_standalone(host):
-    assert host.sql("SELECT @@wsrep_on, @@read_only, COUNT(*) FROM mysql.user WHERE User = 'mha4rdb'").split() == ["0", "0", "0"]
+    assert host.sql("SELECT @@global.wsrep_on, @@read_only, COUNT(*) FROM mysql.user WHERE User = 'mha4rdb'").split() == ["0", "0", "0"]
     assert int(host.sql("SELECT COUNT(*) FROM shop.writes"))
     assert "mha4rdb" not in host.shell("systemctl cat mariadb; find /etc/mha4rdb -type f")
 
