@@ -63,7 +63,7 @@ bool galera_switch_over(struct policy_tracker *tracker, const struct policy_inpu
         policy_end_switchover(input, output, target->name, why);
     else if (!galera_is_current(input, target, why, sizeof why))
         wait_for_target(input, output, until_us, why);
-    else if (!policy_closed(input->db))
+    else if (!policy_closed(input->db) || input->db_busy) /* a demotion would fence it needlessly */
         close_writer(tracker, input, output, target, until_us);
     else if (!own->several_writers && galera_state(input, target)->seqno < own->seqno)
         wait_for_target(input, output, until_us, "it has not applied everything");
