@@ -128,6 +128,8 @@ static void report_down(struct local_check *check)
                  "mhactl rebuild --node %s   (it reports what else is needed on a node that was never the "
                  "primary)",
                  agent->settings->group.node);
+    else if (db->galera && db->galera->phase != MHA__GALERA_PHASE__GALERA_STOPPED && !db->galera->error[0])
+        snprintf(remedy, sizeof remedy, "mhactl status   (it says what the server is waiting for)");
     else if (kind->programs)
         snprintf(remedy, sizeof remedy, "journalctl -n 50 -u mha4rdb-opengauss   (and the server's own log)");
     else if (is_postgresql(agent))

@@ -216,8 +216,21 @@ static bool votes_in_galera(const struct policy_input *input, const struct polic
 
 const char *galera_stops_without(const struct policy_input *input, const struct policy_node *node)
 {
-    if (!votes_in_galera(input, node) || galera_state(input, writer_of(input))->cluster_size > 2)
+    unsigned size, lost = 1;
+
+    if (!votes_in_galera(input, node))
         return NULL;
+    /* A joiner votes, but ends if it loses its donor. */
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *other = &input->nodes[i];
+        lost += other != node && galera_state(input, other) && votes_in_galera(input, other) &&
+                !galera_is_synced(input, other);
+    }
+    size = galera_state(input, writer_of(input))->cluster_size;
+    if (size > 2 * lost)
+        return NULL;
+    if (size > 2)
+        return "Galera may lose its majority, because another of its members is not synced";
     return node->arbiter ? "Galera loses its majority: writes stop until it has been bootstrapped again"
                          : "Galera loses its majority: writes stop until it is back, or an operator accepts "
                            "the loss of data";

@@ -60,8 +60,8 @@ void failover_explain(const struct ctl *ctl, const Mha__StatusReply *status, con
     }
     fprintf(ctl->err,
             "A manual failover to %s may lose acknowledged writes: those that %s has not received are lost "
-            "to the cluster for good, and any node that has them must then be rewound or rebuilt.\n",
-            to, to);
+            "to the cluster for good, and any node that has them must then be %srebuilt.\n",
+            to, to, galera ? "" : "rewound or ");
     if (!galera && !in_sync_set(status, target))
         fprintf(ctl->err, "- %s is not in the sync set: commits were acknowledged without it.\n", to);
     if (!galera && target->waiting_for[0])

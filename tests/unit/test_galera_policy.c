@@ -206,6 +206,18 @@ static void test_health_names_what_blocks_a_recovery(void)
     CU_ASSERT(strstr(galera_health(&w.input, &w.nodes[B - 1], why, sizeof why), servers[B].error) != NULL);
 }
 
+static void test_a_joiner_adds_no_redundancy(void)
+{
+    a_serves("abc");
+    servers[A].cluster_size = 3;
+    CU_ASSERT_PTR_NULL(galera_stops_without(&w.input, &w.nodes[A - 1]));
+    waits_at(C, OURS, SEQNO);
+    servers[C].phase = MHA__GALERA_PHASE__GALERA_STARTING;
+    CU_ASSERT_PTR_NOT_NULL(galera_stops_without(&w.input, &w.nodes[A - 1]));
+    CU_ASSERT_PTR_NOT_NULL(galera_stops_without(&w.input, &w.nodes[B - 1]));
+    CU_ASSERT_PTR_NULL(galera_stops_without(&w.input, &w.nodes[C - 1]));
+}
+
 static void test_highest(void)
 {
     all_stopped("abc");
@@ -575,6 +587,7 @@ int main(void)
 {
     static const struct policy_test tests[] = {
         {"the highest position gets the leadership", test_highest},
+        {"a joiner adds no redundancy", test_a_joiner_adds_no_redundancy},
         {"no restore beside a server without an agent", test_no_restore_beside_unmanaged},
         {"the health names what blocks a recovery", test_health_names_what_blocks_a_recovery},
         {"a running node may leave the group", test_a_running_node_may_leave},
