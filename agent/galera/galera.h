@@ -70,6 +70,9 @@ void galera_yield(const struct policy_input *input, struct policy_output *output
 
 /* `view` may be NULL. */
 bool galera_view_has(const Mha__GaleraView *view, const struct policy_node *node);
+/* It is in the leader's view, though it does not say so itself: during an IST a server shows the old views that it
+ * replays, and so is not Primary. */
+bool galera_is_replaying(const struct policy_input *input, const struct policy_node *node);
 /* The view that the node saw last, if that is the recorded one or a later one; else NULL. */
 const Mha__GaleraView *galera_recent_view(const struct policy_input *input, const struct policy_node *node);
 /* Servers without an agent in the newest view that is known. */

@@ -95,7 +95,8 @@ void galera_track_server(struct policy_galera *since, const struct policy_input 
     const Mha__GaleraState *own = galera_state(input, input->self);
     const Mha__DbObservation *db = input->db;
     bool managed = own && record->version && leader_of(input);
-    bool outside = managed && db->state == MHA__DB_STATE__DB_UP && !own->primary;
+    bool outside = managed && db->state == MHA__DB_STATE__DB_UP && !own->primary &&
+                   !galera_is_replaying(input, input->self);
     bool joining = managed && own->phase == MHA__GALERA_PHASE__GALERA_STARTING &&
                    !(record->bootstrap_term && record->keeper == input->self->id);
     bool behind = managed && db->state == MHA__DB_STATE__DB_UP && own->primary && !own->ready &&
@@ -196,7 +197,8 @@ static bool joins_first(const struct policy_input *input, const struct policy_no
     if (is_copying(state))
         return needs_copy(input, input->self);
     if (state->phase != MHA__GALERA_PHASE__GALERA_WAITING)
-        return state->phase == MHA__GALERA_PHASE__GALERA_STARTING || (state->primary && !state->ready);
+        return state->phase == MHA__GALERA_PHASE__GALERA_STARTING || (state->primary && !state->ready) ||
+               galera_is_replaying(input, node);
     if (policy_is_too_old(node) ||
         !(needs_copy(input, node) || galera_data_of(input, node) == GALERA_DATA_OURS))
         return false;

@@ -85,7 +85,9 @@ static void describe_running(const struct policy_input *input, const struct poli
 {
     const Mha__GaleraState *state = galera_state(input, node);
 
-    if (!state->primary)
+    if (galera_is_replaying(input, node))
+        text_append(text, size, "joining Galera's Primary component");
+    else if (!state->primary)
         text_append(text, size, "outside Galera's Primary component");
     else if (galera_fork_of(input, node))
         text_append(text, size, "its position has not been checked since the last bootstrap");

@@ -23,6 +23,15 @@ bool galera_view_has(const Mha__GaleraView *view, const struct policy_node *node
     return false;
 }
 
+bool galera_is_replaying(const struct policy_input *input, const struct policy_node *node)
+{
+    const struct policy_node *leader = policy_find_node(input, input->raft->leader);
+    const Mha__GaleraState *state = galera_state(input, node);
+
+    return state && state->phase == MHA__GALERA_PHASE__GALERA_RUNNING && !state->primary &&
+           galera_in_component(input, leader) && galera_view_has(galera_state(input, leader)->view, node);
+}
+
 static unsigned count_unmanaged(const struct policy_input *input, const Mha__GaleraView *view)
 {
     unsigned servers = 0, managed = 0;

@@ -24,7 +24,7 @@ const char *galera_state_name(const Mha__GaleraState *state)
 
     if (state->phase != MHA__GALERA_PHASE__GALERA_RUNNING)
         return (unsigned)state->phase < sizeof phases / sizeof phases[0] ? phases[state->phase] : "unknown";
-    if (!state->primary)
+    if (!state->primary && state->local_state != WSREP_JOINING)
         return "non-primary";
     return state->local_state <= WSREP_SYNCED ? states[state->local_state] : "unknown";
 }

@@ -218,6 +218,21 @@ static void test_a_joiner_adds_no_redundancy(void)
     CU_ASSERT_PTR_NULL(galera_stops_without(&w.input, &w.nodes[C - 1]));
 }
 
+static void test_a_long_ist_is_left_alone(void)
+{
+    a_serves("ab");
+    servers[B].primary = servers[B].ready = false;
+    servers[B].local_state = WSREP_JOINING;
+    CU_ASSERT_STRING_EQUAL(galera_health(&w.input, &w.nodes[B - 1], why, sizeof why),
+                           "joining Galera's Primary component");
+    CU_ASSERT(!orders(C, MHA__GALERA_ACTION__GALERA_JOIN));
+    turn_of(B);
+    CU_ASSERT_EQUAL(w.tracker.galera.outside_us, 0);
+    saw_view(A, VIEW_SEQNO, "a");
+    turn_of(B);
+    CU_ASSERT_NOT_EQUAL(w.tracker.galera.outside_us, 0);
+}
+
 static void test_highest(void)
 {
     all_stopped("abc");
@@ -587,6 +602,7 @@ int main(void)
 {
     static const struct policy_test tests[] = {
         {"the highest position gets the leadership", test_highest},
+        {"a long IST is left alone", test_a_long_ist_is_left_alone},
         {"a joiner adds no redundancy", test_a_joiner_adds_no_redundancy},
         {"no restore beside a server without an agent", test_no_restore_beside_unmanaged},
         {"the health names what blocks a recovery", test_health_names_what_blocks_a_recovery},
