@@ -260,25 +260,6 @@ void configure_member(const struct kube_pod *pod, bool is_member, struct text *o
 
 /* ---- the server ---- */
 
-/* Both kinds of file have the same escapes. */
-static void add_quoted(const char *name, const char *value, char quote, struct text *out)
-{
-    text_add(out, "%s = %c", name, quote);
-    for (; *value; value++)
-        if (*value == '\n' || *value == '\r')
-            text_add(out, *value == '\n' ? "\\n" : "\\r");
-        else if (*value == '\'' && quote == '\'')
-            text_add(out, "''");
-        else
-            text_add(out, "%s%c", *value == quote || *value == '\\' ? "\\" : "", *value);
-    text_add(out, "%c\n", quote);
-}
-
-void configure_option(const char *name, const char *value, struct text *out)
-{
-    add_quoted(name, value, '"', out);
-}
-
 static bool has_setting(const json_t *spec, const char *pattern)
 {
     const char *key;
@@ -307,7 +288,7 @@ static void add_settings(const json_t *spec, const struct pod_server *server, st
             text_append(text, sizeof text, "%s%s", text[strspn(text, " ")] ? ", " : "", server->guard);
         if (is_listed("wsrep?provider?options", key, false))
             snprintf(text, sizeof text, GALERA_DEFAULT_OPTIONS ";%s", json_string_value(value));
-        add_quoted(key, text, server->engine->id == CATALOGUE_POSTGRESQL ? '\'' : '"', out);
+        configure_quoted(key, text, server->engine->id == CATALOGUE_POSTGRESQL ? '\'' : '"', out);
     }
 }
 
@@ -323,7 +304,7 @@ static void add_postgresql(const json_t *spec, const struct pod_server *server, 
                   "dynamic_shared_memory_type = sysv\n"
                   "timezone = 'UTC'\nlog_timezone = 'UTC'\n"
                   "default_text_search_config = 'pg_catalog.english'\n");
-    add_quoted(LIBRARIES, server->guard, '\'', out);
+    configure_quoted(LIBRARIES, server->guard, '\'', out);
     if (server->version >= 160000 && (connections == 0 || connections >= 50))
         text_add(out, "reserved_connections = 10\n");
     if (election_ms(spec) > 3000)

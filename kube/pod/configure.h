@@ -5,6 +5,7 @@
 #include "common/base/text.h"
 #include "db/settings.h"
 #include "kube/pod/engine.h"
+#include "kube/pod/option_line.h"
 
 struct pod_passwords {
     char agent[DB_TEXT_BYTES], replication[DB_TEXT_BYTES], root[DB_TEXT_BYTES];
@@ -32,8 +33,6 @@ void configure_server(const struct kube_pod *pod, const struct pod_server *serve
 /* KUBE_NOTE_SETTINGS: the limits that postgresql-before-start has kept above the spec's, and how to lower them.
  * `overrides` is the text of postgresql.auto.conf. */
 void configure_kept_limits(const struct kube_pod *pod, const char *overrides, bool primary, struct text *out);
-/* A line of a MySQL option file. */
-void configure_option(const char *name, const char *value, struct text *out);
 extern const char configure_gate[], configure_hba[];
 
 /* ---- accounts.c ---- */
