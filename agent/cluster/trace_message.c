@@ -10,39 +10,39 @@ static const void *at(const ProtobufCMessage *message, unsigned offset)
     return (const char *)message + offset;
 }
 
-static void write_value(struct text *text, const char *key, const ProtobufCFieldDescriptor *field,
-                        const void *value, bool always)
+static void write_value(struct text *text, const char *prefix, const char *key,
+                        const ProtobufCFieldDescriptor *field, const void *value, bool always)
 {
     switch (field->type) {
     case PROTOBUF_C_TYPE_UINT32:
     case PROTOBUF_C_TYPE_ENUM:
         if (always || *(const uint32_t *)value != 0)
-            text_add(text, " %s=%" PRIu32, key, *(const uint32_t *)value);
+            text_add(text, " %s%s=%" PRIu32, prefix, key, *(const uint32_t *)value);
         break;
     case PROTOBUF_C_TYPE_UINT64:
         if (always || *(const uint64_t *)value != 0)
-            text_add(text, " %s=%" PRIu64, key, *(const uint64_t *)value);
+            text_add(text, " %s%s=%" PRIu64, prefix, key, *(const uint64_t *)value);
         break;
     case PROTOBUF_C_TYPE_BOOL:
         if (always || *(const protobuf_c_boolean *)value)
-            text_add(text, " %s=%d", key, *(const protobuf_c_boolean *)value != 0);
+            text_add(text, " %s%s=%d", prefix, key, *(const protobuf_c_boolean *)value != 0);
         break;
     case PROTOBUF_C_TYPE_STRING: {
         const char *string = *(char *const *)value;
         if (always || (string != NULL && string[0] != '\0')) {
-            text_add(text, " %s=", key);
+            text_add(text, " %s%s=", prefix, key);
             text_add_value(text, string == NULL ? "" : string);
         }
         break;
     }
     case PROTOBUF_C_TYPE_MESSAGE: {
         const ProtobufCMessage *inner = *(ProtobufCMessage *const *)value;
-        char prefix[KEY_BYTES + 2];
+        char inner_prefix[KEY_BYTES + 2];
         if (inner == NULL)
             break;
-        snprintf(prefix, sizeof prefix, "%s.", key);
-        text_add(text, " %s", key); /* it is there, with whatever it says */
-        trace_message_write(text, prefix, inner);
+        snprintf(inner_prefix, sizeof inner_prefix, "%s%s.", prefix, key);
+        text_add(text, " %s%s", prefix, key); /* it is there, with whatever it says */
+        trace_message_write(text, inner_prefix, inner);
         break;
     }
     default: /* no trace has any */
@@ -72,15 +72,14 @@ void trace_message_write(struct text *text, const char *prefix, const ProtobufCM
         const void *value = at(message, field->offset);
         char key[KEY_BYTES];
         if (field->label != PROTOBUF_C_LABEL_REPEATED) {
-            snprintf(key, sizeof key, "%s%s", prefix, field->name);
-            write_value(text, key, field, value, false);
+            write_value(text, prefix, field->name, field, value, false);
             continue;
         }
         size_t count = *(const size_t *)at(message, field->quantifier_offset);
         for (size_t n = 0; n < count; n++) {
-            snprintf(key, sizeof key, "%s%s[%zu]", prefix, field->name, n);
-            write_value(text, key, field, *(const char *const *)value + n * trace_message_value_size(field),
-                        true);
+            snprintf(key, sizeof key, "%s[%zu]", field->name, n);
+            write_value(text, prefix, key, field,
+                        *(const char *const *)value + n * trace_message_value_size(field), true);
         }
     }
 }
