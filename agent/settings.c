@@ -1,6 +1,5 @@
 #include "agent/settings.h"
 
-#include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,21 +11,16 @@
 
 static void read_vip(struct config_file *file, const config_setting_t *root, struct agent_settings *out)
 {
-    static const char *const keys[] = {"address", "socket", "change_socket", NULL};
+    static const char *const keys[] = {"address", "socket", "change_socket", VIP_SETTINGS_KEYS, NULL};
     const config_setting_t *vip = config_get_group(file, root, "vip", false);
-    struct in_addr binary;
 
     if (!vip)
         return;
-    config_get_string(file, vip, "address", NULL, out->vip_address, sizeof out->vip_address);
+    vip_settings_read(file, vip, out->vip_address, &out->vips);
     config_get_string(file, vip, "socket", "/run/mha4rdb-vipd/vipd.sock", out->vip_socket,
                       sizeof out->vip_socket);
     config_get_string(file, vip, "change_socket", "/run/mha4rdb-vip.sock", out->vip_change_socket,
                       sizeof out->vip_change_socket);
-    if (!file->failed && inet_pton(AF_INET, out->vip_address, &binary) != 1)
-        config_fail(file, config_setting_get_member(vip, "address"),
-                    "\"%s\" is not an IPv4 address; write it without a prefix length, as in \"192.0.2.10\"",
-                    out->vip_address);
     config_finish_group(file, vip, keys);
 }
 
@@ -208,9 +202,13 @@ static void check_vip(struct config_file *file, const config_setting_t *root,
 
     for (unsigned i = 0; vip && i < out->group.node_count; i++) {
         const struct group_node *node = &out->group.nodes[i];
-        if (config_parse_address(node->address, host, sizeof host, &port) &&
-            strcmp(host, out->vip_address) == 0)
-            config_fail(file, config_setting_get_member(vip, "address"),
+        const char *key;
+
+        if (!config_parse_address(node->address, host, sizeof host, &port))
+            continue;
+        key = ip_host_equal(host, out->vip_address) ? "address" : vip_settings_key_of(&out->vips, host);
+        if (key)
+            config_fail(file, config_setting_get_member(vip, key),
                         "%s is the address of %s's own host; choose one that no host uses", host, node->name);
     }
 }
@@ -316,10 +314,13 @@ static void agent_settings_describe(const struct agent_settings *settings,
                                     const struct policy_settings *in_force, struct text *out)
 {
     group_settings_describe(&settings->group, out);
-    if (settings->vip_address[0])
-        text_add(out, "vip={ address = \"%s\"; }\n", settings->vip_address);
-    else
+    if (settings->vip_address[0]) {
+        text_add(out, "vip={ address = \"%s\";", settings->vip_address);
+        vip_settings_describe(&settings->vips, out);
+        text_add(out, " }\n");
+    } else {
         text_add(out, "vip=none\n");
+    }
     text_add(out, "kind=\"%s\"\nreplication_user=\"%s\"\nreplication_tls=%s\n", settings->database.kind->name,
              settings->database.replication_user, settings->database.replication_tls ? "true" : "false");
     if (settings->database.kind->galera)

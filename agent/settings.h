@@ -25,6 +25,7 @@ struct agent_settings {
     char listen[GROUP_ADDRESS_BYTES];    /* default: the own address in nodes */
     enum log_level log_level;
     char vip_address[VIP_ADDRESS_BYTES]; /* "": no virtual IP */
+    struct vip_settings vips;            /* the other addresses */
     char vip_socket[GROUP_PATH_BYTES];
     char vip_change_socket[GROUP_PATH_BYTES];
     struct db_settings database;

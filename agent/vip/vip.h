@@ -18,9 +18,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "agent/vip/settings.h"
 #include "common/base/error.h"
 
-#define VIP_ADDRESS_BYTES 64
 #define VIP_TEXT_BYTES 256
 #define VIP_INTERFACE_BYTES 16 /* IFNAMSIZ */
 

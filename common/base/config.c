@@ -438,6 +438,37 @@ config_setting_t *config_get_list(struct config_file *file, const config_setting
     return setting;
 }
 
+unsigned config_strings_count(const config_setting_t *strings)
+{
+    return !strings ? 0 : config_setting_is_aggregate(strings) ? (unsigned)config_setting_length(strings) : 1;
+}
+
+const char *config_strings_at(const config_setting_t *strings, unsigned i)
+{
+    if (config_setting_is_group(strings))
+        return NULL;
+    return config_setting_is_aggregate(strings) ? config_setting_get_string_elem(strings, (int)i)
+                                                : config_setting_get_string(strings);
+}
+
+const config_setting_t *config_get_strings(struct config_file *file, const config_setting_t *group,
+                                           const char *key)
+{
+    const config_setting_t *setting = find(file, group, key, false);
+
+    for (unsigned i = 0; i < config_strings_count(setting); i++)
+        if (!config_strings_at(setting, i)) {
+            config_fail(file, setting, "\"%s\" must be a list of strings; write %s = [\"...\", \"...\"];",
+                        key, key);
+            return NULL;
+        }
+    if (setting && !config_setting_is_aggregate(setting))
+        show_string(file, group, key, setting, config_strings_at(setting, 0));
+    else
+        show(file, group, key, setting, NULL);
+    return setting;
+}
+
 static void note_places(struct config_file *file, const config_setting_t *group, const char *const *known)
 {
     const config_setting_t *parent = config_setting_parent(group);

@@ -84,6 +84,11 @@ config_setting_t *config_get_group(struct config_file *file, const config_settin
                                    bool required);
 config_setting_t *config_get_list(struct config_file *file, const config_setting_t *group, const char *key,
                                   bool required);
+/* An optional `[...]` or `(...)` of strings, or a single one; NULL when absent or of another type (an error). */
+const config_setting_t *config_get_strings(struct config_file *file, const config_setting_t *group,
+                                           const char *key);
+unsigned config_strings_count(const config_setting_t *strings); /* 0 for NULL */
+const char *config_strings_at(const config_setting_t *strings, unsigned i);
 
 /* `known` is a NULL-terminated list of the keys that this group may have. Reading goes on after an unknown one, so that config_file_close can say where it belongs. */
 void config_finish_group(struct config_file *file, const config_setting_t *group, const char *const *known);

@@ -92,6 +92,24 @@ static void test_good_file(void)
     CU_ASSERT_EQUAL(settings.rebuild.timeout_s, 300);
 }
 
+static void test_several_addresses(void)
+{
+    struct agent_settings settings;
+    struct error err = {0};
+
+    CU_ASSERT_EQUAL_FATAL(read_with(12,
+                                    "vip = { address = \"2001:DB8:0::10\"; additional = \"192.0.2.10\"; "
+                                    "readers = (\"[2001:db8::20]\", \"192.0.2.20\"); };",
+                                    &settings, &err),
+                          ERR_OK);
+    CU_ASSERT_STRING_EQUAL(settings.vip_address, "2001:db8::10");
+    CU_ASSERT_EQUAL(settings.vips.additional.count, 1);
+    CU_ASSERT_EQUAL(settings.vips.readers.count, 2);
+    CU_ASSERT_STRING_EQUAL(settings.vips.readers.addresses[0], "2001:db8::20");
+    CU_ASSERT_EQUAL(settings.vips.reader_lag_most_ms, 5000);
+    CU_ASSERT_TRUE(settings.vips.readers_fall_back);
+}
+
 /* What may stand there beside: `line` in the place of the timeout's. */
 static void test_choices(void)
 {
@@ -184,6 +202,11 @@ static void test_mistakes(void)
         {11, "  { name = \"db2\"; address = \"192.0.2.13:7420\"; arbiter = true; });", "db2"},
         {9, "  { name = \"db1\"; address = \"192.0.2.11\"; },", "192.0.2.11"},
         {12, "vip = { address = \"192.0.2.10/24\"; };", "without a prefix length"},
+        {12, "vip = { address = \"fe80::10\"; };", "cannot be a virtual IP"},
+        {12, "vip = { address = \"192.0.2.10\"; readers = [\"192.0.2.10\"]; };", "named twice"},
+        {12, "vip = { address = \"fd00::a\"; additional = \"FD00:0::A\"; };", "named twice"},
+        {12, "vip = { address = \"192.0.2.10\"; readers = [1]; };", "must be a list of strings"},
+        {12, "vip = { address = \"192.0.2.10\"; readers = [\"192.0.2.11\"]; };", "db1's own host"},
         {12, "vip = \"192.0.2.10\";", "must be a group"},
         {12, "vip = { address = \"192.0.2.11\"; };", "the address of db1's own host"},
         {12, "vip = { address = \"192.0.2.13\"; };", "the address of arb's own host"},
@@ -410,6 +433,7 @@ int main(void)
     CU_initialize_registry();
     CU_pSuite suite = CU_add_suite("agent settings", NULL, NULL);
     CU_add_test(suite, "a good file", test_good_file);
+    CU_add_test(suite, "several addresses", test_several_addresses);
     CU_add_test(suite, "typed by hand", test_typed_by_hand);
     CU_add_test(suite, "choices", test_choices);
     CU_add_test(suite, "who copies MariaDB", test_who_copies);

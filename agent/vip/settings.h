@@ -1,0 +1,39 @@
+/* settings.h - the addresses that the group "vip" of agent.conf names beside `address`. */
+#ifndef MHA_VIP_SETTINGS_H
+#define MHA_VIP_SETTINGS_H
+
+#include "common/base/config.h"
+#include "common/base/ip_address.h"
+#include "common/base/text.h"
+
+#define VIP_ADDRESS_BYTES 64
+/* With the first address, as many as one vipd holds. */
+#define VIP_ADDITIONAL_MAX 7
+#define VIP_READERS_MAX 8
+#define VIP_ADDRESSES_MAX (1 + VIP_ADDITIONAL_MAX + VIP_READERS_MAX)
+
+#define VIP_SETTINGS_KEYS "additional", "readers", "reader_lag_most_ms", "readers_fall_back"
+
+/* As ip_address_print writes them, so that equal texts are equal addresses. */
+struct vip_list {
+    unsigned count;
+    char addresses[VIP_READERS_MAX][VIP_ADDRESS_BYTES];
+};
+
+struct vip_settings {
+    struct vip_list additional; /* the primary's */
+    struct vip_list readers;
+    unsigned reader_lag_most_ms;
+    bool readers_fall_back; /* to the primary, when no replica is left */
+};
+
+/* Reads `address` into `first`, and the keys above. No address may be named twice. */
+void vip_settings_read(struct config_file *file, const config_setting_t *group, char first[VIP_ADDRESS_BYTES],
+                       struct vip_settings *out);
+/* The key of the list that has `host`, in any spelling; NULL: neither has. */
+const char *vip_settings_key_of(const struct vip_settings *settings, const char *host);
+/* What must be the same on all database hosts, as it would stand in the group, each with a space before it.
+ * Nothing for a single address. */
+void vip_settings_describe(const struct vip_settings *settings, struct text *out);
+
+#endif
