@@ -20,7 +20,7 @@ import signal
 import socket
 import sys
 
-from bed.wire import Loop, Notes, go_first, now_ns, session_to
+from bed.wire import Loop, Notes, family_of, go_first, now_ns, session_to
 
 MS = 1_000_000
 REGISTERS = 8
@@ -75,7 +75,7 @@ class Worker:
     def connect(self):
         self.number = self.new_number()
         self.stage = "login"
-        session = session_to(socket.socket(socket.AF_INET), self.load.address, self.load.user, self.load.password, "chaos")
+        session = session_to(socket.socket(family_of(self.load.address[0])), self.load.address, self.load.user, self.load.password, "chaos")
         if session.state == "closed":
             self.next_ns = now_ns() + RETRY_MS[1] * MS
             return

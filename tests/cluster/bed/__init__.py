@@ -1,6 +1,7 @@
 """The test bed: hosts as network namespaces, real servers on them, a writer and watchers that look from outside.
 
     host.py           Run, Switch, Host: namespaces, cables, power
+    network.py        IPv4, IPv6 alone, or both
     server.py         a database server on a host: data directories, accounts, life; what every kind answers
     binlog_server.py  what MariaDB and MySQL have in common
     mariadb.py        MariaDB's statements, files and evidence

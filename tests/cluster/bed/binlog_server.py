@@ -157,7 +157,7 @@ class BinlogServer(Server):
     def accounts_for(self, node):
         """Of a node that is to come: what the sample says for one."""
         user = "'%s'@" % self.replication_user(node)
-        return [s for s in account_statements(sample(self.ACCOUNTS), [node]) if user in s]
+        return [s for s in self.run.network.adapt(account_statements(sample(self.ACCOUNTS), [node])) if user in s]
 
     def offer_tls(self):
         """Before its start. MySQL makes itself a certificate."""
@@ -165,7 +165,7 @@ class BinlogServer(Server):
     def require_tls(self, servers):
         """Of all who replicate; at the primary."""
         for name in [s.host.name for s in servers] + ["standby"]:
-            self.query("ALTER USER '%s'@'%s%%' REQUIRE SSL" % (self.replication_user(name), hosts.NETWORK))
+            self.query("ALTER USER '%s'@'%s%%' REQUIRE SSL" % (self.replication_user(name), self.run.network.prefix))
 
     # -- as a primary --
 
@@ -242,10 +242,10 @@ class BinlogServer(Server):
 
     def set_replication_password(self, node, password=REPLICATION_PASSWORD):
         """At this server, of the account by which `node` replicates."""
-        self.unlogged("ALTER USER '%s'@'%s%%' IDENTIFIED BY '%s'" % (self.replication_user(node), hosts.NETWORK, password))
+        self.unlogged("ALTER USER '%s'@'%s%%' IDENTIFIED BY '%s'" % (self.replication_user(node), self.run.network.prefix, password))
 
     def expire_replication_password(self, node):
-        self.unlogged("ALTER USER '%s'@'%s%%' PASSWORD EXPIRE" % (self.replication_user(node), hosts.NETWORK))
+        self.unlogged("ALTER USER '%s'@'%s%%' PASSWORD EXPIRE" % (self.replication_user(node), self.run.network.prefix))
 
     def refuse_records(self, _primary):
         """The agent's account may read mha4rdb's own schema, but write no record there any more, at this server alone. Returns how that is

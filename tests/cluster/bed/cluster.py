@@ -15,9 +15,10 @@ from .galera import Galera
 from .host import BedError, Host, Switch, wait_for
 from .mariadb import MariaDB
 from .mysql import MySQL
+from .network import NETWORKS
 from .postgresql import PostgreSQL
 from .server import APP_USER, ERRORS, create_schema
-from .settings import VIP
+from .settings import VIP  # noqa: F401
 
 KINDS = {"mariadb": MariaDB, "mysql": MySQL, "postgresql": PostgreSQL}
 EVERY_KIND = {**KINDS, "galera": Galera}  # Galera has tests of its own
@@ -61,7 +62,9 @@ class Cluster:
     """`kind` of server; data nodes; the arbiter's name or None. database_extra, agent_extra: lines for agent.conf, within the database group
     and outside; server_extra: for the server's configuration. disk_mb: each server's files lie on a disk of their own (node.disk), that can
     be filled, frozen and broken; with ONE_DISK the agent's, too. clocks: each data host has a wall clock of its own (node.clock).
-    server_class: a variant of the kind's. late_start_s: the command `start` of agent.conf first sleeps this long."""
+    server_class: a variant of the kind's. late_start_s: the command `start` of agent.conf first sleeps this long.
+    network: a name of network.py. additional, readers: for those lists of the vip group; each is an address, with or without a prefix length,
+    on eth0, or (address, interface). vip_extra: further lines for that group."""
 
     def __new__(cls, run=None, kind="mariadb", *_arguments, **_options):
         from .galera_cluster import GaleraCluster  # it imports this file
@@ -69,7 +72,13 @@ class Cluster:
 
     def __init__(self, run, kind="mariadb", profile="lan", data=("db1", "db2"), arbiter="arb", log_level="info", database_extra="",
                  agent_extra="", rejoin="auto", server_extra="", disk_mb=0, disk_folders=("data",), clocks=False, powercut=False,
-                 server_class=None, late_start_s=0, trace=bool(os.environ.get("MHA_TRACE"))):
+                 server_class=None, late_start_s=0, trace=bool(os.environ.get("MHA_TRACE")), network=None, additional=(), readers=(),
+                 vip_extra=""):
+        if network:
+            run.network = NETWORKS[network]
+        self.places = {}  # address -> (address/length, interface), as in vipd.conf
+        self.vip, *self.additional = [self._place(given) for given in (*run.network.vips, *additional)]
+        self.readers, self.vip_extra = [self._place(given) for given in readers], vip_extra
         self.late_start_s = late_start_s
         self.server_class = server_class or EVERY_KIND[kind]
         self.pace_ms, self.port = EVERY_KIND[kind].PACE_MS, EVERY_KIND[kind].PORT
@@ -100,6 +109,12 @@ class Cluster:
         return self.nodes[name]
 
     # -- configuration --
+
+    def _place(self, given):
+        text, interface = (given, "eth0") if isinstance(given, str) else given
+        address, _, length = text.partition("/")
+        self.places[address] = ("%s/%s" % (address, length or (128 if ":" in address else 32)), interface)
+        return address
 
     def mhactl(self, *arguments, node=None, timeout_s=60.0):
         command = [node.host.program("mhactl"), "-s", node.control] if node else [self.run.program("mhactl")]
@@ -193,8 +208,8 @@ class Cluster:
 
     def start_watch(self):
         self.watch = self.run.spawn(
-            [sys.executable, os.path.join(HERE, "watch.py"), VIP, str(self.watcher.pid), self.watcher.address,
-             APP_USER, self.app_password, self.watch_notes],
+            [sys.executable, os.path.join(HERE, "watch.py"), self.vip, str(self.watcher.pid),
+             self.watcher.address6 if ":" in self.vip else self.watcher.address4, APP_USER, self.app_password, self.watch_notes],
             env={"BED_TRY_EVERY_MS": str(self.pace_ms * 5), "BED_PORT": str(self.port), **os.environ},
             stdin=subprocess.PIPE, text=True, stderr=open(os.path.join(self.run.dir, "watch.log"), "w"))
         for node in self.data:
@@ -213,8 +228,8 @@ class Cluster:
         if node.server:
             self._tell_watch("down", node.name)
 
-    def start_writer(self, pace_ms=None, address=VIP, keys_above=0):
-        pace_ms = pace_ms or self.pace_ms
+    def start_writer(self, pace_ms=None, address=None, keys_above=0):
+        pace_ms, address = pace_ms or self.pace_ms, address or self.vip
         self.client.service("writer", [
             sys.executable, os.path.join(HERE, "writer.py"), address, str(self.port), APP_USER, self.app_password, self.writer_notes,
             str(pace_ms)], env={"BED_KEYS_ABOVE": keys_above, **self.server_class.CLIENT_ENVIRONMENT})
@@ -256,7 +271,7 @@ class Cluster:
 
     def primary(self):
         """From outside: the data node that has the VIP and whose server is writable; None if that is not one."""
-        holders = [n for n in self.data if self.has_vip(n)]
+        holders = self.holders()
         if len(holders) != 1:
             return None
         try:
@@ -276,13 +291,17 @@ class Cluster:
             others.sort(key=lambda n: n.name not in members)
         return others[0]
 
-    def has_vip(self, node):
-        """Its kernel takes it for one of its own addresses: somebody may listen there."""
+    def holders(self, address=None):
+        return [n for n in self.data if self.has_vip(n, address)]
+
+    def has_vip(self, node, address=None):
+        """Its kernel takes it (by default the VIP) for one of its own addresses: somebody may listen there."""
+        address = address or self.vip
         if not node.host.pid:
             return False
         try:
-            with contextlib.closing(wire.socket_in(node.host.pid, socket.AF_INET, socket.SOCK_DGRAM)) as anybody:
-                anybody.bind((VIP, 0))
+            with contextlib.closing(wire.socket_in(node.host.pid, wire.family_of(address), socket.SOCK_DGRAM)) as anybody:
+                anybody.bind((address, 0))
                 return True
         except OSError:
             return False

@@ -156,8 +156,9 @@ class Disk:
 
 def hears(target, source, timeout_s=0.3):
     """Whether a datagram from host `source` reaches host `target`."""
-    with contextlib.closing(wire.socket_in(target.pid, socket.AF_INET, socket.SOCK_DGRAM)) as receiver, \
-            contextlib.closing(wire.socket_in(source.pid, socket.AF_INET, socket.SOCK_DGRAM)) as sender:
+    family = wire.family_of(target.address)
+    with contextlib.closing(wire.socket_in(target.pid, family, socket.SOCK_DGRAM)) as receiver, \
+            contextlib.closing(wire.socket_in(source.pid, family, socket.SOCK_DGRAM)) as sender:
         receiver.bind((target.address, 0))
         receiver.settimeout(timeout_s)
         with contextlib.suppress(OSError):

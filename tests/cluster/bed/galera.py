@@ -8,8 +8,9 @@ import subprocess
 
 import pymysql
 
-from .host import NETWORK, REPOSITORY, BedError, wait_for
+from .host import REPOSITORY, BedError, wait_for
 from .mariadb import PROGRAM, MariaDB
+from .network import bracketed
 from .server import AGENT_PASSWORD, APP_USER, ERRORS, SCHEMA, SERVICE, as_user, sample
 
 NAME = "shop"
@@ -40,9 +41,9 @@ def search_path(run):
     return os.path.dirname(copies[0]) + ":/usr/sbin:/usr/bin:/sbin:/bin"
 
 
-def group_address(count):
+def group_address(run, count):
     """Of the first so many hosts."""
-    return "gcomm://" + ",".join(NETWORK + str(11 + i) for i in range(count))
+    return "gcomm://" + ",".join(bracketed(run.network.prefix + str(11 + i)) for i in range(count))
 
 
 class FreshGalera(MariaDB):
@@ -68,8 +69,8 @@ class FreshGalera(MariaDB):
         return 'wsrep_provider_options="%s"\n' % ";".join(kept + ["gcache.size=" + cls.GCACHE])
 
     def configuration(self):
-        own = {"cluster_name": NAME, "cluster_address": group_address(len(self.nodes)), "node_name": self.host.name,
-               "node_address": self.host.address, "sst_auth": "root:"}  # the bed's users have no names, which unix_socket needs
+        own = {"cluster_name": NAME, "cluster_address": group_address(self.run, len(self.nodes)), "node_name": self.host.name,
+               "node_address": bracketed(self.host.address), "sst_auth": "root:"}  # the bed's users have no names, which unix_socket needs
         return super().configuration() + self.provider_options() + "".join("wsrep_%s=%s\n" % item for item in own.items())
 
     def set_up(self, extra, environment):

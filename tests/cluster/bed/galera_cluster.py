@@ -27,8 +27,8 @@ class GaleraCluster(Cluster):
         """For its next start: by the packages' script, or `plain` as an operator's own."""
         host, uid = self.arbiter.host, self.run.users.arbiter
         folder = host.directory("garbd", uid)
-        command = (["garbd", "--group", galera.NAME, "--address", galera.group_address(len(self.data)), "--workdir", folder] if plain else
-                   ["/bin/sh", host.program("garbd-run"), "shop"])
+        command = (["garbd", "--group", galera.NAME, "--address", galera.group_address(self.run, len(self.data)), "--workdir", folder]
+                   if plain else ["/bin/sh", host.program("garbd-run"), "shop"])
         host.service("garbd", ["/bin/sh", "-c", RESTARTING, "sh", *command], uid, group_stop=signal.SIGTERM, env={
             "PATH": host.program("") + ":/usr/bin:/bin", "RUNTIME_DIRECTORY": folder, "ARBITER_SOCKET": self.arbiter.control,
             "GROUP": galera.NAME, "SERVER_PORT": galera.GROUP_PORT, "LISTEN_PORT": galera.GROUP_PORT, "ASAN_OPTIONS": "detect_leaks=0"})

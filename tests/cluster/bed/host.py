@@ -10,9 +10,10 @@ import tempfile
 import threading
 import time
 
+from . import network
+
 REPOSITORY = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
-NETWORK = "192.0.2."
-PREFIX = 24
+NETWORK = network.DEFAULT.prefix
 PROGRAMS = ("mha4rdb-agent", "mha4rdb-dbworker", "mha4rdb-rebuild", "mha4rdb-vipd", "mha4rdb-arbiter", "mhactl",
             "mariadb-trim-binlog")
 ENDING_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
@@ -74,6 +75,7 @@ class Run:
 
     def __init__(self, variant="release", name="bed"):
         self.variant = variant
+        self.network = network.DEFAULT  # of each new host
         self.packages = Packages(REPOSITORY, variant)  # what each new host has
         self.build = self.packages.build
         # /tmp: socket paths must be short, and the hosts' users must get there
@@ -136,14 +138,15 @@ class Run:
 
 
 class Host:
-    """One machine. `address` is its last octet; the interface is eth0."""
+    """One machine. `octet` ends its addresses, of which `address` is the one that the cluster uses; the interface is eth0."""
 
     def __init__(self, run, name, octet=None, switch=None):
         self.run = run
         self.name = name
         self.switch = switch
-        self.address = NETWORK + str(octet) if octet else None
-        self.address6 = "2001:db8:77::%d" % octet if octet else None
+        self.address = run.network.prefix + str(octet) if octet else None
+        self.address4 = network.IPV4 + str(octet) if octet and run.network.has_ipv4 else None
+        self.address6 = network.IPV6 + str(octet) if octet else None
         self.mac = "02:77:00:00:00:%02x" % octet if octet else None
         self.dir = os.path.join(run.dir, name)
         self.parent = None
@@ -182,9 +185,9 @@ class Host:
         batch = "link set lo up\n"
         if self.switch:
             self.switch.plug(self)
-            batch += ("link set eth0 address %s\nlink set eth0 up\naddress add %s/%d dev eth0\n"
-                      "address add %s/64 dev eth0 nodad\n"
-                      % (self.mac, self.address, PREFIX, self.address6))
+            batch += "link set eth0 address %s\nlink set eth0 up\naddress add %s/64 dev eth0 nodad\n" % (self.mac, self.address6)
+            if self.address4:
+                batch += "address add %s/24 dev eth0\n" % self.address4
         self.ip_batch(batch)
 
     def power_off(self):

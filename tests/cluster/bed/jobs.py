@@ -13,7 +13,7 @@ from .host import BedError, Host, Switch, wait_for
 
 SERVICE, SCRIPTS = "jobs", "scripts"
 PORT = 11300
-ALLOW = 'allow = ["192.0.2.0/24"];'
+ALLOW = 'allow = ["192.0.2.0/24", "2001:db8:77::/64"];'
 WITH_DATA = (b"RESERVED", b"FOUND", b"OK")
 
 

@@ -3,7 +3,6 @@
 import subprocess
 
 from .binlog_server import BinlogServer, run_as_user
-from .host import NETWORK
 from .server import REPLICATION_PASSWORD
 
 PROGRAM = "/usr/sbin/mariadbd"
@@ -55,7 +54,7 @@ max-connections=400
         run_as_user(run, ["mariadb-install-db", *options, "--auth-root-authentication-method=normal", "--skip-test-db",
                           "--skip-name-resolve", "--force"])  # the name of this machine need not resolve
         run_as_user(run, [PROGRAM, *options, "--bootstrap"],
-                    "USE mysql;\nFLUSH PRIVILEGES;\n" + ";\n".join(cls.statements(nodes)) + ";\n")
+                    "USE mysql;\nFLUSH PRIVILEGES;\n" + ";\n".join(cls.accounts(run, nodes)) + ";\n")
 
     def position(self):
         return self.variable("gtid_binlog_pos")
@@ -91,6 +90,3 @@ max-connections=400
     def make_transaction(self, domain, server, sequence, statement):
         """With a number that somebody else has given already, if need be."""
         self.query("SET gtid_domain_id=%d, server_id=%d, gtid_seq_no=%d" % (domain, server, sequence), statement)
-
-
-assert NETWORK == "192.0.2.", "the samples' replication accounts are for that network"

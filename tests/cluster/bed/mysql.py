@@ -74,7 +74,7 @@ max_connections=400
             f.write("\n".join(line for line in own_files().splitlines() if "plugin_load" not in line))
         accounts = os.path.join(tmpdir, "accounts.sql")
         with open(accounts, "w") as f:
-            f.write("".join(s + ";\n" for s in cls.statements(nodes)))
+            f.write("".join(s + ";\n" for s in cls.accounts(run, nodes)))
         run_as_user(run, cls.program() + ["--defaults-file=" + options, "--initialize-insecure", "--datadir=" + path,
                                           "--tmpdir=" + tmpdir, "--init-file=" + accounts, "--innodb-redo-log-capacity=16M"])
         os.unlink(os.path.join(path, "auto.cnf"))  # each copy is a server of its own

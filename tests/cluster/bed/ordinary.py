@@ -18,7 +18,6 @@ import time
 
 from . import host as hosts
 from .server import APP_USER, SCHEMA
-from .settings import VIP
 
 MS = 1_000_000
 FOREVER_S = 15  # a client without an answer so long after the service is back hangs for ever
@@ -84,8 +83,9 @@ class Clients:
         self.first += 1000 * len(DRIVERS)
         for driver in self.drivers:
             self.cluster.client.service("ordinary-" + driver, self.command(driver) + [
-                VIP, str(self.cluster.port), APP_USER, self.cluster.app_password, SCHEMA, self.path(driver), str(self.first_of(driver)),
-                *map(str, self.counts), str(self.pace_ms)], env={"NODE_PATH": NODE_MODULES} if driver == "node" else None)
+                self.cluster.vip, str(self.cluster.port), APP_USER, self.cluster.app_password, SCHEMA, self.path(driver),
+                str(self.first_of(driver)), *map(str, self.counts), str(self.pace_ms)],
+                env={"NODE_PATH": NODE_MODULES} if driver == "node" else None)
             self.cluster.client.start("ordinary-" + driver)
         hosts.wait_for("all clients are served", lambda: all(c.acks for c in self.writers().values()) and
                        all(c.sits for c in self.waiters().values()), 20, 0.1)

@@ -31,8 +31,8 @@ NOBODY = 65534
 HBA = """local all {superuser} trust
 local replication {superuser} trust
 local postgres {agent} scram-sha-256
-host replication {replication} {network}0/24 scram-sha-256
-host postgres {replication} {network}0/24 scram-sha-256
+host replication {replication} {network} scram-sha-256
+host postgres {replication} {network} scram-sha-256
 local all {app} password
 host all {app} all password
 """
@@ -143,7 +143,7 @@ max_connections = 400
         self.socket = os.path.join(self.sockets, ".s.PGSQL.%d" % self.PORT)
         host.file("etc/pg_ident.conf", "")
         host.file("etc/pg_hba.conf", HBA.format(superuser=SUPERUSER, agent=AGENT_USER, replication=self.REPLICATION_USER, app=APP_USER,
-                                                network=hosts.NETWORK))
+                                                network=self.run.network.subnet))
         self.config_file = host.file("etc/postgresql.conf", self.configuration() + extra)
         self.environment = {**(environment or {}), "POSTGRESQL_CONF": self.config_file}
         self.before_start = ["/bin/sh", "-c", '/bin/sh "$0" "$1" && shift && exec "$@"', host.program("postgresql-before-start"), self.datadir]

@@ -97,9 +97,13 @@ class Server:
     # -- data directories --
 
     @classmethod
+    def accounts(cls, run, nodes):
+        return run.network.adapt(cls.statements(nodes))
+
+    @classmethod
     def template(cls, run, nodes, variant=""):
         """A data directory with the accounts, made once for this build directory, server version, user and set of nodes."""
-        name = hashlib.sha256(repr((cls.version(), cls.statements(nodes), run.users.database, variant)).encode()).hexdigest()[:16]
+        name = hashlib.sha256(repr((cls.version(), cls.accounts(run, nodes), run.users.database, variant)).encode()).hexdigest()[:16]
         cache = os.path.join(hosts.REPOSITORY, "build", "bed")
         os.makedirs(cache, exist_ok=True)
         path = os.path.join(cache, "%s-%s" % (cls.KIND, name))

@@ -3,12 +3,12 @@
 import os
 import sys
 
-from . import galera, mysql, postgresql
-from .host import NETWORK
+from . import galera, mysql, network, postgresql
+from .host import NETWORK  # noqa: F401
 from .mysql import prefix as mysql_prefix
 from .server import AGENT_PASSWORD, AGENT_USER, REPLICATION_PASSWORD
 
-VIP = NETWORK + "10"
+VIP = network.DEFAULT.vips[0]  # of a cluster that chooses no network; see Cluster.vip
 PORT = 7420
 REBUILD_PORT = 7421
 
@@ -24,7 +24,7 @@ profile = "{profile}";
 nodes = (
 {nodes}
 );
-vip = {{ address = "{vip}"; socket = "{dir}/vipd-run/vipd.sock"; }};
+vip = {{ address = "{vip}"; socket = "{dir}/vipd-run/vipd.sock"; {vip_more}}};
 {agent_extra}database = {{
     kind = "{kind}";
     socket = "{database_socket}";
@@ -43,7 +43,7 @@ REPLICATION = """    replication_user = "{user}";
     replication_tls = false;
 """
 
-ARBITER_CONF = """listen = "{address}:%d";
+ARBITER_CONF = """listen = "{before_port}:%d";
 data_dir = "{dir}/arbiter";
 control_socket = "{dir}/arbiter-run/arbiter.sock";
 log_level = "{log_level}";
@@ -81,13 +81,13 @@ MYSQL_REBUILD = """rebuild = {{
 VIPD_CONF = """socket = "{dir}/vipd-run/vipd.sock";
 peer_user = "{agent}";
 {run_as}log_level = "{log_level}";
-addresses = ( {{ address = "{vip}/32"; interface = "eth0"; }} );
+addresses = ( {vipd_addresses} );
 """
 
 
 def node_list(cluster, names=None, as_arbiter=None):
     """For a file's `nodes`: all, or those of these names."""
-    return ",\n".join(NODE.format(n.name, n.host.address, "arbiter = true; " if n.arbiter or n.name == as_arbiter else "")
+    return ",\n".join(NODE.format(n.name, network.bracketed(n.host.address), "arbiter = true; " if n.arbiter or n.name == as_arbiter else "")
                       for n in cluster.nodes.values() if not names or n.name in names)
 
 
@@ -122,11 +122,22 @@ def trace_setting(cluster, node, uid):
     return 'trace = "%s";\n' % cluster.trace_path(node)
 
 
+def vip_more(cluster):
+    lists = ["%s = [%s]; " % (key, ", ".join('"%s"' % address for address in addresses))
+             for key, addresses in (("additional", cluster.additional), ("readers", cluster.readers)) if addresses]
+    return "".join(lists) + cluster.vip_extra
+
+
+def vipd_addresses(cluster):
+    return ", ".join('{ address = "%s"; interface = "%s"; }' % place for place in cluster.places.values())
+
+
 def values(cluster, node):
     host, users, server = node.host, cluster.run.users, cluster.data[0].server
     hostctl = cluster.run.program("tests/cluster/hostctl")
     return {"cluster": "shop", "node": node.name, "dir": host.dir, "log_level": cluster.log_level, "profile": cluster.profile,
-            "nodes": node_list(cluster, node.lists), "vip": VIP, "address": host.address, "user": AGENT_USER,
+            "nodes": node_list(cluster, node.lists), "vip": cluster.vip, "address": host.address, "user": AGENT_USER,
+            "before_port": network.bracketed(host.address), "vip_more": vip_more(cluster), "vipd_addresses": vipd_addresses(cluster),
             "replication": "" if cluster.kind == "galera" else REPLICATION.format(user=server.REPLICATION_USER, dir=host.dir),
             "database_extra": cluster.database_extra, "agent_extra": cluster.agent_extra,
             "kind": cluster.kind, "database_socket": node.server.socket if node.server else "",

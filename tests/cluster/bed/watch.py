@@ -8,14 +8,14 @@ Runs outside the hosts, and looks into their networks. Commands on standard inpu
 
 Notes in FILE, times in CLOCK_BOOTTIME nanoseconds:
     M number sent MAC...     who answered question `number`; only when that differs from the question before, or when it is two
-    G time MAC               an announcement (gratuitous ARP) for the VIP
+    G time MAC               an announcement (gratuitous ARP, or an unsolicited neighbour advertisement) for the VIP
     V time NAME add|del      the VIP on an interface of NAME, as its kernel reports it
     T NAME number sent acked the server of NAME itself acknowledged a write
     R NAME sent why          the first try after an acknowledged one that was not
     S time questions tries   every 250 ms: it is awake, and has asked and tried so often
 
-ARP: every 10 ms a who-has for the VIP, as broadcast over the bridge. Each question names another sender hardware address, which the answer
-repeats, so that an answer belongs to its question for certain: two MACs for one question are two hosts that held the address at the same moment.
+Questions: every 10 ms a who-has or a neighbour solicitation for the VIP. Each names another sender hardware address, to which the answer
+goes, so that an answer belongs to its question for certain: two MACs for one question are two hosts that held the address at the same moment.
 Tries: every 10 ms ($BED_TRY_EVERY_MS), an INSERT on each server's own address and $BED_PORT, over a connection made inside that host, so that a host that is cut off is seen too.
 """
 
@@ -29,9 +29,9 @@ import sys
 import threading
 
 try:
-    from wire import Loop, Notes, Session, go_first, now_ns, session_to, socket_in
+    from wire import Loop, Notes, Session, family_of, go_first, now_ns, session_to, socket_in
 except ImportError:
-    from .wire import Loop, Notes, Session, go_first, now_ns, session_to, socket_in
+    from .wire import Loop, Notes, Session, family_of, go_first, now_ns, session_to, socket_in
 
 MS = 1_000_000
 EVERY = 10 * MS
@@ -39,28 +39,30 @@ TRY_EVERY = int(os.environ.get("BED_TRY_EVERY_MS", "10")) * MS
 PORT = int(os.environ.get("BED_PORT", "3306"))
 CONNECT_LIMIT = 300 * MS
 TRY_LIMIT = 500 * MS
-ETH_P_ARP = 0x0806
+ETH_P_ARP, ETH_P_IPV6 = 0x0806, 0x86dd
+SOLICITATION, ADVERTISEMENT, SOURCE_LINK_ADDRESS = 135, 136, 1  # RFC 4861
 SOL_PACKET, PACKET_ADD_MEMBERSHIP, PACKET_MR_PROMISC = 263, 1, 1
 SIOCGIFINDEX = 0x8933
 RTM_NEWADDR, RTM_DELADDR, RTM_GETADDR = 20, 21, 22
-RTMGRP_IPV4_IFADDR = 0x10
+RTMGRP_IPV4_IFADDR, RTMGRP_IPV6_IFADDR = 0x10, 0x100
+IFA_ADDRESS, IFA_LOCAL = 1, 2
 
 
-class Arp:
-    """Questions and answers on the bridge."""
+class Questions:
+    """Questions and answers on the bridge. A protocol gives ETHER_TYPE, question(sender) and read(frame)."""
 
     state = "open"
 
     def __init__(self, watch, pid, address):
         self.watch = watch
-        self.sock = socket_in(pid, socket.AF_PACKET, socket.SOCK_RAW, socket.htons(ETH_P_ARP))
-        self.sock.bind(("eth0", ETH_P_ARP))
+        self.sock = socket_in(pid, socket.AF_PACKET, socket.SOCK_RAW, socket.htons(self.ETHER_TYPE))
+        self.sock.bind(("eth0", self.ETHER_TYPE))
         self.sock.setblocking(False)
         # answers go to the hardware address of the question, which is nobody's: hear everything
         self.sock.setsockopt(SOL_PACKET, PACKET_ADD_MEMBERSHIP,
                              struct.pack("iHH8s", self.interface_index(), PACKET_MR_PROMISC, 0, b""))
         self.mac = self.sock.getsockname()[4]
-        self.address = socket.inet_aton(address)
+        self.address = socket.inet_pton(watch.family, address)
         self.number = 0
         self.open_questions = {}
         self.last = None
@@ -77,11 +79,8 @@ class Arp:
 
     def ask(self):
         self.number += 1
-        sender = b"\x02\x7f" + struct.pack(">I", self.number)
-        frame = (b"\xff" * 6 + self.mac + struct.pack(">HHHBBH", ETH_P_ARP, 1, 0x0800, 6, 4, 1) +
-                 sender + self.address + b"\0" * 6 + self.watch.vip)
         try:
-            self.sock.send(frame)
+            self.sock.send(self.question(b"\x02\x7f" + struct.pack(">I", self.number)))
         except OSError:
             return
         self.open_questions[self.number] = (now_ns(), set())
@@ -101,19 +100,54 @@ class Arp:
             frame = self.sock.recv(2048)
         except OSError:
             return None
-        if len(frame) < 42:
-            return None
-        operation, sender, sender_ip, target, target_ip = struct.unpack(">H6s4s6s4s", frame[20:42])
-        if sender_ip != self.watch.vip:
-            return None
-        mac = ":".join("%02x" % b for b in sender)
-        if target_ip == sender_ip:
-            self.watch.note("G", now_ns(), mac)
-        elif operation == 2 and target[:2] == b"\x02\x7f":
-            number = struct.unpack(">I", target[2:])[0]
-            if number in self.open_questions:
-                self.open_questions[number][1].add(mac)
+        self.read(frame)
         return None
+
+    def announced(self, holder):
+        self.watch.note("G", now_ns(), holder.hex(":"))
+
+    def answered(self, holder, asker):
+        number = struct.unpack(">I", asker[2:])[0]
+        if asker[:2] == b"\x02\x7f" and number in self.open_questions:
+            self.open_questions[number][1].add(holder.hex(":"))
+
+
+class Arp(Questions):
+    ETHER_TYPE = ETH_P_ARP
+
+    def question(self, sender):
+        return (b"\xff" * 6 + self.mac + struct.pack(">HHHBBH", ETH_P_ARP, 1, 0x0800, 6, 4, 1) +
+                sender + self.address + b"\0" * 6 + self.watch.vip)
+
+    def read(self, frame):
+        if len(frame) < 42:
+            return
+        operation, sender, sender_ip, target, target_ip = struct.unpack(">H6s4s6s4s", frame[20:42])
+        if sender_ip == target_ip == self.watch.vip:
+            self.announced(sender)
+        elif sender_ip == self.watch.vip and operation == 2:
+            self.answered(sender, target)
+
+
+class Ndp(Questions):
+    ETHER_TYPE = ETH_P_IPV6
+
+    def question(self, sender):
+        group = socket.inet_pton(socket.AF_INET6, "ff02::1:ff00:0")[:13] + self.watch.vip[13:]
+        body = bytes(4) + self.watch.vip + bytes([SOURCE_LINK_ADDRESS, 1]) + sender
+        size = 4 + len(body)
+        words = self.address + group + struct.pack(">HHBBH", size, socket.IPPROTO_ICMPV6, SOLICITATION, 0, 0) + body
+        checksum = -int.from_bytes(words, "big") % 0xffff  # the complement of their sum in ones' complement
+        return (b"\x33\x33" + group[12:] + self.mac + struct.pack(">HIHBB", ETH_P_IPV6, 6 << 28, size, socket.IPPROTO_ICMPV6, 255) +
+                self.address + group + struct.pack(">BBH", SOLICITATION, 0, checksum) + body)
+
+    def read(self, frame):
+        if frame[62:78] != self.watch.vip or frame[20] != socket.IPPROTO_ICMPV6 or frame[54] != ADVERTISEMENT:
+            return
+        if frame[:2] == b"\x33\x33":
+            self.announced(frame[6:12])
+        else:
+            self.answered(frame[6:12], frame[:6])
 
 
 class Addresses:
@@ -125,9 +159,9 @@ class Addresses:
         self.watch, self.name = watch, name
         self.held = False
         self.sock = socket_in(pid, socket.AF_NETLINK, socket.SOCK_RAW, 0)
-        self.sock.bind((0, RTMGRP_IPV4_IFADDR))
+        self.sock.bind((0, RTMGRP_IPV4_IFADDR if watch.family == socket.AF_INET else RTMGRP_IPV6_IFADDR))
         self.sock.setblocking(False)
-        self.sock.send(struct.pack("=IHHII8s", 24, RTM_GETADDR, 0x301, 1, 0, bytes([socket.AF_INET])))
+        self.sock.send(struct.pack("=IHHII8s", 24, RTM_GETADDR, 0x301, 1, 0, bytes([watch.family])))
 
     def fileno(self):
         return self.sock.fileno()
@@ -150,7 +184,7 @@ class Addresses:
     def is_vip(self, attributes):
         while len(attributes) >= 4:
             size, kind = struct.unpack_from("=HH", attributes)
-            if kind == 2 and attributes[4:8] == self.watch.vip:  # IFA_LOCAL
+            if kind in (IFA_ADDRESS, IFA_LOCAL) and attributes[4:size] == self.watch.vip:
                 return True
             attributes = attributes[max(4, (size + 3) & ~3):]
         return False
@@ -194,7 +228,7 @@ class Tries:
 
     def connect(self):
         try:
-            sock = socket_in(self.pid, socket.AF_INET, socket.SOCK_STREAM)
+            sock = socket_in(self.pid, family_of(self.address), socket.SOCK_STREAM)
         except OSError:
             return
         self.session = session_to(sock, (self.address, PORT), self.watch.user, self.watch.password, "shop")
@@ -226,7 +260,8 @@ class Tries:
 
 class Watch:
     def __init__(self, vip, pid, address, user, password, path):
-        self.vip = socket.inet_aton(vip)
+        self.family = family_of(vip)
+        self.vip = socket.inet_pton(self.family, vip)
         self.user, self.password = user, password
         self.notes = Notes(path)
         self.loop = Loop()
@@ -235,8 +270,8 @@ class Watch:
         self.lock = threading.Lock()
         self.commands = []
         self.ended = False
-        self.arp = Arp(self, pid, address)
-        self.loop.add(self.arp)
+        self.questions = (Arp if self.family == socket.AF_INET else Ndp)(self, pid, address)
+        self.loop.add(self.questions)
 
     def note(self, *words):
         self.notes.add(*words)
@@ -271,10 +306,10 @@ class Watch:
             now = now_ns()
             if now >= next_question:
                 next_question = max(next_question + EVERY, now - EVERY)
-                self.arp.ask()
+                self.questions.ask()
             if now >= next_sign:
                 next_sign = now + 250 * MS
-                self.note("S", now, self.arp.number, sum(self.numbers.values()))
+                self.note("S", now, self.questions.number, sum(self.numbers.values()))
             for _addresses, tries in self.hosts.values():
                 tries.turn(now)
             for member, result in self.loop.wait((min(next_question, now + 5 * MS) - now) / 1e9):

@@ -37,6 +37,10 @@ def go_first():
         pass
 
 
+def family_of(address):
+    return socket.AF_INET6 if ":" in address else socket.AF_INET
+
+
 def socket_in(pid, *arguments):
     """A socket in the network of process `pid`."""
     home = os.open("/proc/self/ns/net", os.O_RDONLY)

@@ -21,9 +21,9 @@ import socket
 import sys
 
 try:
-    from wire import Loop, Notes, go_first, now_ns, session_to
+    from wire import Loop, Notes, family_of, go_first, now_ns, session_to
 except ImportError:
-    from .wire import Loop, Notes, go_first, now_ns, session_to
+    from .wire import Loop, Notes, family_of, go_first, now_ns, session_to
 
 MS = 1_000_000
 ATTEMPT_EVERY = 10 * MS
@@ -52,7 +52,7 @@ class Writer:
         self.notes.add(*words)
 
     def begin_attempt(self):
-        session = session_to(socket.socket(socket.AF_INET), self.address, self.user, self.password, "shop")
+        session = session_to(socket.socket(family_of(self.address[0])), self.address, self.user, self.password, "shop")
         if session.state != "closed":
             self.sessions.append(session)
             self.loop.add(session)
