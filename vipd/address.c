@@ -22,7 +22,6 @@ enum error_code address_open(struct address *address, const struct vipd_settings
                              struct clients *clients, struct error *err)
 {
     const struct vipd_address_settings *settings = &all->addresses[number];
-    enum error_code code;
 
     memset(address, 0, sizeof *address);
     address->settings = settings;
@@ -31,18 +30,28 @@ enum error_code address_open(struct address *address, const struct vipd_settings
     address->clients = clients;
     address->removal_reason = "it was present without a lease";
     lease_init(&address->lease);
-    code = announce_open(&address->announce, settings->address, err);
-    if (code == ERR_OK)
-        code =
-            netlink_address_new(netlink, settings->address, settings->prefix_length, &address->kernel, err);
-    return code;
+    address->netlink = netlink;
+    return announce_open(&address->announce, settings->address, err);
 }
 
 void address_close(struct address *address)
 {
     announce_close(&address->announce);
-    netlink_address_free(address->kernel);
-    address->kernel = NULL;
+}
+
+static bool is_v6(const struct address *address)
+{
+    return address->settings->address.family == AF_INET6;
+}
+
+static int remove_from(struct address *address, int index)
+{
+    unsigned removed = 0;
+    int problem = netlink_remove(address->netlink, index, &address->settings->address, &removed);
+
+    if (is_v6(address) && index == address->index)
+        address->removals_untold += removed;
+    return problem;
 }
 
 /* ip-sysctl: without promote_secondaries the removal of a subnet's first address takes all others of that
@@ -52,7 +61,7 @@ static void warn_about_secondaries(const struct address *address)
     const char *names[] = {"all", address->settings->interface};
     bool promoted = false;
 
-    if (address->settings->prefix_length == 32)
+    if (is_v6(address) || address->settings->prefix_length == 32)
         return;
     for (unsigned i = 0; i < 2; i++) {
         char path[64 + IFNAMSIZ], value = '1';
@@ -77,6 +86,7 @@ static void warn_about_secondaries(const struct address *address)
 static void lose_interface(struct address *address, uint64_t now_us)
 {
     address->index = 0;
+    address->removals_untold = 0;
     address->failed_errno = 0;
     announce_bind(&address->announce, 0, NULL);
     lease_set_link(&address->lease, now_us, false, false);
@@ -85,6 +95,7 @@ static void lose_interface(struct address *address, uint64_t now_us)
 void address_set_link(struct address *address, uint64_t now_us, const struct netlink_link *link)
 {
     bool named = strcmp(link->name, address->settings->interface) == 0;
+    bool was_up = address->lease.link_up;
     int problem;
 
     if (address->stray_index == link->index && !link->there)
@@ -102,13 +113,34 @@ void address_set_link(struct address *address, uint64_t now_us, const struct net
         address->index = link->index;
         warn_about_secondaries(address);
     }
+    if (link->moved || (link->ethernet && memcmp(link->mac, address->announce.mac, MAC_BYTES) != 0))
+        lease_set_link(&address->lease, now_us, true, false); /* announced as when the carrier comes back */
     problem = announce_bind(&address->announce, link->index, link->ethernet ? link->mac : NULL);
     if (problem)
         log_error("%s cannot be announced on %s: %s", address->settings->text, link->name, strerror(problem));
-    if (link->up != address->lease.link_up)
+    if (link->up != was_up)
         log_info("%s: %s is %s", address->settings->text, link->name,
                  link->up ? "up" : "down or has no carrier");
     lease_set_link(&address->lease, now_us, true, link->up);
+}
+
+/* IPv6 events do not say who caused them. Whatever precedes that of its own removal is out of date. */
+static bool is_own_doing(struct address *address, const struct netlink_ip *ip)
+{
+    if (!is_v6(address) || ip->index != address->index)
+        return false;
+    if (address->removals_untold) {
+        address->removals_untold -= !ip->there;
+        return true;
+    }
+    if (!ip->there || !ip->leased || !address->lease.held)
+        return false;
+    if (!address->settling)
+        return true;
+    /* Taken as news it is refreshed, which waits until the kernel has quite finished; then it is announced. */
+    address->settling = false;
+    address->announce_now = true;
+    return false;
 }
 
 void address_set_present(struct address *address, uint64_t now_us, const struct netlink_ip *ip)
@@ -116,7 +148,7 @@ void address_set_present(struct address *address, uint64_t now_us, const struct 
     int index = ip->index;
     bool there = ip->there;
 
-    if (ip->address.s_addr != address->settings->address.s_addr)
+    if (!ip_address_equal(&ip->address, &address->settings->address) || is_own_doing(address, ip))
         return;
     address->by_hand = there && !ip->leased;
     address->own = address->own && there;
@@ -136,6 +168,7 @@ void address_forget(struct address *address, uint64_t now_us)
 {
     address->stray_index = 0;
     address->own = false;
+    address->removals_untold = 0;
     lease_set_link(&address->lease, now_us, false, false);
 }
 
@@ -214,12 +247,11 @@ void address_stop(struct address *address)
     address->removal_reason = "vipd is stopping";
 }
 
-bool address_is_gone(const struct address *address)
+bool address_is_gone(struct address *address)
 {
     if (address->own)
         return true; /* the virtual one is not there */
-    return !address->lease.held &&
-           (address->index == 0 || netlink_address_remove(address->kernel, address->index) == 0);
+    return !address->lease.held && (address->index == 0 || remove_from(address, address->index) == 0);
 }
 
 static const char *name_action(enum lease_action action)
@@ -241,6 +273,19 @@ static const char *name_action(enum lease_action action)
     return "left alone on";
 }
 
+static const char *explain(const struct address *address, enum lease_action action, int problem)
+{
+    if (!is_v6(address) || (action != LEASE_ADD && action != LEASE_REFRESH))
+        return strerror(problem);
+    if (problem == EACCES)
+        return "IPv6 is switched off there; set the sysctl disable_ipv6 to 0 for the interface and for all";
+    if (problem == EOPNOTSUPP || problem == EAFNOSUPPORT)
+        return "this host has no IPv6; boot it without ipv6.disable=1";
+    if (problem == EINVAL || problem == ENOBUFS)
+        return "the interface has no IPv6; its MTU must be at least 1280";
+    return strerror(problem);
+}
+
 /* Logs the first failure of a row and the end of the row. */
 static void note_outcome(struct address *address, enum lease_action action, int problem)
 {
@@ -249,7 +294,7 @@ static void note_outcome(struct address *address, enum lease_action action, int 
     if (problem) {
         if (address->failed_errno != problem || address->failed_action != action)
             log_error("%s cannot be %s %s: %s", settings->text, name_action(action), settings->interface,
-                      strerror(problem));
+                      explain(address, action, problem));
         address->failed_errno = problem;
         address->failed_action = action;
         return;
@@ -271,13 +316,19 @@ static int carry_out(struct address *address, const struct lease_step *step)
         return announce_probe(&address->announce);
     case LEASE_ADD:
         clients_accept(address->clients, address->number);
-        return netlink_address_put(address->kernel, address->index, step->lifetime_s);
+        address->settling = is_v6(address);
+        return netlink_put(address->netlink, address->index, &address->settings->address,
+                           address->settings->prefix_length, step->lifetime_s);
     case LEASE_REFRESH:
-        return netlink_address_put(address->kernel, address->index, step->lifetime_s);
+        return netlink_put(address->netlink, address->index, &address->settings->address,
+                           address->settings->prefix_length, step->lifetime_s);
     case LEASE_REMOVE:
-        return netlink_address_remove(address->kernel, address->index);
+        return remove_from(address, address->index);
     case LEASE_ANNOUNCE:
-        return announce_send(&address->announce);
+        /* A client that came too early would be dropped, and wait for a second. */
+        address->settling = address->settling && address->lease.announced == 0;
+        address->announce_now = false;
+        return address->settling ? 0 : announce_send(&address->announce);
     case LEASE_WAIT:
         break;
     }
@@ -286,7 +337,7 @@ static int carry_out(struct address *address, const struct lease_step *step)
 
 static void remove_stray(struct address *address)
 {
-    int problem = netlink_address_remove(address->kernel, address->stray_index);
+    int problem = remove_from(address, address->stray_index);
 
     if (problem)
         log_error("%s is also on another interface (number %d) and cannot be removed there: %s",
@@ -311,7 +362,7 @@ static void end_connections(const struct address *address, uint64_t now_us, uint
 {
     uint64_t until_us = now_us + LEASE_CONNECTIONS_US;
 
-    connections_end(address->connections, address->settings->address,
+    connections_end(address->connections, &address->settings->address,
                     until_us < remove_by_us ? until_us : remove_by_us);
 }
 
@@ -320,16 +371,14 @@ static void end_connections(const struct address *address, uint64_t now_us, uint
  * the kernel tells it again with each renewal by DHCP, and by then there may be another one beside it. */
 static void check_ownership(struct address *address)
 {
-    char interface[IFNAMSIZ];
-
     address->by_hand = false;
     if (address->lease.deadline_us && !address->stray_index)
         return;
     if (!address->own) {
-        address->own = own_appeared(address->settings->address, interface);
+        address->own = own_find(address->netlink, &address->settings->address, false) != NULL;
         if (!address->own)
             return;
-        log_error("%s on %s: " OWN_TROUBLE, address->settings->text, interface);
+        log_error("%s: " OWN_TROUBLE, address->settings->text);
     }
     address->stray_index = 0;
     lease_set_held(&address->lease, clock_now_us(), false);
@@ -375,6 +424,9 @@ uint64_t address_run(struct address *address, uint64_t remove_by_us)
         if (problem != ENODEV)
             note_outcome(address, step.action, problem);
     }
+    if (address->announce_now && address->lease.held && address->lease.deadline_us)
+        announce_send(&address->announce);
+    address->announce_now = false;
     /* Last, so that the announcement does not wait for the log. */
     if (added)
         log_notice("%s is on %s, epoch %" PRIu64, address->settings->text, address->settings->interface,
@@ -392,7 +444,7 @@ static void describe_failure(const struct address *address, struct address_state
 {
     snprintf(out->trouble, sizeof out->trouble, "the VIP cannot be %s %s: %s",
              name_action(address->failed_action), address->settings->interface,
-             strerror(address->failed_errno));
+             explain(address, address->failed_action, address->failed_errno));
 }
 
 void address_list_clients(struct address *address, bool wanted, bool afresh)
@@ -459,7 +511,7 @@ void address_clean_up(struct address *address)
 
     if (left)
         address->removal_reason = "an earlier run left it behind";
-    else if (address->index && netlink_address_remove(address->kernel, address->index) == 0)
+    else if (address->index && remove_from(address, address->index) == 0)
         lease_done(&address->lease, LEASE_REMOVE, started_us, clock_now_us(), true);
     address_run(address, 0);
 }

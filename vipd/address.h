@@ -32,7 +32,7 @@ struct address {
     const struct vipd_address_settings *settings;
     struct vip_lease lease;
     struct announce announce;
-    struct netlink_address *kernel;
+    struct netlink *netlink;
     struct connections *connections;
     struct clients *clients;
     unsigned number;                 /* its place in the configuration */
@@ -45,6 +45,9 @@ struct address {
     uint8_t other_mac[MAC_BYTES];  /* of the conflict */
     const char *removal_reason;    /* for the log */
     struct address_state reported; /* what address_changed compares with */
+    unsigned removals_untold;      /* IPv6: its own, whose events are still to come */
+    bool settling;                 /* IPv6: added, and not usable until the kernel tells of it */
+    bool announce_now;             /* beside the lease's own announcements */
     bool listed;                   /* its clients are */
 };
 
@@ -68,7 +71,7 @@ void address_release(struct address *address, uint64_t epoch, char trouble[ADDRE
 /* The program ends. */
 void address_stop(struct address *address);
 /* After that and address_run: the kernel, asked just now, confirms that it is not on its interface. */
-bool address_is_gone(const struct address *address);
+bool address_is_gone(struct address *address);
 
 /* Reads the packet socket, does what is due, reading the clock itself, and returns when it wants to run again
  * (LEASE_NEVER: not by itself). A removal that `remove_by_us` leaves time for waits for the ends of the

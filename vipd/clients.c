@@ -43,7 +43,7 @@ struct helper {
     const struct clients *clients;
     const struct vipd_settings *settings;
     int vipd;
-    int raw; /* for segments that the kernel routes; -1: none */
+    int raw, raw6; /* for segments that the kernel routes; -1: none */
     struct lister lister;
 };
 
@@ -73,19 +73,19 @@ static void refuse_one(const struct helper *helper, unsigned address)
         return;
     if (clock_now_us() >= atomic_load(&refusal->until_us))
         stop_hearing(helper, address);
-    else if (segment_refuse(packet, (size_t)size, answer))
-        sendto(listener, answer, sizeof answer, MSG_DONTWAIT, (const struct sockaddr *)&client, client_size);
+    else if ((size = (ssize_t)segment_refuse(packet, (size_t)size, answer)))
+        sendto(listener, answer, (size_t)size, MSG_DONTWAIT, (const struct sockaddr *)&client, client_size);
 }
 
 static void tickle(const struct helper *helper, const struct segment_ends *ends)
 {
-    const struct sockaddr_in to = {.sin_family = AF_INET, .sin_addr = ends->to};
+    struct sockaddr_storage to;
+    socklen_t to_size = ip_address_to_socket(&ends->to, 0, &to);
     uint8_t segment[SEGMENT_BYTES];
 
-    for (enum tickle kind = TICKLE_ACK; kind < TICKLE_KINDS; kind++) {
-        segment_tickle(ends, kind, segment);
-        sendto(helper->raw, segment, sizeof segment, MSG_DONTWAIT, (const struct sockaddr *)&to, sizeof to);
-    }
+    for (enum tickle kind = TICKLE_ACK; kind < TICKLE_KINDS; kind++)
+        sendto(ends->to.family == AF_INET6 ? helper->raw6 : helper->raw, segment,
+               segment_tickle(ends, kind, segment), MSG_DONTWAIT, (const struct sockaddr *)&to, to_size);
 }
 
 static void tickle_found(void *context, const struct inet_diag_msg *found)
@@ -99,7 +99,8 @@ static void notify(struct helper *helper, unsigned address, const uint64_t *clie
 {
     for (size_t i = 0; i < count; i++)
         tickle(helper, &(struct segment_ends){.from = helper->settings->addresses[address].address,
-                                              .to.s_addr = htonl((uint32_t)(clients[i] >> 32)),
+                                              .to = ip_address_from_bytes(
+                                                  AF_INET, &(uint32_t){htonl((uint32_t)(clients[i] >> 32))}),
                                               .from_port = (uint16_t)clients[i],
                                               .to_port = (uint16_t)(clients[i] >> 16)});
 }
@@ -115,7 +116,7 @@ static bool obey(struct helper *helper)
     switch ((enum order_kind)order.kind) {
     case ORDER_LEFT:
         /* Connections that were not ended with the others: begun since, or in a hurry. */
-        diag_list(helper->settings->addresses[order.address].address, DIAG_STATES_OPEN | 1u << TCP_SYN_RECV,
+        diag_list(&helper->settings->addresses[order.address].address, DIAG_STATES_OPEN | 1u << TCP_SYN_RECV,
                   tickle_found, helper);
         break;
     case ORDER_NOTIFY:
@@ -188,6 +189,7 @@ static void run_helper(const struct clients *clients, const struct vipd_settings
     sigprocmask(SIG_BLOCK, &all, NULL);
     prctl(PR_SET_NAME, "vipd-clients");
     helper.raw = socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
+    helper.raw6 = socket(AF_INET6, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
     if (helper.raw < 0)
         log_warning(
             "cannot notify the clients of a lost host: no raw socket: %s; the unit must allow AF_INET",

@@ -28,7 +28,7 @@
 struct question {
     uint64_t number;
     uint64_t until_us;
-    struct in_addr address;
+    struct ip_address address;
 };
 
 /* ---- the helper ---- */
@@ -89,7 +89,7 @@ static int end_listed(const struct channels *channels, int left, uint64_t until_
 
 static int end_all(const struct channels *channels, const struct question *question, unsigned *ended)
 {
-    int problem = diag_ask(channels->list, question->address, DIAG_STATES_OPEN);
+    int problem = diag_ask(channels->list, &question->address, DIAG_STATES_OPEN);
 
     while (problem == 0) {
         ssize_t size = recv(channels->list, packet, sizeof packet, 0);
@@ -131,7 +131,7 @@ static int try_to_destroy(int fd)
 /* Tries both requests. That also loads the kernel's module and touches the memory, before it matters. */
 static bool is_able(void)
 {
-    const struct question question = {.until_us = UINT64_MAX, .address.s_addr = INADDR_BROADCAST};
+    const struct question question = {.until_us = UINT64_MAX, .address = {{255, 255, 255, 255}, AF_INET}};
     struct channels channels;
     unsigned ended = 0;
     int problem = open_channels(&channels);
@@ -149,11 +149,11 @@ static bool is_able(void)
     return problem == 0;
 }
 
-static void log_outcome(struct in_addr address, unsigned ended, int problem)
+static void log_outcome(const struct ip_address *address, unsigned ended, int problem)
 {
-    char text[INET_ADDRSTRLEN];
+    char text[IP_ADDRESS_TEXT_BYTES];
 
-    inet_ntop(AF_INET, &address, text, sizeof text);
+    ip_address_print(address, text);
     if (ended)
         log_notice("removing %s: %u connection%s to it %s closed", text, ended, ended == 1 ? "" : "s",
                    ended == 1 ? "was" : "were");
@@ -181,7 +181,7 @@ static void answer_questions(int vipd)
             close_channels(&channels);
         }
         send(vipd, &question.number, sizeof question.number, MSG_NOSIGNAL);
-        log_outcome(question.address, ended, problem);
+        log_outcome(&question.address, ended, problem);
     }
 }
 
@@ -247,10 +247,10 @@ static bool is_busy(const struct connections *connections)
     return connections->helper >= 0 && connections->answered != connections->asked;
 }
 
-void connections_end(struct connections *connections, struct in_addr address, uint64_t until_us)
+void connections_end(struct connections *connections, const struct ip_address *address, uint64_t until_us)
 {
     struct question question = {
-        .number = connections->asked + 1, .until_us = until_us - HELPER_AHEAD_US, .address = address};
+        .number = connections->asked + 1, .until_us = until_us - HELPER_AHEAD_US, .address = *address};
     uint64_t now_us = clock_now_us();
 
     if (connections->helper < 0 || now_us + HELPER_AHEAD_US >= until_us)

@@ -30,6 +30,6 @@ void connections_close(struct connections *connections);
 
 /* Ends all connections whose local end is `address`, or as many as there is time for until `until_us`. Does
  * not wait at all while the helper is still busy with an earlier address. */
-void connections_end(struct connections *connections, struct in_addr address, uint64_t until_us);
+void connections_end(struct connections *connections, const struct ip_address *address, uint64_t until_us);
 
 #endif

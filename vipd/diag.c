@@ -3,13 +3,14 @@
 #include <errno.h>
 #include <linux/sock_diag.h>
 #include <netlink/msg.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #include "common/base/io.h"
 
 /* Only this older form of the request, which `ss` uses too, does both families at once; so does its
  * condition. */
-int diag_ask(int netlink, struct in_addr address, uint32_t states)
+int diag_ask(int netlink, const struct ip_address *address, uint32_t states)
 {
     struct {
         struct nlmsghdr header;
@@ -19,7 +20,7 @@ int diag_ask(int netlink, struct in_addr address, uint32_t states)
         struct {
             uint8_t family, prefix_length;
             int port;
-            struct in_addr address;
+            uint8_t address[16];
         } condition; /* struct inet_diag_hostcond with its address */
     } request = {
         .header = {.nlmsg_len = sizeof request,
@@ -31,9 +32,12 @@ int diag_ask(int netlink, struct in_addr address, uint32_t states)
         .source = {.code = INET_DIAG_BC_S_COND,
                    .yes = sizeof request.source + sizeof request.condition,     /* to the end: listed */
                    .no = sizeof request.source + sizeof request.condition + 4}, /* beyond it: not */
-        .condition = {.family = AF_INET, .prefix_length = 32, .port = -1, .address = address},
+        .condition = {.family = (uint8_t)address->family,
+                      .prefix_length = (uint8_t)(8 * ip_address_size(address)),
+                      .port = -1},
     };
 
+    memcpy(request.condition.address, address->bytes, sizeof request.condition.address);
     return send(netlink, &request, sizeof request, 0) < 0 ? errno : 0;
 }
 
@@ -64,7 +68,7 @@ static int visit(struct nlmsghdr *header, int left,
     return 0;
 }
 
-int diag_list(struct in_addr address, uint32_t states,
+int diag_list(const struct ip_address *address, uint32_t states,
               void (*found)(void *context, const struct inet_diag_msg *connection), void *context)
 {
     static char packet[DIAG_BUFFER_BYTES] __attribute__((aligned(8)));
@@ -79,14 +83,10 @@ int diag_list(struct in_addr address, uint32_t states,
     return problem == ENODATA ? 0 : problem;
 }
 
-/* An IPv4 connection in an IPv6 socket has its addresses at the end. */
 struct segment_ends diag_ends(const struct inet_diag_msg *found)
 {
-    const struct inet_diag_sockid *id = &found->id;
-    unsigned word = found->idiag_family == AF_INET6 ? 3 : 0;
-
-    return (struct segment_ends){.from.s_addr = id->idiag_src[word],
-                                 .to.s_addr = id->idiag_dst[word],
-                                 .from_port = ntohs(id->idiag_sport),
-                                 .to_port = ntohs(id->idiag_dport)};
+    return (struct segment_ends){.from = ip_address_from_bytes(found->idiag_family, found->id.idiag_src),
+                                 .to = ip_address_from_bytes(found->idiag_family, found->id.idiag_dst),
+                                 .from_port = ntohs(found->id.idiag_sport),
+                                 .to_port = ntohs(found->id.idiag_dport)};
 }

@@ -17,11 +17,11 @@
 
 /* Asks for the sockets of both families, as a server that listens on :: has its IPv4 connections in IPv6
  * sockets. `states`: bits by number. 0 or an errno. */
-int diag_ask(int netlink, struct in_addr address, uint32_t states);
+int diag_ask(int netlink, const struct ip_address *address, uint32_t states);
 /* What a message of the answer is: 0, a connection; ENODATA, the end of the list; else the kernel's errno. */
 int diag_problem(const struct nlmsghdr *message);
 /* The whole list, one by one. 0 or an errno. Uses memory of its own: one at a time in a process. */
-int diag_list(struct in_addr address, uint32_t states,
+int diag_list(const struct ip_address *address, uint32_t states,
               void (*found)(void *context, const struct inet_diag_msg *connection), void *context);
 /* From the address to the client. */
 struct segment_ends diag_ends(const struct inet_diag_msg *connection);

@@ -4,6 +4,7 @@
 #include <linux/filter.h>
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #include "common/base/io.h"
@@ -18,31 +19,42 @@ static int attach(int socket, struct sock_filter *program, unsigned short length
     return setsockopt(socket, SOL_SOCKET, SO_ATTACH_FILTER, &fprog, sizeof fprog) < 0 ? errno : 0;
 }
 
-/* Offsets are from the IPv4 header on. Only what was sent to this host, and no later fragment: the rest does
- * not wake anybody. */
+static uint32_t word_of(const struct hearing *hearing, unsigned number)
+{
+    uint32_t word;
+
+    memcpy(&word, hearing->address.bytes + 4 * number, sizeof word);
+    return ntohl(word);
+}
+
+#define IS(value) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, 1, 0), BPF_STMT(BPF_RET | BPF_K, 0)
+#define LOAD(width, offset) BPF_STMT(BPF_LD | (width) | BPF_ABS, offset)
+
+/* Offsets are from the IP header on. Only what was sent to this host: the rest does not wake anybody. */
 static int filter(const struct hearing *hearing)
 {
-    const bool new_only = hearing->what == HEARING_NEW;
-    const uint32_t flags = new_only ? SYN | ACK : 0, wanted = new_only ? SYN : 0;
+    const bool new_only = hearing->what == HEARING_NEW, v6 = hearing->address.family == AF_INET6;
+    const struct sock_filter v4_header = BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, 0),
+                             v6_header = BPF_STMT(BPF_LDX | BPF_IMM, 40);
+    /* clang-format off */
     struct sock_filter program[] = {
-        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 16),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ntohl(hearing->address.s_addr), 0, 9),
-        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 9),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_TCP, 0, 7),
-        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, SKF_AD_OFF + SKF_AD_PKTTYPE),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PACKET_HOST, 0, 5),
-        BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, 0), /* the IPv4 header's length */
+        LOAD(BPF_W, v6 ? 36 : 16), IS(word_of(hearing, v6 ? 3 : 0)), /* the destination; IPv4's four times */
+        LOAD(BPF_W, v6 ? 32 : 16), IS(word_of(hearing, v6 ? 2 : 0)),
+        LOAD(BPF_W, v6 ? 28 : 16), IS(word_of(hearing, v6 ? 1 : 0)),
+        LOAD(BPF_W, v6 ? 24 : 16), IS(word_of(hearing, 0)),
+        LOAD(BPF_B, v6 ? 6 : 9), IS(IPPROTO_TCP),
+        LOAD(BPF_W, SKF_AD_OFF + SKF_AD_PKTTYPE), IS(PACKET_HOST),
+        v6 ? v6_header : v4_header, /* its length */
         BPF_STMT(BPF_LD | BPF_B | BPF_IND, 13),
-        BPF_STMT(BPF_ALU | BPF_AND | BPF_K, flags),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, wanted, 0, 1),
+        BPF_STMT(BPF_ALU | BPF_AND | BPF_K, new_only ? SYN | ACK : 0), IS(new_only ? SYN : 0),
         BPF_STMT(BPF_RET | BPF_K, HEARING_BYTES),
-        BPF_STMT(BPF_RET | BPF_K, 0),
     };
+    /* clang-format on */
 
     return attach(hearing->socket, program, sizeof program / sizeof program[0]);
 }
 
-int hearing_open(struct in_addr address, enum hearing_kind what, struct hearing *out)
+int hearing_open(struct ip_address address, enum hearing_kind what, struct hearing *out)
 {
     *out = (struct hearing){
         .socket = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0), .address = address, .what = what};
@@ -56,8 +68,10 @@ void hearing_close(struct hearing *hearing)
 
 void hearing_start(const struct hearing *hearing, int interface)
 {
-    const struct sockaddr_ll where = {
-        .sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_IP), .sll_ifindex = interface};
+    const struct sockaddr_ll where = {.sll_family = AF_PACKET,
+                                      .sll_protocol =
+                                          htons(hearing->address.family == AF_INET6 ? ETH_P_IPV6 : ETH_P_IP),
+                                      .sll_ifindex = interface};
 
     filter(hearing);
     /* Fails where the interface is gone, and then nothing arrives there. */

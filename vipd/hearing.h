@@ -5,11 +5,12 @@
 #ifndef MHA_VIPD_HEARING_H
 #define MHA_VIPD_HEARING_H
 
-#include <netinet/in.h>
 #include <stdbool.h>
 #include <stdint.h>
 
-/* IPv4 and TCP with their options: of each packet no more is read. */
+#include "common/base/ip_address.h"
+
+/* IP and TCP with their options: of each packet no more is read. */
 #define HEARING_BYTES 120
 
 enum hearing_kind {
@@ -19,12 +20,12 @@ enum hearing_kind {
 
 struct hearing {
     int socket; /* -1: none */
-    struct in_addr address;
+    struct ip_address address;
     enum hearing_kind what;
 };
 
 /* 0 or an errno. */
-int hearing_open(struct in_addr address, enum hearing_kind what, struct hearing *out);
+int hearing_open(struct ip_address address, enum hearing_kind what, struct hearing *out);
 void hearing_close(struct hearing *hearing);
 /* On an interface, by its number; 0: on all. */
 void hearing_start(const struct hearing *hearing, int interface);

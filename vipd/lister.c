@@ -26,7 +26,7 @@ void lister_init(struct lister *lister, const struct vipd_settings *settings,
 
 void lister_list(struct lister *lister, unsigned address, bool on)
 {
-    lister->listed[address] = on;
+    lister->listed[address] = on && lister->settings->addresses[address].address.family == AF_INET;
     listing_forget(&listings[address]);
     lister->list_us = UINT64_MAX;
     for (unsigned i = 0; i < lister->settings->address_count; i++)
@@ -56,8 +56,8 @@ static void add_found(void *context, const struct inet_diag_msg *found)
 {
     const struct segment_ends ends = diag_ends(found);
 
-    listing_add(context,
-                (uint64_t)ntohl(ends.to.s_addr) << 32 | (uint64_t)ends.to_port << 16 | ends.from_port);
+    listing_add(context, (uint64_t)ntohl(found->id.idiag_dst[found->idiag_family == AF_INET6 ? 3 : 0]) << 32 |
+                             (uint64_t)ends.to_port << 16 | ends.from_port);
 }
 
 /* Half-open connections are listed too: a client far away may be let in at any moment. */
@@ -69,7 +69,7 @@ static void list_all(struct lister *lister)
         if (!lister->listed[i])
             continue;
         listing_begin(&listings[i]);
-        diag_list(lister->settings->addresses[i].address, DIAG_STATES_OPEN | 1u << TCP_SYN_RECV, add_found,
+        diag_list(&lister->settings->addresses[i].address, DIAG_STATES_OPEN | 1u << TCP_SYN_RECV, add_found,
                   &listings[i]);
         listing_end(&listings[i]);
     }

@@ -31,7 +31,7 @@
 
 struct vipd {
     struct vipd_settings settings;
-    struct netlink *netlink;
+    struct netlink netlink;
     struct connections connections;
     struct clients clients;
     struct address addresses[VIPD_ADDRESSES_MAX];
@@ -67,13 +67,7 @@ static void on_address(void *context, const struct netlink_ip *ip)
         address_set_present(&vipd.addresses[i], clock_now_us(), ip);
 }
 
-static void on_overrun(void *context)
-{
-    (void)context;
-    vipd.rescan_ms = 0;
-}
-
-static const struct netlink_callbacks netlink_callbacks = {on_link, on_address, on_overrun};
+static const struct netlink_callbacks netlink_callbacks = {on_link, on_address, NULL};
 
 /* If the kernel does not answer, what was known stays so: nobody may be told that an address is gone. */
 static int rescan_addresses(void)
@@ -85,7 +79,7 @@ static int rescan_addresses(void)
         before[i] = vipd.addresses[i].lease;
         address_forget(&vipd.addresses[i], clock_now_us());
     }
-    problem = netlink_dump(vipd.netlink);
+    problem = netlink_dump(&vipd.netlink, &netlink_callbacks);
     for (unsigned i = 0; problem && i < vipd.settings.address_count; i++)
         vipd.addresses[i].lease = before[i];
     return problem;
@@ -120,9 +114,9 @@ static enum error_code start(struct error *err)
     clients_open(&vipd.clients, &vipd.settings);
     code = open_signals(err);
     if (code == ERR_OK)
-        code = netlink_open(&netlink_callbacks, NULL, &vipd.netlink, err);
+        code = netlink_open(&vipd.netlink, err);
     for (unsigned i = 0; code == ERR_OK && i < vipd.settings.address_count; i++)
-        code = address_open(&vipd.addresses[i], &vipd.settings, i, vipd.netlink, &vipd.connections,
+        code = address_open(&vipd.addresses[i], &vipd.settings, i, &vipd.netlink, &vipd.connections,
                             &vipd.clients, err);
     if (code == ERR_OK)
         code = server_open(&vipd.server, &vipd.settings, vipd.addresses, err);
@@ -202,9 +196,9 @@ static void read_events(const struct pollfd *polls)
 
     if ((polls[POLL_TIMER].revents & POLLIN) && read(vipd.timer, &expirations, sizeof expirations) < 0)
         log_debug("the timer was re-armed in the meantime");
-    if (polls[POLL_NETLINK].revents && vipd.rescan_ms < 0)
-        netlink_read(vipd.netlink);
-    if (vipd.rescan_ms >= 0 && netlink_discard(vipd.netlink)) {
+    if (polls[POLL_NETLINK].revents && vipd.rescan_ms < 0 && !netlink_read(&vipd.netlink, &netlink_callbacks))
+        vipd.rescan_ms = 0;
+    if (vipd.rescan_ms >= 0 && netlink_discard(&vipd.netlink)) {
         int problem;
 
         log_warning("kernel events were lost: rereading all links and addresses");
@@ -222,7 +216,7 @@ static void serve(void)
         struct pollfd polls[POLL_ARP + VIPD_ADDRESSES_MAX + SERVER_POLL_MAX] = {
             [POLL_TIMER] = {.fd = vipd.timer, .events = POLLIN},
             [POLL_SIGNALS] = {.fd = vipd.signals, .events = POLLIN},
-            [POLL_NETLINK] = {.fd = netlink_fd(vipd.netlink), .events = POLLIN},
+            [POLL_NETLINK] = {.fd = vipd.netlink.events, .events = POLLIN},
             [POLL_CLIENTS] = {.fd = vipd.clients.helper, .events = POLLIN},
         };
         unsigned count = POLL_ARP, server_first, server_count;
@@ -269,7 +263,7 @@ static int stop(void)
     server_end(&vipd.server, gone);
     for (unsigned i = 0; i < vipd.settings.address_count; i++)
         address_close(&vipd.addresses[i]);
-    netlink_close(vipd.netlink);
+    netlink_close(&vipd.netlink);
     log_notice("ends%s",
                held ? ", with an address still present: the kernel removes it when its lifetime ends" : "");
     return held ? EXIT_FAILURE : EXIT_SUCCESS;

@@ -1,64 +1,37 @@
 #include "vipd/netlink.h"
 
-#include <arpa/inet.h>
-#include <assert.h>
 #include <errno.h>
-#include <linux/if_addr.h>
 #include <linux/if_arp.h>
 #include <linux/rtnetlink.h>
-#include <netlink/attr.h>
-#include <netlink/msg.h>
-#include <netlink/netlink.h>
-#include <netlink/route/addr.h>
-#include <netlink/socket.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/utsname.h>
+
+#include "common/base/io.h"
 
 #define EVENT_BUFFER_BYTES 32768 /* the kernel's largest dump packet */
 #define LOOPBACK 1               /* the index of "lo" in each network namespace */
 /* The longest election time; a lease by DHCP has more, and is renewed by half. */
 #define NETLINK_LEASED_S 60u
 #define SAME_ADDRESS_MAX 16 /* prefix lengths under which one address may have to be removed */
-/* A whole packet of events is read before the clock is looked at again. */
-#define EVENT_PACKETS_AT_ONCE 8
+/* Events that are read before the clock is looked at again. */
+#define EVENT_PACKETS_AT_ONCE 64
+#define ADDRESS_PROTOCOL 11 /* IFA_PROTO, which older headers lack */
+#define ROUTE_METRIC 65535  /* behind whatever the host has */
+#define ROUTE_LONGER_S 2    /* the kernel may be a second late with the address */
 
-struct netlink {
-    struct nl_sock *requests; /* ours and their answers */
-    struct nl_sock *events;   /* the multicast groups */
-    uint32_t sequence;
-    bool keeps_marks; /* the kernel does */
-    struct netlink_callbacks callbacks;
-    void *context;
-};
-
-struct netlink_address {
-    struct netlink *netlink;
-    struct nl_msg *put;
-    struct ifa_cacheinfo *lifetime; /* inside `put` */
-    struct nl_msg *remove;
+struct request {
+    struct nlmsghdr header;
+    union {
+        struct ifinfomsg link;
+        struct ifaddrmsg address;
+        struct rtmsg route;
+    };
+    char room[128]; /* for attributes */
 };
 
 /* Single-threaded, and nothing is kept from one packet to the next. */
 static char packet[EVENT_BUFFER_BYTES] __attribute__((aligned(8)));
-
-static enum error_code out_of_memory(struct error *err)
-{
-    return error_set(err, ERR_NO_MEMORY, "no memory for a netlink message; vipd needs about 4 MB");
-}
-
-static struct nl_sock *open_socket(void)
-{
-    struct nl_sock *sock = nl_socket_alloc();
-
-    if (sock && nl_connect(sock, NETLINK_ROUTE) < 0) {
-        nl_socket_free(sock);
-        return NULL;
-    }
-    return sock;
-}
 
 static bool kernel_keeps_marks(void)
 {
@@ -69,141 +42,156 @@ static bool kernel_keeps_marks(void)
            (major > 5 || (major == 5 && minor >= 18));
 }
 
-enum error_code netlink_open(const struct netlink_callbacks *callbacks, void *context, struct netlink **out,
-                             struct error *err)
+/* -1 with errno. */
+static int open_socket(uint32_t groups, uint32_t *port)
 {
-    struct netlink *netlink = calloc(1, sizeof *netlink);
+    struct sockaddr_nl own = {.nl_family = AF_NETLINK, .nl_groups = groups};
+    socklen_t size = sizeof own;
+    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
 
-    if (!netlink)
-        return out_of_memory(err);
-    netlink->callbacks = *callbacks;
-    netlink->context = context;
-    netlink->keeps_marks = kernel_keeps_marks();
-    netlink->requests = open_socket();
-    netlink->events = open_socket();
-    if (!netlink->requests || !netlink->events ||
-        nl_socket_add_memberships(netlink->events, RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_NONE) < 0) {
-        int why = errno;
-        netlink_close(netlink);
-        return error_set(err, ERR_IO,
-                         "no route netlink socket: %s; vipd needs Linux with CONFIG_NET and AF_NETLINK "
-                         "allowed by its unit",
-                         strerror(why));
-    }
-    nl_socket_set_nonblocking(netlink->events);
-    *out = netlink;
-    return ERR_OK;
+    if (fd >= 0 &&
+        (bind(fd, (struct sockaddr *)&own, size) < 0 || getsockname(fd, (struct sockaddr *)&own, &size) < 0))
+        io_close(&fd);
+    *port = own.nl_pid;
+    return fd;
+}
+
+enum error_code netlink_open(struct netlink *netlink, struct error *err)
+{
+    *netlink = (struct netlink){.keeps_marks = kernel_keeps_marks()};
+    netlink->events = open_socket(RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR, &netlink->port);
+    netlink->requests = open_socket(0, &netlink->port);
+    if (netlink->requests >= 0 && netlink->events >= 0)
+        return ERR_OK;
+    error_set(err, ERR_IO,
+              "no route netlink socket: %s; vipd needs Linux with CONFIG_NET and AF_NETLINK "
+              "allowed by its unit",
+              strerror(errno));
+    netlink_close(netlink);
+    return ERR_IO;
 }
 
 void netlink_close(struct netlink *netlink)
 {
-    if (!netlink)
-        return;
-    nl_socket_free(netlink->requests);
-    nl_socket_free(netlink->events);
-    free(netlink);
+    io_close(&netlink->requests);
+    io_close(&netlink->events);
 }
 
-int netlink_fd(const struct netlink *netlink)
+/* The value of an attribute that has `size` bytes, or any number for 0; else NULL. `fixed`: what precedes the
+ * attributes. */
+static const void *find(const struct nlmsghdr *header, size_t fixed, unsigned type, size_t size)
 {
-    return nl_socket_get_fd(netlink->events);
+    int left = (int)header->nlmsg_len - (int)NLMSG_SPACE(fixed);
+
+    for (const struct rtattr *at = (const void *)((const char *)header + NLMSG_SPACE(fixed));
+         RTA_OK(at, left); at = RTA_NEXT(at, left))
+        if (at->rta_type == type && (size == 0 || RTA_PAYLOAD(at) == size))
+            return RTA_DATA(at);
+    return NULL;
 }
 
-static void report_link(struct netlink *netlink, struct nlmsghdr *header)
+static void report_link(const struct nlmsghdr *header, const struct netlink_callbacks *callbacks)
 {
-    const struct ifinfomsg *info = nlmsg_data(header);
+    const struct ifinfomsg *info = NLMSG_DATA(header);
+    const char *name = find(header, sizeof *info, IFLA_IFNAME, 0);
+    const uint8_t *mac = find(header, sizeof *info, IFLA_ADDRESS, MAC_BYTES);
+    const uint32_t *event = find(header, sizeof *info, IFLA_EVENT, sizeof *event);
     struct netlink_link link = {0};
-    struct nlattr *name, *mac;
 
-    if (nlmsg_datalen(header) < (int)sizeof *info || info->ifi_family != AF_UNSPEC)
+    if (!name || info->ifi_family != AF_UNSPEC || !callbacks->link)
         return; /* AF_BRIDGE tells of ports, not of links */
-    name = nlmsg_find_attr(header, sizeof *info, IFLA_IFNAME);
-    mac = nlmsg_find_attr(header, sizeof *info, IFLA_ADDRESS);
-    if (!name)
-        return;
-    nla_strlcpy(link.name, name, sizeof link.name);
+    snprintf(link.name, sizeof link.name, "%s", name);
     link.index = info->ifi_index;
     link.there = header->nlmsg_type == RTM_NEWLINK;
     link.up = (info->ifi_flags & IFF_UP) && (info->ifi_flags & IFF_LOWER_UP);
-    link.ethernet =
-        info->ifi_type == ARPHRD_ETHER && !(info->ifi_flags & IFF_NOARP) && mac && nla_len(mac) == MAC_BYTES;
+    link.moved = event && (*event == IFLA_EVENT_BONDING_FAILOVER || *event == IFLA_EVENT_NOTIFY_PEERS);
+    link.ethernet = info->ifi_type == ARPHRD_ETHER && !(info->ifi_flags & IFF_NOARP) && mac;
     if (link.ethernet)
-        memcpy(link.mac, nla_data(mac), sizeof link.mac);
-    netlink->callbacks.link(netlink->context, &link);
+        memcpy(link.mac, mac, sizeof link.mac);
+    callbacks->link(callbacks->context, &link);
 }
 
 /* Every release has marked what it leases. Without marks a short lifetime tells: a host's own address has
- * none, or a longer one from DHCP. Only what was leased for a pause looks like that, and goes by itself. */
-static bool is_leased(const struct netlink *netlink, struct nlmsghdr *header)
+ * none, or a longer one from DHCP. Only an IPv4 address that was leased for a pause looks like that, and goes
+ * by itself; an IPv6 address shows by its flags too. */
+static bool is_leased(const struct netlink *netlink, const struct nlmsghdr *header)
 {
-    const struct ifaddrmsg *info = nlmsg_data(header);
-    struct nlattr *mark = nlmsg_find_attr(header, sizeof *info, IFA_PROTO);
-    struct nlattr *lifetime = nlmsg_find_attr(header, sizeof *info, IFA_CACHEINFO);
+    const struct ifaddrmsg *info = NLMSG_DATA(header);
+    const uint8_t *mark = find(header, sizeof *info, ADDRESS_PROTOCOL, 1);
+    const struct ifa_cacheinfo *lifetime = find(header, sizeof *info, IFA_CACHEINFO, sizeof *lifetime);
 
-    if (mark && nla_len(mark) == 1)
-        return nla_get_u8(mark) == NETLINK_PROTOCOL_MARK;
-    return !netlink->keeps_marks && lifetime && nla_len(lifetime) >= (int)sizeof(struct ifa_cacheinfo) &&
-           ((const struct ifa_cacheinfo *)nla_data(lifetime))->ifa_valid <= NETLINK_LEASED_S;
+    if (!lifetime || lifetime->ifa_valid == UINT32_MAX)
+        return false; /* some kernels keep the mark when the lifetime is changed by hand */
+    if (mark || netlink->keeps_marks)
+        return mark && *mark == NETLINK_PROTOCOL_MARK;
+    if (info->ifa_family == AF_INET6)
+        return (info->ifa_flags & IFA_F_NODAD) && lifetime->ifa_prefered == 0;
+    return lifetime->ifa_valid <= NETLINK_LEASED_S;
 }
 
-static void report_address(struct netlink *netlink, struct nlmsghdr *header)
+static void report_address(const struct netlink *netlink, const struct nlmsghdr *header,
+                           const struct netlink_callbacks *callbacks)
 {
-    const struct ifaddrmsg *info = nlmsg_data(header);
-    struct nlattr *local;
-    struct netlink_ip ip;
+    const struct ifaddrmsg *info = NLMSG_DATA(header);
+    const bool v6 = info->ifa_family == AF_INET6;
+    const void *local = find(header, sizeof *info, IFA_LOCAL, v6 ? 16 : 4);
 
-    if (nlmsg_datalen(header) < (int)sizeof *info || info->ifa_family != AF_INET)
+    if (!local && v6) /* it has IFA_LOCAL only with a peer */
+        local = find(header, sizeof *info, IFA_ADDRESS, 16);
+    if (!local || (!v6 && info->ifa_family != AF_INET))
         return;
-    local = nlmsg_find_attr(header, sizeof *info, IFA_LOCAL);
-    if (!local || nla_len(local) != sizeof ip.address)
-        return;
-    ip = (struct netlink_ip){.index = (int)info->ifa_index,
-                             .prefix_length = info->ifa_prefixlen,
-                             .there = header->nlmsg_type == RTM_NEWADDR,
-                             .leased = is_leased(netlink, header),
-                             .secondary = (info->ifa_flags & IFA_F_SECONDARY) != 0,
-                             .loopback = info->ifa_scope == RT_SCOPE_HOST || info->ifa_index == LOOPBACK};
-    memcpy(&ip.address, nla_data(local), sizeof ip.address);
-    netlink->callbacks.address(netlink->context, &ip);
+    callbacks->address(callbacks->context,
+                       &(struct netlink_ip){.index = (int)info->ifa_index,
+                                            .address = ip_address_from_bytes(info->ifa_family, local),
+                                            .prefix_length = info->ifa_prefixlen,
+                                            .there = header->nlmsg_type == RTM_NEWADDR,
+                                            .leased = is_leased(netlink, header),
+                                            .secondary = !v6 && (info->ifa_flags & IFA_F_SECONDARY),
+                                            .loopback = info->ifa_scope == RT_SCOPE_HOST ||
+                                                        info->ifa_index == LOOPBACK ||
+                                                        (v6 && info->ifa_scope == RT_SCOPE_LINK)});
 }
 
-static void report(struct netlink *netlink, struct nlmsghdr *header)
+static void report(const struct netlink *netlink, const struct nlmsghdr *header,
+                   const struct netlink_callbacks *callbacks)
 {
     if (header->nlmsg_type == RTM_NEWLINK || header->nlmsg_type == RTM_DELLINK)
-        report_link(netlink, header);
+        report_link(header, callbacks);
     else if (header->nlmsg_type == RTM_NEWADDR || header->nlmsg_type == RTM_DELADDR)
-        report_address(netlink, header);
+        report_address(netlink, header, callbacks);
 }
 
 /* One packet from the kernel (nobody else is listened to) into `packet`. Its length, or -errno. */
-static int receive(struct nl_sock *sock)
+static int receive(int fd)
 {
     struct sockaddr_nl from;
     socklen_t from_size = sizeof from;
     ssize_t size;
 
     do {
-        size = recvfrom(nl_socket_get_fd(sock), packet, sizeof packet, MSG_DONTWAIT, (struct sockaddr *)&from,
-                        &from_size);
+        size = recvfrom(fd, packet, sizeof packet, MSG_DONTWAIT, (struct sockaddr *)&from, &from_size);
     } while ((size < 0 && errno == EINTR) || (size >= 0 && from.nl_pid != 0));
     return size < 0 ? -errno : (int)size;
 }
 
-void netlink_read(struct netlink *netlink)
+#define EACH_MESSAGE(header, left)                                                    \
+    for (struct nlmsghdr *header = (struct nlmsghdr *)packet; NLMSG_OK(header, left); \
+         header = NLMSG_NEXT(header, left))
+
+bool netlink_read(struct netlink *netlink, const struct netlink_callbacks *callbacks)
 {
     for (int i = 0; i < EVENT_PACKETS_AT_ONCE; i++) {
         int left = receive(netlink->events);
 
-        if (left == -ENOBUFS)
-            netlink->callbacks.overrun(netlink->context);
         if (left < 0)
-            return;
-        for (struct nlmsghdr *header = (struct nlmsghdr *)packet; nlmsg_ok(header, left);
-             header = nlmsg_next(header, &left))
-            /* What we asked for ourselves carries our own port. */
-            if (header->nlmsg_pid != nl_socket_get_local_port(netlink->requests))
-                report(netlink, header);
+            return left != -ENOBUFS;
+        EACH_MESSAGE(header, left)
+        {
+            if (header->nlmsg_pid != netlink->port) /* else we asked for it ourselves */
+                report(netlink, header, callbacks);
+        }
     }
+    return true;
 }
 
 bool netlink_discard(struct netlink *netlink)
@@ -214,173 +202,139 @@ bool netlink_discard(struct netlink *netlink)
     return false;
 }
 
-static int send_request(struct netlink *netlink, struct nlmsghdr *header)
+/* Sends it, and reads the answers up to their end; 0 or the kernel's errno. `callbacks` may be NULL. */
+static int ask(struct netlink *netlink, struct request *request, const struct netlink_callbacks *callbacks)
 {
-    struct sockaddr_nl kernel = {.nl_family = AF_NETLINK};
-    ssize_t sent;
-
-    header->nlmsg_seq = ++netlink->sequence;
-    header->nlmsg_pid = nl_socket_get_local_port(netlink->requests);
-    do {
-        sent = sendto(nl_socket_get_fd(netlink->requests), header, header->nlmsg_len, 0,
-                      (struct sockaddr *)&kernel, sizeof kernel);
-    } while (sent < 0 && errno == EINTR);
-    return sent < 0 ? errno : 0;
-}
-
-/* Answers to the last request, up to its end; 0 or the kernel's errno. */
-static int receive_answer(struct netlink *netlink)
-{
+    request->header.nlmsg_seq = ++netlink->sequence;
+    request->header.nlmsg_pid = netlink->port;
+    if (send(netlink->requests, request, request->header.nlmsg_len, 0) < 0)
+        return errno;
     for (;;) {
         int left = receive(netlink->requests);
 
         if (left < 0)
             return -left;
-        for (struct nlmsghdr *header = (struct nlmsghdr *)packet; nlmsg_ok(header, left);
-             header = nlmsg_next(header, &left)) {
+        EACH_MESSAGE(header, left)
+        {
             if (header->nlmsg_seq != netlink->sequence)
                 continue; /* of a request that was given up */
             if (header->nlmsg_type == NLMSG_DONE)
                 return 0;
             if (header->nlmsg_type == NLMSG_ERROR)
-                return -((const struct nlmsgerr *)nlmsg_data(header))->error;
-            report(netlink, header);
+                return -((const struct nlmsgerr *)NLMSG_DATA(header))->error;
+            if (callbacks)
+                report(netlink, header, callbacks);
         }
     }
 }
 
-static int request(struct netlink *netlink, struct nlmsghdr *header)
+static void begin(struct request *request, uint16_t type, uint16_t flags, size_t fixed)
 {
-    int problem = send_request(netlink, header);
-
-    return problem ? problem : receive_answer(netlink);
+    memset(request, 0, sizeof *request);
+    request->header = (struct nlmsghdr){
+        .nlmsg_len = NLMSG_SPACE(fixed), .nlmsg_type = type, .nlmsg_flags = NLM_F_REQUEST | flags};
 }
 
-static int dump(struct netlink *netlink, uint16_t type, unsigned char family)
+static void add(struct request *request, uint16_t type, const void *value, size_t size)
 {
-    struct {
-        struct nlmsghdr header;
-        union {
-            struct ifinfomsg link;
-            struct ifaddrmsg address;
-        };
-    } message = {.header = {.nlmsg_len = sizeof message,
-                            .nlmsg_type = type,
-                            .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP}};
+    const struct rtattr attribute = {.rta_len = RTA_LENGTH(size), .rta_type = type};
+    char *end = (char *)request + request->header.nlmsg_len;
 
-    message.link.ifi_family = family; /* the first byte of both */
-    return request(netlink, &message.header);
+    memcpy(end, &attribute, sizeof attribute);
+    memcpy(end + sizeof attribute, value, size);
+    request->header.nlmsg_len += RTA_SPACE(size);
 }
 
-int netlink_dump(struct netlink *netlink)
+int netlink_dump(struct netlink *netlink, const struct netlink_callbacks *callbacks)
 {
-    int problem = dump(netlink, RTM_GETLINK, AF_UNSPEC);
+    struct request links, addresses;
+    int problem;
 
-    return problem ? problem : dump(netlink, RTM_GETADDR, AF_INET);
+    begin(&links, RTM_GETLINK, NLM_F_DUMP, sizeof links.link);
+    begin(&addresses, RTM_GETADDR, NLM_F_DUMP, sizeof addresses.address);
+    problem = callbacks->link ? ask(netlink, &links, callbacks) : 0;
+    return problem ? problem : ask(netlink, &addresses, callbacks);
 }
 
-/* The request to add, with a lifetime to be patched. NULL: no memory. */
-static struct nl_msg *build_put(struct in_addr address, unsigned prefix_length)
+static void begin_address(struct request *request, uint16_t type, int index, const struct ip_address *address,
+                          unsigned prefix_length)
 {
-    struct rtnl_addr *model = rtnl_addr_alloc();
-    struct nl_addr *local = nl_addr_build(AF_INET, &address, sizeof address);
-    struct nl_msg *message = NULL;
-
-    if (model && local) {
-        nl_addr_set_prefixlen(local, (int)prefix_length);
-        rtnl_addr_set_ifindex(model, 1); /* patched with each use */
-        rtnl_addr_set_local(model, local);
-        rtnl_addr_set_valid_lifetime(model, 1);
-        rtnl_addr_set_preferred_lifetime(model, 1);
-        if (rtnl_addr_build_add_request(model, NLM_F_REPLACE, &message) < 0)
-            message = NULL;
-    }
-    rtnl_addr_put(model);
-    nl_addr_put(local);
-    /* libnl 3.7 has no setter for it. */
-    if (message && nla_put_u8(message, IFA_PROTO, NETLINK_PROTOCOL_MARK) < 0) {
-        nlmsg_free(message);
-        return NULL;
-    }
-    if (message)
-        nlmsg_hdr(message)->nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE | NLM_F_REPLACE;
-    return message;
+    begin(request, type, NLM_F_ACK, sizeof request->address);
+    request->address = (struct ifaddrmsg){.ifa_family = (uint8_t)address->family,
+                                          .ifa_prefixlen = (uint8_t)prefix_length,
+                                          .ifa_index = (uint32_t)index};
+    add(request, IFA_LOCAL, address->bytes, ip_address_size(address));
 }
 
-/* Only the address and, patched, the interface: the kernel then takes the first that matches, whatever its
- * prefix length. */
-static struct nl_msg *build_remove(struct in_addr address)
+/* For a route that is there the kernel takes the new lifetime, and says EEXIST. An interface that is down
+ * takes none. It is not removed with the address: the clients are still to be told. */
+static void put_route(struct netlink *netlink, int index, const struct ip_address *address,
+                      unsigned prefix_length, uint32_t lifetime_s)
 {
-    struct nl_msg *message = nlmsg_alloc_simple(RTM_DELADDR, NLM_F_REQUEST | NLM_F_ACK);
-    struct ifaddrmsg info = {.ifa_family = AF_INET, .ifa_prefixlen = 32};
+    const struct ip_address network = ip_address_network(address, prefix_length);
+    struct request request;
 
-    if (message && (nlmsg_append(message, &info, sizeof info, NLMSG_ALIGNTO) < 0 ||
-                    nla_put(message, IFA_LOCAL, sizeof address, &address) < 0)) {
-        nlmsg_free(message);
-        return NULL;
-    }
-    return message;
+    begin(&request, RTM_NEWROUTE, NLM_F_ACK | NLM_F_CREATE, sizeof request.route);
+    request.route = (struct rtmsg){.rtm_family = AF_INET6,
+                                   .rtm_dst_len = (uint8_t)prefix_length,
+                                   .rtm_table = RT_TABLE_MAIN,
+                                   .rtm_protocol = RTPROT_KERNEL,
+                                   .rtm_type = RTN_UNICAST};
+    add(&request, RTA_DST, network.bytes, sizeof network.bytes);
+    add(&request, RTA_OIF, &index, sizeof index);
+    add(&request, RTA_PRIORITY, &(uint32_t){ROUTE_METRIC}, sizeof(uint32_t));
+    add(&request, RTA_EXPIRES, &(uint32_t){lifetime_s + ROUTE_LONGER_S}, sizeof(uint32_t));
+    ask(netlink, &request, NULL);
 }
 
-enum error_code netlink_address_new(struct netlink *netlink, struct in_addr address, unsigned prefix_length,
-                                    struct netlink_address **out, struct error *err)
+int netlink_put(struct netlink *netlink, int index, const struct ip_address *address, unsigned prefix_length,
+                uint32_t lifetime_s)
 {
-    struct netlink_address *self = calloc(1, sizeof *self);
-    struct nlattr *lifetime = NULL;
+    const bool v6 = address->family == AF_INET6;
+    const struct ifa_cacheinfo lifetime = {.ifa_valid = lifetime_s, .ifa_prefered = v6 ? 0 : lifetime_s};
+    struct request request;
+    int problem;
 
-    if (!self)
-        return out_of_memory(err);
-    self->netlink = netlink;
-    self->put = build_put(address, prefix_length);
-    self->remove = build_remove(address);
-    if (self->put)
-        lifetime = nlmsg_find_attr(nlmsg_hdr(self->put), sizeof(struct ifaddrmsg), IFA_CACHEINFO);
-    if (!lifetime || !self->remove) {
-        netlink_address_free(self);
-        return out_of_memory(err);
-    }
-    assert(nla_len(lifetime) == sizeof *self->lifetime);
-    self->lifetime = nla_data(lifetime);
-    *out = self;
-    return ERR_OK;
+    begin_address(&request, RTM_NEWADDR, index, address, prefix_length);
+    request.header.nlmsg_flags |= NLM_F_CREATE | NLM_F_REPLACE;
+    add(&request, IFA_CACHEINFO, &lifetime, sizeof lifetime);
+    add(&request, ADDRESS_PROTOCOL, &(uint8_t){NETLINK_PROTOCOL_MARK}, 1);
+    if (v6)
+        add(&request, IFA_FLAGS, &(uint32_t){IFA_F_NODAD | IFA_F_NOPREFIXROUTE}, sizeof(uint32_t));
+    else if (address->bytes[0] == IN_LOOPBACKNET)
+        request.address.ifa_scope = RT_SCOPE_HOST;
+    problem = ask(netlink, &request, NULL);
+    if (problem == 0 && v6 && prefix_length < 128 && index != LOOPBACK)
+        put_route(netlink, index, address, prefix_length, lifetime_s);
+    return problem;
 }
 
-void netlink_address_free(struct netlink_address *address)
+static void note_prefix(void *context, const struct netlink_ip *ip)
 {
-    if (!address)
-        return;
-    nlmsg_free(address->put);
-    nlmsg_free(address->remove);
-    free(address);
+    *(unsigned *)context = ip->prefix_length;
 }
 
-static struct nlmsghdr *on_interface(struct nl_msg *message, int index)
+/* IPv4 takes the first that matches, whatever its prefix length; IPv6 has to be asked for that. */
+int netlink_remove(struct netlink *netlink, int index, const struct ip_address *address, unsigned *removed)
 {
-    struct nlmsghdr *header = nlmsg_hdr(message);
-    struct ifaddrmsg *info = nlmsg_data(header);
-
-    info->ifa_index = (uint32_t)index;
-    return header;
-}
-
-int netlink_address_put(struct netlink_address *address, int index, uint32_t lifetime_s)
-{
-    assert(lifetime_s > 0 && index > 0);
-    address->lifetime->ifa_valid = lifetime_s;
-    address->lifetime->ifa_prefered = lifetime_s;
-    return request(address->netlink, on_interface(address->put, index));
-}
-
-int netlink_address_remove(struct netlink_address *address, int index)
-{
-    assert(index > 0);
     for (int i = 0; i < SAME_ADDRESS_MAX; i++) {
-        int problem = request(address->netlink, on_interface(address->remove, index));
+        unsigned prefix_length = 32;
+        struct request request;
+        int problem = 0;
 
-        if (problem == EADDRNOTAVAIL || problem == ENODEV)
+        if (address->family == AF_INET6) {
+            begin_address(&request, RTM_GETADDR, index, address, 0);
+            problem = ask(netlink, &request, &(struct netlink_callbacks){NULL, note_prefix, &prefix_length});
+        }
+        begin_address(&request, RTM_DELADDR, index, address, prefix_length);
+        if (problem == 0)
+            problem = ask(netlink, &request, NULL);
+        /* The last two: there is no IPv6 on the interface, or on the host. */
+        if (problem == EADDRNOTAVAIL || problem == ENODEV || problem == ENXIO || problem == EOPNOTSUPP)
             return 0;
         if (problem)
             return problem;
+        ++*removed;
     }
     return EBUSY;
 }

@@ -19,7 +19,7 @@ enum packet_kind { PACKET_LEASE, PACKET_RELEASE, PACKET_QUERY, PACKET_NOTIFY };
 struct packet_request {
     enum packet_kind kind;
     uint64_t id;
-    char address[INET_ADDRSTRLEN]; /* as sent; one of ours or not */
+    char address[IP_ADDRESS_TEXT_BYTES]; /* as sent; one of ours or not */
     uint64_t epoch;
     uint64_t deadline_us;
     bool wants_clients;    /* query */

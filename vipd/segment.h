@@ -12,24 +12,27 @@
 #ifndef MHA_VIPD_SEGMENT_H
 #define MHA_VIPD_SEGMENT_H
 
-#include <netinet/in.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#define SEGMENT_BYTES 40 /* both headers, without options */
+#include "common/base/ip_address.h"
+
+#define SEGMENT_BYTES 60 /* at most: both headers, without options */
 
 enum tickle { TICKLE_ACK, TICKLE_SYN_ACK, TICKLE_KINDS };
 
 /* Ports in the host's byte order. */
 struct segment_ends {
-    struct in_addr from, to;
+    struct ip_address from, to;
     uint16_t from_port, to_port;
 };
 
-/* `packet`: what a client has sent, from its IPv4 header on, or at least as much as the headers. false:
- * nothing answers it, for it is a reset, a fragment, or no whole TCP header. */
-bool segment_refuse(const uint8_t *packet, size_t size, uint8_t out[SEGMENT_BYTES]);
-void segment_tickle(const struct segment_ends *ends, enum tickle kind, uint8_t out[SEGMENT_BYTES]);
+/* `packet`: what a client has sent, from its IP header on, or at least as much as the headers. false: it is a
+ * fragment, has IPv6 extension headers, or no whole TCP header. */
+bool segment_read_ends(const uint8_t *packet, size_t size, struct segment_ends *out);
+/* These return the size. 0: nothing answers `packet`, for it is a reset or cannot be read. */
+size_t segment_refuse(const uint8_t *packet, size_t size, uint8_t out[SEGMENT_BYTES]);
+size_t segment_tickle(const struct segment_ends *ends, enum tickle kind, uint8_t out[SEGMENT_BYTES]);
 
 #endif

@@ -1,6 +1,5 @@
 #include "vipd/settings.h"
 
-#include <arpa/inet.h>
 #include <pwd.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -76,14 +75,50 @@ static void read_users(struct config_file *file, const config_setting_t *root, s
                     "there is no user \"%s\"; create it or name another in run_as", run_as);
 }
 
+static bool can_be_held(const struct ip_address *address)
+{
+    if (address->family == AF_INET6)
+        return ip_address_is_unicast(address);
+    return !ip_address_is_any(address) && address->bytes[0] >> 4 != 0xe &&
+           memcmp(address->bytes, "\xff\xff\xff\xff", 4) != 0;
+}
+
+/* `text` loses its prefix length. */
+static bool read_prefixed(struct config_file *file, const config_setting_t *at, char *text,
+                          struct vipd_address_settings *out)
+{
+    char *slash = strchr(text, '/'), *end = NULL;
+    unsigned long length = 0;
+    unsigned most;
+
+    if (slash) {
+        *slash = '\0';
+        if (slash[1] >= '0' && slash[1] <= '9')
+            length = strtoul(slash + 1, &end, 10);
+    }
+    ip_address_parse(text, &out->address);
+    most = 8 * ip_address_size(&out->address);
+    out->prefix_length = (unsigned)length;
+    if (strchr(text, '%') || ip_address_needs_zone(&out->address))
+        config_fail(file, at, "%s is link-local or has a zone; give a global or unique local address", text);
+    else if (!most)
+        config_fail(file, at,
+                    "\"%s\" is not an IP address; write for example 192.0.2.10/32 or 2001:db8::10/128", text);
+    else if (!end)
+        config_fail(file, at, "\"%s\" has no prefix length; write for example %s/%u", text, text, most);
+    else if (*end != '\0' || length < 1 || length > most)
+        config_fail(file, at, "\"%s\" is not a prefix length; it must be from 1 to %u", slash + 1, most);
+    else if (!can_be_held(&out->address))
+        config_fail(file, at, "%s cannot be a host's address; give one that clients can reach", text);
+    return !file->failed;
+}
+
 static void read_address(struct config_file *file, const config_setting_t *group, struct vipd_settings *out)
 {
     static const char *const known[] = {"address", "interface", NULL};
     struct vipd_address_settings *address = &out->addresses[out->address_count];
-    char text[INET6_ADDRSTRLEN + 8] = "";
+    char text[IP_ADDRESS_TEXT_BYTES + 32] = "";
     const config_setting_t *at;
-    char *slash, *end;
-    unsigned long prefix;
 
     if (!config_setting_is_group(group)) {
         config_fail(file, group,
@@ -101,37 +136,13 @@ static void read_address(struct config_file *file, const config_setting_t *group
                     "\"%s\" cannot be an interface's name; write it as `ip link` shows it",
                     address->interface);
     at = config_place(group, "address");
-    if (strchr(text, ':')) {
-        config_fail(file, at,
-                    "\"%s\" is an IPv6 address, which vipd does not handle yet; give an IPv4 address", text);
+    if (!read_prefixed(file, at, text, address))
         return;
-    }
-    slash = strchr(text, '/');
-    if (!slash || slash[1] < '0' || slash[1] > '9') {
-        config_fail(file, at, "\"%s\" has no prefix length; write for example %s/32", text, text);
-        return;
-    }
-    prefix = strtoul(slash + 1, &end, 10);
-    *slash = '\0';
-    if (*end != '\0' || prefix < 1 || prefix > 32) {
-        config_fail(file, at, "\"%s\" is not a prefix length; it must be from 1 to 32", slash + 1);
-        return;
-    }
-    address->prefix_length = (unsigned)prefix;
-    if (inet_pton(AF_INET, text, &address->address) != 1) {
-        config_fail(file, at, "\"%s\" is not an IPv4 address; write for example 192.0.2.10/32", text);
-        return;
-    }
-    if (address->address.s_addr == INADDR_ANY || IN_MULTICAST(ntohl(address->address.s_addr)) ||
-        address->address.s_addr == INADDR_BROADCAST) {
-        config_fail(file, at, "%s cannot be a host's address; give one that clients can reach", text);
-        return;
-    }
     address->line = config_setting_source_line(at);
-    inet_ntop(AF_INET, &address->address, address->text, sizeof address->text);
+    ip_address_print(&address->address, address->text);
     for (unsigned i = 0; i < out->address_count; i++)
-        if (out->addresses[i].address.s_addr == address->address.s_addr) {
-            config_fail(file, at, "%s is listed twice; remove one", text);
+        if (ip_address_equal(&out->addresses[i].address, &address->address)) {
+            config_fail(file, at, "%s is listed twice; remove one", address->text);
             return;
         }
     out->address_count++;

@@ -3,19 +3,19 @@
 #define MHA_VIPD_SETTINGS_H
 
 #include <net/if.h>
-#include <netinet/in.h>
 #include <stdbool.h>
 #include <sys/types.h>
 
 #include "common/base/error.h"
+#include "common/base/ip_address.h"
 #include "common/base/log.h"
 
 #define VIPD_ADDRESSES_MAX 16
 #define VIPD_SOCKET_BYTES 108 /* sun_path of unix(7) */
 
 struct vipd_address_settings {
-    char text[INET_ADDRSTRLEN]; /* without the prefix length, as requests name it */
-    struct in_addr address;
+    char text[IP_ADDRESS_TEXT_BYTES]; /* without the prefix length, as requests name it */
+    struct ip_address address;
     unsigned prefix_length;
     char interface[IFNAMSIZ]; /* need not exist yet */
     unsigned line;            /* where the address stands in the file */

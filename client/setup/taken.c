@@ -49,7 +49,7 @@ bool taken_by(const char *interface, struct in_addr address, uint8_t mac[MAC_BYT
     struct announce announce;
     bool taken;
 
-    if (announce_open(&announce, address, NULL) != ERR_OK)
+    if (announce_open(&announce, ip_address_from_bytes(AF_INET, &address), NULL) != ERR_OK)
         return false;
     taken = bind_to(&announce, interface) && is_answered(&announce, mac);
     announce_close(&announce);

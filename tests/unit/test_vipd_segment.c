@@ -7,6 +7,8 @@
 
 #include "vipd/segment.h"
 
+#define V4_BYTES 40
+
 struct packet {
     struct iphdr ip;
     struct tcphdr tcp;
@@ -45,12 +47,12 @@ static struct packet checked(const uint8_t bytes[SEGMENT_BYTES])
 {
     struct packet packet = {0};
 
-    memcpy(&packet, bytes, SEGMENT_BYTES);
+    memcpy(&packet, bytes, V4_BYTES);
     CU_ASSERT_EQUAL(sum(0, &packet.ip, sizeof packet.ip), 0xffff);
     CU_ASSERT_EQUAL(
         sum(IPPROTO_TCP + sizeof packet.tcp + sum(0, &packet.ip.saddr, 8), &packet.tcp, sizeof packet.tcp),
         0xffff);
-    CU_ASSERT_EQUAL(ntohs(packet.ip.tot_len), SEGMENT_BYTES);
+    CU_ASSERT_EQUAL(ntohs(packet.ip.tot_len), V4_BYTES);
     return packet;
 }
 
@@ -89,7 +91,7 @@ static void test_what_is_not_answered(void)
 
     CU_ASSERT_FALSE(segment_refuse((const uint8_t *)&packet, sizeof packet, out));
     packet = client_sends((struct tcphdr){.syn = 1}, 0);
-    for (size_t size = 0; size < SEGMENT_BYTES; size++)
+    for (size_t size = 0; size < V4_BYTES; size++)
         CU_ASSERT_FALSE(segment_refuse((const uint8_t *)&packet, size, out));
     packet.ip.frag_off = htons(1);
     CU_ASSERT_FALSE(segment_refuse((const uint8_t *)&packet, sizeof packet, out));
@@ -107,7 +109,7 @@ static void test_what_is_not_answered(void)
 
 static void test_a_tickle_fits_no_connection(void)
 {
-    const struct segment_ends ends = {{htonl(0xc000020a)}, {htonl(0xc0000214)}, 3306, 40000};
+    const struct segment_ends ends = {{{192, 0, 2, 10}, AF_INET}, {{192, 0, 2, 20}, AF_INET}, 3306, 40000};
     uint8_t out[SEGMENT_BYTES];
     struct packet tickle;
 

@@ -9,6 +9,7 @@ MHA_BUILD names the build to test (default build/san).
 import contextlib
 import ctypes
 import fcntl
+import ipaddress
 import os
 import pathlib
 import select
@@ -31,6 +32,8 @@ SANITISED = b"__asan_init" in VIPD.read_bytes() if VIPD.exists() else False
 
 VIP = "192.0.2.10"
 HOST_LEFT, HOST_RIGHT = "192.0.2.11", "192.0.2.12"
+VIP6 = "2001:db8::10"
+HOST6_LEFT, HOST6_RIGHT = "2001:db8::11", "2001:db8::12"
 LINK = "vip0"
 
 
@@ -101,8 +104,8 @@ class Network:
     def addresses(self):
         return self.ip("-4", "-d", "address", "show").stdout
 
-    def has_vip(self):
-        return f" {VIP}/" in self.addresses()
+    def has_vip(self, address=VIP):
+        return f" {address}/" in self.ip("address", "show").stdout
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -145,6 +148,21 @@ def net(network):
     network.ip("address", "del", f"{VIP}/32", "dev", "lo", check=False)
 
 
+@pytest.fixture
+def net6(net):
+    """The same with IPv6 alone."""
+    sides = ((net.ip, HOST_LEFT, HOST6_LEFT), (net.ip_right, HOST_RIGHT, HOST6_RIGHT))
+    for ip, four, six in sides:
+        ip("address", "del", f"{four}/24", "dev", LINK)
+        ip("address", "add", f"{six}/64", "dev", LINK, "nodad")
+    yield net
+    net.ip("link", "del", LINK)  # with all that was done to it; it is made again
+
+
+def packed(address):
+    return ipaddress.ip_address(address).packed
+
+
 # ---- what is seen from outside ----
 
 
@@ -153,19 +171,20 @@ class AddressWatch:
 
     NEW, DEL = 20, 21
 
-    def __init__(self, net):
+    def __init__(self, net, address=VIP):
+        self.address = address
         with inside(net.left):
             self.sock = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, 0)
-        self.sock.bind((0, 1 << 4))  # RTMGRP_IPV4_IFADDR
+        self.sock.bind((0, 1 << 4 | 1 << 8))  # RTMGRP_IPV4_IFADDR, RTMGRP_IPV6_IFADDR
 
-    def wait(self, kind, timeout, address=VIP):
+    def wait(self, kind, timeout, address=None):
         """The instant of the next event of this kind for the address, or None."""
         until = time.monotonic() + timeout
         while select.select([self.sock], [], [], max(0, until - time.monotonic()))[0]:
             packet, seen = self.sock.recv(65536), now_us()
             while packet:
                 size, message = struct.unpack_from("=IH", packet)
-                if message == kind and socket.inet_aton(address) in packet[24:size]:
+                if message == kind and packed(address or self.address) in packet[24:size]:
                     self.attributes = self.parse(packet[24:size])
                     return seen
                 packet = packet[(size + 3) & ~3:]
@@ -329,8 +348,8 @@ class Agent:
     def lease(self, epoch, deadline_us, address=VIP):
         return self.ask(self.LEASE, field(1, address.encode()) + field(2, epoch) + field(3, deadline_us))
 
-    def lease_for(self, epoch, milliseconds):
-        return self.lease(epoch, now_us() + milliseconds * 1000)
+    def lease_for(self, epoch, milliseconds, address=VIP):
+        return self.lease(epoch, now_us() + milliseconds * 1000, address)
 
     def release(self, epoch, address=VIP):
         return self.ask(self.RELEASE, field(1, address.encode()) + field(2, epoch))
@@ -350,6 +369,12 @@ class Agent:
 
 
 # ---- vipd itself ----
+
+
+def listed(*entries):
+    """For `addresses`: each is an address with its prefix length, or that and an interface."""
+    pairs = [(entry, LINK) if isinstance(entry, str) else entry for entry in entries]
+    return "( " + ", ".join(f'{{ address = "{address}"; interface = "{interface}"; }}' for address, interface in pairs) + " )"
 
 
 class Vipd:

@@ -35,7 +35,7 @@ def deaf(net):
 def attempt(net, address=VIP, timeout=3):
     """How a new connection ends, and after how long."""
     with inside(net.right):
-        client = socket.socket()
+        client = socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET)
     client.settimeout(timeout)
     began = time.monotonic()
     try:

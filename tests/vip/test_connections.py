@@ -72,7 +72,7 @@ def serve(net):
 
 def connect(net, address=VIP, answered=True):
     with inside(net.right):
-        client = socket.socket()
+        client = socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET)
     client.settimeout(5)
     client.connect((address, PORT))
     if answered:
@@ -85,10 +85,10 @@ def answers(client):
     return client.recv(1) == b"?"
 
 
-def hold(vipd, milliseconds=20000, epoch=1):
+def hold(vipd, milliseconds=20000, epoch=1, address=VIP):
     agent = vipd.agent()
-    agent.lease_for(epoch, milliseconds)
-    agent.until(lambda state: state.held)
+    if not agent.lease_for(epoch, milliseconds, address).held:
+        agent.until(lambda state: state.held and state.address == address)
     return agent
 
 

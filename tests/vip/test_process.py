@@ -217,8 +217,8 @@ def test_good_configuration_passes_the_check(vipd):
 @pytest.mark.parametrize("settings, complaint", [
     ({"addresses": '( { address = "192.0.2.10"; interface = "eth0"; } )'}, "prefix length"),
     ({"addresses": '( { address = "192.0.2.10/33"; interface = "eth0"; } )'}, "1 to 32"),
-    ({"addresses": '( { address = "192.0.2.300/24"; interface = "eth0"; } )'}, "not an IPv4 address"),
-    ({"addresses": '( { address = "2001:db8::1/64"; interface = "eth0"; } )'}, "IPv6"),
+    ({"addresses": '( { address = "192.0.2.300/24"; interface = "eth0"; } )'}, "not an IP address"),
+    ({"addresses": '( { address = "fe80::1/64"; interface = "eth0"; } )'}, "link-local"),
     ({"addresses": '( { address = "224.0.0.1/24"; interface = "eth0"; } )'}, "cannot be a host's"),
     ({"addresses": '( { address = "192.0.2.10/24"; } )'}, '"interface" is missing'),
     ({"addresses": '( { address = "192.0.2.10/24"; interface = "a-name-that-is-too-long"; } )'}, "longer than 15"),
