@@ -105,6 +105,7 @@ install-mha4rdb: programs
 	$(call put,644,packaging/polkit/50-mha4rdb.rules,$(POLKITDIR)/50-mha4rdb.rules)
 	$(call put_sample,mha4rdb,agent.conf)
 	$(call put_sample,mha4rdb,vipd.conf)
+	$(call put_sample,mha4rdb,bird.conf)
 	$(call put_sample,mha4rdb,gate.conf)
 	$(call put_sample,mha4rdb,hooks.conf)
 	$(call put_sample,mha4rdb,backup.conf)

@@ -43,6 +43,15 @@ $(BUILD)/tests/cluster/joiner: $(BUILD)/tests/cluster/joiner.o $(CLIENT_LIB) $(D
 $(BUILD)/tests/cluster/partners: $(BUILD)/tests/cluster/partners.o $(ARBITER_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 
+# For test_bgp.py. Installing Debian's package would start a routing daemon on this machine, so it is only unpacked.
+cluster: build/tools/bird
+build/tools/bird:
+	@echo "  FETCH $@"
+	$(Q)rm -rf $@.new && mkdir -p $@.new/programs
+	$(Q)cd $@.new && apt-get -o APT::Sandbox::User=root download -q bird2 $$(apt-cache depends bird2 | grep -o 'libssh.*') >/dev/null && \
+		for package in *.deb; do dpkg-deb -x $$package . || exit 1; done && mv usr/sbin/bird usr/sbin/birdc usr/lib/*/libssh* programs
+	$(Q)mv $@.new/programs $@ && rm -rf $@.new
+
 bed: $(BED_PROGRAMS) $(BUILD)/tests/sim/replay_trace
 	@:
 

@@ -84,6 +84,7 @@ host_files() {
 		/usr/share/doc/mha4rdb/samples/agent-galera.conf
 		/usr/share/doc/mha4rdb/samples/agent.conf
 		/usr/share/doc/mha4rdb/samples/backup.conf
+		/usr/share/doc/mha4rdb/samples/bird.conf
 		/usr/share/doc/mha4rdb/samples/galera.cnf
 		/usr/share/doc/mha4rdb/samples/gate.conf
 		/usr/share/doc/mha4rdb/samples/hooks.conf
@@ -105,6 +106,7 @@ host_files() {
 		/usr/share/mha4rdb/samples/agent-galera.conf
 		/usr/share/mha4rdb/samples/agent.conf
 		/usr/share/mha4rdb/samples/backup.conf
+		/usr/share/mha4rdb/samples/bird.conf
 		/usr/share/mha4rdb/samples/galera.cnf
 		/usr/share/mha4rdb/samples/gate.conf
 		/usr/share/mha4rdb/samples/hooks.conf
@@ -410,6 +412,7 @@ for sample in "$host"/usr/share/doc/mha4rdb/samples/*.conf "$arbiter"/usr/share/
 	# The samples name an administrator's files and the packages' users: those of this test stand in.
 	sed -e "s|/etc/mha4rdb/|$work/|" -e "s|peer_user = \"mha4rdb\"|peer_user = \"$(id -u)\"|" "$sample" >"$work/sample.conf"
 	name=$(basename "$sample" .conf)
+	[ "$name" != bird ] || continue # tests/cluster/test_bgp.py runs it
 	program=$host/usr/sbin/mha4rdb-${name%-galera}
 	[ "$name" != arbiter ] || program=$arbiter/usr/sbin/mha4rdb-arbiter
 	[ "$name" != jobs ] || program=$client/usr/sbin/mha4rdb-jobs

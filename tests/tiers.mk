@@ -26,7 +26,7 @@ check-report: ## the results of all slices, and the table of scenarios
 	@$(TIERS) report
 
 check-build:
-	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=release programs library bed image $(PROMETHEUS)
+	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=release programs library bed image $(PROMETHEUS) build/tools/bird
 	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=san programs bed tests
 
 check-build-last-release:

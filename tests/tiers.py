@@ -120,6 +120,7 @@ PATHS = {
     "tests/rebuild/*": "rebuild",
     "tests/vip/*": "vipd",
     "tests/cluster/test_*": "",  # a changed file of tests always runs its own quick ones
+    "tests/cluster/routed.py": "",  # test_bgp.py has no quick test
     "tests/cluster/scenarios/test_*": "",
     "tests/cluster/backup/*": "backup",
     "tests/cluster/galera/*": "galera",

@@ -202,6 +202,7 @@ fi
 %{_datadir}/mha4rdb/samples/gate.conf
 %{_datadir}/mha4rdb/samples/hooks.conf
 %{_datadir}/mha4rdb/samples/backup.conf
+%{_datadir}/mha4rdb/samples/bird.conf
 %{_datadir}/mha4rdb/samples/mariadb.cnf
 %{_datadir}/mha4rdb/samples/mysql.cnf
 %{_datadir}/mha4rdb/samples/vipd.conf

@@ -31,8 +31,8 @@ def make_cluster(request, run):
     """A function that makes the cluster; a sanitizer's report fails the test, whatever else it looked at."""
     made = request.node.stash[CLUSTERS] = []
 
-    def make(**options):
-        made.append(clusters.Cluster(run, **options))
+    def make(cluster_class=clusters.Cluster, **options):
+        made.append(cluster_class(run, **options))
         return made[-1]
 
     yield make

@@ -1,0 +1,118 @@
+"""docs/bgp.md: vipd leases the address on lo, and Debian's BIRD announces it. With -s the tests print how long the writer waited."""
+
+import contextlib
+import re
+import select
+import signal
+import socket
+
+import pytest
+
+from bed import wire
+from bed.host import wait_for
+from bed.server import APP_USER
+from routed import RoutedCluster
+
+pytestmark = pytest.mark.full
+
+
+@pytest.fixture(params=["ipv4", "ipv6"])
+def make_routed(request, make_cluster):
+    def make(**options):
+        cluster = make_cluster(cluster_class=RoutedCluster, family=request.param, **options)
+        cluster.wait_sessions()
+        cluster.begin()
+        return cluster
+    return make
+
+
+def wait_routes(cluster, routes):
+    wait_for("the router has exactly %s" % routes, lambda: cluster.routes() == routes, 20, 0.05)
+
+
+def served_again(cluster, what, since_ns, old):
+    new = cluster.wait_primary(but=old)
+    cluster.wait_acknowledged(wire.now_ns(), count=10)
+    begin, end = cluster.writes().gap_after(since_ns)
+    print("%s, %s: no write for %d ms" % (cluster.family, what, (end - begin) / 1e6))
+    wait_routes(cluster, {(cluster.vip, new.name)})
+    return new
+
+
+@contextlib.contextmanager
+def long_query(cluster):
+    """A client behind the router that waits for an answer, and so sends nothing. Its connection must have ended after the block."""
+    with wire.socket_in(cluster.client.pid, wire.family_of(cluster.vip), socket.SOCK_STREAM) as sock:
+        session = wire.session_to(sock, (cluster.vip, cluster.port), APP_USER, cluster.app_password, "shop")
+
+        def reaches(state):
+            if any(select.select([sock], [sock] * (session.state == "connecting"), [], 0)):
+                session.step()
+            return session.state == state
+        wait_for("the client has logged in", lambda: reaches("ready"))
+        session.statement("SELECT SLEEP(600)")
+        server = cluster.primary().server
+        wait_for("its query runs", lambda: "SLEEP(600)" in str(server.sessions()))
+        yield
+        wait_for("the waiting client is told", lambda: reaches("closed"), 15)
+
+
+def test_the_route_follows_the_primary(make_routed):
+    cluster = make_routed()
+    old = cluster.primary()
+    wait_routes(cluster, {(cluster.vip, old.name)})
+
+    with long_query(cluster):
+        since = wire.now_ns()
+        result = cluster.mhactl("switchover", node=old)
+        assert result.returncode == 0, result.stdout + result.stderr
+        old = served_again(cluster, "switchover", since, old)
+    cluster.wait_in_sync()
+
+    with long_query(cluster):
+        since = wire.now_ns()
+        old.host.kill("database")
+        old = served_again(cluster, "server killed", since, old)
+    cluster.wait_in_sync(120)
+
+    with long_query(cluster):
+        since = wire.now_ns()
+        cluster.cut(old)
+        new = served_again(cluster, "host cut off", since, old)
+    cluster.uncut()
+    cluster.wait_sessions()
+    cluster.wait_in_sync(120)
+    assert cluster.routes() == {(cluster.vip, new.name)}
+    assert not cluster.harm()
+    leases = sum(len(spans) for spans in cluster.sights().holdings().values())
+    assert len(re.findall(r"db\d\.ipv\d > added ", cluster.router.log("bird"))) == leases, "renewing a lease must not move the route"
+
+
+def test_the_route_ends_with_the_lease_when_no_program_is_left(make_routed):
+    cluster = make_routed()
+    old, since = cluster.primary(), wire.now_ns()
+    for program in ("vipd", "agent"):
+        old.host.signal(program, signal.SIGKILL)
+    served_again(cluster, "agent and vipd killed", since, old)
+    assert not cluster.harm(rejoined=False, only_kernel_since=(old.name, since))
+
+
+def test_without_bird_the_check_says_that_the_address_is_unreachable(make_routed):
+    cluster = make_routed()
+    primary = cluster.primary()
+    assert "cannot be reached" not in cluster.mhactl("check", node=primary).stdout
+    primary.host.kill("bird")
+    wait_routes(cluster, set())
+    assert "at %s cannot be reached from here" % cluster.vip in cluster.mhactl("check", node=primary).stdout
+    assert cluster.primary() is primary
+
+    since = wire.now_ns()
+    primary.host.start("bird")
+    cluster.wait_acknowledged(since)
+    print("%s, BIRD started again: the first write after %d ms" % (cluster.family, (cluster.writes().first_ack_after(since).acked - since) / 1e6))
+
+    primary.host.kill("bird")
+    since = wire.now_ns()
+    assert cluster.mhactl("switchover", node=primary).returncode == 0
+    served_again(cluster, "switchover from a host without BIRD", since, primary)
+    assert not cluster.harm()
