@@ -84,6 +84,9 @@ spec:
                     (self.engine == 'galera' ? 'mariadb' : self.engine).startsWith(self.image.find('(mysql|mariadb|postgres)([:@][^/]*)?$').find('[a-z]+'))
                   fieldPath: .image
                   message: this image is for another server; set engine to match it (mysql, mariadb or postgresql); galera runs on MariaDB's
+                - rule: "has(self.ipFamilies) ? has(oldSelf.ipFamilies) && self.ipFamilies == oldSelf.ipFamilies : !has(oldSelf.ipFamilies)"
+                  fieldPath: .ipFamilies
+                  message: the families cannot be changed; delete the resource, which keeps its volumes, and create it again
                 - rule: self.engine != 'galera' || self.replicas != 2
                   fieldPath: .replicas
                   message: two Galera pods would both stop when one fails, and the operator runs no garbd; choose 1, 3, 5 or 7, or engine mariadb
@@ -148,6 +151,17 @@ spec:
                   type: string
                   default: ClusterIP
                   enum: [ClusterIP, NodePort, LoadBalancer]
+                ipFamilies:
+                  description: >-
+                    The families of both Services, such as [IPv6] or [IPv4, IPv6]. The pods use the first among themselves.
+                    The default is the first family of Kubernetes' Services. It cannot be changed.
+                  type: array
+                  minItems: 1
+                  maxItems: 2
+                  items: {type: string, enum: [IPv4, IPv6]}
+                  x-kubernetes-validations:
+                    - rule: size(self) == 1 || self[0] != self[1]
+                      message: name each family once
                 storage:
                   description: Each database pod's volume.
                   type: object
@@ -499,6 +513,9 @@ spec:
                     (self.engine == 'galera' ? 'mariadb' : self.engine).startsWith(self.image.find('(mysql|mariadb|postgres)([:@][^/]*)?$').find('[a-z]+'))
                   fieldPath: .image
                   message: this image is for another server; set engine to match it (mysql, mariadb or postgresql); galera runs on MariaDB's
+                - rule: "has(self.ipFamilies) ? has(oldSelf.ipFamilies) && self.ipFamilies == oldSelf.ipFamilies : !has(oldSelf.ipFamilies)"
+                  fieldPath: .ipFamilies
+                  message: the families cannot be changed; delete the resource, which keeps its volumes, and create it again
                 - rule: self.engine != 'galera' || self.replicas != 2
                   fieldPath: .replicas
                   message: two Galera pods would both stop when one fails, and the operator runs no garbd; choose 1, 3, 5 or 7, or engine mariadb
@@ -566,6 +583,17 @@ spec:
                   type: string
                   default: ClusterIP
                   enum: [ClusterIP, NodePort, LoadBalancer]
+                ipFamilies:
+                  description: >-
+                    The families of both Services, such as [IPv6] or [IPv4, IPv6]. The pods use the first among themselves.
+                    The default is the first family of Kubernetes' Services. It cannot be changed.
+                  type: array
+                  minItems: 1
+                  maxItems: 2
+                  items: {type: string, enum: [IPv4, IPv6]}
+                  x-kubernetes-validations:
+                    - rule: size(self) == 1 || self[0] != self[1]
+                      message: name each family once
                 storage:
                   description: Each database pod's volume.
                   type: object

@@ -54,13 +54,51 @@ void kube_password_proof(const char *cluster_key, const char *password, char pro
         snprintf(proof + 2 * i, 3, "%02x", digest[i]);
 }
 
+const char *kube_family_of(const char *address)
+{
+    struct ip_address parsed;
+
+    return !ip_address_parse(address, &parsed) ? "" : parsed.family == AF_INET6 ? "IPv6" : "IPv4";
+}
+
+static enum error_code choose_address(const char *addresses, const char *family,
+                                      char out[IP_ADDRESS_TEXT_BYTES], struct error *err)
+{
+    for (const char *rest = addresses; *rest; rest += strspn(rest, ",")) {
+        snprintf(out, IP_ADDRESS_TEXT_BYTES, "%.*s", (int)strcspn(rest, ","), rest);
+        if (strcmp(kube_family_of(out), family) == 0)
+            return ERR_OK;
+        rest += strcspn(rest, ",");
+    }
+    return error_set(
+        err, ERR_INVALID,
+        "the Services have %s, but this pod's network gave it only %s; recreate the resource with "
+        "spec.ipFamilies set to what the pods have",
+        family, addresses);
+}
+
+enum error_code kube_pod_choose_addresses(struct kube_pod *pod, const char *addresses, const char *families,
+                                          struct error *err)
+{
+    char first[8] = "", second[8] = "";
+
+    sscanf(families ?: kube_family_of(addresses), "%7[^,],%7s", first, second);
+    return choose_address(addresses, first, pod->address, err)
+               ?: second[0] ? choose_address(addresses, second, pod->second_address, err)
+                            : ERR_OK;
+}
+
 enum error_code kube_pod_read(struct kube_pod *out, struct error *err)
 {
+    const char *families = getenv("MHA4RDB_FAMILIES"), *addresses;
     const struct {
         const char *name, **value;
-    } variables[] = {{"MHA4RDB_CLUSTER", &out->cluster}, {"MHA4RDB_NAMESPACE", &out->namespace},
-                     {"MHA4RDB_POD", &out->name},        {"MHA4RDB_POD_UID", &out->uid},
-                     {"MHA4RDB_POD_IP", &out->address},  {"MHA4RDB_NODE", &out->node}};
+    } variables[] = {{"MHA4RDB_CLUSTER", &out->cluster},
+                     {"MHA4RDB_NAMESPACE", &out->namespace},
+                     {"MHA4RDB_POD", &out->name},
+                     {"MHA4RDB_POD_UID", &out->uid},
+                     {families ? "MHA4RDB_POD_IPS" : "MHA4RDB_POD_IP", &addresses},
+                     {"MHA4RDB_NODE", &out->node}};
     json_error_t why;
     const char *suffix;
 
@@ -75,7 +113,7 @@ enum error_code kube_pod_read(struct kube_pod *out, struct error *err)
     if (!(out->spec = json_load_file(KUBE_SPEC_FILE, 0, &why)) ||
         !(out->plan = json_load_file(KUBE_PLAN_FILE, 0, &why)))
         return error_set(err, ERR_INVALID, "%s: %s", why.source, why.text);
-    return ERR_OK;
+    return kube_pod_choose_addresses(out, addresses, families, err);
 }
 
 void kube_pod_free(struct kube_pod *pod)

@@ -25,6 +25,7 @@
 #include <stdbool.h>
 
 #include "common/base/error.h"
+#include "common/base/ip_address.h"
 
 #define KUBE_GROUP "mha4rdb.io"
 #define KUBE_CLUSTER_LABEL KUBE_GROUP "/cluster"
@@ -35,6 +36,9 @@
 #define KUBE_ARBITER_SUFFIX "-arbiter-0"
 #define KUBE_MEMBER_HOST "%s.%s-members.%s.svc" /* pod, cluster, namespace */
 #define KUBE_NAME_BYTES 64
+/* A slice has one family. NAME-primary and NAME-replicas have the members' own; the slices of a second family
+ * have this after their names. */
+#define KUBE_SECOND_SUFFIX "-2"
 
 /* A container's programs share its CPU time, and busy sessions must not starve the agent of it. These give the
  * ratios that CPUWeight gives on a host. */
@@ -85,16 +89,26 @@ json_t *kube_notes_read(void);
     KUBE_RUN "/password.proof" /* of the last one that worked on this pod as the primary */
 void kube_password_proof(const char *cluster_key, const char *password, char proof[KUBE_PROOF_BYTES]);
 
-/* This pod. The strings are those of the environment: MHA4RDB_CLUSTER, _NAMESPACE, _POD, _POD_UID, _POD_IP
- * and _NODE. */
+/* Kubernetes' name for the family of that address: "IPv4" or "IPv6"; "" if it is no address. */
+const char *kube_family_of(const char *address);
+
+/* This pod. The strings are those of the environment: MHA4RDB_CLUSTER, _NAMESPACE, _POD, _POD_UID and _NODE. */
 struct kube_pod {
-    const char *cluster, *namespace, *name, *uid, *address, *node;
+    const char *cluster, *namespace, *name, *uid, *node;
+    char address[IP_ADDRESS_TEXT_BYTES];        /* for the members, the servers and the first slices */
+    char second_address[IP_ADDRESS_TEXT_BYTES]; /* only for clients of a second family; "": there is none */
     bool arbiter;
     unsigned ordinal;
     json_t *spec, *plan; /* as they were when read */
 };
 
-/* ERR_INVALID: this is not one of the operator's pods. Call kube_pod_free in either case. */
+/* Pure. Takes the pod's addresses from MHA4RDB_POD_IPS, one for each of MHA4RDB_FAMILIES; both lists have commas.
+ * Kubernetes orders a pod's addresses as its node's, which need not be the Services' order. An earlier operator
+ * gives only MHA4RDB_POD_IP, and no `families` (NULL). ERR_INVALID: the pod lacks one. */
+enum error_code kube_pod_choose_addresses(struct kube_pod *pod, const char *addresses, const char *families,
+                                          struct error *err);
+
+/* ERR_INVALID: this is not one of the operator's pods, or it lacks an address. Call kube_pod_free in either case. */
 enum error_code kube_pod_read(struct kube_pod *out, struct error *err);
 void kube_pod_free(struct kube_pod *pod);
 

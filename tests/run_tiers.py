@@ -38,6 +38,7 @@ SLICES = {
     **{"kube-nodes-" + kind: {"kube": "kube 'TESTS=%s and disruptive'" % kind} for kind in tiers.SERVERS},
     "kube-galera": {"kube": "kube TESTS=galera"},
     "kube": {"kube": "kube 'TESTS=not (galera or %s)'" % " or ".join(tiers.SERVERS)},
+    "kube-ipv6": {"alone": "kube MHA_KUBE_FAMILIES=IPv6 TESTS=test_families", "dual": "kube MHA_KUBE_FAMILIES=IPv4,IPv6 TESTS=test_families"},
     "db": {**BUILD, **on_hosts("--slice=db", "db")},
     "rebuild": {**BUILD, **on_hosts("--slice=rebuild", "rebuild"), "client-libraries": "client-libraries"},
     "tools": {**BUILD, "self": "check-self", "lint": "check-lint", **on_hosts("--slice=tools", "vip", "vip-release", "cluster"),

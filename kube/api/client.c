@@ -67,7 +67,7 @@ void api_path(const char *kind, const char *namespace, const char *name, char ou
 enum error_code api_prepare(CURL *curl, const char *path, struct error *err)
 {
     const char *host = getenv("KUBERNETES_SERVICE_HOST"), *port = getenv("KUBERNETES_SERVICE_PORT");
-    char url[API_PATH_BYTES + 512], token[8192];
+    char url[API_PATH_BYTES + 512], server[256], token[8192];
 
     if (!curl)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
@@ -75,7 +75,8 @@ enum error_code api_prepare(CURL *curl, const char *path, struct error *err)
     token[strcspn(token, "\r\n")] = '\0';
     if (!host || !port || !token[0])
         return error_set(err, ERR_IO, "this is not a pod with a service account's token");
-    snprintf(url, sizeof url, strchr(host, ':') ? "https://[%s]:%s%s" : "https://%s:%s%s", host, port, path);
+    snprintf(url, sizeof url, "https://%s%s",
+             ip_host_print_port(host, (unsigned)atoi(port), server, sizeof server), path);
     curl_easy_reset(curl);
     curl_easy_setopt(curl, CURLOPT_URL, url);
     curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");

@@ -84,16 +84,15 @@ static void label_claim(const struct cluster *cluster, const struct seat *seat, 
 static bool has_address(const struct cluster *cluster, const char *address)
 {
     FOR_SEATS (seat, cluster)
-        if (object_is(seat->pod, "status.podIP", address))
+        if (seat_has_address(seat, address))
             return true;
     return false;
 }
 
 /* Without a primary nobody else takes a deleted pod's address out, and Kubernetes will give it to another pod.
  * This waits until no pod is ready, so that it never gets in the way of a failover. */
-static void clear_slice(const struct cluster *cluster, const char *suffix, json_t *changes)
+static void clear_slice(const struct cluster *cluster, const json_t *slice, json_t *changes)
 {
-    const json_t *slice = cluster_object(cluster, "EndpointSlice", suffix);
     json_auto_t *kept = json_array();
     json_t *endpoint;
     size_t i;
@@ -227,8 +226,10 @@ json_t *changes_list(const struct cluster *cluster, json_t *plan, const struct n
         mark_claim(cluster, seat, changes);
     write_objects(cluster, wanted, event, refresh, changes);
     delete_objects(cluster, wanted, changes);
-    clear_slice(cluster, "-primary", changes);
-    clear_slice(cluster, "-replicas", changes);
+    for (unsigned family = 0; family < cluster_family_count(cluster); family++) {
+        clear_slice(cluster, cluster_slice(cluster, true, family), changes);
+        clear_slice(cluster, cluster_slice(cluster, false, family), changes);
+    }
     /* Only once all that the new pod needs is in place. */
     if (next->verb == NEXT_RESTART && json_array_size(changes) == 0)
         restart(cluster, next, changes);

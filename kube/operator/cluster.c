@@ -14,6 +14,20 @@ json_t *cluster_object(const struct cluster *cluster, const char *kind, const ch
     return json_object_get(object_at(cluster->objects, kind), name);
 }
 
+json_t *cluster_slice(const struct cluster *cluster, bool writers, unsigned family)
+{
+    char suffix[16];
+
+    snprintf(suffix, sizeof suffix, "-%s%s", writers ? "primary" : "replicas",
+             family ? KUBE_SECOND_SUFFIX : "");
+    return cluster_object(cluster, "EndpointSlice", suffix);
+}
+
+unsigned cluster_family_count(const struct cluster *cluster)
+{
+    return object_at(cluster->spec, "ipFamilies.1") ? 2 : 1;
+}
+
 bool cluster_owns(const struct cluster *cluster, const json_t *object)
 {
     return object_find(object_at(object, "metadata.ownerReferences"), "uid",
@@ -150,6 +164,12 @@ bool seat_has_joined(const struct seat *seat)
 static const json_t *container_of(const struct seat *seat)
 {
     return object_find(object_at(seat->pod, "status.containerStatuses"), "name", "database");
+}
+
+bool seat_has_address(const struct seat *seat, const char *address)
+{
+    return address[0] && (object_is(seat->pod, "status.podIP", address) ||
+                          object_find(object_at(seat->pod, "status.podIPs"), "ip", address));
 }
 
 bool seat_is_running(const struct seat *seat)

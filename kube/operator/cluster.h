@@ -43,7 +43,8 @@ struct cluster {
     /* Kept from call to call, {} at first: the ages of reports and figures, and
      * {written: {NAME: the generation in which we left that StatefulSet}}. */
     json_t *memory;
-    const char *programs_image, *family;
+    const char *programs_image;
+    const char *family; /* of a Service that names none */
     uint64_t now_us;
     const char *wall_time; /* RFC 3339 */
 
@@ -66,6 +67,9 @@ void cluster_read(struct cluster *cluster);
 void cluster_free(struct cluster *cluster);
 /* The object of that kind whose name is the cluster's plus `suffix`; NULL: none. */
 json_t *cluster_object(const struct cluster *cluster, const char *kind, const char *suffix);
+/* The slice of the Service for writers or readers, in the first family or in the second; NULL: none. */
+json_t *cluster_slice(const struct cluster *cluster, bool writers, unsigned family);
+unsigned cluster_family_count(const struct cluster *cluster);
 bool cluster_owns(const struct cluster *cluster, const json_t *object);
 /* The one that clients can write to; NULL: none is known. */
 const struct seat *cluster_primary(const struct cluster *cluster);
@@ -74,6 +78,7 @@ bool seat_is_wanted(const struct seat *seat, const struct cluster *cluster);
 bool seat_is_planned(const struct seat *seat, const json_t *plan);
 /* Its volume has been a member's, and has not been removed from the group or deleted. */
 bool seat_has_joined(const struct seat *seat);
+bool seat_has_address(const struct seat *seat, const char *address);
 bool seat_is_running(const struct seat *seat);
 bool seat_is_ready(const struct seat *seat);
 /* Ready, and in the leader's eyes too. */

@@ -43,10 +43,19 @@ static bool any_database_runs(const struct cluster *cluster)
     return false;
 }
 
+static bool service_leads_to(const struct cluster *cluster, const struct seat *primary)
+{
+    for (unsigned family = 0; family < cluster_family_count(cluster); family++)
+        if (!seat_has_address(primary,
+                              object_text(cluster_slice(cluster, true, family), "endpoints.0.addresses.0")))
+            return false;
+    return true;
+}
+
 static struct verdict judge_ready(const struct cluster *cluster, const json_t *plan, const char *failure)
 {
     const struct seat *primary = cluster_primary(cluster);
-    const json_t *report = cluster->report, *slice = cluster_object(cluster, "EndpointSlice", "-primary");
+    const json_t *report = cluster->report;
     struct verdict verdict = verdict_of("False", "MajorityLost", "");
 
     if (!cluster->plan || !object_flag(plan, "formed"))
@@ -71,8 +80,7 @@ static struct verdict judge_ready(const struct cluster *cluster, const json_t *p
             cluster, report ? verdict_of("False", "NoPrimary", object_text(report, "summary")) : unknown());
     if (mistakes_in_service(cluster, true, verdict.message))
         return verdict_of("False", "ServiceBroken", verdict.message);
-    if (!object_is(slice, "endpoints.0.addresses.0", object_text(primary->pod, "status.podIP")) ||
-        !object_at(slice, "endpoints.0")) {
+    if (!service_leads_to(cluster, primary)) {
         verdict = verdict_of("False", "ServiceBehind", "the Service does not lead to the primary");
         sentence_append(verdict.message, object_text(report, "notes.service"));
         return verdict;

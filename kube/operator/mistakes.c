@@ -6,9 +6,9 @@
 
 #define SERVICE_LABEL "kubernetes.io/service-name"
 
-static const char *find_service_fault(const struct cluster *cluster, const json_t *service,
-                                      const json_t *ours)
+static const char *find_service_fault(const struct cluster *cluster, const json_t *service, bool writers)
 {
+    const json_t *ours = cluster_slice(cluster, writers, 0);
     const json_t *port = object_find(object_at(service, "spec.ports"), "name", "sql");
     const char *name;
     json_t *slice;
@@ -19,9 +19,12 @@ static const char *find_service_fault(const struct cluster *cluster, const json_
         return "must not be of type ExternalName";
     if (object_number(port, "port") != object_number(ours, "ports.0.port"))
         return "must have the server's port under the name sql";
+    if (json_array_size(object_at(service, "spec.ipFamilies")) <
+        json_array_size(object_at(cluster->spec, "ipFamilies")))
+        return "must have each of spec.ipFamilies";
     /* Kubernetes leaves a selector's slices behind when it is removed. They have the Service's labels. */
     json_object_foreach (object_at(cluster->objects, "EndpointSlice"), name, slice)
-        if (slice != ours && object_at(slice, "endpoints.0") &&
+        if (slice != ours && slice != cluster_slice(cluster, writers, 1) && object_at(slice, "endpoints.0") &&
             strcmp(object_label(slice, SERVICE_LABEL), object_name(service)) == 0)
             return "has endpoints that the primary did not set";
     return NULL;
@@ -31,17 +34,20 @@ bool mistakes_in_service(const struct cluster *cluster, bool writers, char text[
 {
     const char *suffix = writers ? "-primary" : "-replicas", *fault;
     const char *chosen = object_text(cluster->spec, writers ? "masterService" : "slaveService");
-    const json_t *slice = cluster_object(cluster, "EndpointSlice", suffix), *service;
+    const json_t *service;
+    bool linked = true;
     char name[2 * KUBE_NAME_BYTES];
 
     snprintf(name, sizeof name, "%s%s", chosen[0] ? chosen : cluster->name, chosen[0] ? "" : suffix);
     service = json_object_get(object_at(cluster->objects, "Service"), name);
-    if (!service || strcmp(object_label(slice, SERVICE_LABEL), name) != 0) {
+    for (unsigned family = 0; family < cluster_family_count(cluster); family++)
+        linked &= strcmp(object_label(cluster_slice(cluster, writers, family), SERVICE_LABEL), name) == 0;
+    if (!service || !linked) {
         sentence_append(text, service ? "the EndpointSlice of the Service" : "the cluster's Service");
         text_append(text, SENTENCE_BYTES, " %s is missing", name);
         return true;
     }
-    if (!(fault = find_service_fault(cluster, service, slice)))
+    if (!(fault = find_service_fault(cluster, service, writers)))
         return false;
     sentence_append(text, "the Service");
     text_append(text, SENTENCE_BYTES,

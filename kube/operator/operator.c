@@ -21,7 +21,8 @@ static struct cache_kind kinds[] = {
     {.kind = "DatabaseCluster", .selector = "", .fields = "spec status"},
     {.kind = "Pod",
      .selector = OURS,
-     .fields = "status.podIP status.conditions status.containerStatuses status.initContainerStatuses"},
+     .fields = "status.podIP status.podIPs status.conditions status.containerStatuses "
+               "status.initContainerStatuses"},
     {.kind = "PersistentVolumeClaim",
      .selector = OURS,
      .fields = "spec.resources spec.storageClassName status.phase status.capacity"},
@@ -36,7 +37,7 @@ static struct cache_kind kinds[] = {
     {.kind = "Role", .selector = OURS, .fields = ""},
     {.kind = "RoleBinding", .selector = OURS, .fields = ""},
     {.kind = "Secret", .selector = OURS, .fields = "data"},
-    {.kind = "Service", .selector = OURS, .fields = "spec.selector spec.ports spec.type"},
+    {.kind = "Service", .selector = OURS, .fields = "spec.selector spec.ports spec.type spec.ipFamilies"},
     {.kind = "ServiceAccount", .selector = OURS, .fields = ""},
 };
 
@@ -129,7 +130,7 @@ int operator_main(int argc, char **argv)
                   argv[0]);
         return PROGRAM_EXIT_USAGE;
     }
-    common.family = strchr(server, ':') ? "IPv6" : "IPv4";
+    common.family = kube_family_of(server)[0] ? kube_family_of(server) : "IPv4";
     signal(SIGTERM, end);
     signal(SIGINT, end);
     log_info("version " MHA_VERSION ", watching %s", cache.namespace[0] ? cache.namespace : "all namespaces");

@@ -71,12 +71,26 @@ static void add_restore(json_t *values, const json_t *spec)
     object_put(values, "restoreVolume", json_string(shared ? "backups" : "restore"));
 }
 
+static void add_families(json_t *values, const struct cluster *cluster)
+{
+    json_t *chosen = object_at(cluster->spec, "ipFamilies");
+    const char *first = chosen ? object_text(chosen, "0") : cluster->family,
+               *second = object_text(chosen, "1");
+
+    object_put(values, "family", json_string(first));
+    object_put(values, "familiesText", json_sprintf("%s%s%s", first, second[0] ? "," : "", second));
+    if (chosen)
+        object_put(values, "serviceFamilies",
+                   json_pack("{s:O s:s}", "ipFamilies", chosen, "ipFamilyPolicy",
+                             second[0] ? "RequireDualStack" : "SingleStack"));
+}
+
 static json_t *make_values(const struct cluster *cluster, json_t *plan)
 {
     json_t *spec = json_copy(cluster->spec), *clients = object_at(spec, "networkPolicy.clients");
-    json_t *values = json_pack("{s:s s:s s:s s:o s:O s:{s:{s:s}}}", "name", cluster->name, "namespace",
-                               cluster->namespace, "family", cluster->family, "spec", spec, "plan", plan,
-                               "selector", "matchLabels", KUBE_CLUSTER_LABEL, cluster->name);
+    json_t *values =
+        json_pack("{s:s s:s s:o s:O s:{s:{s:s}}}", "name", cluster->name, "namespace", cluster->namespace,
+                  "spec", spec, "plan", plan, "selector", "matchLabels", KUBE_CLUSTER_LABEL, cluster->name);
     json_auto_t *known = fill("engines", values);
 
     object_put(values, "engine", json_incref(object_at(known, object_text(spec, "engine"))));
@@ -92,6 +106,7 @@ static json_t *make_values(const struct cluster *cluster, json_t *plan)
                json_array_size(clients) ? json_incref(clients) : json_pack("[{s:{}}]", "podSelector"));
     object_put(values, "storageClass", json_incref(object_at(spec, "storage.storageClass")));
     object_put(values, "storageClass", json_incref(object_at(spec, "storage.storageClassName")));
+    add_families(values, cluster);
     if (object_flag(plan, "restore"))
         add_restore(values, spec);
     json_object_update_missing_new(spec, fill("defaults", values));

@@ -243,8 +243,9 @@ static void add_agent(const struct kube_pod *pod, const struct engine *engine, s
 /* The key stays in the read-only Secret: a rotated copy would be lost with the pod. */
 void configure_member(const struct kube_pod *pod, bool is_member, struct text *out)
 {
-    text_add(out, strchr(pod->address, ':') ? "listen = \"[%s]:7420\";\n" : "listen = \"%s:7420\";\n",
-             pod->address);
+    char listen[IP_ADDRESS_TEXT_BYTES + 8];
+
+    text_add(out, "listen = \"%s\";\n", ip_host_print_port(pod->address, 7420, listen, sizeof listen));
     if (pod->arbiter)
         text_add(out, "data_dir = \"" POD_ARBITER_DATA "\";\nclusters = ( {\n");
     text_add(out,

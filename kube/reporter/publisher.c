@@ -1,6 +1,7 @@
 #include "kube/reporter/publisher.h"
 
 #include <limits.h>
+#include <pthread.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -36,12 +37,23 @@ struct publisher {
     struct api_client api;
     struct control_client *agent;
     Mha__ControlReply *reply;
-    struct published writers, readers, report;
+    struct published writers, readers, second_writers, second_readers, report;
     uint64_t quiet_us; /* from when the last change of a slice has been applied */
     char former[64];   /* the address that writers went to before, which gets no readers until former_us */
     uint64_t former_us;
     bool failing;
 };
+
+static pthread_mutex_t pairs_lock = PTHREAD_MUTEX_INITIALIZER;
+static json_t *address_pairs;
+
+void publisher_set_pairs(json_t *pairs)
+{
+    pthread_mutex_lock(&pairs_lock);
+    json_decref(address_pairs);
+    address_pairs = pairs;
+    pthread_mutex_unlock(&pairs_lock);
+}
 
 static bool is_due(struct published *published, const json_t *value, unsigned delay_ms, unsigned repeat_ms)
 {
@@ -102,6 +114,21 @@ static enum error_code write_slice(struct publisher *publisher, const char *suff
     return ERR_OK;
 }
 
+/* It follows what has been written to the first family's slice, and so keeps that one's delays. */
+static enum error_code write_second_slice(struct publisher *publisher, const char *suffix,
+                                          struct published *published, const struct published *first,
+                                          struct error *err)
+{
+    json_auto_t *endpoints = NULL;
+
+    if (!publisher->pod->second_address[0] || !first->value)
+        return ERR_OK;
+    pthread_mutex_lock(&pairs_lock);
+    endpoints = slice_in_second_family(publisher->pod, first->value, address_pairs);
+    pthread_mutex_unlock(&pairs_lock);
+    return write_slice(publisher, suffix, published, endpoints, 0, err);
+}
+
 static enum error_code write_slices(struct publisher *publisher, struct error *err)
 {
     const Mha__StatusReply *status = publisher->reply->status;
@@ -109,13 +136,17 @@ static enum error_code write_slices(struct publisher *publisher, struct error *e
     json_auto_t *readers = slice_readers(publisher->pod, status);
     bool held;
 
-    if (write_slice(publisher, "primary", &publisher->writers, writers, 0, err) != ERR_OK)
+    if (write_slice(publisher, "primary", &publisher->writers, writers, 0, err) != ERR_OK ||
+        write_second_slice(publisher, "primary" KUBE_SECOND_SUFFIX, &publisher->second_writers,
+                           &publisher->writers, err) != ERR_OK)
         return err->code;
     if (status_switchover(status))
         return ERR_OK;
     held = clock_now_us() < publisher->former_us && slice_has_address(readers, publisher->former);
     return write_slice(publisher, "replicas", &publisher->readers, readers, held ? UINT_MAX : SLICE_QUIET_MS,
-                       err);
+                       err)
+               ?: write_second_slice(publisher, "replicas" KUBE_SECOND_SUFFIX, &publisher->second_readers,
+                                     &publisher->readers, err);
 }
 
 static void write_report(struct publisher *publisher, const struct status_view *view)

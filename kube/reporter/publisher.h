@@ -2,7 +2,11 @@
 #ifndef MHA_KUBE_REPORTER_PUBLISHER_H
 #define MHA_KUBE_REPORTER_PUBLISHER_H
 
+#include <jansson.h>
+
 /* A thread's function, which never returns. It only reads the struct kube_pod. */
 void *publisher_run(void *pod);
+/* From another thread: the latest slice_pair_addresses. Takes `pairs`. */
+void publisher_set_pairs(json_t *pairs);
 
 #endif

@@ -171,6 +171,7 @@ static _Noreturn void follow_cluster(const struct kube_pod *pod)
             json_auto_t *objects = cache_group(&cache, group);
 
             write_hosts(pod, object_at(objects, "EndpointSlice"));
+            publisher_set_pairs(slice_pair_addresses(pod, object_at(objects, "EndpointSlice")));
             take_plan(&orders, object_at(objects, "ConfigMap"));
             strays_see_slice(&strays,
                              !pod->arbiter && slice_has_address(object_at(objects, writers), pod->address),

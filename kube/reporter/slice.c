@@ -33,6 +33,57 @@ json_t *slice_readers(const struct kube_pod *pod, const Mha__StatusReply *status
     return json_array_size(endpoints) ? json_incref(endpoints) : slice_writers(pod);
 }
 
+static bool is_members_family(const struct kube_pod *pod, const json_t *endpoint)
+{
+    return strcmp(kube_family_of(object_text(endpoint, "addresses.0")), kube_family_of(pod->address)) == 0;
+}
+
+/* By the pod's UID: one family's slice may still have an earlier pod of that name. */
+json_t *slice_pair_addresses(const struct kube_pod *pod, json_t *slices)
+{
+    json_auto_t *firsts = json_object();
+    json_auto_t *seconds = json_object();
+    json_t *pairs = json_object(), *slice, *endpoint, *first;
+    const char *key;
+    size_t i;
+
+    json_object_foreach (slices, key, slice)
+        json_array_foreach (object_at(slice, "endpoints"), i, endpoint)
+            if (object_at(endpoint, "hostname"))
+                json_object_set_new(is_members_family(pod, endpoint) ? firsts : seconds,
+                                    object_text(endpoint, "targetRef.uid"),
+                                    json_string(object_text(endpoint, "addresses.0")));
+    json_object_foreach (firsts, key, first)
+        json_object_set(pairs, json_string_value(first), json_object_get(seconds, key));
+    return pairs;
+}
+
+static json_t *with_address(const json_t *endpoint, const char *address)
+{
+    json_t *copy = json_deep_copy(endpoint);
+
+    object_put(copy, "addresses", json_pack("[s]", address));
+    return copy;
+}
+
+json_t *slice_in_second_family(const struct kube_pod *pod, const json_t *endpoints, const json_t *pairs)
+{
+    json_auto_t *writers = slice_writers(pod);
+    json_t *result = json_array(), *endpoint;
+    size_t i;
+
+    json_array_foreach (endpoints, i, endpoint) {
+        const char *first = object_text(endpoint, "addresses.0");
+        const char *second = json_string_value(json_object_get(pairs, first));
+
+        if (second && strcmp(first, pod->address) != 0)
+            json_array_append_new(result, with_address(endpoint, second));
+    }
+    if (!json_array_size(result))
+        json_array_append_new(result, with_address(json_array_get(writers, 0), pod->second_address));
+    return result;
+}
+
 bool slice_has_address(const json_t *endpoints, const char *address)
 {
     return object_find(endpoints, "addresses.0", address) != NULL;
@@ -70,6 +121,7 @@ void slice_hosts(const struct kube_pod *pod, json_t *slices, struct text *out)
     add_host(pod, pod->name, pod->address, out);
     json_object_foreach (slices, key, slice)
         json_array_foreach (object_at(slice, "endpoints"), i, endpoint)
-            if (object_at(endpoint, "hostname") && !object_is(endpoint, "hostname", pod->name))
+            if (object_at(endpoint, "hostname") && !object_is(endpoint, "hostname", pod->name) &&
+                is_members_family(pod, endpoint))
                 add_host(pod, object_text(endpoint, "hostname"), object_text(endpoint, "addresses.0"), out);
 }

@@ -16,13 +16,19 @@
 json_t *slice_writers(const struct kube_pod *pod);
 json_t *slice_readers(const struct kube_pod *pod, const Mha__StatusReply *status);
 
+/* A new {address: the same pod's address in the other family}, from the members' slices, {NAME: slice}. */
+json_t *slice_pair_addresses(const struct kube_pod *pod, json_t *slices);
+/* A new array: `endpoints` in the second family, without those that `pairs` lacks. If none is left, the primary. */
+json_t *slice_in_second_family(const struct kube_pod *pod, const json_t *endpoints, const json_t *pairs);
+
 bool slice_has_address(const json_t *endpoints, const char *address);
 
 /* A new merge patch, which succeeds only on this version of `slice`. NULL: it has these endpoints already, or
  * a later primary wrote it. */
 json_t *slice_patch(const json_t *slice, json_t *endpoints, long long formation, long long epoch);
 
-/* /etc/hosts from the members' slices, {NAME: slice}. DNS would keep old addresses for 30 seconds. */
+/* /etc/hosts from the members' slices, {NAME: slice}. DNS would keep old addresses for 30 seconds.
+ * It has only the family in which the members listen. */
 void slice_hosts(const struct kube_pod *pod, json_t *slices, struct text *out);
 
 #endif

@@ -11,6 +11,7 @@ import pytest
 
 from kubebed import REPOSITORY, run, wait_for
 from kubebed.kubernetes import CLIENT
+from kubebed.networks import with_port
 
 pytestmark = pytest.mark.full
 
@@ -27,7 +28,7 @@ def bucket(space, tmp_path):
         "-keyout", "s3.key", "-out", "s3.crt", cwd=tmp_path)
     (tmp_path / "s3.json").write_text(json.dumps({"identities": [{"name": "bed", "actions": ["Admin", "Read", "Write", "List"], "credentials": [
         {"accessKey": name, "secretKey": name + "-secret"} for name in ("first", "second")]}]}))
-    endpoint = "https://%s:8333" % address
+    endpoint = "https://" + with_port(address, 8333)
     (tmp_path / "rclone.conf").write_text("[s3]\ntype = s3\nprovider = Other\nenv_auth = false\naccess_key_id = first\n"
                                           "secret_access_key = first-secret\nendpoint = %s\n" % endpoint)
     space.create("secrets", {"metadata": {"name": "s3"}, "stringData": {"ca.crt": (tmp_path / "s3.crt").read_text()}})

@@ -471,6 +471,35 @@ static void test_ready_needs_the_service_and_a_fresh_report(void)
     CU_ASSERT(!stored("EndpointSlice", "shop-primary.endpoints.0"));
 }
 
+static void test_both_families(void)
+{
+    begin(1);
+    CU_ASSERT(!stored("Service", "shop-primary.spec.ipFamilies") &&
+              !stored("EndpointSlice", "shop-primary-2"));
+    set(cluster.resource, "spec.ipFamilies", "['IPv6', 'IPv4']");
+    EXPECT("");
+    CU_ASSERT(object_is(stored("Service", "shop-members"), "spec.ipFamilyPolicy", "RequireDualStack"));
+    CU_ASSERT(object_is(stored("Service", "shop-replicas"), "spec.ipFamilies.0", "IPv6"));
+    CU_ASSERT(object_is(stored("EndpointSlice", "shop-replicas"), "addressType", "IPv6"));
+    CU_ASSERT(object_is(stored("EndpointSlice", "shop-replicas-2"), "addressType", "IPv4"));
+    CU_ASSERT(object_find(stored("StatefulSet", "shop.spec.template.spec.containers.0.env"), "value",
+                          "IPv6,IPv4") != NULL);
+    set(stored("Pod", "shop-0"), "status.podIPs", "[{'ip': '10.0.0.1'}, {'ip': 'fd00::1'}]");
+    set(stored("EndpointSlice", "shop-primary"), "endpoints", "[{'addresses': ['fd00::1']}]");
+    EXPECT("");
+    CU_ASSERT(says("Ready", "ServiceBehind", ""));
+    set(stored("EndpointSlice", "shop-primary-2"), "endpoints", "[{'addresses': ['10.0.0.1']}]");
+    EXPECT("");
+    CU_ASSERT(says("Ready", "Serving", ""));
+    set(stored("Service", "shop-primary"), "spec.ipFamilies", "['IPv6']");
+    EXPECT("");
+    CU_ASSERT(says("Ready", "ServiceBroken", "each of spec.ipFamilies"));
+    primary = -1;
+    forget("Pod", "shop-0");
+    EXPECT("");
+    CU_ASSERT(!stored("EndpointSlice", "shop-primary-2.endpoints.0"));
+}
+
 static void test_volumes_grow(void)
 {
     begin(3);
@@ -652,6 +681,7 @@ int main(void)
     CU_ADD_TEST(suite, test_an_update_spares_galeras_majority);
     CU_ADD_TEST(suite, test_galera_servers_leave_one_at_a_time);
     CU_ADD_TEST(suite, test_only_a_reformed_galera_is_initialised);
+    CU_ADD_TEST(suite, test_both_families);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();

@@ -109,7 +109,7 @@ static void test_times_and_ipv6(void)
     struct group_settings group;
 
     begin("postgresql");
-    pod.address = "2001:db8::1";
+    strcpy(pod.address, "2001:db8::1");
     object_put(pod.spec, "raftConfig",
                json_pack("{ssss}", "electionTimeout", "1s500ms", "heartbeatInterval", "0.29s"));
     CU_ASSERT_EQUAL(configure_check(pod.spec, &err), ERR_OK);
@@ -213,7 +213,7 @@ static const char *galera_option(const char *name)
 static void test_galera_options(void)
 {
     begin("galera");
-    pod.address = "10.0.0.7";
+    strcpy(pod.address, "10.0.0.7");
     pod.ordinal = 2;
     strcpy(server.provider, "/usr/lib64/galera-4/libgalera_smm.so");
     CU_ASSERT_STRING_EQUAL(galera_option("wsrep_provider"), server.provider);

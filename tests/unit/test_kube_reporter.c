@@ -121,6 +121,63 @@ static void test_hosts_never_have_the_own_old_address(void)
     text_free(&text);
 }
 
+static bool chooses(const char *addresses, const char *families, const char *first, const char *second)
+{
+    struct kube_pod chosen = {0};
+    struct error err;
+
+    return kube_pod_choose_addresses(&chosen, addresses, families, &err) == ERR_OK &&
+           strcmp(chosen.address, first) == 0 && strcmp(chosen.second_address, second) == 0;
+}
+
+static void test_a_pod_takes_the_services_families(void)
+{
+    struct kube_pod lacking = {0};
+    struct error err;
+
+    CU_ASSERT(chooses("10.0.0.1", NULL, "10.0.0.1", ""));
+    CU_ASSERT(chooses("fd00::1", NULL, "fd00::1", ""));
+    CU_ASSERT(chooses("10.0.0.1,fd00::1", "IPv6", "fd00::1", ""));
+    CU_ASSERT(chooses("fd00::1,10.0.0.1", "IPv4,IPv6", "10.0.0.1", "fd00::1"));
+    CU_ASSERT(kube_pod_choose_addresses(&lacking, "10.0.0.1", "IPv4,IPv6", &err) == ERR_INVALID);
+    CU_ASSERT(strstr(err.text, "have IPv6, but this pod's network gave it only 10.0.0.1") != NULL);
+}
+
+static json_t *member(const char *name, const char *uid, const char *address)
+{
+    return json_pack("{s:s s:{s:s} s:[s]}", "hostname", name, "targetRef", "uid", uid, "addresses", address);
+}
+
+static bool second_family_has(const json_t *pairs, const char *first, const char *second)
+{
+    const struct kube_pod dual = {.namespace = "db",
+                                  .name = "shop-0",
+                                  .address = "10.0.0.1",
+                                  .second_address = "fd00::1",
+                                  .node = "n1"};
+    json_auto_t *firsts = json_pack("[{s:[s]}]", "addresses", first);
+    json_auto_t *seconds = slice_in_second_family(&dual, firsts, pairs);
+
+    return json_array_size(seconds) == 1 && object_is(seconds, "0.addresses.0", second);
+}
+
+static void test_the_second_family_leads_to_the_same_pods(void)
+{
+    json_auto_t *slices =
+        json_pack("{s:{s:[o o]} s:{s:[o o]}}", "a", "endpoints", member("shop-1", "u1", "fd00::2"),
+                  member("shop-2", "earlier", "fd00::3"), "b", "endpoints",
+                  member("shop-1", "u1", "10.0.0.2"), member("shop-2", "u2", "10.0.0.3"));
+    json_auto_t *pairs = slice_pair_addresses(&pod, slices);
+    struct text text = {0};
+
+    CU_ASSERT(second_family_has(NULL, "10.0.0.1", "fd00::1"));
+    CU_ASSERT(second_family_has(pairs, "10.0.0.2", "fd00::2"));
+    CU_ASSERT(second_family_has(pairs, "10.0.0.3", "fd00::1"));
+    slice_hosts(&pod, slices, &text);
+    CU_ASSERT(strstr(text.data, "\n10.0.0.2 shop-1.") && !strstr(text.data, "fd00"));
+    text_free(&text);
+}
+
 static bool obeys(const char *leader, int term, const char *id)
 {
     Mha__Stranger joiner = {.id = 0xab, .name = (char *)"shop-1"};
@@ -181,6 +238,8 @@ int main(void)
     CU_ADD_TEST(suite, test_clients_are_disconnected_only_after_the_slice_has_left);
     CU_ADD_TEST(suite, test_only_ready_galera_nodes_get_readers);
     CU_ADD_TEST(suite, test_the_most_advanced_is_named_once_all_wait);
+    CU_ADD_TEST(suite, test_a_pod_takes_the_services_families);
+    CU_ADD_TEST(suite, test_the_second_family_leads_to_the_same_pods);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();

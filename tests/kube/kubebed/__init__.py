@@ -3,6 +3,7 @@
     tools.py        fetches Kubernetes and a node's programs
     images.py       stand-ins for the official database images
     kubernetes.py   the control plane and the nodes: power, cables, images, kubectl and helm
+    networks.py     their addresses, in one family or both
     host.sh         what runs on each of those hosts
     storage.py      the storage classes and their provisioner
     api.py          requests to the API server

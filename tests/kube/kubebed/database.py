@@ -134,8 +134,11 @@ class Database:
             health = {node["name"]: node["health"] if node["voter"] else "no voter" for node in status["nodes"]}
             if health != dict.fromkeys(members, "ok"):
                 return "%s says: %s" % (name, health)
-        if self.endpoints() != {addresses.pop(primary)} or (size > 1 and self.endpoints("replicas") != set(addresses.values())):
-            return "the Services lead to %s and %s" % (self.endpoints(), self.endpoints("replicas"))
+        for family, suffix in zip(resource["spec"].get("ipFamilies", self.kube.families[:1]), ("", "-2")):
+            addresses = {name: address_in(family, [each["ip"] for each in pods[name]["status"]["podIPs"]]) for name in data}
+            writers, readers = self.endpoints("primary" + suffix), self.endpoints("replicas" + suffix)
+            if writers != {addresses.pop(primary)} or (size > 1 and readers != set(addresses.values())):
+                return "the Services lead to %s and %s" % (writers, readers)
         return None
 
     def wait_healthy(self, timeout_s=240):
@@ -288,6 +291,10 @@ class Database:
         wanted = self.check_rows()
         for name, pod in self.pods().items():
             wait_for(name + " has every acknowledged row", lambda: wanted <= self.keys(pod["status"]["podIP"]), 60, PACE_S)
+
+
+def address_in(family, addresses):
+    return next(address for address in addresses if (":" in address) == (family == "IPv6"))
 
 
 def _observed(resource):

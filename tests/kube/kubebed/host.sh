@@ -9,6 +9,8 @@ fi
 RUN=$(dirname "$0")
 DEBIAN=$RUN/tools/debian host=$1 state=$RUN/$1 pki=$RUN/pki
 export PATH=$DEBIAN/links:$DEBIAN/usr/bin:$DEBIAN/usr/sbin:$RUN/tools/conda/bin:$PATH HOME=$state GOGC=300
+# shellcheck source=/dev/null
+. "$RUN/$host.network" # CONTROL_PLANE, ADDRESSES, PODS, SERVICES and IPAM
 
 start() { "$@" >>"$state/$1.log" 2>&1 & }
 
@@ -25,7 +27,7 @@ control_plane() {
 	start etcd --data-dir "$state/etcd" --unsafe-no-fsync --logger zap --listen-client-urls http://127.0.0.1:2379 \
 		--advertise-client-urls http://127.0.0.1:2379 --listen-peer-urls http://127.0.0.1:2380 \
 		--initial-advertise-peer-urls http://127.0.0.1:2380 --initial-cluster default=http://127.0.0.1:2380
-	start kube-apiserver --etcd-servers=http://127.0.0.1:2379 --advertise-address=10.90.0.1 --service-cluster-ip-range=10.96.0.0/16 \
+	start kube-apiserver --etcd-servers=http://127.0.0.1:2379 --advertise-address="$CONTROL_PLANE" --service-cluster-ip-range="$SERVICES" \
 		--tls-cert-file="$pki/apiserver.crt" --tls-private-key-file="$pki/apiserver.key" --client-ca-file="$pki/ca.crt" \
 		--service-account-issuer=https://kubernetes.default.svc --service-account-signing-key-file="$pki/sa.key" \
 		--service-account-key-file="$pki/sa.key" --authorization-mode=Node,RBAC --kubelet-preferred-address-types=InternalIP \
@@ -38,7 +40,7 @@ control_plane() {
 	cat >"$state/Corefile" <<-END
 		.:53 {
 			errors
-			kubernetes cluster.local in-addr.arpa {
+			kubernetes cluster.local in-addr.arpa ip6.arpa {
 				kubeconfig $RUN/admin.conf test
 				ttl 30
 			}
@@ -77,7 +79,7 @@ cover_the_machine() {
 }
 
 node() {
-	local number=${host#n} libraries taints=
+	local libraries taints=
 
 	cover_the_machine
 	libraries=$DEBIAN/usr/lib/$(uname -m)-linux-gnu
@@ -85,8 +87,7 @@ node() {
 	[ "$host" != n4 ] || taints='{key: clients, effect: NoSchedule}'
 	mkdir -p "$state/cni"
 	cat >"$state/cni/pods.conflist" <<-END
-		{"cniVersion": "0.4.0", "name": "pods", "plugins": [{"type": "ptp", "ipam": {"type": "host-local", "subnet": "10.244.$number.0/24",
-		 "routes": [{"dst": "10.244.0.0/16"}, {"dst": "10.96.0.0/16"}, {"dst": "10.90.0.0/24"}]}}]}
+		{"cniVersion": "0.4.0", "name": "pods", "plugins": [{"type": "ptp", "ipam": $IPAM}]}
 	END
 	cat >"$state/containerd.toml" <<-END
 		version = 2
@@ -117,14 +118,14 @@ node() {
 		volumeStatsAggPeriod: 1h
 		resolvConf: ""
 		clusterDomain: cluster.local
-		clusterDNS: [10.90.0.1]
+		clusterDNS: ["$CONTROL_PLANE"]
 	END
 	start containerd --config "$state/containerd.toml"
 	until ctr version; do sleep 0.5; done
 	ctr -n k8s.io images import --index-name localhost/pause:test "$RUN/tools/pause/image.tar"
-	start kubelet --config="$state/kubelet.yaml" --kubeconfig="$RUN/$host.conf" --node-ip="10.90.0.1$number" --housekeeping-interval=60s
+	start kubelet --config="$state/kubelet.yaml" --kubeconfig="$RUN/$host.conf" --node-ip="$ADDRESSES" --housekeeping-interval=60s
 	# The zeros leave the machine's connection tracking as it is.
-	start kube-proxy --kubeconfig="$RUN/admin.conf" --cluster-cidr=10.244.0.0/16 --proxy-mode=iptables --oom-score-adj=0 \
+	start kube-proxy --kubeconfig="$RUN/admin.conf" --cluster-cidr="$PODS" --proxy-mode=iptables --oom-score-adj=0 \
 		--conntrack-max-per-core=0 --conntrack-tcp-timeout-established=0 --conntrack-tcp-timeout-close-wait=0
 }
 

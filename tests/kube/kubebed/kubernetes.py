@@ -6,8 +6,10 @@ All state is in one folder, so any number of processes can use the same Kubernet
 import contextlib
 import ctypes
 import hashlib
+import ipaddress
 import json
 import os
+import shlex
 import shutil
 import signal
 import subprocess
@@ -20,6 +22,7 @@ import yaml
 
 from . import HERE, REPOSITORY, BedError, images, module, run, tools, wait_for
 from .api import Api, Refused, holds
+from .networks import NETWORKS, wanted_families, with_port
 
 WORKERS, CLIENT = ("n1", "n2", "n3"), "n4"
 NODES = (*WORKERS, CLIENT)
@@ -68,8 +71,16 @@ class Kubernetes(Api):
 
     # -- commands and connections --
 
-    def address(self, host):
-        return "10.90.0.1" + ("" if host == "cp" else host[1:])
+    @property
+    def families(self):
+        return _words(self.dir / "families")
+
+    @property
+    def _networks(self):
+        return [NETWORKS[family] for family in self.families]
+
+    def address(self, host, network=None):
+        return (network or self._networks[0]).host % _number(host)
 
     def _namespace(self, host):
         return "/run/netns/%s-%s" % (self.name, host)
@@ -172,7 +183,7 @@ class Kubernetes(Api):
     @contextlib.contextmanager
     def without_peers(self, node):
         """Its pods reach the API server and the clients, but no pod on another node."""
-        self._ip(node, *("route replace blackhole 10.244.%s.0/24" % other[1:] for other in NODES if other != node))
+        self._ip(node, *("route replace blackhole " + network.node_pods % other[1:] for network in self._networks for other in NODES if other != node))
         try:
             yield
         finally:
@@ -200,8 +211,7 @@ class Kubernetes(Api):
 
     def next_pod_address(self, node, address):
         """The next pod on that node gets this address if it is free."""
-        network, last = address.rsplit(".", 1)
-        (self.dir / node / "lib/cni/networks/pods/last_reserved_ip.0").write_text("%s.%d" % (network, int(last) - 1))
+        (self.dir / node / "lib/cni/networks/pods/last_reserved_ip.0").write_text(str(ipaddress.ip_address(address) - 1))
 
     # -- start and end --
 
@@ -215,16 +225,18 @@ class Kubernetes(Api):
         check_machine()
         if self.dir.exists():
             raise BedError("%s exists: run `tests/kube/kube.py down`, or name a new folder in MHA_KUBE" % self.dir)
+        families = wanted_families()
         tools.conda()
         tools.debian()
         images.pause()
         self.dir.mkdir(0o700, parents=True)
         shutil.copy(os.path.join(HERE, "host.sh"), self.dir)
         try:
+            (self.dir / "families").write_text(" ".join(families))
             self.tools.symlink_to(tools.TOOLS)
             self._certify()
             run("ip", "netns", "add", self.name + "-lan")
-            self._ip("lan", "link add lan up type bridge")
+            self._ip("lan", "link add lan up type bridge mcast_snooping 0")
             for host in ("cp", *NODES):
                 self._on(host)
             self._spawn("storage", [*module("storage"), self.dir])
@@ -253,13 +265,15 @@ class Kubernetes(Api):
 
         certificate("ca", "/CN=test-ca")
         certificate("sa", "/CN=service-accounts")
-        certificate("apiserver", "/CN=kube-apiserver", "subjectAltName=DNS:kubernetes.default.svc,IP:10.90.0.1,IP:10.96.0.1")
+        certificate("apiserver", "/CN=kube-apiserver",
+                    "subjectAltName=DNS:kubernetes.default.svc,IP:%s,IP:%s" % (self.address("cp"), self._networks[0].api_service))
+        server = "https://" + with_port(self.address("cp"), 6443)
         for name, subject in {"admin": "/O=system:masters/CN=admin", **{n: "/O=system:nodes/CN=system:node:" + n for n in NODES}}.items():
             certificate(name, subject, "extendedKeyUsage=clientAuth")
             (self.dir / (name + ".conf")).touch(0o600)
             (self.dir / (name + ".conf")).write_text(json.dumps({
                 "apiVersion": "v1", "kind": "Config", "current-context": "test",
-                "clusters": [{"name": "test", "cluster": {"server": "https://10.90.0.1:6443", "certificate-authority": "%s/ca.crt" % pki}}],
+                "clusters": [{"name": "test", "cluster": {"server": server, "certificate-authority": "%s/ca.crt" % pki}}],
                 "users": [{"name": name, "user": {"client-certificate": "%s/%s.crt" % (pki, name), "client-key": "%s/%s.key" % (pki, name)}}],
                 "contexts": [{"name": "test", "context": {"cluster": "test", "user": name}}]}))
 
@@ -272,15 +286,34 @@ class Kubernetes(Api):
         wait_for("the controllers are running", lambda: self.list("serviceaccounts") and self.list("storageclasses"), 120, 0.5)
 
     def _routes(self, host):
-        return ["route replace 10.244.%s.0/24 via %s" % (node[1:], self.address(node)) for node in NODES if node != host]
+        return ["route replace %s via %s" % (network.node_pods % node[1:], self.address(node, network))
+                for network in self._networks for node in NODES if node != host]
+
+    def _plug(self, host, namespace):
+        self._ip("lan", "link add %s master lan up type veth peer eth0 netns %s address 02:00:00:00:00:%02d" % (host, namespace, _number(host)))
+        # Duplicate detection would hold up each new pod's first packets for a second or two.
+        self.run("sh", "-c", "echo 0 | tee /proc/sys/net/ipv6/conf/*/accept_dad", host=host, check=False)
+        self._ip(host, "link set lo up", "link set eth0 up")
+        for network in self._networks:
+            self._ip(host, "address add %s/%s dev eth0" % (self.address(host, network), network.lan.split("/")[1]),
+                     "route add %s dev eth0" % network.services, "route add %s dev eth0" % network.pods)
+        self._ip(host, *self._routes(host))
+
+    def _describe_network(self, host):
+        """For host.sh."""
+        networks = self._networks
+        ipam = {"type": "host-local", "ranges": [[{"subnet": network.node_pods % host[1:]}] for network in networks],
+                "routes": [{"dst": target} for network in networks for target in (network.pods, network.services, network.lan)]}
+        values = {"CONTROL_PLANE": self.address("cp"), "ADDRESSES": ",".join(self.address(host, network) for network in networks),
+                  "PODS": ",".join(network.pods for network in networks), "SERVICES": ",".join(network.services for network in networks),
+                  "IPAM": json.dumps(ipam)}
+        (self.dir / (host + ".network")).write_text("".join("%s=%s\n" % (name, shlex.quote(value)) for name, value in values.items()))
 
     def _on(self, host):
-        namespace, address = "%s-%s" % (self.name, host), self.address(host)
+        namespace = "%s-%s" % (self.name, host)
         run("ip", "netns", "add", namespace)
-        self._ip("lan", "link add %s master lan up type veth peer eth0 netns %s address 02:00:00:00:00:%02d"
-                 % (host, namespace, int(address.split(".")[-1])))
-        self._ip(host, "link set lo up", "address add %s/24 dev eth0" % address, "link set eth0 up", "route add 10.96.0.0/16 dev eth0",
-                 "route add 10.244.0.0/16 dev eth0", *self._routes(host))
+        self._plug(host, namespace)
+        self._describe_network(host)
         unshare = "unshare --mount --uts --ipc %s --pid --fork" % ("" if CGROUP_V2 else "--cgroup")  # see _join_v2
         self._spawn(host, ["nsenter", "--net=" + self._namespace(host), *unshare.split(), "--kill-child",
                            "--mount-proc", self.tools / "debian/usr/bin/catatonit", "--", "bash", self.dir / "host.sh", host, self._namespace(host)])
@@ -346,6 +379,10 @@ class Kubernetes(Api):
             wait_for("%s is empty" % group, lambda: run("find", group, "-depth", "-type", "d", "-delete", check=False).returncode == 0, 120, 0.2)
         if os.path.exists(self._namespace(host)):
             run("ip", "netns", "delete", "%s-%s" % (self.name, host))
+
+
+def _number(host):
+    return 1 if host == "cp" else 10 + int(host[1:])
 
 
 def _words(path):
