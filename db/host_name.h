@@ -8,9 +8,10 @@
 
 #include "db/settings.h"
 
-/* Replaces a name in `host` by its address, and leaves anything else alone. For a name that is hidden behind
- * the loopback (common/net/own_name.h), that is the host's only IPv4 address, or else the one from which it
- * reaches the other nodes of `file`. Problems go into `file`, for the setting `at`. */
+/* Replaces a name in `host` by its address, writes an address as ip_address_print does, and leaves anything else
+ * alone. For a name that is hidden behind the loopback (common/net/own_name.h), that is the host's only IPv4
+ * address, or else the one from which it reaches the other nodes of `file`; failing both, the same for IPv6.
+ * Problems go into `file`, for the setting `at`. */
 void db_resolve_host(struct config_file *file, const config_setting_t *at, char host[DB_TEXT_BYTES]);
 
 #endif

@@ -1,10 +1,10 @@
 #include "db/server_place.h"
 
-#include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/config.h"
+#include "common/base/ip_address.h"
 
 #define HOST_BYTES 256
 
@@ -14,13 +14,6 @@ static void host_of(const struct server_place *place, char host[HOST_BYTES])
 
     if (!place->address || !config_parse_address(place->address, host, HOST_BYTES, &port))
         host[0] = '\0';
-}
-
-static bool is_number(const char *host)
-{
-    struct in6_addr binary;
-
-    return inet_pton(AF_INET, host, &binary) == 1 || inet_pton(AF_INET6, host, &binary) == 1;
 }
 
 void server_place_explain(const struct server_place *place, const char *whose, struct server_mistake *out)
@@ -41,24 +34,24 @@ bool server_place_is_wrong(const struct server_place *places, unsigned count, un
     if (!place->host || !place->host[0])
         return false;
     host_of(place, own);
-    if (is_number(own) && strcmp(own, place->host) != 0)
+    if (ip_address_parse(own, &(struct ip_address){0}) && !ip_host_equal(own, place->host))
         snprintf(out->host, sizeof out->host, "%s", own);
-    if (vip && strcmp(place->host, vip) == 0) {
+    if (vip && ip_host_equal(place->host, vip)) {
         snprintf(out->problem, sizeof out->problem,
                  "%s gives the virtual IP, %s, as the address of its own server: replicas would replicate "
                  "from whichever node has it, and eventually from themselves",
                  place->node, vip);
         return true;
     }
-    if (strcmp(place->host, own) == 0)
+    if (ip_host_equal(place->host, own))
         return false; /* who else names it is wrong */
     for (unsigned i = 0; i < count; i++) {
-        bool same = i != which && places[i].host && strcmp(places[i].host, place->host) == 0 &&
+        bool same = i != which && places[i].host && ip_host_equal(places[i].host, place->host) &&
                     places[i].port == place->port;
         if (i == which)
             continue;
         host_of(&places[i], other);
-        if (!same && strcmp(place->host, other) != 0)
+        if (!same && !ip_host_equal(place->host, other))
             continue;
         server_place_explain(place, places[i].node, out);
         return true;

@@ -1,9 +1,9 @@
 #include "db/settings.h"
 
-#include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/ip_address.h"
 #include "db/host_name.h"
 #include "db/password.h"
 
@@ -102,21 +102,27 @@ static void check_replication_user(struct config_file *file, const config_settin
 static void check_host(struct config_file *file, const config_setting_t *group, const struct db_settings *out)
 {
     const config_setting_t *at = config_setting_get_member(group, "host");
-    const char *colon = strchr(out->host, ':');
-    struct in6_addr number;
+    const char *colon = strchr(out->host, ':'), *last = strrchr(out->host, ':');
+    struct ip_address number;
+    bool numeric = ip_address_parse(out->host, &number);
 
     if (file->failed)
         return;
-    if (colon && !strchr(colon + 1, ':'))
+    if (colon && (strstr(colon, "]:") || !strchr(colon + 1, ':')))
         config_fail(file, at,
                     "\"host\" is \"%s\"; write the port as a setting of its own: host = \"%.*s\"; port = %s;",
-                    out->host, (int)(colon - out->host), out->host, colon + 1);
-    else if (strcmp(out->host, "0.0.0.0") == 0 || strcmp(out->host, "::") == 0)
+                    out->host, (int)(last - out->host), out->host, last + 1);
+    else if (numeric && ip_address_is_any(&number))
         config_fail(file, at,
                     "\"host\" is \"%s\", which a server can listen on but clients cannot connect to; give "
                     "the address at which the other nodes reach its server",
                     out->host);
-    else if (inet_pton(AF_INET, out->host, &number) != 1 && inet_pton(AF_INET6, out->host, &number) != 1)
+    else if (numeric ? ip_address_needs_zone(&number) : colon && strchr(colon, '%'))
+        config_fail(file, at,
+                    "\"host\" is \"%s\", a link-local address, which other hosts cannot use as it is; give a "
+                    "global or unique local one",
+                    out->host);
+    else if (!numeric)
         config_fail(file, at, "\"host\" is \"%s\"; use an IP address or this host's name", out->host);
 }
 

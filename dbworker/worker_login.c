@@ -12,6 +12,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/status/place.h"
 #include "db/password.h"
 #include "dbworker/worker.h"
 
@@ -88,8 +89,7 @@ static void choose_source(struct worker *worker, uint64_t now_us)
     login->as_replica_us = now_us;
     login->standing_by = colon && worker->probed.standby_account;
     if (colon) {
-        snprintf(login->host, sizeof login->host, "%.*s", (int)(colon - source), source);
-        login->port = (unsigned)strtoul(colon + 1, NULL, 10);
+        login->port = place_split(source, login->host, sizeof login->host);
     } else {
         snprintf(login->host, sizeof login->host, "%s", worker->settings.host);
         login->port = worker->settings.port;

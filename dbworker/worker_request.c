@@ -3,6 +3,7 @@
 #include <sys/eventfd.h>
 
 #include "common/base/clock.h"
+#include "common/base/ip_address.h"
 #include "common/base/log.h"
 #include "db/own_address.h"
 #include "dbworker/timeouts.h"
@@ -58,10 +59,10 @@ static const char *refusal(struct worker *worker, const struct operation *operat
     if (operation->order.op == DB_OP_FOLLOW && operation->order.port == worker->settings.port &&
         own_address(operation->order.host)) {
         snprintf(text, size,
-                 "refused: %s:%u is this server itself; in agent.conf of the primary's node, database: host "
+                 "refused: %s is this server itself; in agent.conf of the primary's node, database: host "
                  "must be "
                  "the address of its own host",
-                 operation->order.host, operation->order.port);
+                 IP_HOST_PORT(operation->order.host, operation->order.port));
         return text;
     }
     if (operation->order.op == DB_OP_GALERA && worker->settings.kind->galera)

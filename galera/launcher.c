@@ -75,7 +75,7 @@ static enum error_code choose_options(const struct server_options *options,
                                       struct error *err)
 {
     bool bootstrap = request->order->action == MHA__GALERA_ACTION__GALERA_BOOTSTRAP;
-    char address[OPTION_BYTES], host[OPTION_BYTES] = "";
+    char address[OPTION_BYTES], provider[OPTION_BYTES], host[OPTION_BYTES] = "";
 
     if (server_options_join_address(options, request->order->peers, address, err) != ERR_OK && !bootstrap)
         return err->code;
@@ -88,6 +88,8 @@ static enum error_code choose_options(const struct server_options *options,
     server_options_append_host(host, request->host);
     if (!options->node_address[0] && host[0])
         extra_options_add(extra, "--wsrep-node-address=%s", host);
+    if (server_options_for_ipv6(options, host, provider))
+        extra_options_add(extra, "--wsrep-provider-options=%s", provider);
     if (request->order->donors[0])
         extra_options_add(extra, "--wsrep-sst-donor=%s", request->order->donors);
     return ERR_OK;

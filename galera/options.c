@@ -4,9 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/ip_address.h"
 #include "common/base/text.h"
 
 #define SCHEME "gcomm://"
+#define GROUP_PORT 4567
 
 static bool skip(const char **text, const char *prefix)
 {
@@ -197,21 +199,49 @@ static int port_of(const char *address)
     return colon && !is_bare_ipv6(host) && !strchr(colon, ']') ? atoi(colon + 1) : 0;
 }
 
-/* The port that `listed` gives `host`, or else this server's own. 0: Galera's default. */
-static int peer_port(const struct server_options *options, const char *listed, const char *host)
+/* 0: Galera's default. */
+static int own_port(const struct server_options *options)
 {
     char listens[OPTION_BYTES] = "", base[OPTION_BYTES] = "";
 
-    for (const char *at = listed; *at; at += strcspn(at, ",")) {
-        at += strspn(at, ", ");
-        if (skip(&at, host) && *at == ':')
-            return atoi(at + 1);
-    }
     provider_option(options, "gmcast.listen_addr", listens);
     provider_option(options, "base_port", base);
     if (port_of(listens))
         return port_of(listens);
     return base[0] ? atoi(base) : port_of(options->node_address);
+}
+
+/* The port that `listed` gives `host`, or else this server's own. */
+static int peer_port(const struct server_options *options, const char *listed, const char *host)
+{
+    for (const char *at = listed; *at; at += strcspn(at, ",")) {
+        char entry[OPTION_BYTES];
+        int port;
+
+        at += strspn(at, ", ");
+        snprintf(entry, sizeof entry, "%.*s", (int)strcspn(at, ", ?"), at);
+        if (!(port = port_of(entry)))
+            continue;
+        *strrchr(entry, ':') = '\0';
+        if (ip_host_equal(entry, host))
+            return port;
+    }
+    return own_port(options);
+}
+
+bool server_options_for_ipv6(const struct server_options *options, const char *host, char out[OPTION_BYTES])
+{
+    const char *own = options->node_address[0] ? options->node_address : host;
+    char listens[OPTION_BYTES] = "";
+
+    provider_option(options, "gmcast.listen_addr", listens);
+    if (listens[0] || strchr(own, ':') == strrchr(own, ':'))
+        return false;
+    snprintf(out, OPTION_BYTES, "%s", options->provider_options);
+    trim_end(out, "; \t");
+    text_append(out, OPTION_BYTES, "%sgmcast.listen_addr=tcp://[::]:%d", out[0] ? ";" : "",
+                own_port(options) ?: GROUP_PORT);
+    return true;
 }
 
 enum error_code server_options_join_address(const struct server_options *options, const char *peers,

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/base/ip_address.h"
 #include "common/status/drained.h"
 #include "common/status/json.h"
 #include "common/status/place.h"
@@ -21,7 +22,7 @@ static void name_place(const Mha__NodeStatus *node, const char *before, char out
     char host[PLACE_HOST_BYTES];
     unsigned port = place_of_node(node, host, sizeof host);
 
-    snprintf(out, PLACE_BYTES, "%s%s:%u", before, host, port);
+    snprintf(out, PLACE_BYTES, "%s%s", before, IP_HOST_PORT(host, port));
 }
 
 /* orchestrator names a cluster by its primary's host:port, and calls what people call it the alias. */
@@ -126,7 +127,7 @@ static bool is_called(const Mha__NodeStatus *node, const char *host, unsigned po
     unsigned own_port = place_of_node(node, own, sizeof own);
 
     return node->kind != MHA__MEMBER_KIND__MEMBER_ARBITER && (!port || port == own_port) &&
-           (strcmp(host, own) == 0 || strcmp(host, node->name) == 0);
+           (ip_host_equal(host, own) || strcmp(host, node->name) == 0);
 }
 
 /* "HOST/PORT" */

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/base/ip_address.h"
 #include "common/status/json.h"
 #include "common/status/place.h"
 #include "common/status/priority.h"
@@ -182,9 +183,10 @@ json_t *patroni_node(const struct status_view *view)
 /* No member knows where another one's gate listens: it is taken to be configured as this one is. */
 static json_t *api_url(const struct status_view *view, const char *host)
 {
-    char url[PLACE_HOST_BYTES + 32];
+    char place[PLACE_HOST_BYTES + 8], url[sizeof place + 32];
 
-    snprintf(url, sizeof url, "%s://%s:%u/patroni", view->is_https ? "https" : "http", host, view->port);
+    snprintf(url, sizeof url, "%s://%s/patroni", view->is_https ? "https" : "http",
+             ip_host_print_port(host, view->port, place, sizeof place));
     return text_to_json(url);
 }
 

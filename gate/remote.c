@@ -17,6 +17,7 @@
 #include "common/net/client_key.h"
 #include "common/net/control.h"
 #include "common/net/frames.h"
+#include "common/status/place.h"
 #include "common/status/status.h"
 #include "control.pb-c.h"
 #include "gate/listen.h"
@@ -283,19 +284,6 @@ static bool has_room(const struct remote *remote, const struct client_identity *
            (observers < REMOTE_OBSERVERS_MAX || strcmp(who->role, "observer") != 0);
 }
 
-/* "[::ffff:192.0.2.1]:50000" is 192.0.2.1. */
-static void write_address(const char *peer, char *out, size_t size)
-{
-    static const char mapped[] = "[::ffff:";
-    const char *end = strrchr(peer, ':');
-
-    if (strncmp(peer, mapped, sizeof mapped - 1) == 0 && strchr(peer, '.')) {
-        peer += sizeof mapped - 1;
-        end = strchr(peer, ']');
-    }
-    snprintf(out, size, "%.*s", end ? (int)(end - peer) : (int)strlen(peer), peer);
-}
-
 /* Programs come again every second: the log has it once in a while, and each of them is told why. */
 static void turn_away(struct remote *remote, struct net_conn *conn)
 {
@@ -330,7 +318,7 @@ static void on_accepted(void *context, struct net_conn *conn)
     }
     session->remote = remote;
     session->conn = conn;
-    write_address(net_conn_peer_address(conn), session->address, sizeof session->address);
+    place_split(net_conn_peer_address(conn), session->address, sizeof session->address);
     TAILQ_INSERT_TAIL(&remote->sessions, session, entry);
     net_conn_set_user(conn, session);
 }

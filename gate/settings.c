@@ -1,12 +1,12 @@
 #include "gate/settings.h"
 
-#include <arpa/inet.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/un.h>
 
 #include "common/base/config.h"
+#include "common/base/ip_address.h"
 #include "common/net/own_name.h"
 #include "gate/health.h"
 
@@ -15,7 +15,6 @@ static void read_address(struct config_file *file, const config_setting_t *group
                          struct gate_listener_settings *out)
 {
     char text[sizeof out->listen + 1], number[OWN_NAME_BYTES];
-    struct in6_addr address;
     bool good, all;
 
     config_get_string(file, group, "listen", NULL, out->listen, sizeof out->listen);
@@ -27,8 +26,8 @@ static void read_address(struct config_file *file, const config_setting_t *group
     if (good && out->host[strspn(out->host, "*0123456789.")] &&
         own_name_resolve(out->host, number, NULL) == ERR_OK)
         snprintf(out->host, sizeof out->host, "%s", number);
-    good = good && (all || inet_pton(AF_INET, out->host, &address) == 1 ||
-                    inet_pton(AF_INET6, out->host, &address) == 1);
+    all = all || strcmp(out->host, OWN_NAME_ANY) == 0;
+    good = good && (all || ip_address_parse(out->host, &(struct ip_address){0}));
     if (all)
         out->host[0] = '\0';
     if (!good)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/ip_address.h"
 #include "common/base/text.h"
 #include "common/status/drained.h"
 #include "common/status/json.h"
@@ -28,8 +29,7 @@ static void place(const Mha__StatusReply *status, uint64_t id, struct event_plac
     COPY(out->name, node->name);
     out->in_maintenance = node_is_drained(status, node);
     out->port = place_of_node(node, out->host, sizeof out->host);
-    snprintf(out->address, sizeof out->address, strchr(out->host, ':') ? "[%s]:%u" : "%s:%u", out->host,
-             out->port);
+    ip_host_print_port(out->host, out->port, out->address, sizeof out->address);
 }
 
 static void add_host(char *list, size_t size, const char *text)

@@ -1,9 +1,9 @@
 #include "jobs/settings.h"
 
-#include <event2/util.h>
 #include <string.h>
 
 #include "common/net/control_client.h"
+#include "common/net/sockets.h"
 #include "jobs/queue/queue.h"
 
 #define GROUP_SUFFIX ".jobs"
@@ -23,12 +23,17 @@ static void read_networks(struct config_file *file, const config_setting_t *grou
         const config_setting_t *item =
             config_setting_is_aggregate(list) ? config_setting_get_elem(list, (unsigned)i) : list;
         const char *text = config_setting_get_string(item) ?: "";
+        struct network *network = &out->networks[out->network_count++];
 
-        if (!network_parse(text, &out->networks[out->network_count++]))
+        if (!ip_address_parse_prefix(text, &network->address, &network->prefix_length))
             config_fail(
                 file, list,
                 "\"%s\" in \"allow\" is not a network; write it like \"192.0.2.0/24\" or \"2001:db8::/32\"",
                 text);
+        else if (network->address.family == AF_INET6 && !strpbrk(out->host, ":" SOCKETS_ANY))
+            config_warn(file, list,
+                        "%s is allowed, but \"listen\" is an IPv4 address; write listen = \"*:%u\"", text,
+                        out->port);
     }
     if (count == 0 && (list || !out->tls.client_ca[0]))
         config_fail(file, config_place(group, "allow"),
@@ -41,21 +46,17 @@ static void read_port(struct config_file *file, const config_setting_t *group, s
     static const char *const keys[] = {"listen",    "allow",           "certificate", "key",
                                        "client_ca", "max_connections", NULL};
     struct certificate_files *tls = &out->tls;
-    char host[GROUP_ADDRESS_BYTES];
-    unsigned port;
 
-    config_get_string(file, group, "listen", "0.0.0.0:11300", out->listen, sizeof out->listen);
+    config_get_string(file, group, "listen", "*:11300", out->listen, sizeof out->listen);
     config_get_string(file, group, "certificate", "", tls->certificate, sizeof tls->certificate);
     config_get_string(file, group, "key", "", tls->key, sizeof tls->key);
     config_get_string(file, group, "client_ca", "", tls->client_ca, sizeof tls->client_ca);
     out->connections_max = config_get_unsigned(file, group, "max_connections", 1000, 1, QUEUE_CLIENTS_MAX);
     config_finish_group(file, group, keys);
-    out->address_size = sizeof out->address;
-    if (!config_parse_address(out->listen, host, sizeof host, &port) ||
-        evutil_parse_sockaddr_port(out->listen, (struct sockaddr *)&out->address, &out->address_size) != 0)
+    if (!config_parse_address(out->listen, out->host, sizeof out->host, &out->port) || !out->port ||
+        (strcmp(out->host, SOCKETS_ANY) != 0 && !ip_address_parse(out->host, &(struct ip_address){0})))
         config_fail(file, config_place(group, "listen"),
-                    "\"%s\" is not a numeric address with a port; write \"0.0.0.0:11300\" or \"[::]:11300\" "
-                    "for all addresses",
+                    "\"%s\" is not a numeric address with a port; write \"*:11300\" for all addresses",
                     out->listen);
     if ((tls->certificate[0] || tls->key[0] || tls->client_ca[0]) && (!tls->certificate[0] || !tls->key[0]))
         config_fail(file, group, "TLS needs both \"certificate\" and \"key\"; add what is missing");

@@ -3,17 +3,22 @@
 #ifndef MHA_JOBS_SETTINGS_H
 #define MHA_JOBS_SETTINGS_H
 
+#include "common/base/ip_address.h"
 #include "common/group/settings.h"
 #include "common/net/certificate.h"
-#include "jobs/networks.h"
 
 #define JOBS_USER "mha4rdb"
 #define JOBS_NETWORKS_MAX 64
 
+struct network {
+    struct ip_address address;
+    unsigned prefix_length;
+};
+
 struct port_settings {
     char listen[GROUP_ADDRESS_BYTES]; /* "": the port is closed */
-    struct sockaddr_storage address;
-    int address_size;
+    char host[GROUP_ADDRESS_BYTES];   /* of `listen`: an address, or SOCKETS_ANY */
+    unsigned port;
     struct network networks[JOBS_NETWORKS_MAX];
     unsigned network_count; /* 0: any, since clients need a certificate */
     struct certificate_files tls;

@@ -12,6 +12,7 @@
 #include "common/base/clock.h"
 #include "common/base/config.h"
 #include "common/base/io.h"
+#include "common/base/ip_address.h"
 #include "common/base/log.h"
 #include "rebuild/chunks.h"
 #include "rebuild/kind.h"
@@ -49,8 +50,8 @@ static enum error_code make_token(char token[REBUILD_TOKEN_BYTES], struct error 
     return ERR_OK;
 }
 
-/* Where the members reach this node. */
-static enum error_code own_host(const struct rebuild_run *run, char *out, size_t size, struct error *err)
+/* Where the members reach this node, with the port for copies. */
+static enum error_code own_place(const struct rebuild_run *run, char *out, size_t size, struct error *err)
 {
     const struct group_settings *group = &run->settings->group;
     char host[GROUP_ADDRESS_BYTES];
@@ -59,7 +60,7 @@ static enum error_code own_host(const struct rebuild_run *run, char *out, size_t
     for (unsigned i = 0; i < group->node_count; i++)
         if (strcmp(group->nodes[i].name, group->node) == 0 &&
             config_parse_address(group->nodes[i].address, host, sizeof host, &port)) {
-            snprintf(out, size, strchr(host, ':') ? "[%s]" : "%s", host);
+            ip_host_print_port(host, run->settings->rebuild.port, out, size);
             return ERR_OK;
         }
     return error_set(err, ERR_INVALID, "this node has no address in \"nodes\"");
@@ -176,7 +177,7 @@ enum error_code donate_run(struct rebuild_run *run, struct error *err)
     struct timeout timeout = {.run = run, .until_us = UINT64_MAX};
     struct net_stream_waiter waiter = {.wait = wait_with_timeout, .context = &timeout};
     struct net_stream *stream = NULL;
-    char host[GROUP_ADDRESS_BYTES], address[REBUILD_ADDRESS_BYTES], token[REBUILD_TOKEN_BYTES];
+    char address[REBUILD_ADDRESS_BYTES], token[REBUILD_TOKEN_BYTES];
     struct rebuild_line offer = {.verb = REBUILD_OFFER, .address = address, .token = token};
     unsigned port = 0;
     int listener = -1;
@@ -188,10 +189,9 @@ enum error_code donate_run(struct rebuild_run *run, struct error *err)
                          "mha4rdb.conf(5)");
     code = make_token(token, err);
     if (code == ERR_OK)
-        code = own_host(run, host, sizeof host, err);
+        code = own_place(run, address, sizeof address, err);
     if (code != ERR_OK)
         return code;
-    snprintf(address, sizeof address, "%s:%u", host, run->settings->rebuild.port);
     code = net_stream_listen(address, &listener, &port, err);
     if (code != ERR_OK)
         return code;

@@ -198,7 +198,7 @@ static enum error_code listen_here(struct relay *relay, struct error *err)
 
 static enum error_code make(struct relay *relay, unsigned rate_mb, struct error *err)
 {
-    size_t tick_bytes = (size_t)rate_mb * 1000 * TICK_MS;
+    size_t tick_bytes = rate_mb ? (size_t)rate_mb * 1000 * TICK_MS : INT32_MAX / BURST_TICKS;
     struct timeval tick = {.tv_usec = TICK_MS * 1000};
     enum error_code code;
 

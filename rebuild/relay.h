@@ -1,5 +1,5 @@
 /* relay.h - a way to the donor's server that is no faster than the order says, for servers that copy by
- * themselves and keep no limit.
+ * themselves and keep no limit, or take no IPv6 address.
  *
  * The server copies from 127.0.0.1, where the relay listens, and each connection that it makes is carried to
  * the donor and back. What comes from the donor shares one limit over all connections; what goes to it has
@@ -22,7 +22,7 @@
 
 struct relay;
 
-/* To the server at `donor`, `rate_mb` million bytes a second, at least 1. ERR_IO, ERR_NO_MEMORY. */
+/* To the server at `donor`, `rate_mb` million bytes a second; 0: any. ERR_IO, ERR_NO_MEMORY. */
 enum error_code relay_start(struct relay **out, const struct sockaddr *donor, socklen_t size,
                             unsigned rate_mb, struct error *err);
 /* On 127.0.0.1. */

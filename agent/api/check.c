@@ -213,6 +213,7 @@ static void compare(const struct gathering *gathering, struct findings *out)
     if (agent->step.input.cannot_apply) /* then it does not know who is the primary */
         return;
     input.vip = agent->vip ? policy_vip_in_service(&agent->step.input) : "";
+    input.vips = &settings->vips;
     for (unsigned i = 0; i < agent->step.input.node_count; i++) {
         const struct policy_node *node = &agent->step.input.nodes[i];
         if (!node->id || node->id != agent->state.primary.node)

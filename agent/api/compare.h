@@ -31,10 +31,11 @@ struct compare_input {
     const struct compare_node *nodes;
     const char *primary; /* node name; "": none */
     bool primary_open;
-    const char *vip;                /* without prefix length; "": none */
-    unsigned port;                  /* of the primary's database */
-    const char *cluster, *key_file; /* for remedies */
-    bool unmanaged;                 /* a Galera node has no agent yet */
+    const char *vip;                 /* without prefix length; "": none */
+    const struct vip_settings *vips; /* the further ones; may be NULL */
+    unsigned port;                   /* of the primary's database */
+    const char *cluster, *key_file;  /* for remedies */
+    bool unmanaged;                  /* a Galera node has no agent yet */
 };
 
 /* Wall clocks that are further apart are reported: a second, beyond what the messages' transit time

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/vip/settings.h"
 #include "db/catalogue.h"
 
 #define REMEDY_BYTES (CATALOGUE_VALUE_BYTES + 256)
@@ -90,37 +91,58 @@ static void compare_equal(const struct compare_node *node, const struct compare_
                        shown(mine->value), shown(wanted.value), reference->name, group->why);
 }
 
-/* Whether a list of addresses may include the virtual IP. A host's name is not looked up, so it may. */
-static bool may_listen_at(const char *addresses, const char *vip)
+/* Whether a list of addresses may include a virtual IP. A host's name is not looked up, so it may. Only MySQL
+ * takes "::" for both families. */
+static bool may_listen_at(const char *addresses, enum catalogue_server server, const char *vip)
 {
-    static const char *const everywhere[] = {"*", "0.0.0.0", "::"};
     char list[CATALOGUE_VALUE_BYTES], *rest;
+    struct ip_address wanted, given;
 
+    ip_address_parse(vip, &wanted);
     snprintf(list, sizeof list, "%s", addresses);
     for (char *one = strtok_r(list, ", ", &rest); one; one = strtok_r(NULL, ", ", &rest)) {
-        bool numeric = strchr(one, ':') || !one[strspn(one, "0123456789.")];
-        for (size_t i = 0; i < sizeof everywhere / sizeof everywhere[0]; i++)
-            if (strcmp(one, everywhere[i]) == 0)
+        if (!ip_address_parse(one, &given)) {
+            if (strcmp(one, "localhost") != 0)
                 return true;
-        if (strcmp(one, vip) == 0 || (!numeric && strcmp(one, "localhost") != 0))
+        } else if (ip_address_is_any(&given)) {
+            if (given.family == wanted.family || (given.family == AF_INET6 && (server & CATALOGUE_MYSQL)))
+                return true;
+        } else if (ip_address_equal(&given, &wanted)) {
             return true;
+        }
     }
     return false;
 }
 
+/* The first of `vips` at which it does not; NULL: none. */
+static const char *first_unheard(const char *addresses, enum catalogue_server server,
+                                 const struct vip_list *vips)
+{
+    for (unsigned i = 0; i < vips->count; i++)
+        if (!may_listen_at(addresses, server, vips->addresses[i]))
+            return vips->addresses[i];
+    return NULL;
+}
+
 static void check_listens(const struct compare_node *node, enum catalogue_server server,
-                          const struct setting *mine, const char *vip, struct findings *out)
+                          const struct setting *mine, const struct compare_input *input, struct findings *out)
 {
     bool postgresql = server == CATALOGUE_POSTGRESQL;
+    const char *vip = may_listen_at(mine->value, server, input->vip) ? NULL : input->vip;
+    const char *role = "is the primary";
 
+    if (!vip && input->vips)
+        vip = first_unheard(mine->value, server, &input->vips->additional);
+    if (!vip && input->vips && (vip = first_unheard(mine->value, server, &input->vips->readers)))
+        role = "serves readers";
     /* MariaDB shows its default, all addresses, as no value. */
-    if ((!postgresql && !mine->value[0]) || may_listen_at(mine->value, vip))
+    if (!vip || (!postgresql && !mine->value[0]))
         return;
     findings_add_about(out, node->name, false, FINDING_SETTING, mine->name,
                        postgresql ? "ALTER SYSTEM SET listen_addresses = '*';   (and a restart)"
                                   : "[mysqld] bind_address = *   (and a restart)",
-                       "it is %s: while this node is the primary, its server does not listen at %s",
-                       shown(mine->value), vip);
+                       "it is %s: while this node %s, its server does not listen at %s", shown(mine->value),
+                       role, vip);
 }
 
 static enum catalogue_server server_of(const Mha__CheckFacts *facts)
@@ -144,7 +166,7 @@ void compare_catalogue(const struct compare_input *input, struct findings *out)
             if (!group || (!input->vip[0] && (group->classes & (CATALOGUE_WITH_VIP | CATALOGUE_LISTENS))))
                 continue;
             if (group->classes & CATALOGUE_LISTENS)
-                check_listens(node, server, &mine, input->vip, out);
+                check_listens(node, server, &mine, input, out);
             else if (group->classes & CATALOGUE_EQUAL)
                 compare_equal(node, reference, &mine, group, out);
         }

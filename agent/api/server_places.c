@@ -42,10 +42,13 @@ void server_places_check(const struct agent *agent, uint64_t only, struct findin
     }
     for (unsigned i = 0; i < count; i++) {
         struct server_mistake mistake;
+        const char *vip;
         char remedy[256];
         if (only && ids[i] != only)
             continue;
-        if (!server_place_is_wrong(places, count, i, agent->settings->vip_address, &mistake)) {
+        vip = vip_settings_key_of(&agent->settings->vips, places[i].host) ? places[i].host
+                                                                          : agent->settings->vip_address;
+        if (!server_place_is_wrong(places, count, i, vip, &mistake)) {
             if (!leads_here(agent, &places[i]))
                 continue;
             server_place_explain(&places[i], agent->settings->group.node, &mistake);

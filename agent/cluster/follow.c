@@ -3,6 +3,8 @@
 
 #include "agent/cluster/policy_internal.h"
 #include "agent/cluster/restore.h"
+#include "common/base/ip_address.h"
+#include "common/status/place.h"
 
 /* A receiver that has given up is told to follow again after so long, then after twice as long each time. */
 #define FOLLOW_PAUSE_US 2000000u
@@ -331,12 +333,13 @@ static bool still_follows(const struct policy_input *input, const struct policy_
 {
     const struct sync_member *self = cluster_sync_find(&input->state->sync, input->self->id);
     const Mha__DbObservation *db = input->db;
-    char source[DB_TEXT_BYTES + sizeof ":65535"];
+    char host[DB_TEXT_BYTES];
+    unsigned port = place_split(db->source, host, sizeof host);
 
-    snprintf(source, sizeof source, "%s:%u", primary->report->database_host, primary->report->database_port);
     return input->raft->current && input->failed_op != DB_OP_FOLLOW && self &&
            self->incarnation == db->incarnation && db->receiving && db->applying &&
-           db->written_epoch == input->state->primary.epoch && strcmp(db->source, source) == 0;
+           db->written_epoch == input->state->primary.epoch &&
+           ip_host_equal(host, primary->report->database_host) && port == primary->report->database_port;
 }
 
 /* Somebody may have written on it while its agent was away. Commits would wait if it were frozen for the

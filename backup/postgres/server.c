@@ -6,6 +6,7 @@
 #include "backup/base/task.h"
 #include "backup/postgres/history.h"
 #include "common/base/clock.h"
+#include "common/base/ip_address.h"
 #include "db/postgres/rule.h"
 #include "db/postgres/timeline.h"
 
@@ -86,8 +87,8 @@ static enum error_code connect_sender(struct pg_server *server, struct error *er
     if (sender->connection)
         return ERR_OK;
     if (pg_connect_other(sender, database->host, database->port, true, err) != ERR_OK)
-        return error_prefix(err, "cannot open a replication connection to %s:%u", database->host,
-                            database->port);
+        return error_prefix(err, "cannot open a replication connection to %s",
+                            IP_HOST_PORT(database->host, database->port));
     server->format.major = (unsigned)PQserverVersion(sender->connection) / 10000;
     if (show_bytes(sender, "SHOW wal_block_size", &server->format.page_bytes, err) != ERR_OK ||
         show_bytes(sender, "SHOW wal_segment_size", &server->format.segment_bytes, err) != ERR_OK)

@@ -81,6 +81,11 @@ static int add_host(const char *text, const char *key_file, struct endpoints *ou
     unsigned long port;
     int code;
 
+    if (text[0] != '[' && strchr(text, ':') != strrchr(text, ':'))
+        return why_set(
+            why, MHA4RDB_EINVAL,
+            "\"%s\" is not an endpoint; put an IPv6 address in brackets, as in \"[2001:db8::11]:%d\"", text,
+            CLIENT_KEY_PORT);
     if (!split(text, host, &port))
         return why_set(why, MHA4RDB_EINVAL,
                        "\"%s\" is not an endpoint; give a database host, as in \"db1\" or \"192.0.2.11:%d\", "

@@ -111,7 +111,7 @@ static enum error_code render(const struct jobs_host *host, const char *allow, u
     if (port)
         conf_set(text, "port", value);
     if (allow && !conf_get(text->data, "beanstalk", value, sizeof value))
-        conf_set(text, "beanstalk", "{\n    listen = \"0.0.0.0:11300\";\n}");
+        conf_set(text, "beanstalk", "{\n    listen = \"*:11300\";\n}");
     if (allow)
         conf_set(text, "beanstalk.allow", allow);
     return text->failed ? error_set(err, ERR_NO_MEMORY, "out of memory for %s", host->file) : ERR_OK;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/config.h"
+#include "common/base/ip_address.h"
 
 static bool is_name(const char *host)
 {
@@ -29,10 +30,11 @@ static bool reads_as(const char *host, struct in_addr number)
 /* The resolver follows inet_aton(3): a leading zero means octal, and missing numbers are filled in. */
 static void check_number(struct config_file *file, const config_setting_t *at, const char *host)
 {
-    char plain[INET_ADDRSTRLEN];
+    char plain[IP_ADDRESS_TEXT_BYTES];
+    struct ip_address address;
     struct in_addr number;
 
-    if (inet_pton(AF_INET, host, &number) == 1)
+    if (ip_address_parse(host, &address))
         return;
     if (!inet_aton(host, &number)) {
         config_flag(file, at,
@@ -40,7 +42,8 @@ static void check_number(struct config_file *file, const config_setting_t *at, c
                     host);
         return;
     }
-    inet_ntop(AF_INET, &number, plain, sizeof plain);
+    address = ip_address_from_bytes(AF_INET, &number);
+    ip_address_print(&address, plain);
     if (reads_as(host, number) || number.s_addr == INADDR_ANY)
         config_warn(file, at, "\"%s\" is read as %s; write it that way", host, plain);
     else
@@ -49,20 +52,26 @@ static void check_number(struct config_file *file, const config_setting_t *at, c
 
 void config_check_address(struct config_file *file, const config_setting_t *at, const char *address)
 {
-    struct in6_addr number;
+    struct ip_address number;
     char host[256];
     unsigned port;
 
     if (!config_parse_address(address, host, sizeof host, &port)) {
         config_flag(file, at, "\"%s\" is not an address; write host:port or [v6]:port", address);
     } else if (strchr(host, ':')) {
-        host[strcspn(host, "%")] = '\0'; /* the zone */
-        if (inet_pton(AF_INET6, host, &number) != 1)
+        bool has_zone = strchr(host, '%');
+
+        host[strcspn(host, "%")] = '\0';
+        if (!ip_address_parse(host, &number))
             config_flag(file, at, "\"%s\" is not an IPv6 address; write it as in [2001:db8::11]:%u", host,
                         port);
+        else if (ip_address_needs_zone(&number) && !has_zone)
+            config_flag(file, at,
+                        "%s is link-local, and names no interface; use a global or unique local address",
+                        host);
     } else if (host[strspn(host, "0123456789.")] == '\0') {
         check_number(file, at, host);
-    } else if (!is_name(host) && strcmp(host, "*") != 0) { /* getaddrinfo(3) reads that as any address */
+    } else if (!is_name(host) && strcmp(host, "*") != 0) { /* every address */
         config_flag(file, at,
                     "\"%s\" is neither an IP address nor a host name; remove spaces and stray characters",
                     host);

@@ -1,6 +1,7 @@
 #include "common/base/ip_address.h"
 
 #include <arpa/inet.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -51,6 +52,7 @@ bool ip_address_parse(const char *text, struct ip_address *out)
 bool ip_address_parse_prefix(const char *text, struct ip_address *out, unsigned *prefix_length)
 {
     const char *slash = strchrnul(text, '/');
+    unsigned mapped_bits, length;
     size_t digits;
 
     if (!parse(text, (size_t)(slash - text), out))
@@ -59,11 +61,13 @@ bool ip_address_parse_prefix(const char *text, struct ip_address *out, unsigned 
     if (!*slash)
         return true;
     digits = strspn(slash + 1, "0123456789");
-    if (digits == 0 || digits > 3 || slash[1 + digits] || (unsigned)atoi(slash + 1) > *prefix_length) {
+    mapped_bits = out->family == AF_INET && strchr(text, ':') ? 96 : 0;
+    length = digits > 0 && digits <= 3 ? (unsigned)atoi(slash + 1) : UINT_MAX;
+    if (slash[1 + digits] || length < mapped_bits || length - mapped_bits > *prefix_length) {
         *out = (struct ip_address){0};
         return false;
     }
-    *prefix_length = (unsigned)atoi(slash + 1);
+    *prefix_length = length - mapped_bits;
     return true;
 }
 

@@ -58,5 +58,7 @@ bool ip_address_is_unicast(const struct ip_address *address);
 bool ip_host_equal(const char *a, const char *b);
 /* "host:port", or "[host]:port" for IPv6; cut to fit. Returns `out`. */
 const char *ip_host_print_port(const char *host, unsigned port, char *out, size_t size);
+/* The same for a message; it lasts until the end of the enclosing block. */
+#define IP_HOST_PORT(host, port) ip_host_print_port(host, port, (char[128]){0}, 128)
 
 #endif

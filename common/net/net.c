@@ -2,7 +2,6 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <openssl/crypto.h>
 #include <openssl/err.h>
@@ -155,55 +154,31 @@ static void on_accept_error(struct evconnlistener *listener, void *context)
     loop_add_after(net->accept_again, MS_TO_US(ACCEPT_AGAIN_MS));
 }
 
-static unsigned local_port(int fd)
-{
-    struct sockaddr_storage local;
-    socklen_t size = sizeof local;
-
-    if (getsockname(fd, (struct sockaddr *)&local, &size) != 0)
-        return 0;
-    if (local.ss_family == AF_INET6)
-        return ntohs(((struct sockaddr_in6 *)&local)->sin6_port);
-    return ntohs(((struct sockaddr_in *)&local)->sin_port);
-}
-
 enum error_code net_listen(struct net *net, const char *address, struct error *err)
 {
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
-    struct addrinfo *found = NULL;
     char host[256], number[OWN_NAME_BYTES];
-    char service[8];
+    struct error why;
     unsigned port;
-    int failed;
+    int failed, fd;
 
     if (net->listener)
         return error_set(err, ERR_INVALID, "already listening on port %u", net->port);
     if (!config_parse_address(address, host, sizeof host, &port))
         return error_set(err, ERR_INVALID,
                          "\"%s\" is not an address to listen on; write host:port or [v6]:port", address);
-    snprintf(service, sizeof service, "%u", port);
-    bool resolved = own_name_resolve(host, number, NULL) == ERR_OK;
-    if (resolved && strcmp(number, OWN_NAME_ANY) == 0 && strcmp(host, number) != 0)
-        log_notice("%s resolves to a loopback address here, so port %u is opened on all IPv4 addresses", host,
-                   port);
-    failed = getaddrinfo(resolved ? number : host, service, &hints, &found);
-    if (failed)
+    if (own_name_resolve(host, number, &why) != ERR_OK)
         return error_set(err, ERR_INVALID, "cannot listen on %s: %s; give one of this host's own addresses",
-                         address, gai_strerror(failed));
-    net->listener = evconnlistener_new_bind(net->base, on_accept, net,
-                                            LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC | LEV_OPT_REUSEABLE,
-                                            LISTEN_BACKLOG, found->ai_addr, (int)found->ai_addrlen);
-    failed = errno;
-    freeaddrinfo(found);
-    if (!net->listener)
+                         address, why.text);
+    if (strcmp(number, OWN_NAME_ANY) == 0 && strcmp(host, number) != 0)
+        log_notice("%s resolves to a loopback address here, so port %u is opened on all addresses", host,
+                   port);
+    if ((failed = sockets_listen(number, port, LISTEN_BACKLOG, &fd)))
         return error_set(err, failed == EADDRINUSE ? ERR_BUSY : ERR_IO, "cannot listen on %s: %s%s", address,
                          strerror(failed),
                          failed == EADDRINUSE      ? "; is another agent or arbiter running?"
                          : failed == EADDRNOTAVAIL ? "; give one of this host's own addresses"
                                                    : "");
-    evconnlistener_set_error_cb(net->listener, on_accept_error);
-    net->port = local_port(evconnlistener_get_fd(net->listener));
-    return ERR_OK;
+    return net_listen_on(net, fd, err);
 }
 
 enum error_code net_listen_on(struct net *net, int fd, struct error *err)
@@ -215,7 +190,7 @@ enum error_code net_listen_on(struct net *net, int fd, struct error *err)
         return error_set(err, ERR_NO_MEMORY, "no memory for a listener");
     }
     evconnlistener_set_error_cb(net->listener, on_accept_error);
-    net->port = local_port(fd);
+    net->port = sockets_local_port(fd);
     return ERR_OK;
 }
 

@@ -3,14 +3,12 @@
 #include <limits.h>
 #include <netdb.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
 
-static bool is_loopback(const char *address)
-{
-    return strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0;
-}
+#include "common/base/ip_address.h"
 
 static bool same_first_label(const char *a, const char *b)
 {
@@ -19,32 +17,42 @@ static bool same_first_label(const char *a, const char *b)
     return length == strcspn(b, ".") && strncasecmp(a, b, length) == 0;
 }
 
-static bool is_hidden(const char *host, const char *address)
+static bool is_hidden(const char *host, const struct ip_address *address)
 {
+    static const struct ip_address debians = {.family = AF_INET, .bytes = {127, 0, 1, 1}};
     char own[HOST_NAME_MAX + 1] = "";
 
-    if (!is_loopback(address) || is_loopback(host) || same_first_label(host, "localhost"))
+    if (!ip_address_is_loopback(address) || !host[strspn(host, "0123456789.")] || strchr(host, ':') ||
+        same_first_label(host, "localhost"))
         return false;
-    return strcmp(address, "127.0.1.1") == 0 ||
+    return ip_address_equal(address, &debians) ||
            (gethostname(own, sizeof own - 1) == 0 && same_first_label(host, own));
 }
 
 enum error_code own_name_resolve(const char *host, char address[OWN_NAME_BYTES], struct error *err)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found;
-    int failed = getaddrinfo(host, NULL, &hints, &found);
+    struct ip_address best = {0};
+    int failed;
 
-    if (failed)
+    if (strcmp(host, OWN_NAME_ANY) == 0 || strchr(host, '%')) {
+        snprintf(address, OWN_NAME_BYTES, "%s", host);
+        return ERR_OK;
+    }
+    if ((failed = getaddrinfo(host, NULL, &hints, &found)))
         return error_set(err, ERR_INVALID, "%s", gai_strerror(failed));
-    address[0] = '\0';
     for (const struct addrinfo *one = found; one; one = one->ai_next) {
-        char text[OWN_NAME_BYTES];
-        if (getnameinfo(one->ai_addr, one->ai_addrlen, text, sizeof text, NULL, 0, NI_NUMERICHOST) == 0 &&
-            (!address[0] || (is_loopback(address) && !is_loopback(text))))
-            strcpy(address, text);
+        struct ip_address next = ip_address_from_socket(one->ai_addr);
+        if (!ip_address_needs_zone(&next) &&
+            (!best.family || (ip_address_is_loopback(&best) && !ip_address_is_loopback(&next))))
+            best = next;
     }
     freeaddrinfo(found);
-    if (is_hidden(host, address))
+    if (!best.family)
+        return error_set(err, ERR_INVALID, "it has link-local addresses only");
+    if (is_hidden(host, &best))
         strcpy(address, OWN_NAME_ANY);
-    return address[0] ? ERR_OK : error_set(err, ERR_INVALID, "it has no address");
+    else
+        ip_address_print(&best, address);
+    return ERR_OK;
 }

@@ -22,6 +22,8 @@
  */
 #define STREAM_SILENCE_MS 0
 
+#define HOST_BYTES 256
+
 struct net_stream {
     struct event_base *base; /* `net` wants one; it never runs */
     struct net *net;
@@ -33,18 +35,24 @@ struct net_stream {
     char address[SOCKETS_ADDRESS_BYTES];
 };
 
-static enum error_code resolve(const char *address, bool passive, struct addrinfo **out, struct error *err)
+static enum error_code split(const char *address, char host[HOST_BYTES], unsigned *port, struct error *err)
 {
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = passive ? AI_PASSIVE : 0};
-    char host[256], service[8], number[OWN_NAME_BYTES];
+    if (!config_parse_address(address, host, HOST_BYTES, port))
+        return error_set(err, ERR_INVALID, "\"%s\" is not an address; write host:port", address);
+    return ERR_OK;
+}
+
+static enum error_code resolve(const char *address, struct addrinfo **out, struct error *err)
+{
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+    char host[HOST_BYTES], service[8];
     unsigned port;
     int result;
 
-    if (!config_parse_address(address, host, sizeof host, &port))
-        return error_set(err, ERR_INVALID, "\"%s\" is not an address; write host:port", address);
+    if (split(address, host, &port, err) != ERR_OK)
+        return ERR_INVALID;
     snprintf(service, sizeof service, "%u", port);
-    result = getaddrinfo(passive && own_name_resolve(host, number, NULL) == ERR_OK ? number : host, service,
-                         &hints, out);
+    result = getaddrinfo(host, service, &hints, out);
     if (result != 0)
         return error_set(err, ERR_INVALID, "%s: %s", address, gai_strerror(result));
     return ERR_OK;
@@ -52,29 +60,19 @@ static enum error_code resolve(const char *address, bool passive, struct addrinf
 
 enum error_code net_stream_listen(const char *address, int *fd, unsigned *port, struct error *err)
 {
-    struct addrinfo *found;
-    struct sockaddr_storage local;
-    socklen_t size = sizeof local;
-    int one = 1;
-    enum error_code code = resolve(address, true, &found, err);
+    char host[HOST_BYTES], number[OWN_NAME_BYTES];
+    unsigned wanted;
+    int failed;
 
-    if (code != ERR_OK)
-        return code;
-    *fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (*fd >= 0)
-        (void)setsockopt(*fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
-    if (*fd < 0 || bind(*fd, found->ai_addr, found->ai_addrlen) != 0 || listen(*fd, 8) != 0 ||
-        getsockname(*fd, (struct sockaddr *)&local, &size) != 0) {
-        code = error_set(err, errno == EADDRINUSE ? ERR_BUSY : ERR_IO, "cannot listen on %s: %s", address,
-                         strerror(errno));
-        io_close(fd);
-    } else {
-        char service[8] = "0";
-        (void)getnameinfo((struct sockaddr *)&local, size, NULL, 0, service, sizeof service, NI_NUMERICSERV);
-        *port = (unsigned)strtoul(service, NULL, 10);
-    }
-    freeaddrinfo(found);
-    return code;
+    if (split(address, host, &wanted, err) != ERR_OK)
+        return ERR_INVALID;
+    if (own_name_resolve(host, number, err) != ERR_OK)
+        return error_prefix(err, "%s", address);
+    if ((failed = sockets_listen(number, wanted, 8, fd)))
+        return error_set(err, failed == EADDRINUSE ? ERR_BUSY : ERR_IO, "cannot listen on %s: %s", address,
+                         strerror(failed));
+    *port = sockets_local_port(*fd);
+    return ERR_OK;
 }
 
 /* Takes `fd`. */
@@ -203,7 +201,7 @@ enum error_code net_stream_dial(const char *address, const char *cluster, const 
 {
     struct addrinfo *found;
     int fd = -1;
-    enum error_code code = resolve(address, false, &found, err);
+    enum error_code code = resolve(address, &found, err);
 
     if (code != ERR_OK)
         return code;

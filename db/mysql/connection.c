@@ -8,6 +8,7 @@
 #include <mysql/plugin_auth.h>
 #endif
 
+#include "common/base/ip_address.h"
 #include "db/password.h"
 
 /* Error numbers that only the one or the other client library has in its header. */
@@ -154,7 +155,8 @@ enum error_code connection_as_replica(MYSQL *mysql, const struct db_settings *se
                                        !(mysql->server_capabilities & CLIENT_SSL);
 
     if (settings->replication_tls && without_tls)
-        return error_set(err, ERR_REFUSED, "%s:%u offers no TLS, which replication_tls requires", host, port);
+        return error_set(err, ERR_REFUSED, "%s offers no TLS, which replication_tls requires",
+                         IP_HOST_PORT(host, port));
     return connected ? ERR_OK : error_set(err, ERR_IO, "%s", mysql_error(mysql));
 }
 

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/ip_address.h"
+
 /* ---- looking ---- */
 
 /* What one probe gathers before it is judged. */
@@ -100,7 +102,7 @@ static enum error_code judge_replica(const struct probe *probe, struct probe_res
     }
     count_own_writes(probe, &io, probed);
     if (replica->configured)
-        snprintf(probed->source, sizeof probed->source, "%s:%u", replica->host, replica->port);
+        ip_host_print_port(replica->host, replica->port, probed->source, sizeof probed->source);
     snprintf(probed->relay_log, sizeof probed->relay_log, "%s", replica->relay_log);
     probed->lag_ms = replica->has_lag ? replica->lag_s * 1000 : 0;
     probed->received_log = sql_received_log(replica);

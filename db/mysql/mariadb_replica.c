@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/ip_address.h"
 #include "common/base/log.h"
 #include "db/mysql/connection.h"
 #include "db/mysql/mariadb.h"
@@ -304,7 +305,7 @@ static enum error_code demand_tls(const struct adapter *adapter, struct session 
     if (code == ERR_REFUSED && status->receiver_runs)
         session_run(session, STATEMENT_RECEIVER_STOP, NO_ARGUMENTS, &other);
     if (code == ERR_IO)
-        error_prefix(err, "cannot ask %s:%u whether it offers TLS", host, port);
+        error_prefix(err, "cannot ask %s whether it offers TLS", IP_HOST_PORT(host, port));
     return code;
 }
 
@@ -319,7 +320,7 @@ static enum error_code receives_well(struct adapter *adapter, struct session *se
 
     *out = false;
     own_account(adapter->settings, standing_by, user, sizeof user);
-    if (!status->receiving || strcmp(status->host, host) != 0 || status->port != port ||
+    if (!status->receiving || !ip_host_equal(status->host, host) || status->port != port ||
         strcmp(status->user, user) != 0 || status->tls != adapter->settings->replication_tls)
         return ERR_OK;
     /* The receiver asks for acknowledgements only when it starts. */

@@ -15,6 +15,8 @@
 
 #ifdef MARIADB_BASE_VERSION
 #include <mariadb_rpl.h>
+
+#include "common/base/ip_address.h"
 #endif
 
 #define DIAL_S 2u
@@ -128,7 +130,8 @@ static enum error_code resend_ack(const struct db_settings *settings, const stru
                            !ask_for_log(mysql, status->log_file, status->log_position, server_id)))
         code = error_set(err, ERR_IO, "%s", mysql_error(mysql));
     if (code != ERR_OK)
-        error_prefix(err, "cannot resend the acknowledgement to %s:%u", status->host, status->port);
+        error_prefix(err, "cannot resend the acknowledgement to %s",
+                     IP_HOST_PORT(status->host, status->port));
     mysql_close(mysql);
     return code;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/ip_address.h"
 
 /* A write that has not come back by then is asked after. */
 #define PROBE_WRITE_US 50000
@@ -171,7 +172,7 @@ static enum error_code judge_replica(struct adapter *adapter, struct probe *prob
             return error_set(err, ERR_REFUSED, "its GTID set has more than %d intervals", POSITION_ITEMS_MAX);
         probed->drained =
             position_contains(&probe->executed, &retrieved) || sql_applied_to_the_end(adapter, replica);
-        snprintf(probed->source, sizeof probed->source, "%s:%u", replica->host, replica->port);
+        ip_host_print_port(replica->host, replica->port, probed->source, sizeof probed->source);
     }
     if (!position_format(&probe->executed, probed->executed, sizeof probed->executed) ||
         !position_format(&received, probed->received, sizeof probed->received))

@@ -21,6 +21,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/ip_address.h"
 #include "common/base/log.h"
 #include "db/mysql/mysqld.h"
 #include "db/password.h"
@@ -119,7 +120,7 @@ static enum error_code receives_well(struct session *session, const struct repli
 
     if (code == ERR_OK)
         code = session_ask_number(session, STATEMENT_SYNC_RECEIVED_ASK, NO_ARGUMENTS, &synced, err);
-    *out = code == ERR_OK && status->receiving && strcmp(status->host, target->host) == 0 &&
+    *out = code == ERR_OK && status->receiving && ip_host_equal(status->host, target->host) &&
            status->port == target->port && strcmp(status->user, target->user) == 0 &&
            status->tls == target->tls && semi_sync.replica_on == !target->standing_by &&
            (synced == 1 || target->standing_by);
@@ -161,7 +162,7 @@ static enum error_code change_receiver(struct adapter *adapter, struct session *
                                        struct error *err)
 {
     bool stays = target->counted_on && status->tls == target->tls &&
-                 strcmp(status->host, target->host) == 0 && status->port == target->port &&
+                 ip_host_equal(status->host, target->host) && status->port == target->port &&
                  strcmp(status->user, target->user) == 0;
     enum error_code code = stays ? set_receiving(session, target, err)
                                  : change_source(adapter, session, STATEMENT_FOLLOW, target, err);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/ip_address.h"
 #include "db/mysql/connection.h"
 
 #define CONNECT_TIMEOUT_S 5u
@@ -109,7 +110,7 @@ enum error_code query_connect_other(struct query *sql, const struct db_settings 
     if (!mysql)
         return error_set(err, ERR_NO_MEMORY, "no memory for a connection");
     query_other_user(settings, user, sizeof user);
-    snprintf(where, sizeof where, "%s:%u", host, port);
+    ip_host_print_port(host, port, where, sizeof where);
     code = connection_as_replica(mysql, settings, host, port, user, err);
     if (code == ERR_REFUSED) {
         mysql_close(mysql);

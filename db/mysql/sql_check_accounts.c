@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/ip_address.h"
 #include "db/mysql/connection.h"
 #include "db/mysql/sql.h"
 
@@ -387,13 +388,15 @@ static bool check_login(const struct adapter *adapter, const char *host, unsigne
         sql_finding(out, true, FINDING_REPLICATION_NEEDS_TLS,
                     "in agent.conf, database: replication_tls = true;   (on every node, and a restart of "
                     "mha4rdb-agent, in mhactl pause)",
-                    "%.60s:%u requires TLS for %.60s, and replication_tls is false here", host, port, user);
+                    "%.66s requires TLS for %.60s, and replication_tls is false here",
+                    IP_HOST_PORT(host, port), user);
     else if (code != ERR_OK && !connection_is_locked_out(mysql_errno(mysql))) {
         char both[512];
 
         snprintf(both, sizeof both, "%s%s", remedy, connection_tls_note(mysql));
         sql_finding(out, true, FINDING_REPLICATION_LOGIN, both,
-                    "replicas cannot log in to %.60s:%u as %.60s: %.100s", host, port, user, err.text);
+                    "replicas cannot log in to %.66s as %.60s: %.100s", IP_HOST_PORT(host, port), user,
+                    err.text);
     }
     mysql_close(mysql);
     return code != ERR_REFUSED;

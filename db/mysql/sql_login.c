@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/ip_address.h"
 #include "db/mysql/connection.h"
 #include "db/mysql/sql.h"
 
@@ -83,7 +84,7 @@ static enum error_code try_as(const struct adapter *adapter, const char *host, u
         return ERR_OK;
     code = connection_as_replica(mysql, adapter->settings, host, port, user, err);
     number = mysql_errno(mysql);
-    snprintf(where, sizeof where, "%.200s:%u", host, port);
+    ip_host_print_port(host, port, where, sizeof where);
     /* ERR_REFUSED stays: no TLS, which is demanded, say */
     if (code == ERR_IO &&
         (session_answer_to_login(number) != ERR_REFUSED || connection_is_locked_out(number)))

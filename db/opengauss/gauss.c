@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/ip_address.h"
 
 #define LOGIN_US 5000000
 /* By default the server ends a session that is idle for ten minutes (guc.cpp, session_timeout). */
@@ -100,8 +101,8 @@ static void view_standby(const struct db_kind *kind, const struct gauss_probe *p
     /* Until it is frozen it may have more than it shows: with a source it is frozen before it is compared. */
     probed->has_source = !probe->frozen;
     if (probed->has_source)
-        snprintf(probed->source, sizeof probed->source, "%s:%u", probe->port ? probe->host : "unknown",
-                 probe->port);
+        ip_host_print_port(probe->port ? probe->host : "unknown", probe->port, probed->source,
+                           sizeof probed->source);
     probed->receiver_stopped = probe->frozen;
     probed->receiving = probed->acknowledging = probe->streams;
     probed->applying = true;

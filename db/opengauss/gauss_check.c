@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/ip_address.h"
 #include "db/opengauss/gauss.h"
 #include "db/postgres/check_parts.h"
 
@@ -128,7 +129,7 @@ enum error_code gauss_find_channel(struct pg_session *session, const char *host,
         char value[GAUSS_WORD_BYTES];
 
         channel_value(PQgetvalue(rows, i, 0), "remotehost=", value);
-        if (strcmp(value, host) != 0)
+        if (!ip_host_equal(value, host))
             continue;
         channel_value(PQgetvalue(rows, i, 0), "remoteport=", value);
         *port = (unsigned)strtoul(value, NULL, 10);

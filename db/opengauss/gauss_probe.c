@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/ip_address.h"
 #include "common/base/text.h"
 #include "db/opengauss/gauss.h"
 
@@ -123,7 +124,7 @@ static void take_channel(const char *channel, struct gauss_probe *out)
         memcpy(out->host, host, sizeof host);
         out->port = port;
     }
-    out->streams = out->connects != CONNECTS_TO_NONE && strcmp(host, out->host) == 0 && port == out->port;
+    out->streams = out->connects != CONNECTS_TO_NONE && ip_host_equal(host, out->host) && port == out->port;
 }
 
 /* redo_finished is cleared when a receiver has connected (walreceiver.cpp, WalReceiverMain), and set once

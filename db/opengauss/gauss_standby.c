@@ -1,8 +1,8 @@
 /* A standby: freeze, drain, follow. */
-#include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/ip_address.h"
 #include "db/opengauss/gauss.h"
 
 #define CONNECT_TO_NONE "SELECT disable_conn('prohibit_connection', '', 0)"
@@ -82,14 +82,13 @@ enum error_code gauss_follow(struct adapter *adapter, struct adapter_call *call,
     const char *host = call->order->host;
     char statement[DB_TEXT_BYTES + 64];
     struct gauss_probe probe;
-    struct in_addr number;
     unsigned port = 0;
     enum error_code code = gauss_begin(adapter, call, &probe, err);
 
     if (code != ERR_OK)
         return code;
-    if (inet_pton(AF_INET, host, &number) != 1)
-        return error_set(err, ERR_INVALID, "%.100s is not an IPv4 address", host);
+    if (!ip_address_parse(host, &(struct ip_address){0}))
+        return error_set(err, ERR_INVALID, "%.100s is not an IP address", host);
     if (!probe.standby) /* not by `stop`: its last checkpoint would be WAL that the source lacks */
         return start_again(adapter, "it can only become a standby through a restart", err);
     if ((code = rule_out_promotion(adapter, &probe, err)) != ERR_OK ||

@@ -1,11 +1,11 @@
 /* The preflight: the two roles, their logins and their privileges, and the schema mha4rdb. What is wanted
  * here is what packaging/samples/accounts-postgresql.sql makes. */
-#include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/ip_address.h"
 #include "db/password.h"
 #include "db/postgres/check_parts.h"
 
@@ -68,11 +68,12 @@ static void seen_address(const struct pg_check *check, const struct error *err, 
     for (const char *at = err->text; *at;) {
         size_t length = strspn(at, "0123456789abcdefABCDEF.:");
         char address[64];
-        struct in6_addr parsed;
+        struct ip_address parsed;
 
         snprintf(address, sizeof address, "%.*s", (int)length, at);
-        if (inet_pton(strchr(address, ':') ? AF_INET6 : AF_INET, address, &parsed) == 1) {
-            snprintf(out, DB_TEXT_BYTES, "%s/%d", address, strchr(address, ':') ? 128 : 32);
+        if (ip_address_parse(address, &parsed)) {
+            snprintf(out, DB_TEXT_BYTES, "%s/%u", ip_address_print(&parsed, address),
+                     8 * ip_address_size(&parsed));
             return;
         }
         at += length ? length : 1;
@@ -115,7 +116,8 @@ static void report_replication_login(struct pg_check *check, const char *host, u
                  "the network and the firewalls)",
                  host, port);
     }
-    pg_finding(check, true, what, NULL, remedy, "cannot log in at %.60s:%u: %s", host, port, err->text);
+    pg_finding(check, true, what, NULL, remedy, "cannot log in at %.66s: %s", IP_HOST_PORT(host, port),
+               err->text);
 }
 
 bool pg_check_replication_login(struct pg_check *check, const char *host, unsigned port)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/ip_address.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
 #include "db/postgres/check.h"
@@ -115,7 +116,7 @@ static void view_standby(const struct pg_known *known, const struct pg_probe *pr
 
     probed->has_source = pg_source_of(probe->conninfo, host, &port);
     if (probed->has_source)
-        snprintf(probed->source, sizeof probed->source, "%s:%u", host, port);
+        ip_host_print_port(host, port, probed->source, sizeof probed->source);
     probed->receiver_stopped = !probed->has_source && !probe->has_receiver;
     probed->receiving = probed->acknowledging = probe->streams;
     probed->applying = !probe->paused && !has_target;
@@ -337,7 +338,8 @@ static enum error_code login_as_replica(struct adapter *adapter, const char *hos
     session->deadline_us = clock_now_us() + LOGIN_US;
     code = pg_connect_other(session, host, port, true, err);
     pg_session_close(session);
-    return code == ERR_REFUSED ? error_prefix(err, "standbys cannot log in to %s:%u", host, port) : code;
+    return code == ERR_REFUSED ? error_prefix(err, "standbys cannot log in to %s", IP_HOST_PORT(host, port))
+                               : code;
 }
 
 static enum error_code check(struct adapter *adapter, struct adapter_call *call,

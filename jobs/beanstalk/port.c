@@ -19,8 +19,11 @@
 
 static bool is_allowed(const struct port_settings *settings, const struct sockaddr *address)
 {
+    struct ip_address client = ip_address_from_socket(address);
+
     for (unsigned i = 0; i < settings->network_count; i++)
-        if (network_contains(&settings->networks[i], address))
+        if (ip_address_in_network(&client, &settings->networks[i].address,
+                                  settings->networks[i].prefix_length))
             return true;
     return settings->network_count == 0;
 }
@@ -87,6 +90,7 @@ static enum error_code make_room_for_descriptors(unsigned connections, struct er
 static enum error_code start(struct port *port, struct event_base *base, struct error *err)
 {
     const struct port_settings *settings = port->settings;
+    int fd, problem;
 
     if (make_room_for_descriptors(settings->connections_max, err) != ERR_OK)
         return err->code;
@@ -96,12 +100,13 @@ static enum error_code start(struct port *port, struct event_base *base, struct 
         port->refresh = memory_or_exit(event_new(base, -1, EV_PERSIST, on_refresh, port->certificate));
         loop_add_after(port->refresh, REFRESH_US);
     }
-    port->listener = evconnlistener_new_bind(
-        base, on_accept, port, LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC | LEV_OPT_REUSEABLE, SOMAXCONN,
-        (const struct sockaddr *)&settings->address, settings->address_size);
-    return port->listener ? ERR_OK
-                          : error_set(err, ERR_IO, "cannot listen for clients on %s: %s", settings->listen,
-                                      strerror(errno));
+    if ((problem = sockets_listen(settings->host, settings->port, SOMAXCONN, &fd)))
+        return error_set(err, ERR_IO, "cannot listen for clients on %s: %s", settings->listen,
+                         strerror(problem));
+    (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int)); /* its connections inherit it */
+    port->listener = memory_or_exit(
+        evconnlistener_new(base, on_accept, port, LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC, 0, fd));
+    return ERR_OK;
 }
 
 enum error_code port_open(struct event_base *base, const struct port_settings *settings,

@@ -88,7 +88,7 @@ static enum error_code choose_way(struct receive *receive, struct clone *clone, 
 
     clone->host = run->order.host;
     clone->port = run->order.port;
-    if (run->rate_mb == 0)
+    if (run->rate_mb == 0 && !strchr(clone->host, ':')) /* clone_valid_donor_list takes no IPv6 address */
         return ERR_OK;
     if (getpeername(query_socket(receive->donor), (struct sockaddr *)&donor, &size) != 0)
         return error_set(err, ERR_IO, "the donor's address is not known: %s", strerror(errno));

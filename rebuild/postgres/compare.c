@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/ip_address.h"
 #include "common/base/log.h"
 #include "db/postgres/receiver.h"
 #include "rebuild/postgres/rebuild.h"
@@ -196,7 +197,7 @@ enum error_code pg_compare_donor(struct receive *receive, struct error *err)
         pg_value(pg_query_session(receive->donor), question, NULL, theirs, sizeof theirs, err) != ERR_OK)
         return err->code;
     if (is_same_system(receive) && strcmp(mine, theirs) == 0)
-        return error_set(err, ERR_REFUSED, "the donor's address, %s:%u, is that of this node's own server",
-                         receive->run->order.host, receive->run->order.port);
+        return error_set(err, ERR_REFUSED, "the donor's address, %s, is that of this node's own server",
+                         IP_HOST_PORT(receive->run->order.host, receive->run->order.port));
     return ERR_OK;
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/clock.h"
+#include "common/base/ip_address.h"
 #include "rebuild/postgres/rebuild.h"
 
 #define STATEMENT_US 30000000u
@@ -72,7 +73,7 @@ enum error_code pg_query_connect_other(struct query *other, const struct db_sett
 {
     if (prepare(other, settings, err) != ERR_OK ||
         pg_connect_other(pg_query_session(other), host, port, false, err) != ERR_OK)
-        return error_prefix(err, "%s at %s:%u", who, host, port);
+        return error_prefix(err, "%s at %s", who, IP_HOST_PORT(host, port));
     return ERR_OK;
 }
 

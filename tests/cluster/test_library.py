@@ -8,6 +8,7 @@ import subprocess
 import pytest
 
 from bed.host import REPOSITORY, wait_for
+from bed.network import bracketed
 from bed.server import APP_USER, SCHEMA
 from test_remote import Person, open_listeners
 
@@ -45,8 +46,10 @@ def examples(run):
 
 
 def test_examples_follow_the_primary(make_cluster, examples):
-    work, start = examples
-    cluster = make_cluster()
+    follow_the_primary(make_cluster(), *examples)
+
+
+def follow_the_primary(cluster, work, start):
     sockets = [os.path.join(node.host.dir, "agent-run/observe.sock") for node in cluster.data]
     open_listeners(cluster)
     old = cluster.begin(writer=False)
@@ -60,7 +63,7 @@ def test_examples_follow_the_primary(make_cluster, examples):
             return f.read()
 
     # One asks over the network, the primary's host first.
-    follow = start(cluster.client, "follow", login, str(ROWS), "%s,%s" % (old.host.address, new.host.address),
+    follow = start(cluster.client, "follow", login, str(ROWS), ",".join(bracketed(n.host.address) for n in (old, new)),
                    Person(cluster, "observer", "app").path, before=own_clock())
     spread = start(cluster.client, "spread", login, "3600", endpoints)
     wait_for("rows are written", lambda: old.server.query("SELECT COUNT(*) AS n FROM %s.followed" % SCHEMA)[0]["n"] > 100, 20)

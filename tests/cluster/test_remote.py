@@ -8,6 +8,7 @@ import socket
 import subprocess
 
 from bed.host import wait_for
+from bed.network import bracketed
 from steps import history
 
 CONF = """remote = {{ listen = ":7422"; client_key_file = "{dir}/etc/client.key"; socket = "{dir}/remote-run/remote.sock"; }};
@@ -48,13 +49,13 @@ class Person:
 
     def mhactl(self, *arguments, nodes=None):
         client = self.cluster.client
-        endpoints = ",".join(n.host.address for n in nodes or self.cluster.data)
+        endpoints = ",".join(bracketed(n.host.address) for n in nodes or self.cluster.data)
         return client.run_command(client.program("mhactl"), "--key", self.path, "--endpoints", endpoints, *arguments, timeout=90)
 
     def watch(self):
         """status --watch, in the background; returns what it has told so far."""
         client, path = self.cluster.client, self.path + ".watch"
-        endpoints = ",".join(n.host.address for n in self.cluster.data)
+        endpoints = ",".join(bracketed(n.host.address) for n in self.cluster.data)
         with open(path, "w") as f:
             self.cluster.run.spawn(client.enter(client.program("mhactl"), "--key", self.path, "--endpoints", endpoints,
                                                 "-o", "json", "status", "--watch"), stdout=f)

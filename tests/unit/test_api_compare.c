@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/api/compare.h"
+#include "agent/vip/settings.h"
 
 enum { DB1, DB2, ARB, COUNT };
 
@@ -138,8 +139,9 @@ static void test_server_settings(void)
 
 static void test_where_a_server_listens(void)
 {
-    static const char *const good[] = {"", "*", "0.0.0.0", "::", "127.0.0.1, 192.0.2.10", "shop.example"};
-    static const char *const bad[] = {"127.0.0.1", "localhost,::1", "192.0.2.12", "192.0.2.100"};
+    static const char *const good[] = {
+        "", "*", "0.0.0.0", "::,0.0.0.0", "127.0.0.1, 192.0.2.10", "shop.example"};
+    static const char *const bad[] = {"127.0.0.1", "localhost,::1", "192.0.2.12", "192.0.2.100", "::"};
     char report[64];
 
     make_healthy();
@@ -152,6 +154,15 @@ static void test_where_a_server_listens(void)
         snprintf(report, sizeof report, "bind_address=%s\n", bad[i]);
         EXPECT("db2", false, "bind_address", "does not listen at 192.0.2.10");
     }
+    input.vips =
+        &(struct vip_settings){.additional = {1, {"2001:db8::10"}}, .readers = {1, {"2001:db8::20"}}};
+    facts[DB2].server_settings = s("bind_address=0.0.0.0\n");
+    EXPECT("db2", false, "bind_address", "is the primary, its server does not listen at 2001:db8::10");
+    facts[DB2].server_settings = s("bind_address=0.0.0.0,2001:DB8:0::10\n");
+    EXPECT("db2", false, "bind_address", "serves readers, its server does not listen at 2001:db8::20");
+    facts[DB2].server_settings = s("bind_address=0.0.0.0,::\n");
+    expect_nothing();
+    facts[DB2].server_settings = report;
     input.vip = "";
     expect_nothing();
 }

@@ -59,16 +59,21 @@ static void test_what_is_no_address(void)
 
 static void test_prefixes(void)
 {
-    static const char *const wrong[] = {"192.0.2.10/33", "::1/129", "::1/", "::1/-1", "::1/64 ", "::1/00064"};
+    static const char *const wrong[] = {
+        "192.0.2.10/33",      "::1/129", "::1/",       "::1/-1",       "::1/64 ",
+        "::1/00064",          "",        "192.0.2/24", "192.0.2.0/8x", "db1",
+        "::ffff:192.0.2.0/24"};
     struct ip_address address, v4 = of("192.0.2.10"), v6 = of("2001:db8:0:1::10"), network;
     char text[IP_ADDRESS_TEXT_BYTES];
     unsigned length = 0;
 
     CU_ASSERT(ip_address_parse_prefix("2001:db8::10", &address, &length) && length == 128);
+    CU_ASSERT(ip_address_parse_prefix("::ffff:192.0.2.0/120", &address, &length) && length == 24);
     CU_ASSERT(ip_address_parse_prefix("192.0.2.77/25", &address, &length) && length == 25);
     CU_ASSERT_TRUE(ip_address_in_network(&v4, &address, 25));
     CU_ASSERT_FALSE(ip_address_in_network(&v4, &address, 26));
     CU_ASSERT_FALSE(ip_address_in_network(&v4, &v6, 0));
+    CU_ASSERT_FALSE(ip_address_in_network(&v6, &v4, 0));
     network = ip_address_network(&v6, 63);
     CU_ASSERT_STRING_EQUAL(ip_address_print(&network, text), "2001:db8::");
     CU_ASSERT_EQUAL(ip_address_common_bits(&v6, &network), 63);

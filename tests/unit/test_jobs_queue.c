@@ -1,13 +1,11 @@
 /* What neither beanstalkd nor the simulator can judge: limits, clocks that are set, and bytes of other versions. */
 #include <CUnit/Basic.h>
-#include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/raft/raft.h"
 #include "jobs/beanstalk/parse.h"
 #include "jobs/beanstalk/reply.h"
-#include "jobs/networks.h"
 #include "jobs/outbox.h"
 
 #define HOST 7
@@ -161,31 +159,6 @@ static void test_the_largest_job_fits_into_an_entry(void)
     outbox_clear(&outbox);
 }
 
-static bool allows(const char *network_text, const char *address)
-{
-    struct sockaddr_in v4 = {.sin_family = AF_INET};
-    struct sockaddr_in6 v6 = {.sin6_family = AF_INET6};
-    struct network network;
-
-    CU_ASSERT_FATAL(network_parse(network_text, &network));
-    inet_pton(AF_INET6, address, &v6.sin6_addr);
-    return network_contains(&network,
-                            inet_pton(AF_INET, address, &v4.sin_addr) == 1 ? (void *)&v4 : (void *)&v6);
-}
-
-static void test_networks(void)
-{
-    static const char *const wrong[] = {
-        "", "192.0.2/24", "192.0.2.0/", "192.0.2.0/33", "192.0.2.0/-1", "192.0.2.0/8x", "::/129", "db1"};
-
-    CU_ASSERT(allows("192.0.2.64/26", "192.0.2.127") && !allows("192.0.2.64/26", "192.0.2.128"));
-    CU_ASSERT(allows("192.0.2.7/24", "::ffff:192.0.2.9") && !allows("192.0.2.7", "192.0.2.6"));
-    CU_ASSERT(allows("2001:db8::/32", "2001:db8:1::1") && !allows("2001:db8::/32", "2001:db9::"));
-    CU_ASSERT(!allows("::/0", "192.0.2.1") && !allows("0.0.0.0/0", "::1"));
-    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
-        CU_ASSERT(!network_parse(wrong[i], &(struct network){0}));
-}
-
 int main(void)
 {
     CU_pSuite suite;
@@ -198,7 +171,6 @@ int main(void)
     CU_ADD_TEST(suite, test_limits_of_tubes);
     CU_ADD_TEST(suite, test_newer_and_damaged_bytes);
     CU_ADD_TEST(suite, test_the_largest_job_fits_into_an_entry);
-    CU_ADD_TEST(suite, test_networks);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();

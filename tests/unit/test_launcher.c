@@ -62,6 +62,8 @@ static void test_join_address(void)
         {"--wsrep_cluster_address=gcomm://a,b:1?x=y", "", "gcomm://a,b:1?x=y"},
         {"--wsrep_cluster_address=gcomm://ab:1,b:2", "a,b,fd00::1", "gcomm://a,b:2,[fd00::1]"},
         {"--wsrep_node_address=[fd00::2]:5", "fd00::1", "gcomm://[fd00::1]:5"},
+        {"--wsrep_cluster_address=gcomm://[FD00:0::1]:8,[fd00::2]", "fd00::2,fd00::1",
+         "gcomm://[fd00::2],[fd00::1]:8"},
         {"--wsrep_node_address=fd00::2", "a", "gcomm://a"},
         {"--wsrep_provider_options=base_port=6", "a", "gcomm://a:6"},
         {"--wsrep_provider_options=gmcast.listen_addr=tcp://0.0.0.0:7", "a", "gcomm://a:7"},
@@ -74,6 +76,26 @@ static void test_join_address(void)
         CU_ASSERT_EQUAL(server_options_join_address(&options, cases[i][1], address, NULL),
                         cases[i][2] ? ERR_OK : ERR_INVALID);
         CU_ASSERT_STRING_EQUAL(address, cases[i][2] ? cases[i][2] : "gcomm://");
+    }
+}
+
+static void test_listening_on_ipv6(void)
+{
+    static const char *const cases[][3] = {
+        {"", "192.0.2.11", NULL},
+        {"--wsrep_node_address=192.0.2.11:5", "[fd00::1]", NULL},
+        {"--wsrep_provider_options=gmcast.listen_addr=tcp://[fd00::1]:7", "[fd00::1]", NULL},
+        {"", "[fd00::1]", "gmcast.listen_addr=tcp://[::]:4567"},
+        {"--wsrep_node_address=[fd00::2]:5", "192.0.2.11", "gmcast.listen_addr=tcp://[::]:5"},
+        {"--wsrep_provider_options=base_port=6;", "[fd00::1]", "base_port=6;gmcast.listen_addr=tcp://[::]:6"},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        char provider[OPTION_BYTES] = "";
+
+        read_options(cases[i][0]);
+        CU_ASSERT_EQUAL(server_options_for_ipv6(&options, cases[i][1], provider), cases[i][2] != NULL);
+        CU_ASSERT_STRING_EQUAL(provider, cases[i][2] ?: "");
     }
 }
 
@@ -199,6 +221,7 @@ int main(void)
     CU_add_test(suite, "options", test_options);
     CU_add_test(suite, "the log's path", test_log_paths);
     CU_add_test(suite, "the address for a join", test_join_address);
+    CU_add_test(suite, "listening on IPv6", test_listening_on_ipv6);
     CU_add_test(suite, "positions", test_positions);
     CU_add_test(suite, "what a datadir holds", test_verdicts);
     CU_add_test(suite, "a joiner's log", test_log_of_a_joiner);

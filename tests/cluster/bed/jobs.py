@@ -10,6 +10,7 @@ import sys
 
 from . import wal, wire
 from .host import BedError, Host, Switch, wait_for
+from .network import bracketed
 
 SERVICE, SCRIPTS = "jobs", "scripts"
 PORT = 11300
@@ -21,7 +22,7 @@ class Client:
     """One connection from `host`. A reply is its line, or (line, data). ConnectionError: the server has closed it."""
 
     def __init__(self, host, address, port=PORT, timeout_s=30, tls=None):
-        self.socket = wire.socket_in(host.pid)
+        self.socket = wire.socket_in(host.pid, wire.family_of(address))
         self.socket.settimeout(timeout_s)
         self.socket.connect((address, port))
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -117,7 +118,7 @@ class Queue:
         """Without agents or databases."""
         switch, uid, key = Switch(run), run.users.agent, os.urandom(32).hex()
         hosts = [Host(run, "db%d" % (i + 1), 11 + i, switch) for i in range(count)]
-        nodes = ", ".join('{ name = "%s"; address = "%s:7420"; }' % (host.name, host.address) for host in hosts)
+        nodes = ", ".join('{ name = "%s"; address = "%s:7420"; }' % (host.name, bracketed(host.address)) for host in hosts)
         for host in hosts:
             host.file("etc/agent.conf", 'cluster = "shop"; node = "%s"; key_file = "%s"; control_socket = "%s/agent.sock";\nnodes = ( %s );\n' % (
                 host.name, host.file("etc/cluster.key", key, uid, 0o600), host.directory("agent-run", uid), nodes))
