@@ -84,7 +84,7 @@ class Writer(writer.Writer):
     def begin_attempt(self):
         kind = ScramSession if self.port == wire.POSTGRESQL_PORT else wire.Session
         address = next(self.addresses)
-        session = kind(socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET), (address, self.port), self.user, self.password, self.database)
+        session = kind(socket.socket(wire.family_of(address)), (address, self.port), self.user, self.password, self.database)
         if session.state != "closed":
             self.sessions.append(session)
             self.loop.add(session)

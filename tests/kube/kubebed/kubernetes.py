@@ -183,7 +183,8 @@ class Kubernetes(Api):
     @contextlib.contextmanager
     def without_peers(self, node):
         """Its pods reach the API server and the clients, but no pod on another node."""
-        self._ip(node, *("route replace blackhole " + network.node_pods % other[1:] for network in self._networks for other in NODES if other != node))
+        self._ip(node, *("route replace blackhole " + network.node_pods % other[1:]
+                         for network in self._networks for other in NODES if other != node))
         try:
             yield
         finally:
