@@ -88,16 +88,6 @@ static void on_fatal(void *context, const char *why)
     event_base_loopbreak(agent->base);
 }
 
-static void on_vip(void *context, const struct vip_state *state)
-{
-    struct agent *agent = context;
-
-    if (state->trouble[0])
-        log_warning("virtual IP: %s", state->trouble);
-    agent_wake(agent);
-    agent_send_report(agent);
-}
-
 static void on_report_timer(evutil_socket_t fd, short what, void *context)
 {
     (void)fd;
@@ -131,6 +121,7 @@ static void run_step(evutil_socket_t fd, short what, void *context)
     agent_carry_out(agent);
     if (agent->vip)
         agent_follow_vip(agent);
+    agent_log_readers(agent);
     name_former_members(agent);
     trace_flush(agent->trace);
     if (agent->raft.term != agent->report_term)
@@ -223,7 +214,6 @@ enum error_code agent_start(struct agent *agent, struct event_base *base, struct
                                                      .pack_state = agent_pack_state,
                                                      .restore_state = agent_restore_state,
                                                      .read_done = on_read_done};
-    static const struct vip_callbacks vip_callbacks = {.changed = on_vip};
     struct group_config config = {.cluster = settings->group.cluster,
                                   .name = settings->group.node,
                                   .key = settings->group.keyring.keys[0],
@@ -263,8 +253,7 @@ enum error_code agent_start(struct agent *agent, struct event_base *base, struct
         return code;
     group_status(agent->group, &agent->raft);
     agent->known_index = agent->raft.last_index;
-    if (settings->vip_address[0] && (code = vip_new(base, settings->vip_socket, settings->vip_address,
-                                                    &vip_callbacks, agent, &agent->vip, err)) != ERR_OK)
+    if ((code = agent_open_addresses(agent, err)) != ERR_OK)
         return code;
     if (settings->vip_address[0] &&
         (code = vip_clients_new(base, settings->vip_socket, settings->vip_address, pass_clients, agent,
@@ -294,7 +283,7 @@ void agent_free(struct agent *agent)
     command_free(agent->server_command);
     rebuild_child_free(agent->rebuild);
     vip_editor_close(&agent->vip_editor);
-    vip_free(agent->vip);
+    agent_close_addresses(agent);
     vip_clients_free(agent->vip_clients);
     group_close(agent->group);
     net_free(agent->net);

@@ -38,6 +38,13 @@ struct agent_node {
     uint64_t reported_us;
 };
 
+struct agent_address {
+    struct agent *agent;
+    const char *text;
+    struct vip *vip;
+    Mha__VipState state; /* as of the last gathering */
+};
+
 struct agent {
     struct event_base *base;
     const struct agent_settings *settings;
@@ -50,7 +57,9 @@ struct agent {
     struct net *net;
     struct raft_group *group;
     struct dbworker *worker; /* NULL between two */
-    struct vip *vip;         /* NULL: no virtual IP configured */
+    unsigned address_count;  /* the first, the additional ones, the readers' */
+    struct agent_address addresses[VIP_ADDRESSES_MAX];
+    struct vip *vip; /* that of the first; NULL: no virtual IP configured */
     struct vip_clients *vip_clients;
     char *vip_address; /* that of `settings`: the one setting that follows its file without a restart */
     struct vip_change vip_change;
@@ -77,12 +86,13 @@ struct agent {
     struct policy_tracer tracer;
     struct agent_node nodes[POLICY_NODES_MAX];
     unsigned node_count;
-    Mha__VipState vip_state; /* for step.facts */
+    Mha__VipState *vip_pointers[VIP_ADDRESSES_MAX]; /* for step.facts */
 
     uint64_t report_term; /* of the last report sent */
     struct command *server_command;
     struct repeat start_said, start_failed; /* of a database that does not come up */
     char last_waiting_for[POLICY_WHY_BYTES];
+    const char *reader_obstacle; /* as last logged */
 
     /* only for the status */
     struct former_names former;
@@ -133,6 +143,15 @@ const char *agent_node_name(const struct agent *agent, uint64_t id);
 /* ---- carry_out.c ---- */
 enum error_code agent_open_rebuild(struct agent *agent, const char *program, struct error *err);
 void agent_carry_out(struct agent *agent);
+
+/* ---- addresses.c ---- */
+enum error_code agent_open_addresses(struct agent *agent, struct error *err);
+void agent_close_addresses(struct agent *agent);
+void agent_gather_addresses(struct agent *agent);
+void agent_lease_primary(struct agent *agent,
+                         const struct step_action *action); /* STEP_VIP_LEASE, _RELEASE */
+void agent_lease_reader(struct agent *agent, const struct step_action *action);
+void agent_log_readers(struct agent *agent); /* after a step: whether this node is fit, if that is news */
 
 /* ---- follow_vip.c ---- */
 /* After agent_gather, where there is a virtual IP. */

@@ -285,11 +285,14 @@ static bool carry_out(struct agent *agent, const struct step_action *action)
     case STEP_LEASE:
         return dbworker_lease(agent->worker, action->epoch, action->until_us, action->paused);
     case STEP_VIP_LEASE:
-        if (!vip_change_releases(&agent->vip_change))
-            vip_lease(agent->vip, action->epoch, action->until_us);
-        return true;
     case STEP_VIP_RELEASE:
-        vip_release(agent->vip, action->epoch);
+        agent_lease_primary(agent, action);
+        return true;
+    case STEP_READER_LEASE:
+        agent_lease_reader(agent, action);
+        return true;
+    case STEP_REPORT:
+        agent_send_report(agent);
         return true;
     case STEP_FENCE:
         return send_fence(agent, action);

@@ -30,34 +30,6 @@ void agent_take_report(struct agent *agent, uint64_t from, Mha__AgentMessage *me
     node->reported_us = clock_now_us();
 }
 
-static void gather_vip(struct agent *agent)
-{
-    struct step_facts *facts = &agent->step.facts;
-    Mha__VipState *state = &agent->vip_state;
-    const struct vip_state *vip;
-
-    if (!agent->vip)
-        return;
-    vip = vip_get_state(agent->vip);
-    mha__vip_state__init(state);
-    state->address = (char *)agent->settings->vip_address;
-    state->held = vip->held;
-    state->epoch = vip->epoch;
-    state->deadline_us = vip->deadline_us;
-    state->link_up = vip->link_up;
-    state->conflict = vip->conflict;
-    state->interface = (char *)vip->interface;
-    state->prefix_length = vip->prefix_length;
-    state->trouble = (char *)(vip->connected ? vip->trouble : vip->reason);
-    state->change = agent->vip_change.id;
-    state->progress = vip_change_progress(&agent->vip_change);
-    if (state->progress == MHA__VIP_PROGRESS__VIP_FAILED && vip->connected)
-        state->trouble = agent->vip_change.trouble;
-    facts->vip = state;
-    facts->vip_connected = vip->connected;
-    facts->vip_released_epoch = vip->released_epoch;
-}
-
 static void gather_local(struct agent *agent)
 {
     struct step_facts *facts = &agent->step.facts;
@@ -73,7 +45,7 @@ static void gather_local(struct agent *agent)
     facts->fencing = agent->worker && dbworker_fencing(agent->worker);
     facts->db = agent->worker ? dbworker_observation(agent->worker) : NULL;
     facts->server_command = agent->server_command != NULL;
-    gather_vip(agent);
+    agent_gather_addresses(agent);
     facts->restoring = restore_files_locked(agent->settings->data_dir);
     if (agent->settings->database.kind->galera && !facts->restoring &&
         rebuild_child_unfinished(agent->rebuild))

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/status/addresses.h"
 #include "common/status/backup.h"
 #include "common/status/drained.h"
 #include "common/status/galera.h"
@@ -332,6 +333,22 @@ static void write_jobs(struct writer *writer, const Mha__JobsSummary *jobs)
 
 /* ---- the node ---- */
 
+static void write_addresses(struct writer *writer, const Mha__StatusReply *status)
+{
+    struct status_address addresses[STATUS_ADDRESSES_MAX];
+    unsigned count = status_addresses(status, addresses);
+
+    if (count)
+        gauge(writer, "address_in_service",
+              "Whether an additional or a reader address is in service on this host.");
+    for (const struct status_address *at = addresses; at < addresses + count; at++) {
+        begin_labels(writer);
+        put_label(writer->out, "address", at->address);
+        put_label(writer->out, "use", at->reader ? "reader" : "primary");
+        fprintf(writer->out, "\"} %d\n", at->in_service && at->holder->self);
+    }
+}
+
 static void write_node(struct writer *writer, const struct status_view *view, const Mha__NodeStatus *self)
 {
     static const Mha__DbObservation nothing = MHA__DB_OBSERVATION__INIT;
@@ -346,6 +363,7 @@ static void write_node(struct writer *writer, const struct status_view *view, co
     if (view->status->vip[0])
         simple(writer, "vip_held", self->vip && self->vip->held,
                "Whether this host holds the virtual IP; absent if none is configured.");
+    write_addresses(writer, view->status);
     simple(writer, "database_up", up, "Whether the database responds.");
     simple(writer, "database_writable", up && database->open, "Whether the database accepts writes.");
     simple(writer, "in_maintenance", node_is_in_maintenance(view->status, self),

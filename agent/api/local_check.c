@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/api/address_check.h"
 #include "agent/api/compare.h"
 #include "agent/api/findings.h"
 #include "agent/api/hooks_check.h"
@@ -40,6 +41,7 @@ struct local_check {
     struct reach *reach; /* NULL: not tried, or over */
     bool reached;
     char unreachable[128];
+    struct address_check addresses;
 };
 
 /* ---- the VIP's port ---- */
@@ -305,7 +307,7 @@ static void report_vip(const struct local_check *check, Mha__CheckFacts *facts, 
     facts->vipd_trouble = (char *)vip->reason;
     if (!vip->connected)
         return;
-    *state = agent->vip_state; /* of agent_gather, a moment ago */
+    *state = agent->addresses[0].state; /* of agent_gather, a moment ago */
     facts->vip_state = state;
     snprintf(text, size, "%s/%u %s", agent->settings->vip_address, vip->prefix_length, vip->interface);
 }
@@ -417,6 +419,8 @@ struct local_check *local_check_start(struct server_check *kept, bool switchover
     check->deadline_us = check->began_us + LOCAL_CHECK_US;
     agent_gather(agent);
     try_vip(check);
+    if (!switchover)
+        address_check_start(&check->addresses, agent, REACH_US);
     agent_wake(agent);
     return check;
 }
@@ -430,10 +434,11 @@ bool local_check_step(struct local_check *check)
         check->part = WORKER_TO_ASK;
     if (check->part == WORKER_TO_ASK)
         ask_worker(check);
-    if (check->part != WORKER_DONE || check->reach)
+    if (check->part != WORKER_DONE || check->reach || !address_check_is_done(&check->addresses))
         return false;
     judge_program(check);
     judge_vip(check);
+    address_check_report(&check->addresses, agent, check->switchover, &check->findings);
     judge_gtid_reset(check);
     report_services(&check->services);
     hooks_check(agent->config_path, &check->findings);
@@ -452,6 +457,7 @@ void local_check_free(struct local_check *check)
     if (!check)
         return;
     reach_free(check->reach);
+    address_check_end(&check->addresses);
     findings_free(&check->findings);
     text_free(&check->access_rules);
     text_free(&check->services);

@@ -1,15 +1,13 @@
 #include "agent/api/reach.h"
 
 #include <errno.h>
-#include <event2/util.h>
-#include <netinet/in.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "common/base/io.h"
+#include "common/base/ip_address.h"
 #include "common/base/loop.h"
 
 struct reach {
@@ -34,24 +32,17 @@ static void on_event(evutil_socket_t fd, short what, void *context)
     reach->done(reach->context, error ? strerror(error) : NULL);
 }
 
-static bool make_address(const char *address, unsigned port, struct sockaddr_storage *out, int *size)
-{
-    char text[96];
-
-    snprintf(text, sizeof text, strchr(address, ':') ? "[%s]:%u" : "%s:%u", address, port);
-    *size = sizeof *out;
-    return evutil_parse_sockaddr_port(text, (struct sockaddr *)out, size) == 0;
-}
-
 struct reach *reach_start(struct event_base *base, const char *address, unsigned port, uint64_t timeout_us,
                           reach_done done, void *context)
 {
     struct sockaddr_storage to;
     struct reach *reach;
-    int size;
+    struct ip_address binary;
+    socklen_t size;
 
-    if (!make_address(address, port, &to, &size))
+    if (!ip_address_parse(address, &binary))
         return NULL;
+    size = ip_address_to_socket(&binary, port, &to);
     reach = calloc(1, sizeof *reach);
     if (!reach)
         return NULL;
@@ -63,7 +54,7 @@ struct reach *reach_start(struct event_base *base, const char *address, unsigned
     reach->event = event_new(base, reach->fd, EV_WRITE, on_event, reach);
     if (!reach->event)
         goto failed;
-    if (connect(reach->fd, (struct sockaddr *)&to, (socklen_t)size) != 0 && errno != EINPROGRESS)
+    if (connect(reach->fd, (struct sockaddr *)&to, size) != 0 && errno != EINPROGRESS)
         reach->failed = errno;
     if (loop_add_after(reach->event, timeout_us) != 0)
         goto failed;

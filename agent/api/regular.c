@@ -29,8 +29,8 @@ bool regular_begin_round(struct regular *regular)
         return false;
     regular->began_us = now_us;
     regular->news = news;
-    if (agent->vip)
-        vip_ask(agent->vip);
+    for (unsigned i = 0; i < agent->address_count; i++)
+        vip_ask(agent->addresses[i].vip);
     return true;
 }
 

@@ -48,6 +48,8 @@ static void fill_node(const struct policy_input *input, const struct policy_node
         return;
     out->database = report->database;
     out->vip = report->vip;
+    if (report->readers)
+        out->reader_obstacle = report->readers->obstacle;
     out->promotable = report->promotable;
     out->waiting_for = report->waiting_for;
     out->program_version = report->program_version;

@@ -47,6 +47,8 @@ static struct situation current_situation(const struct agent *agent)
                             .epoch = agent->step.leased_epoch,
                             .flags = agent->step.stopping | (input->vip && input->vip->held) << 1};
 
+    for (unsigned i = 1; i < agent->address_count; i++)
+        now.flags |= (uint64_t)agent->addresses[i].state.held << (32 + i);
     if (db)
         now.flags |= (uint64_t)(db->open << 2 | db->receiving << 3 | db->applying << 4 | 1 << 5) |
                      (uint64_t)db->state << 8;

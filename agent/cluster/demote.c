@@ -2,6 +2,7 @@
  * over. */
 
 #include "agent/cluster/policy_internal.h"
+#include "agent/cluster/vip.h"
 
 /* A hand-over that has not come about after so many E is given up. */
 #define HAND_OVER_ELECTIONS 4
@@ -23,7 +24,7 @@ static uint64_t vip_leased_until_us(const struct policy_input *input)
 static bool address_given_up(const struct policy_input *input)
 {
     return !input->settings.has_vip || input->vip_released_epoch >= input->raft->term ||
-           (input->now_us >= vip_leased_until_us(input) && !(input->vip && input->vip->held));
+           (input->now_us >= vip_leased_until_us(input) && !policy_vip_any_held(input->vip));
 }
 
 /* A server that is not this cluster's is not ours to fence (dbworker/write_permit.h). */

@@ -144,9 +144,10 @@ bool policy_could_hold_address(const struct policy_input *input, const struct po
 {
     const Mha__VipState *theirs = other && other->report ? other->report->vip : NULL;
 
-    /* One that still serves the old address gives way only to one that has the new. */
+    /* One that still serves gives way only to one that has the new address, and a link for each of the others. */
     if (theirs && input->vip && input->vip->held && input->vip->link_up &&
-        policy_vip_progress(input, other) != MHA__VIP_PROGRESS__VIP_DONE)
+        (policy_vip_progress(input, other) != MHA__VIP_PROGRESS__VIP_DONE ||
+         theirs->n_additional < input->vip->n_additional || policy_vip_without_link(theirs)))
         return false;
     return theirs && theirs->link_up && !theirs->conflict && theirs->trouble[0] == '\0' &&
            !(input->vip && input->vip->conflict);
@@ -199,14 +200,16 @@ static const char *disk_trouble(struct policy_tracker *tracker, const struct pol
 }
 
 /* The address is refused or vipd is gone for longer than E: another node may do better; if there is none we
- * go on without. */
+ * go on without. Of an additional address only the link counts: a refusal shows only where it is tried, so the
+ * primary could go back and forth, at the cost of the clients of the other addresses. */
 const char *policy_address_trouble(struct policy_tracker *tracker, const struct policy_input *input)
 {
     const Mha__VipState *own = input->self->report ? input->self->report->vip : NULL;
     bool outdated = policy_vip_progress(input, input->self) == MHA__VIP_PROGRESS__VIP_FAILED;
 
     if (!input->settings.has_vip || (own && own->progress == MHA__VIP_PROGRESS__VIP_SWITCHING) ||
-        (input->vip && input->vip->held && input->vip->link_up && !outdated)) {
+        (input->vip && input->vip->held && input->vip->link_up && !outdated &&
+         !policy_vip_without_link(input->vip))) {
         tracker->vip_trouble_since_us = 0;
         return NULL;
     }
@@ -220,6 +223,8 @@ const char *policy_address_trouble(struct policy_tracker *tracker, const struct 
         return "it cannot change to the new virtual IP";
     if (input->vip->conflict)
         return "another host responds to the virtual IP";
+    if (input->vip->held && input->vip->link_up)
+        return "an additional virtual IP has no link";
     return input->vip->link_up ? "the virtual IP cannot be added" : "the link of the virtual IP is down";
 }
 

@@ -6,6 +6,7 @@
 
 #include "agent/cluster/mode.h"
 #include "agent/cluster/policy_internal.h"
+#include "agent/cluster/vip.h"
 
 /* The worker bounds each operation itself; beyond this the agent no longer waits for its answer. */
 #define OP_TIMEOUT_US 30000000u
@@ -98,7 +99,8 @@ static void rebuild(struct step *step)
     if (step->output.rebuild_cancel)
         step_add(step, STEP_CANCEL_REBUILD);
     if (!donor || !donor->report || step->stopping || step->facts.rebuilding ||
-        input->now_us < step->rebuild_again_us)
+        input->now_us < step->rebuild_again_us ||
+        !readers_are_gone(&step->readers, &step->facts.readers, input->now_us))
         return;
     action = step_add(step, STEP_REBUILD);
     action->donor = donor;
@@ -147,6 +149,7 @@ void step_decide(struct step *step, struct policy_tracer *tracer)
     end_hung_worker(step);
     policy_trace_decide(tracer, &step->tracker, &step->input, output);
     step_give_leases(step);
+    step_lease_readers(step);
     if (step->facts.has_worker) {
         give_order(step);
         watch_database(step);
@@ -282,7 +285,8 @@ bool step_has_stopped(struct step *step, uint64_t now_us, bool sent)
 {
     const struct policy_input *input = &step->input;
     const struct cluster_pause *pause = &input->state->pause;
-    bool address_gone = !step->facts.vip || !step->facts.vip->held;
+    bool address_gone = !policy_vip_any_held(step->facts.vip) &&
+                        readers_are_gone(&step->readers, &step->facts.readers, now_us);
 
     if (!step->stopping)
         return false;

@@ -19,6 +19,7 @@
 
 #include <assert.h>
 
+#include "agent/cluster/readers.h"
 #include "agent/cluster/received.h"
 #include "agent/cluster/trace.h"
 #include "agent/cluster/verify.h"
@@ -51,7 +52,8 @@ struct step_facts {
 
     const Mha__VipState *vip; /* as vipd said last; NULL: no virtual IP is configured */
     bool vip_connected;
-    uint64_t vip_released_epoch; /* policy_input.vip_released_epoch */
+    uint64_t vip_released_epoch; /* policy_input.vip_released_epoch, for all of the primary's addresses */
+    struct reader_facts readers;
 
     bool rebuilding;
     bool rebuild_unfinished;
@@ -67,13 +69,15 @@ struct step_facts {
 };
 
 enum step_act {
-    STEP_KILL_WORKER, /* it hangs; asked for until it is gone */
-    STEP_LEASE,       /* to the dbworker: epoch, until_us, paused */
-    STEP_VIP_LEASE,   /* to vipd: epoch, until_us */
-    STEP_VIP_RELEASE, /* epoch */
-    STEP_FENCE,       /* output.order.reason; answered by until_us */
-    STEP_ORDER,       /* output.order; answered by until_us */
-    STEP_WATCH,       /* every interval_us, for length_us */
+    STEP_KILL_WORKER,  /* it hangs; asked for until it is gone */
+    STEP_LEASE,        /* to the dbworker: epoch, until_us, paused */
+    STEP_VIP_LEASE,    /* to vipd, for each of the primary's addresses: epoch, until_us */
+    STEP_VIP_RELEASE,  /* epoch */
+    STEP_READER_LEASE, /* to vipd: reader, epoch, until_us; that is 0 for a release */
+    STEP_REPORT,       /* send the own report now */
+    STEP_FENCE,        /* output.order.reason; answered by until_us */
+    STEP_ORDER,        /* output.order; answered by until_us */
+    STEP_WATCH,        /* every interval_us, for length_us */
     STEP_START_SERVER,
     STEP_CANCEL_REBUILD,
     STEP_REBUILD,        /* from `donor`, known, discard; the rest stands in `output` */
@@ -86,14 +90,15 @@ enum step_act {
     STEP_RENEW_TERM,
     STEP_CAMPAIGN_DELAY, /* length_us */
 };
-#define STEP_ACTIONS_MAX (STEP_CAMPAIGN_DELAY + 1)
+#define STEP_ACTIONS_MAX (STEP_CAMPAIGN_DELAY + VIP_READERS_MAX)
 
 struct step_action {
     enum step_act act;
     uint64_t epoch;
     uint64_t until_us;
     uint64_t interval_us, length_us;
-    bool paused; /* the lease is a pause's: at its end the database stays as it is */
+    unsigned reader; /* as reader_facts.addresses */
+    bool paused;     /* the lease is a pause's: at its end the database stays as it is */
     const struct cluster_command *command;
     const struct policy_node *donor;
     const Mha__NodeReport *primary; /* NULL: not known */
@@ -123,6 +128,7 @@ struct step {
     struct received_memory received;
     struct verify_note promotion;
     struct verify_skip skip;
+    struct readers readers;
 
     uint64_t proposed_index; /* 0: none open */
     uint64_t proposed_term;
@@ -218,6 +224,7 @@ static inline struct step_action *step_add(struct step *step, enum step_act act)
     return action;
 }
 void step_give_leases(struct step *step);
+void step_lease_readers(struct step *step);
 void step_end_pause(struct step *step);
 
 #endif

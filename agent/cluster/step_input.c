@@ -57,7 +57,8 @@ void step_report(struct step *step)
     report_rebuild(step);
     report->durability_available = settings.durability_available;
     report->durability_available_in_file = facts->settings.durability_available;
-    if (!facts->server_command && !facts->fencing)
+    if (!facts->server_command && !facts->fencing &&
+        readers_are_gone(&step->readers, &facts->readers, now_us))
         report->hands_off = policy_maintenance(facts->state, facts->id);
     report->leaving = step->stopping;
     report->feature_level = facts->feature_level;
@@ -67,6 +68,8 @@ void step_report(struct step *step)
     report->shortfall = (char *)verify_shortfall(&step->promotion, facts->state, facts->id, db);
     report->skipped = (char *)verify_skipped(&step->skip);
     report->vip = (Mha__VipState *)facts->vip;
+    report->readers =
+        readers_report(&step->readers, &facts->readers, facts->raft, settings.election_us, now_us);
     step->input.db = db;
     step->input.vip = facts->vip_connected ? facts->vip : NULL;
     if (facts->vip) {

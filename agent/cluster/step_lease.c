@@ -1,5 +1,6 @@
 /* step_lease.c - how long this node's leases last, and where they are sent. */
 #include "agent/cluster/step.h"
+#include "agent/cluster/vip.h"
 
 /* The lease of raft, or that of a pause which this agent proposed: from the moment before its proposal. */
 static uint64_t lease_until(const struct step *step)
@@ -26,7 +27,7 @@ static void lease_address(struct step *step, uint64_t until_us)
         if (until_us > step->vip_until_us)
             step->vip_until_us = until_us;
     } else if (!output->vip_leave &&
-               (vip->held || vip->deadline_us ||
+               (policy_vip_any_held(vip) || policy_vip_leased_until_us(vip) ||
                 /* a lease that is not answered yet, too, and one that an earlier agent gave for a pause */
                 step->input.now_us < step->vip_until_us || step->input.state->pause.id)) {
         action = step_add(step, STEP_VIP_RELEASE);
@@ -54,6 +55,26 @@ void step_give_leases(struct step *step)
     }
     if (step->facts.vip)
         lease_address(step, until_us);
+}
+
+void step_lease_readers(struct step *step)
+{
+    uint64_t term = step->input.raft->term;
+
+    readers_decide(&step->readers, &step->facts.readers, &step->input);
+    for (unsigned i = 0; i < step->facts.readers.count; i++) {
+        const struct reader_lease *lease = &step->readers.leases[i];
+        struct step_action *action;
+
+        if (!lease->known)
+            continue;
+        action = step_add(step, STEP_READER_LEASE);
+        action->reader = i;
+        action->epoch = lease->until_us ? lease->epoch : term;
+        action->until_us = lease->until_us;
+    }
+    if (step->readers.news)
+        step_add(step, STEP_REPORT);
 }
 
 bool step_adopt(const struct step *step, struct step_action *lease)
@@ -97,7 +118,8 @@ void step_end_pause(struct step *step)
         step->resuming = true;
     if (!step->resuming || step->proposed_index || step->output.propose)
         return;
-    if (step->facts.vip && step->facts.vip->deadline_us > now_us + step->input.settings.election_us)
+    if (step->facts.vip &&
+        policy_vip_leased_until_us(step->facts.vip) > now_us + step->input.settings.election_us)
         return; /* not shortened yet */
     step->resume = (struct cluster_command){.kind = COMMAND_RESUME, .id = pause->id};
     step_add(step, STEP_PROPOSE)->command = &step->resume;

@@ -88,14 +88,28 @@ static bool describe_fault(const struct policy_input *input, const struct verdic
     return failing || (first && first->fatal);
 }
 
-/* NULL: it has the address, could take it, or there is none. */
-static const char *vip_trouble(const struct policy_input *input, const struct policy_node *node)
+/* Returns whether one of the primary's addresses is, or would be, out of service there. */
+static bool describe_vip_trouble(const struct policy_input *input, const struct policy_node *node, char *text,
+                                 size_t size)
 {
     const Mha__VipState *vip = node->report ? node->report->vip : NULL;
 
-    if (!input->settings.has_vip || node->arbiter)
-        return NULL;
-    return vip && vip->trouble[0] ? vip->trouble : NULL;
+    if (!input->settings.has_vip || node->arbiter || !vip)
+        return false;
+    if (vip->trouble[0])
+        append(text, size, "VIP: %s", vip->trouble);
+    for (size_t i = 0; i < vip->n_additional && !text[0]; i++)
+        if (vip->additional[i]->trouble[0])
+            append(text, size, "VIP: %s: %s", vip->additional[i]->address, vip->additional[i]->trouble);
+    return text[0] != '\0';
+}
+
+static bool has_additional(const Mha__VipState *vip, const char *address)
+{
+    for (size_t i = 0; vip && i < vip->n_additional; i++)
+        if (strcmp(vip->additional[i]->address, address) == 0)
+            return true;
+    return false;
 }
 
 /* One that is ahead in a change of the address is not at fault. */
@@ -104,11 +118,16 @@ static void describe_other_vip(const struct policy_input *input, const struct po
 {
     const char *used = policy_vip_in_service(input);
     const char *own = node->report && node->report->vip ? node->report->vip->address : "none";
+    const Mha__VipState *served = policy_vip_holder(input) ? policy_vip_holder(input)->report->vip : NULL;
     bool ahead = cluster_vip_awaits(&input->state->vip, input->state->primary.node) &&
                  strcmp(own, input->state->vip.address) == 0;
 
     if (node->report && used[0] && strcmp(own, used) != 0 && !ahead)
         append(text, size, "VIP: it would take %s, but clients use %s", own, used);
+    for (size_t i = 0; served && node->report && !text[0] && i < served->n_additional; i++)
+        if (!has_additional(node->report->vip, served->additional[i]->address))
+            append(text, size, "VIP: it would not take %s, which its agent.conf does not name",
+                   served->additional[i]->address);
 }
 
 /* Returns whether it is well, or has only troubles that no takeover depends on. */
@@ -131,9 +150,7 @@ static bool describe_health(const struct policy_input *input, const struct polic
         append(text, size, "%.500s%s%s", seen, more[0] ? "; " : "", more);
     else if (more[0])
         append(text, size, "%s", more);
-    else if (vip_trouble(input, node))
-        append(text, size, "VIP: %s", vip_trouble(input, node));
-    else
+    else if (!describe_vip_trouble(input, node, text, size))
         describe_other_vip(input, node, text, size);
     if (text[0]) {
         if (fault[0] && !endangers)
@@ -176,6 +193,16 @@ struct outcome {
     const char *then;
     bool harmless;
 };
+
+static bool holds_readers(const struct policy_node *node)
+{
+    const Mha__VipState *vip = node->report ? node->report->vip : NULL;
+
+    for (size_t i = 0; vip && i < vip->n_readers; i++)
+        if (vip->readers[i]->held)
+            return true;
+    return false;
+}
 
 static bool has_spare_vote(const struct assessment *all)
 {
@@ -244,7 +271,10 @@ static struct outcome without_sync_member(const struct assessment *all, const st
         return (struct outcome){"writes may hang", false};
     if (sync->count - 2 >= sync->acks)
         return (struct outcome){
-            "nothing changes for clients: enough others acknowledge, and it leaves the sync set", true};
+            holds_readers(node)
+                ? "nothing changes for writers: enough others acknowledge, and it leaves the sync set"
+                : "nothing changes for clients: enough others acknowledge, and it leaves the sync set",
+            true};
     if (has_standby(all->input))
         return (struct outcome){"writes wait until another replica acknowledges in its place, then continue",
                                 true};
@@ -263,7 +293,8 @@ static struct outcome without(const struct assessment *all, const struct policy_
         return (struct outcome){all->mode->stops_without(all->input, node), false};
     if (all->mode->stalls_without)
         return (struct outcome){all->mode->stalls_without(all->input, node), true};
-    return (struct outcome){"nothing changes for clients", true};
+    return (struct outcome){
+        holds_readers(node) ? "nothing changes for writers" : "nothing changes for clients", true};
 }
 
 /* "; db2: ..." for each member with a fault, and, where nobody could take over, for each that should. */
@@ -298,7 +329,8 @@ static void describe_failures(const struct assessment *all, char *text, size_t s
             continue;
         if (text[0] && strlen(text) + 1 < size)
             strcat(text, "\n");
-        append(text, size, "If %s fails: %s%s.", node->name, outcome.then,
+        append(text, size, "If %s fails: %s%s%s.", node->name, outcome.then,
+               holds_readers(node) ? "; its readers are disconnected" : "",
                explained && (has_fault(all) || (node == all->primary && !outcome.harmless)) ? causes : "");
     }
 }

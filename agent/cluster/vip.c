@@ -93,6 +93,33 @@ bool policy_may_change_vip(const struct policy_input *input)
     return true;
 }
 
+bool policy_vip_any_held(const Mha__VipState *vip)
+{
+    bool held = vip && vip->held;
+
+    for (size_t i = 0; vip && i < vip->n_additional; i++)
+        held = held || vip->additional[i]->held;
+    return held;
+}
+
+uint64_t policy_vip_leased_until_us(const Mha__VipState *vip)
+{
+    uint64_t until_us = vip ? vip->deadline_us : 0;
+
+    for (size_t i = 0; vip && i < vip->n_additional; i++)
+        if (vip->additional[i]->deadline_us > until_us)
+            until_us = vip->additional[i]->deadline_us;
+    return until_us;
+}
+
+const Mha__VipState *policy_vip_without_link(const Mha__VipState *vip)
+{
+    for (size_t i = 0; vip && i < vip->n_additional; i++)
+        if (!vip->additional[i]->link_up)
+            return vip->additional[i];
+    return NULL;
+}
+
 bool policy_vip_is_due(const struct policy_input *input)
 {
     const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
@@ -112,6 +139,25 @@ const struct policy_node *policy_vip_holder(const struct policy_input *input)
             holder = node;
     }
     return holder;
+}
+
+static bool holds(Mha__VipState *const *states, size_t count, const char *address)
+{
+    for (size_t i = 0; i < count; i++)
+        if (states[i]->held && strcmp(states[i]->address, address) == 0)
+            return true;
+    return false;
+}
+
+const struct policy_node *policy_address_holder(const struct policy_input *input, const char *address)
+{
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const Mha__VipState *vip = vip_of(input, &input->nodes[i]);
+        if (vip && (holds(vip->additional, vip->n_additional, address) ||
+                    holds(vip->readers, vip->n_readers, address)))
+            return &input->nodes[i];
+    }
+    return NULL;
 }
 
 const char *policy_vip_in_service(const struct policy_input *input)

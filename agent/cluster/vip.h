@@ -19,10 +19,18 @@ Mha__VipProgress policy_vip_progress(const struct policy_input *input, const str
  * others find the address unused. */
 bool policy_may_change_vip(const struct policy_input *input);
 
+/* Of the primary's addresses on one host: the first and the additional ones. `vip` may be NULL. */
+bool policy_vip_any_held(const Mha__VipState *vip);
+uint64_t policy_vip_leased_until_us(const Mha__VipState *vip); /* the latest; 0: none is leased */
+/* The first additional one whose link is down, or which vipd does not know; NULL: none. */
+const Mha__VipState *policy_vip_without_link(const Mha__VipState *vip);
+
 /* There is a writable primary, which should hold one. */
 bool policy_vip_is_due(const struct policy_input *input);
 /* The reachable node that holds a virtual IP, the primary before any other; NULL: none. */
 const struct policy_node *policy_vip_holder(const struct policy_input *input);
+/* The same for an additional or a reader address. */
+const struct policy_node *policy_address_holder(const struct policy_input *input, const char *address);
 /* Where clients connect: the holder's address, else the reachable primary's, else this node's; "": none. */
 const char *policy_vip_in_service(const struct policy_input *input);
 

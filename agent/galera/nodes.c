@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/cluster/vip.h"
 #include "agent/galera/galera.h"
 
 bool galera_refuse(char *why, size_t size, const char *format, ...)
@@ -184,7 +185,8 @@ unsigned galera_rank(const struct policy_input *input, const struct policy_node 
 {
     const Mha__GaleraState *state = galera_state(input, node);
     const Mha__VipState *vip = node->report ? node->report->vip : NULL;
-    unsigned addressable = !input->settings.has_vip || (vip && vip->link_up && !vip->trouble[0]);
+    unsigned addressable = !input->settings.has_vip ||
+                           (vip && vip->link_up && !vip->trouble[0] && !policy_vip_without_link(vip));
     unsigned ready = state && galera_state_is_ready(state);
 
     return (2 * addressable + ready) * (PRIORITY_MAX + 1) + policy_priority(input, node);

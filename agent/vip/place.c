@@ -1,6 +1,5 @@
 #include "agent/vip/place.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>
 #include <stdio.h>
@@ -8,43 +7,48 @@
 #include <unistd.h>
 
 /* Listing the interfaces waits for whoever is changing one, and would hold the agent's loop up; bind(2) does
- * not. With net.ipv4.ip_nonlocal_bind it takes any address, so only its refusal counts. */
-static bool is_absent(const struct sockaddr_in *address)
+ * not. With ip_nonlocal_bind it takes any address, so only its refusal counts. */
+static bool is_absent(const struct ip_address *address)
 {
-    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    struct sockaddr_storage where;
+    socklen_t size = ip_address_to_socket(address, 0, &where);
+    int fd = socket(address->family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     bool absent;
 
     if (fd < 0)
         return false;
-    absent = bind(fd, (const struct sockaddr *)address, sizeof *address) != 0 && errno == EADDRNOTAVAIL;
+    absent = bind(fd, (const struct sockaddr *)&where, size) != 0 && errno == EADDRNOTAVAIL;
     close(fd);
     return absent;
 }
 
-static in_addr_t ipv4_of(const struct sockaddr *address)
+static unsigned length_of(const struct sockaddr *netmask)
 {
-    struct sockaddr_in ipv4 = {0};
+    struct ip_address mask = ip_address_from_socket(netmask);
+    unsigned length = 0;
 
-    if (address && address->sa_family == AF_INET)
-        memcpy(&ipv4, address, sizeof ipv4);
-    return ipv4.sin_addr.s_addr;
+    for (unsigned i = 0; i < ip_address_size(&mask); i++)
+        length += (unsigned)__builtin_popcount(mask.bytes[i]);
+    return length;
 }
 
 bool vip_place_find(const char *address, struct vip_place *out)
 {
-    struct sockaddr_in wanted = {.sin_family = AF_INET};
+    struct ip_address wanted;
     struct ifaddrs *list;
     bool found = false;
 
-    if (inet_pton(AF_INET, address, &wanted.sin_addr) != 1 || is_absent(&wanted) || getifaddrs(&list) != 0)
+    if (!ip_address_parse(address, &wanted) || is_absent(&wanted) || getifaddrs(&list) != 0)
         return false;
     for (const struct ifaddrs *entry = list; entry && !found; entry = entry->ifa_next) {
-        found = ipv4_of(entry->ifa_addr) == wanted.sin_addr.s_addr;
+        struct ip_address there = ip_address_from_socket(entry->ifa_addr);
+
+        found = ip_address_equal(&there, &wanted);
         if (!found)
             continue;
         snprintf(out->interface, sizeof out->interface, "%.*s", (int)strcspn(entry->ifa_name, ":"),
                  entry->ifa_name);
-        out->prefix_length = (unsigned)__builtin_popcount(ipv4_of(entry->ifa_netmask));
+        out->prefix_length = length_of(entry->ifa_netmask);
     }
     freeifaddrs(list);
     return found;

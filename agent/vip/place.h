@@ -10,8 +10,7 @@ struct vip_place {
     unsigned prefix_length;
 };
 
-/* `address`: IPv4, without a prefix length. false: it is on no interface, or the kernel could not be asked.
- */
+/* `address`: without a prefix length. false: it is on no interface, or the kernel could not be asked. */
 bool vip_place_find(const char *address, struct vip_place *out);
 
 #endif

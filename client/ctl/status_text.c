@@ -5,6 +5,7 @@
 #include "client/ctl/ctl.h"
 #include "client/ctl/table.h"
 #include "common/base/text.h"
+#include "common/status/addresses.h"
 #include "common/status/backup.h"
 #include "common/status/drained.h"
 #include "common/status/galera.h"
@@ -49,6 +50,23 @@ static void show_vip(struct table *facts, const Mha__StatusReply *status)
         table_set(facts, 1, CTL_RED, "%s, not held by any node", status->vip);
     else
         table_set(facts, 1, right ? CTL_PLAIN : CTL_RED, "%s, held by %s", status->vip, status->vip_holder);
+}
+
+static void show_addresses(struct table *facts, const Mha__StatusReply *status)
+{
+    struct status_address addresses[STATUS_ADDRESSES_MAX];
+    unsigned count = status_addresses(status, addresses);
+
+    for (const struct status_address *at = addresses; at < addresses + count; at++) {
+        heading(facts, at->reader ? "reader VIP" : "VIP");
+        table_set(facts, 1,
+                  at->fallen_back  ? CTL_YELLOW
+                  : at->in_service ? CTL_PLAIN
+                                   : CTL_RED,
+                  "%s, %s%s%s%s%s%s", at->address, at->holder ? "held by " : "not held by any node",
+                  at->holder ? at->holder->name : "", at->fallen_back ? ", the primary" : "",
+                  at->why[0] ? " (" : "", at->why, at->why[0] ? ")" : "");
+    }
 }
 
 static void show_vip_change(struct table *facts, const Mha__StatusReply *status)
@@ -536,6 +554,19 @@ static void note_jobs(void *context, const struct jobs_fault *fault)
     show_note(notes->ctl, notes->any, name, "  remedy: %s", fault->remedy);
 }
 
+/* Where the address is in service elsewhere, nothing else would tell. */
+static void note_readers(const struct ctl *ctl, bool *any, const Mha__NodeStatus *node)
+{
+    if (!node->vip || node->vip->trouble[0] || !(node->self || node->reachable))
+        return;
+    for (size_t i = 0; i < node->vip->n_readers; i++)
+        if (node->vip->readers[i]->trouble[0])
+            show_note(ctl, any, node->name, "reader VIP %s: %s", node->vip->readers[i]->address,
+                      node->vip->readers[i]->trouble);
+    if (node->reader_obstacle[0] && strcmp(node->role, "replica") == 0)
+        show_note(ctl, any, node->name, "it takes no reader VIP: %s", node->reader_obstacle);
+}
+
 static void print_notes(const struct ctl *ctl, const Mha__StatusReply *status)
 {
     bool any = false;
@@ -556,6 +587,7 @@ static void print_notes(const struct ctl *ctl, const Mha__StatusReply *status)
         note_rebuild(ctl, &any, status, node);
         if (node->vip && node->vip->trouble[0] && !strstr(node->health, node->vip->trouble))
             show_note(ctl, &any, node->name, "VIP: %s", node->vip->trouble);
+        note_readers(ctl, &any, node);
         /* a primary that serves waits for something all the time: a replica to come back, say */
         if (is_data(node) && node->waiting_for[0] && strcmp(node->waiting_for, node->health) != 0 &&
             (!primary || !status_is_serving(status)))
@@ -591,6 +623,7 @@ void status_print(const struct ctl *ctl, const Mha__StatusReply *status)
     if (!status_is_arbiters(status)) {
         show_primary(&table, status);
         show_vip(&table, status);
+        show_addresses(&table, status);
         show_vip_change(&table, status);
         if (status_is_galera(status))
             show_galera_view(&table, status);

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/status/addresses.h"
 #include "common/status/galera.h"
 #include "common/status/json.h"
 #include "common/status/priority.h"
@@ -101,6 +102,28 @@ static json_t *vip_to_json(const Mha__VipState *vip)
                      text_or_null(vip->trouble));
 }
 
+static json_t *vips_to_json(Mha__VipState *const *states, size_t count)
+{
+    json_t *array = json_array();
+
+    for (size_t i = 0; i < count; i++)
+        json_array_append_new(array, vip_to_json(states[i]));
+    return array;
+}
+
+static json_t *node_vip_to_json(const Mha__NodeStatus *node)
+{
+    json_t *json = vip_to_json(node->vip);
+
+    if (node->vip && node->vip->n_additional)
+        json_object_set_new(json, "additional", vips_to_json(node->vip->additional, node->vip->n_additional));
+    if (node->vip && node->vip->n_readers) {
+        json_object_set_new(json, "readers", vips_to_json(node->vip->readers, node->vip->n_readers));
+        json_object_set_new(json, "reader_obstacle", text_or_null(node->reader_obstacle));
+    }
+    return json;
+}
+
 static json_t *rebuild_to_json(const Mha__RebuildState *rebuild)
 {
     if (!rebuild || (rebuild->phase[0] == '\0' && rebuild->failed[0] == '\0'))
@@ -139,7 +162,7 @@ static json_t *node_to_json(const Mha__NodeStatus *node)
         text_or_null(node->health), "findings", findings_to_json(node), "failing",
         text_or_null(node->failing), "promotable", node->promotable, "waiting_for",
         text_or_null(node->waiting_for), "program_version", text_or_null(node->program_version), "database",
-        database_to_json(node->database), "vip", vip_to_json(node->vip), "rebuild",
+        database_to_json(node->database), "vip", node_vip_to_json(node), "rebuild",
         rebuild_to_json(node->rebuild), "last_rebuild", last_rebuild_to_json(node->rebuild), "set_aside",
         text_or_null(node->set_aside));
 }
@@ -364,6 +387,21 @@ static json_t *vip_change_to_json(const Mha__StatusReply *status)
     return json_pack("{s:o s:o}", "address", text_to_json(change->address), "waiting_for", names);
 }
 
+static json_t *addresses_to_json(const Mha__StatusReply *status, bool readers)
+{
+    struct status_address addresses[STATUS_ADDRESSES_MAX];
+    unsigned count = status_addresses(status, addresses);
+    json_t *array = json_array();
+
+    for (const struct status_address *at = addresses; at < addresses + count; at++)
+        if (at->reader == readers)
+            json_array_append_new(array,
+                                  json_pack("{s:o s:o s:b s:o}", "address", text_to_json(at->address),
+                                            "holder", text_or_null(at->holder ? at->holder->name : ""),
+                                            "in_service", at->in_service, "why", text_or_null(at->why)));
+    return array;
+}
+
 json_t *status_to_json(const Mha__StatusReply *status)
 {
     json_t *json, *vip = json_null();
@@ -371,8 +409,9 @@ json_t *status_to_json(const Mha__StatusReply *status)
     bool redundant = status_is_redundant(status, lost, sizeof lost);
 
     if (status->vip[0])
-        vip = json_pack("{s:o s:o s:o}", "address", text_to_json(status->vip), "holder",
-                        text_or_null(status->vip_holder), "change", vip_change_to_json(status));
+        vip = json_pack("{s:o s:o s:o s:o s:o}", "address", text_to_json(status->vip), "holder",
+                        text_or_null(status->vip_holder), "change", vip_change_to_json(status), "additional",
+                        addresses_to_json(status, false), "readers", addresses_to_json(status, true));
     json = json_pack(
         "{s:o s:o s:o s:o s:b s:b s:b s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o "
         "s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o}",

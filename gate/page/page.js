@@ -200,6 +200,10 @@ function troublesOf(node) {
   const vip = node.vip && node.vip.trouble, failed = node.rebuild && node.rebuild.failed;
   const health = node.reachable || !node.health || /not heard|unreachable/.test(node.health) ? node.health : "unreachable: " + node.health;
   const troubles = [node.health === "ok" ? null : health, node.waiting_for, vip && !(health || "").includes(vip) && "VIP: " + vip, failed && "rebuild failed: " + failed];
+  for (const other of (node.reachable && !vip && node.vip && node.vip.readers) || [])
+    troubles.push(other.trouble && "reader VIP " + other.address + ": " + other.trouble);
+  if (node.reachable && node.role === "replica" && node.vip && node.vip.reader_obstacle)
+    troubles.push("it takes no reader VIP: " + node.vip.reader_obstacle);
   return troubles.filter((text, i) => text && troubles.indexOf(text) === i);
 }
 
@@ -208,6 +212,10 @@ function notesOf(status, node) {
   const drain = status.asides.find((aside) => aside.node === node.name && aside.kind === "drain");
   if (status.vip && status.vip.holder === node.name && node.reachable)
     notes.push("holds " + status.vip.address);
+  for (const [list, use] of [["additional", ""], ["readers", " for readers"]])
+    for (const other of (status.vip && status.vip[list]) || [])
+      if (other.holder === node.name)
+        notes.push("holds " + other.address + use);
   if (status.vip && status.vip.change && status.vip.change.waiting_for.includes(node.name))
     notes.push("has yet to change to the VIP " + status.vip.change.address);
   if (drain)

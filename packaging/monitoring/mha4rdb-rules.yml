@@ -38,6 +38,13 @@ groups:
     annotations:
       summary: No host has the virtual address of {{ $labels.scope }}
       description: There is a primary, and clients do not reach it. Look at "systemctl status mha4rdb-vipd" there.
+  - alert: Mha4rdbAddressNowhere
+    expr: (max by (scope, address) (mha4rdb_address_in_service) == 0) and on (scope) (max by (scope) (mha4rdb_primary) == 1)
+    for: 30s
+    labels: {severity: critical}
+    annotations:
+      summary: No host serves the address {{ $labels.address }} of {{ $labels.scope }}
+      description: '"mhactl status" says why.'
   - alert: Mha4rdbArchiveStalled
     expr: >-
       max by (scope) (mha4rdb_backup_fault{cause=~"backup-behind|backup-missing"}

@@ -53,6 +53,19 @@ tests:
     eval_time: 5m
     exp_samples: [{labels: 'ALERTS{alertname="Mha4rdbVipNowhere",alertstate="firing",scope="shop",severity="critical"}', value: 1}]
 
+- name: an additional or a reader address that no host serves
+  interval: 15s
+  input_series:
+  - {series: 'mha4rdb_primary{scope="shop",name="db1"}', values: '1x20'}
+  - {series: 'mha4rdb_address_in_service{scope="shop",name="db1",address="192.0.2.20",use="reader"}', values: '0x20'}
+  - {series: 'mha4rdb_address_in_service{scope="shop",name="db2",address="192.0.2.20",use="reader"}', values: '1x8 0x11'}
+  - {series: 'mha4rdb_address_in_service{scope="shop",name="db1",address="2001:db8::10",use="primary"}', values: '1x20'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertstate="firing"}', eval_time: 2m, exp_samples: []}
+  - expr: ALERTS{alertstate="firing"}
+    eval_time: 4m
+    exp_samples: [{labels: 'ALERTS{address="192.0.2.20",alertname="Mha4rdbAddressNowhere",alertstate="firing",scope="shop",severity="critical"}', value: 1}]
+
 - name: a backup fault that lasts is a warning, and critical once the primary's log is not archived
   interval: 15s
   input_series:

@@ -79,6 +79,7 @@ static void step(struct cluster *cluster, unsigned host)
     cluster_check_archivable(cluster, host, &agent->step);
     step_decide(&agent->step, &agent->tracer);
     cluster_check_hands_off(cluster, host, &agent->step);
+    cluster_check_readers_left(cluster, host, &agent->step);
     agent_carry_out(cluster, host);
     if (!agent_is_up(cluster, host))
         return;

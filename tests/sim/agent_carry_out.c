@@ -158,6 +158,15 @@ static void command_raft(struct cluster *cluster, unsigned host, const struct st
 
 /* ---- all of it ---- */
 
+static void lease_or_release(struct cluster *cluster, unsigned host, unsigned which,
+                             const struct step_action *action)
+{
+    if (action->until_us)
+        vip_client_lease(cluster, host, which, action->epoch, action->until_us);
+    else
+        vip_client_release(cluster, host, which, action->epoch);
+}
+
 static bool carry_out(struct cluster *cluster, unsigned host, const struct step_action *action)
 {
     switch (action->act) {
@@ -172,10 +181,16 @@ static bool carry_out(struct cluster *cluster, unsigned host, const struct step_
         worker_send_lease(cluster, host, action->epoch, action->until_us, action->paused);
         break;
     case STEP_VIP_LEASE:
-        vip_client_lease(cluster, host, action->epoch, action->until_us);
-        break;
     case STEP_VIP_RELEASE:
-        vip_client_release(cluster, host, action->epoch);
+        lease_or_release(cluster, host, 0, action);
+        if (cluster->config.has_additional)
+            lease_or_release(cluster, host, VIP_ADDITIONAL, action);
+        break;
+    case STEP_READER_LEASE:
+        lease_or_release(cluster, host, VIP_FIRST_READER + action->reader, action);
+        break;
+    case STEP_REPORT:
+        agent_send_report(cluster, host);
         break;
     case STEP_FENCE:
         send_fence(cluster, host, action->until_us);

@@ -48,26 +48,54 @@ void agent_tell_settings(struct cluster *cluster, unsigned host)
                                                     .kind = db_kind_that_waits(waits[config->kind])};
     if (config->galera)
         step->facts.settings.kind = db_kind_find("galera");
+    step->facts.readers = (struct reader_facts){.run = ++cluster->agent_runs,
+                                                .lag_most_us = config->reader_lag_most_us,
+                                                .fall_back = config->readers_fall_back,
+                                                .count = config->reader_count};
     step->facts.database_host = cluster_host_name(cluster, host);
     step->facts.database_port = 3306;
     step->facts.program_version = "";
     step->facts.feature_level = cluster->hosts[host].program_level;
 }
 
+static const struct vip_known *gather_address(struct cluster *cluster, unsigned host, unsigned which)
+{
+    static const char *const addresses[VIP_MODELS] = {"", "additional", "reader0", "reader1", "reader2"};
+    const struct vip_known *vip = vip_client_state(cluster, host, which);
+    Mha__VipState *state = &agent_of(cluster, host)->vip_states[which];
+
+    mha__vip_state__init(state);
+    state->address = (char *)addresses[which];
+    state->held = vip->held;
+    state->epoch = vip->epoch;
+    state->deadline_us = vip->deadline_us;
+    state->link_up = vip->link_up;
+    state->conflict = vip->conflict;
+    return vip;
+}
+
 static void gather_vip(struct cluster *cluster, unsigned host)
 {
-    const struct vip_known *vip = vip_client_state(cluster, host);
+    const struct vip_known *vip = gather_address(cluster, host, 0);
     struct agent_model *agent = agent_of(cluster, host);
+    struct step_facts *facts = &agent->step.facts;
 
-    mha__vip_state__init(&agent->vip_state);
-    agent->vip_state.held = vip->held;
-    agent->vip_state.epoch = vip->epoch;
-    agent->vip_state.deadline_us = vip->deadline_us;
-    agent->vip_state.link_up = vip->link_up;
-    agent->vip_state.conflict = vip->conflict;
-    agent->step.facts.vip = &agent->vip_state;
-    agent->step.facts.vip_connected = vip->connected;
-    agent->step.facts.vip_released_epoch = vip->released_epoch;
+    facts->vip = &agent->vip_states[0];
+    facts->vip_connected = vip->connected;
+    facts->vip_released_epoch = vip->released_epoch;
+    if (cluster->config.has_additional) {
+        vip = gather_address(cluster, host, VIP_ADDITIONAL);
+        if (vip->released_epoch < facts->vip_released_epoch)
+            facts->vip_released_epoch = vip->released_epoch;
+        agent->additional = &agent->vip_states[VIP_ADDITIONAL];
+        agent->vip_states[0].additional = &agent->additional;
+        agent->vip_states[0].n_additional = 1;
+    }
+    for (unsigned i = 0; i < facts->readers.count; i++) {
+        vip = gather_address(cluster, host, VIP_FIRST_READER + i);
+        facts->readers.addresses[i] = (struct reader_fact){&agent->vip_states[VIP_FIRST_READER + i],
+                                                           vip->connected, vip->released_epoch};
+    }
 }
 
 static void gather_local(struct cluster *cluster, unsigned host)

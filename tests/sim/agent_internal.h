@@ -6,6 +6,7 @@
 
 #include "agent/cluster/step.h"
 #include "tests/sim/agent.h"
+#include "tests/sim/vip.h"
 
 struct heard {
     uint64_t id;
@@ -30,7 +31,7 @@ struct agent_model {
     uint64_t next_id, order_id,
         fence_id; /* of requests to it, and of those that wait for an answer; 0: none */
 
-    Mha__VipState vip_state;
+    Mha__VipState vip_states[VIP_MODELS], *additional;
     bool server_command;
     Mha__RebuildState rebuild_state;
     char rebuild_error[64];

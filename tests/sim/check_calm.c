@@ -94,7 +94,7 @@ static bool is_member(const struct cluster *cluster, uint64_t id)
     return false;
 }
 
-static bool follows(const struct cluster *cluster, unsigned host)
+bool check_follows(const struct cluster *cluster, unsigned host)
 {
     const struct server *server = cluster->hosts[host].server;
 
@@ -113,7 +113,7 @@ bool cluster_check_redundancy(struct cluster *cluster, char *missing, size_t mis
         if (node->id == state->primary.node || !is_there(cluster, i) || !is_member(cluster, node->id) ||
             (node->up && strstr(agent_waiting_for(cluster, i), "mhactl")))
             continue;
-        if (!follows(cluster, i)) {
+        if (!check_follows(cluster, i)) {
             snprintf(missing, missing_bytes, "%s does not replicate: %s", node->name,
                      node->up ? agent_waiting_for(cluster, i) : "it is down");
             return false;

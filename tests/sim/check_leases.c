@@ -85,14 +85,14 @@ static void check_leases(struct cluster *cluster, unsigned host, bool address, b
 }
 
 /* One that has the address beside another has a lease, or its vipd is dead or stopped. */
-static void check_address(struct cluster *cluster, unsigned host)
+static void check_address(struct cluster *cluster, unsigned host, unsigned which)
 {
     uint64_t now_us = cluster->world->now_us;
 
     if (world_lease_is_live(cluster->world, host))
         return;
     if (for_longer(cluster_runs_since_us(cluster, host, PROCESS_VIPD), now_us, SCHEDULING_US) ||
-        now_us > vip_kernel_until_us(cluster, host))
+        now_us > vip_kernel_until_us(cluster, host, which))
         world_violate(cluster->world, "I2: %s has the address beside another, without a lease",
                       cluster_host_name(cluster, host));
 }
@@ -105,22 +105,26 @@ bool check_can_answer(const struct cluster *cluster, unsigned host)
 
 void cluster_check_step(struct cluster *cluster)
 {
-    unsigned answering = 0, addresses = 0;
+    unsigned answering = 0, addresses[VIP_FIRST_READER] = {0};
 
     for (unsigned i = 0; i < cluster->data_count; i++) {
-        bool address = vip_address_is_here(cluster, i), writable = check_is_writable(cluster, i);
+        bool first = vip_address_is_here(cluster, i), additional = vip_is_here(cluster, i, VIP_ADDITIONAL);
+        bool address = first || additional, writable = check_is_writable(cluster, i);
         if (!address && !writable)
             continue;
         /* One that was never ours keeps to no lease, and is taken over, or closed, by the policy. */
         check_leases(cluster, i, address, writable && server_epoch(cluster->hosts[i].server) > 0);
-        addresses += address;
+        addresses[0] += first;
+        addresses[VIP_ADDITIONAL] += additional;
         answering += writable && server_epoch(cluster->hosts[i].server) > 0 && check_can_answer(cluster, i);
     }
     /* With durability = "available" nothing but the fence keeps an old primary from it: "only power fencing
      * helps". Nor with Galera, which replicates what such a server takes. */
     if (answering > 1 && !cluster->config.available && !cluster->galera)
         world_violate(cluster->world, "I3: %u servers can answer commits at once", answering);
-    for (unsigned i = 0; addresses > 1 && i < cluster->data_count; i++)
-        if (vip_address_is_here(cluster, i))
-            check_address(cluster, i);
+    for (unsigned which = 0; which < VIP_FIRST_READER; which++)
+        for (unsigned i = 0; addresses[which] > 1 && i < cluster->data_count; i++)
+            if (vip_is_here(cluster, i, which))
+                check_address(cluster, i, which);
+    check_readers_step(cluster);
 }

@@ -15,7 +15,8 @@
  *   cluster.c           hosts, processes, the network between agents, faults; cluster_events.c their events
  *   clients.c           who writes and reads
  *   operator.c          what operators do: maintenance, upgrades, forced failovers, rebuilding, replacing
- *   cluster_check.c     the invariants I2 to I6 and I8 of the design; check_leases.c, check_calm.c
+ *   cluster_check.c     the invariants I2 to I6 and I8 of the design; check_leases.c, check_calm.c,
+ *                       check_addresses.c
  *   cluster_chaos.c     a seed's decisions; cluster_config.c its cluster; cluster_strikes.c what can happen
  *   fleet.c             many of these with one arbiter
  *
@@ -112,6 +113,9 @@ struct cluster_config {
     uint64_t lag_most_us;
     bool rejoin_auto; /* who holds something alone is rebuilt by itself */
     bool has_vip;
+    bool has_additional, readers_fall_back;
+    unsigned reader_count; /* of addresses */
+    uint64_t reader_lag_most_us;
     uint64_t connections_us; /* at most, for ending the clients' connections before the address goes */
     uint64_t probe_interval_us, probe_timeout_us;
     uint64_t standstill_timeout_us;      /* every hang here is a standstill */
@@ -139,6 +143,7 @@ struct cluster {
     struct galera *galera; /* NULL without config.galera */
     uint64_t next_incarnation;
     uint64_t next_uid;
+    uint64_t agent_runs;
     FILE *trace;             /* decisions and events; NULL: no */
     bool quiet;              /* no client writes or reads */
     bool calm;               /* the faults are over: operators begin nothing any more */

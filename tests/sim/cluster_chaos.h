@@ -10,6 +10,8 @@
 #include "tests/sim/cluster.h"
 
 #define CHAOS_DECISIONS_MAX 64
+/* From this seed on a cluster has an additional address and reader addresses. */
+#define CHAOS_ADDRESSES_SEED 1000000u
 
 /* Which decisions take effect, and after which time passes. */
 struct chaos_choice {

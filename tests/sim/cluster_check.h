@@ -73,4 +73,11 @@ void cluster_check_hands_off(struct cluster *cluster, unsigned host, const struc
 /* Before each decision: notes how far a backup could read there. */
 void cluster_check_archivable(struct cluster *cluster, unsigned host, const struct step *step);
 
+/* ---- check_addresses.c ---- */
+/* The first host whose kernel has it; data_count: none. */
+unsigned cluster_reader_holder(const struct cluster *cluster, unsigned reader);
+void cluster_check_readers_left(struct cluster *cluster, unsigned host, const struct step *step);
+/* Once the faults are over, if a primary serves: lets time pass until all addresses are in place, and stay. */
+void cluster_check_addresses_settle(struct cluster *cluster);
+
 #endif

@@ -51,6 +51,9 @@ struct cluster_check {
 
 /* check_settled.c: it is about to open. */
 void check_holds_settled(struct cluster *cluster, unsigned host);
+void check_readers_step(struct cluster *cluster);
+/* It replicates from the primary. */
+bool check_follows(const struct cluster *cluster, unsigned host);
 /* It takes writes from whoever may. */
 bool check_is_writable(const struct cluster *cluster, unsigned host);
 /* A commit there would be answered now. */

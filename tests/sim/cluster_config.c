@@ -1,6 +1,7 @@
 /* Random clusters: a topology, a kind of server, a timing profile, and how good network, disks and clocks
  * are. */
 #include "tests/sim/cluster_chaos.h"
+#include "tests/sim/vip.h"
 #include "vipd/lease.h"
 
 static const struct {
@@ -81,5 +82,11 @@ struct cluster_config cluster_chaos_config(uint64_t seed)
     if (config.probe_timeout_us > 1000000 && dice_chance(&dice, 500))
         config.standstill_timeout_us = 1000000;
     config.reload_max_us = dice_between(&dice, 1000, 200000);
+    if (seed >= CHAOS_ADDRESSES_SEED) {
+        config.has_vip = config.has_additional = true;
+        config.reader_count = (unsigned)dice_between(&dice, 1, VIP_MODELS - VIP_FIRST_READER);
+        config.readers_fall_back = dice_chance(&dice, 800);
+        config.reader_lag_most_us = dice_between(&dice, 1000000, 5000000) + 2 * profile->heartbeat_us;
+    }
     return config;
 }

@@ -14,17 +14,18 @@
 #include <stdio.h>
 
 /* Which tests have it. */
-#define COUNT_OF_RAFT 1u    /* test_raft_random */
-#define COUNT_OF_CLUSTER 2u /* test_policy_random */
-#define COUNT_OF_GALERA 4u  /* test_galera_random */
+#define COUNT_OF_RAFT 1u      /* test_raft_random */
+#define COUNT_OF_CLUSTER 2u   /* test_policy_random */
+#define COUNT_OF_GALERA 4u    /* test_galera_random */
+#define COUNT_OF_ADDRESSES 8u /* either of the last two, from CHAOS_ADDRESSES_SEED on */
 #define COUNT_OF_BOTH (COUNT_OF_RAFT | COUNT_OF_CLUSTER)
 
 /* X(NAME, name, whose) */
 #define COUNTS_LIST(X)                                                                                     \
     /* runs */                                                                                             \
-    X(SEEDS, seeds, COUNT_OF_BOTH | COUNT_OF_GALERA)                                                       \
-    X(VIOLATIONS, violations, COUNT_OF_BOTH | COUNT_OF_GALERA)                                             \
-    X(SIMULATED_US, simulated_us, COUNT_OF_BOTH | COUNT_OF_GALERA)                                         \
+    X(SEEDS, seeds, COUNT_OF_BOTH | COUNT_OF_GALERA | COUNT_OF_ADDRESSES)                                  \
+    X(VIOLATIONS, violations, COUNT_OF_BOTH | COUNT_OF_GALERA | COUNT_OF_ADDRESSES)                        \
+    X(SIMULATED_US, simulated_us, COUNT_OF_BOTH | COUNT_OF_GALERA | COUNT_OF_ADDRESSES)                    \
     X(TOPOLOGY_1, topology_1, COUNT_OF_BOTH)                                                               \
     X(TOPOLOGY_2_ARBITER, topology_2_arbiter, COUNT_OF_BOTH | COUNT_OF_GALERA)                             \
     X(TOPOLOGY_3, topology_3, COUNT_OF_BOTH | COUNT_OF_GALERA)                                             \
@@ -151,6 +152,9 @@
     X(SSTS, ssts, COUNT_OF_GALERA)                                                                         \
     X(TRANSFERS_FAILED, transfers_failed, COUNT_OF_GALERA)                                                 \
     X(REBUILT_UNASKED, rebuilt_unasked, COUNT_OF_GALERA)                                                   \
+    /* addresses */                                                                                        \
+    X(READER_ADDRESS_TAKEN, reader_address_taken, COUNT_OF_ADDRESSES)                                      \
+    X(ADDRESSES_SETTLED, addresses_settled, COUNT_OF_ADDRESSES)                                            \
     /* clusters */                                                                                         \
     X(FIRST_STARTS, first_starts, COUNT_OF_CLUSTER)                                                        \
     X(FAILOVERS, failovers, COUNT_OF_CLUSTER | COUNT_OF_GALERA)                                            \

@@ -203,6 +203,8 @@ void galera_settle(struct cluster *cluster)
         strcpy(before, status.summary);
         if (well == STEADY_SECONDS || (unchanged >= STEADY_SECONDS && is_hopeless(cluster))) {
             counts_add(&world->counts, well ? COUNT_SERVED : COUNT_RIGHTLY_NOT_SERVED, 1);
+            if (well)
+                cluster_check_addresses_settle(cluster);
             return;
         }
         if (unchanged >= STEADY_SECONDS + 3 * world->config.election_us / SECOND_US)

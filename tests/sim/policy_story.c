@@ -250,7 +250,7 @@ static bool do_late_lease(struct policy_story *story, unsigned count, char **wor
 
     if (count != 2 || !policy_story_host(story, words[1], &host))
         return false;
-    return vip_deliver_late(story->cluster, host) ||
+    return vip_deliver_late(story->cluster, host, 0) ||
            story_fail(&story->base, "no earlier agent of %s has sent a lease", words[1]);
 }
 

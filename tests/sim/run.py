@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Runs simulated groups and clusters under random faults: each seed once as a Raft group (test_raft_random) and once as a whole
 cluster (test_policy_random), in as many processes as there are cores. A tenth as many run as Galera clusters (test_galera_random).
+Some more of both have several addresses and reader addresses.
 
     make sim                          what `make check-full` runs
     make soak SEEDS=20000 [FIRST=1] [JOBS=2]
@@ -24,7 +25,9 @@ import time
 
 # name: (executable, seeds in one process, one seed for so many that are asked for)
 PROGRAMS = {"raft": ("tests/sim/test_raft_random", 50, 1), "cluster": ("tests/sim/test_policy_random", 10, 1),
-            "galera": ("tests/sim/test_galera_random", 10, 10)}
+            "galera": ("tests/sim/test_galera_random", 10, 10),
+            "cluster+vips": ("tests/sim/test_policy_random", 10, 10), "galera+vips": ("tests/sim/test_galera_random", 10, 100)}
+ADDRESSES_SEED = 1000000  # as in cluster_chaos.h
 ENOUGH_SEEDS = 1000  # with fewer a kind may be missing by chance
 HANG_S = 600
 SHOWN_MOST = 20
@@ -58,6 +61,7 @@ def run_range(build, program, first, seeds):
 
 
 def describe(program, seed, topology, text):
+    program = program.partition("+")[0]
     return f"{program} seed {seed} ({topology}): {text}\n    replay: make again SIM={program} SEED={seed}    cut down: make shrink SIM={program} SEED={seed}"
 
 
@@ -154,8 +158,8 @@ def main():
               for program, end in ends.items() for first in range(options.first, end, PROGRAMS[program][1])]
     # Evenly mixed, so that the last ones to run are short.
     waiting = queue.Queue()
-    for item in sorted(ranges, key=lambda item: (item[1], item[0])):
-        waiting.put(item)
+    for program, first, seeds in sorted(ranges, key=lambda item: (item[1], item[0])):
+        waiting.put((program, first + ADDRESSES_SEED * ("+" in program), seeds))
 
     def end_early(*_):
         """Told to stop: no further ranges, and a report of those that ran."""

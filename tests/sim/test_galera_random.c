@@ -120,6 +120,6 @@ int main(void)
     printf("galera: %" PRIu64 " seeds, %" PRIu64 " bootstraps, %" PRIu64 " served in the end, %" PRIu64
            " violations\n",
            sums.of[COUNT_SEEDS], sums.of[COUNT_BOOTSTRAPS], sums.of[COUNT_SERVED], sums.of[COUNT_VIOLATIONS]);
-    counts_print_if_asked(&sums, COUNT_OF_GALERA);
+    counts_print_if_asked(&sums, first >= CHAOS_ADDRESSES_SEED ? COUNT_OF_ADDRESSES : COUNT_OF_GALERA);
     return sums.of[COUNT_VIOLATIONS] != 0;
 }

@@ -98,6 +98,8 @@ static void settle(struct cluster *cluster, struct chaos *chaos)
         counts_add(&world->counts, serves ? COUNT_SERVED : COUNT_RIGHTLY_NOT_SERVED, 1);
     if (world->violation[0] == '\0' && serves)
         await_redundancy(cluster);
+    if (serves)
+        cluster_check_addresses_settle(cluster);
 }
 
 static void count_shape(struct cluster *cluster)
@@ -311,7 +313,7 @@ static void test_seeds(void)
            " rightly did not\n",
            sums.of[COUNT_SEEDS], hours, minutes > 0 ? hours / minutes : 0, sums.of[COUNT_WRITES_ACKNOWLEDGED],
            sums.of[COUNT_OPENINGS], sums.of[COUNT_SERVED], sums.of[COUNT_RIGHTLY_NOT_SERVED]);
-    counts_print_if_asked(&sums, COUNT_OF_CLUSTER);
+    counts_print_if_asked(&sums, first >= CHAOS_ADDRESSES_SEED ? COUNT_OF_ADDRESSES : COUNT_OF_CLUSTER);
     if (one || sums.of[COUNT_SEEDS] < 100)
         return;
     CU_ASSERT_TRUE(sums.of[COUNT_SERVED] > sums.of[COUNT_SEEDS] / 2); /* the faults left something to check */

@@ -5,6 +5,11 @@
 
 #include "tests/sim/cluster.h"
 
+/* `which` address: 0 is the virtual IP, and the only one of most runs. */
+#define VIP_ADDITIONAL 1
+#define VIP_FIRST_READER 2
+#define VIP_MODELS 5
+
 /* What the agent knows; as struct vip_state of agent/vip/vip.h. */
 struct vip_known {
     bool connected, held, link_up, conflict;
@@ -15,21 +20,30 @@ struct vip_known {
 struct vip_model *vip_model_new(void);
 void vip_model_free(struct vip_model *vip);
 
-void vip_daemon_start(struct cluster *cluster, unsigned host);          /* removes what an earlier run left */
-void vip_daemon_gone(struct cluster *cluster, unsigned host);           /* its connection breaks */
-void vip_host_down(struct cluster *cluster, unsigned host);             /* power: the address is gone */
-bool vip_address_is_here(const struct cluster *cluster, unsigned host); /* in its kernel */
-bool vip_may_hold(const struct cluster *cluster, unsigned host); /* address, lease, or a lease on its way */
+void vip_daemon_start(struct cluster *cluster, unsigned host); /* removes what an earlier run left */
+void vip_daemon_gone(struct cluster *cluster, unsigned host);  /* its connection breaks */
+void vip_host_down(struct cluster *cluster, unsigned host);    /* power: the address is gone */
+bool vip_is_used(const struct cluster *cluster, unsigned which);
+bool vip_is_here(const struct cluster *cluster, unsigned host, unsigned which);   /* in its kernel */
+bool vip_is_leased(const struct cluster *cluster, unsigned host, unsigned which); /* at its vipd */
+/* One of the primary's addresses, a lease, or a lease on its way. */
+bool vip_may_hold(const struct cluster *cluster, unsigned host);
 /* World time: not later than this the kernel itself removes the address. */
-uint64_t vip_kernel_until_us(const struct cluster *cluster, unsigned host);
+uint64_t vip_kernel_until_us(const struct cluster *cluster, unsigned host, unsigned which);
+
+static inline bool vip_address_is_here(const struct cluster *cluster, unsigned host)
+{
+    return vip_is_here(cluster, host, 0);
+}
 
 /* ---- the agent's client ---- */
 void vip_client_start(struct cluster *cluster, unsigned host);
-void vip_client_lease(struct cluster *cluster, unsigned host, uint64_t epoch, uint64_t deadline_us);
-void vip_client_release(struct cluster *cluster, unsigned host, uint64_t epoch);
+void vip_client_lease(struct cluster *cluster, unsigned host, unsigned which, uint64_t epoch,
+                      uint64_t deadline_us);
+void vip_client_release(struct cluster *cluster, unsigned host, unsigned which, uint64_t epoch);
 /* The last lease that an agent before this one sent is read only now, from the socket that it left. false:
  * there is none, or no vipd. */
-bool vip_deliver_late(struct cluster *cluster, unsigned host);
-const struct vip_known *vip_client_state(const struct cluster *cluster, unsigned host);
+bool vip_deliver_late(struct cluster *cluster, unsigned host, unsigned which);
+const struct vip_known *vip_client_state(const struct cluster *cluster, unsigned host, unsigned which);
 
 #endif

@@ -1,0 +1,82 @@
+#include "agent/api/address_check.h"
+
+#include <stdio.h>
+
+#include "agent/cluster/vip.h"
+
+static void on_reached(void *context, const char *why)
+{
+    struct address_attempt *attempt = context;
+
+    reach_free(attempt->reach);
+    attempt->reach = NULL;
+    snprintf(attempt->failed, sizeof attempt->failed, "%s", why ? why : "");
+    agent_wake(attempt->agent);
+}
+
+void address_check_start(struct address_check *check, struct agent *agent, uint64_t timeout_us)
+{
+    for (unsigned i = 1; i < agent->address_count; i++) {
+        const char *address = agent->addresses[i].text;
+        const struct policy_node *holder = policy_address_holder(&agent->step.input, address);
+        struct address_attempt *attempt = &check->attempts[i];
+
+        if (!holder)
+            continue;
+        attempt->agent = agent;
+        attempt->port = holder->report->database_port;
+        attempt->reach = reach_start(agent->base, address, attempt->port, timeout_us, on_reached, attempt);
+        if (!attempt->reach)
+            snprintf(attempt->failed, sizeof attempt->failed, "it could not be tried");
+    }
+}
+
+bool address_check_is_done(const struct address_check *check)
+{
+    for (unsigned i = 0; i < VIP_ADDRESSES_MAX; i++)
+        if (check->attempts[i].reach)
+            return false;
+    return true;
+}
+
+static void report_trouble(const Mha__VipState *state, bool reader, struct findings *out)
+{
+    char remedy[160] = "add the address to vipd.conf, then: systemctl restart mha4rdb-vipd";
+
+    if (state->conflict)
+        snprintf(remedy, sizeof remedy, "remove %s from the host that responds to it", state->address);
+    else if (state->interface[0])
+        snprintf(remedy, sizeof remedy, "ip address show; ip link set %s up   (and look at vipd.conf)",
+                 state->interface);
+    findings_add(out, "", !reader, state->conflict ? FINDING_VIP_CONFLICT : FINDING_VIP_TROUBLE, remedy,
+                 "%s: %s", state->address, state->trouble);
+}
+
+void address_check_report(const struct address_check *check, const struct agent *agent, bool switchover,
+                          struct findings *out)
+{
+    unsigned of_primary = 1 + agent->settings->vips.additional.count;
+
+    /* Without a vipd, the finding about the first address says it all. */
+    if (!agent->step.facts.vip_connected)
+        return;
+    for (unsigned i = 1; i < (switchover ? of_primary : agent->address_count); i++) {
+        const Mha__VipState *state = &agent->addresses[i].state;
+        const struct address_attempt *attempt = &check->attempts[i];
+
+        if (state->trouble[0])
+            report_trouble(state, i >= of_primary, out);
+        else if (attempt->failed[0])
+            findings_add(
+                out, "", false, FINDING_VIP_UNREACHABLE,
+                "check the addresses that the server listens on, the firewalls and `ip neighbour show`",
+                "port %u at %s cannot be reached from here: %s", attempt->port, state->address,
+                attempt->failed);
+    }
+}
+
+void address_check_end(struct address_check *check)
+{
+    for (unsigned i = 0; i < VIP_ADDRESSES_MAX; i++)
+        reach_free(check->attempts[i].reach);
+}

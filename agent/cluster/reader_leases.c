@@ -1,0 +1,195 @@
+/* reader_leases.c - this node's leases on reader addresses, and its report. */
+#include <string.h>
+
+#include "agent/cluster/readers.h"
+
+/* After an address could not be taken, others get their turn for so many E. */
+#define TRY_AGAIN_ELECTIONS 2
+
+static bool is_able(const struct reader_lease *lease, const struct reader_fact *fact, uint64_t now_us)
+{
+    return fact->connected && fact->vip->link_up && now_us >= lease->try_again_us;
+}
+
+static bool is_gone(const struct reader_lease *lease, const struct reader_fact *fact, uint64_t now_us)
+{
+    return !lease->until_us && !(fact->connected && fact->vip->held) &&
+           (now_us >= lease->given_us || fact->released_epoch >= lease->epoch);
+}
+
+bool readers_are_gone(const struct readers *readers, const struct reader_facts *facts, uint64_t now_us)
+{
+    for (unsigned i = 0; i < facts->count; i++)
+        if (!is_gone(&readers->leases[i], &facts->addresses[i], now_us))
+            return false;
+    return true;
+}
+
+/* ---- the report ---- */
+
+static void report_claim(struct readers *readers, const struct reader_fact *fact, unsigned i, uint64_t now_us)
+{
+    const struct reader_lease *lease = &readers->leases[i];
+    Mha__ReaderClaim *claim = &readers->claims[i];
+
+    mha__reader_claim__init(claim);
+    claim->address = fact->vip->address;
+    claim->able = is_able(lease, fact, now_us);
+    claim->leased = lease->until_us > now_us;
+    /* vipd may yet read a lease from the socket of an earlier agent, whatever it has confirmed to this one. */
+    if (readers->inherited_us && now_us >= readers->inherited_us && is_gone(lease, fact, now_us))
+        claim->free_us = lease->void_us;
+    readers->claim_pointers[readers->report.n_claims++] = claim;
+}
+
+static void report_grant(struct readers *readers, const struct reader_fact *fact, unsigned i)
+{
+    const struct reader_grant *grant = &readers->grants[i];
+    Mha__ReaderGrant *sent = &readers->sent[i];
+
+    mha__reader_grant__init(sent);
+    sent->address = fact->vip->address;
+    sent->node = grant->node;
+    sent->run = grant->run;
+    sent->stamp_us = grant->stamp_us;
+    sent->length_us = grant->revoked ? 0 : grant->length_us;
+    readers->sent_pointers[readers->report.n_grants++] = sent;
+}
+
+Mha__ReaderReport *readers_report(struct readers *readers, const struct reader_facts *facts,
+                                  const struct raft_status *raft, uint64_t election_us, uint64_t now_us)
+{
+    const struct reader_fitness *fitness = &readers->fitness;
+    Mha__ReaderReport *report = &readers->report;
+
+    if (!facts->count)
+        return NULL;
+    mha__reader_report__init(report);
+    report->run = facts->run;
+    report->stamp_us = now_us;
+    report->leader = raft->leader;
+    report->election_us = election_us;
+    report->obstacle = (char *)(fitness->obstacle ? fitness->obstacle : "its agent has just started");
+    report->steady =
+        fitness->steady_us && now_us >= fitness->steady_us + READERS_STEADY_ELECTIONS * election_us;
+    report->claims = readers->claim_pointers;
+    report->grants = readers->sent_pointers;
+    for (unsigned i = 0; i < facts->count; i++) {
+        report_claim(readers, &facts->addresses[i], i, now_us);
+        if (readers->term && readers->term == raft->term)
+            report_grant(readers, &facts->addresses[i], i);
+    }
+    return report;
+}
+
+/* ---- the leases ---- */
+
+/* What this term's leader says to this run of the agent; NULL: nothing. */
+static const Mha__ReaderGrant *grant_for(const struct reader_facts *facts, const struct policy_input *input,
+                                         const char *address)
+{
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const Mha__NodeReport *report = input->nodes[i].report;
+
+        if (!report || !report->readers || report->term != input->raft->term)
+            continue;
+        for (size_t k = 0; k < report->readers->n_grants; k++) {
+            const Mha__ReaderGrant *grant = report->readers->grants[k];
+            if (grant->node == input->self->id && grant->run == facts->run &&
+                strcmp(grant->address, address) == 0)
+                return grant;
+        }
+    }
+    return NULL;
+}
+
+/* An agent that was killed leaves its lease with vipd. The next one carries on, so the address need not move. */
+static void adopt(struct readers *readers, struct reader_lease *lease, const struct reader_fact *fact,
+                  uint64_t now_us)
+{
+    if (lease->known || !fact->connected)
+        return;
+    lease->known = true;
+    if (fact->vip->deadline_us <= now_us)
+        return;
+    lease->until_us = lease->given_us = fact->vip->deadline_us;
+    lease->epoch = fact->vip->epoch;
+    readers->fitness.current = true;
+}
+
+static void give_up(struct reader_lease *lease, uint64_t now_us)
+{
+    lease->until_us = 0;
+    lease->void_us = now_us;
+}
+
+static void take(struct reader_lease *lease, const Mha__ReaderGrant *grant, uint64_t term)
+{
+    uint64_t until_us = grant->stamp_us + grant->length_us - grant->length_us / 10;
+
+    if (until_us > lease->until_us)
+        lease->until_us = until_us;
+    if (until_us > lease->given_us)
+        lease->given_us = until_us;
+    lease->epoch = term;
+}
+
+/* It is leased, and has not been in service for E. */
+static bool keeps_failing(struct reader_lease *lease, const struct reader_fact *fact,
+                          const struct policy_input *input)
+{
+    if (!lease->until_us || (fact->connected && fact->vip->held && fact->vip->link_up))
+        lease->failing_us = 0;
+    else if (!lease->failing_us)
+        lease->failing_us = input->now_us;
+    return lease->failing_us && input->now_us >= lease->failing_us + input->settings.election_us;
+}
+
+static void follow_grant(struct readers *readers, const struct reader_facts *facts, unsigned i,
+                         const struct policy_input *input)
+{
+    const struct reader_fact *fact = &facts->addresses[i];
+    const Mha__ReaderGrant *grant = grant_for(facts, input, fact->vip->address);
+    struct reader_lease *lease = &readers->leases[i];
+    uint64_t now_us = input->now_us;
+
+    if (grant && (grant->stamp_us < lease->void_us || grant->stamp_us > now_us))
+        grant = NULL;
+    if (keeps_failing(lease, fact, input)) {
+        lease->try_again_us = now_us + TRY_AGAIN_ELECTIONS * input->settings.election_us;
+        give_up(lease, now_us);
+    } else if (readers->fitness.obstacle[0] || (grant && !grant->length_us) ||
+               (!lease->until_us && !is_able(lease, fact, now_us))) {
+        give_up(lease, now_us);
+    } else if (grant) {
+        take(lease, grant, input->raft->term);
+    }
+    if (lease->until_us <= now_us)
+        lease->until_us = 0;
+}
+
+void readers_decide(struct readers *readers, const struct reader_facts *facts,
+                    const struct policy_input *input)
+{
+    uint64_t election_us = input->settings.election_us, now_us = input->now_us;
+    bool was_fit = readers->fitness.obstacle && !readers->fitness.obstacle[0];
+
+    readers->news = false;
+    if (!facts->count)
+        return;
+    if (!readers->inherited_us) {
+        readers->inherited_us = now_us + READERS_LEASE_ELECTIONS * election_us;
+        for (unsigned i = 0; i < facts->count; i++)
+            give_up(&readers->leases[i], now_us);
+    }
+    for (unsigned i = 0; i < facts->count; i++)
+        adopt(readers, &readers->leases[i], &facts->addresses[i], now_us);
+    readers_judge(&readers->fitness, facts, input);
+    readers->news = was_fit != !readers->fitness.obstacle[0];
+    /* A leader hears its own report like any other, and then its own grants. */
+    readers_report(readers, facts, input->raft, election_us, now_us);
+    readers_grant(readers, facts, input);
+    readers_report(readers, facts, input->raft, election_us, now_us);
+    for (unsigned i = 0; i < facts->count; i++)
+        follow_grant(readers, facts, i, input);
+}

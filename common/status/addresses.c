@@ -1,0 +1,89 @@
+#include "common/status/addresses.h"
+
+#include <string.h>
+
+#include "common/base/text.h"
+
+/* NULL: the node is unreachable, or has no such address. */
+static const Mha__VipState *state_on(const Mha__NodeStatus *node, const struct status_address *address)
+{
+    const Mha__VipState *vip = node && (node->self || node->reachable) ? node->vip : NULL;
+    size_t count = !vip ? 0 : address->reader ? vip->n_readers : vip->n_additional;
+
+    for (size_t i = 0; i < count; i++) {
+        const Mha__VipState *state = address->reader ? vip->readers[i] : vip->additional[i];
+        if (strcmp(state->address, address->address) == 0)
+            return state;
+    }
+    return NULL;
+}
+
+/* Why it would not be in service on that node; "": it would. */
+static const char *obstacle_on(const Mha__NodeStatus *node, const struct status_address *address)
+{
+    const Mha__VipState *state = state_on(node, address);
+
+    if (!node->self && !node->reachable)
+        return "it is unreachable";
+    if (!state)
+        return "its agent.conf does not name this address";
+    return address->reader && node->reader_obstacle[0] ? node->reader_obstacle : state->trouble;
+}
+
+static void blame(struct status_address *address, const Mha__NodeStatus *node)
+{
+    if (obstacle_on(node, address)[0])
+        text_append(address->why, sizeof address->why, "%s%s: %s", address->why[0] ? "; " : "", node->name,
+                    obstacle_on(node, address));
+}
+
+static void explain_reader(const Mha__StatusReply *status, struct status_address *address)
+{
+    const Mha__NodeStatus *leader = status_find_name(status, status->leader);
+
+    if (!leader || !status->has_quorum) {
+        text_append(address->why, sizeof address->why, "there is no leader to lease it");
+        return;
+    }
+    for (size_t i = 0; i < status->n_nodes; i++)
+        if (status->nodes[i]->kind != MHA__MEMBER_KIND__MEMBER_ARBITER && status->nodes[i] != address->holder)
+            blame(address, status->nodes[i]);
+}
+
+static void locate(const Mha__StatusReply *status, struct status_address *address)
+{
+    const Mha__NodeStatus *primary = status_primary(status);
+
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        const Mha__NodeStatus *node = status->nodes[i];
+        const Mha__VipState *state = state_on(node, address);
+
+        if (state && state->held && !address->in_service) {
+            address->holder = node;
+            address->in_service =
+                state->link_up && !state->trouble[0] && (address->reader || node == primary);
+        }
+    }
+    address->fallen_back = address->reader && address->in_service && address->holder == primary;
+    if (address->reader && (address->fallen_back || !address->holder))
+        explain_reader(status, address);
+    else if (!address->in_service && (address->reader || primary))
+        blame(address, address->reader ? address->holder : primary);
+}
+
+unsigned status_addresses(const Mha__StatusReply *status, struct status_address out[STATUS_ADDRESSES_MAX])
+{
+    const Mha__NodeStatus *self = status_find_name(status, status->self);
+    const Mha__VipState *vip = self ? self->vip : NULL;
+    unsigned count = 0;
+
+    for (; vip && count < vip->n_additional + vip->n_readers && count < STATUS_ADDRESSES_MAX; count++) {
+        bool reader = count >= vip->n_additional;
+        const Mha__VipState *state =
+            reader ? vip->readers[count - vip->n_additional] : vip->additional[count];
+
+        out[count] = (struct status_address){.address = state->address, .reader = reader};
+        locate(status, &out[count]);
+    }
+    return count;
+}

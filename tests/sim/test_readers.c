@@ -1,0 +1,240 @@
+/* Where the reader addresses go in one kind of trouble after another, and how soon: on every kind of server. */
+#include <CUnit/Basic.h>
+
+#include "tests/sim/agent.h"
+#include "tests/sim/cluster_check.h"
+#include "tests/sim/database.h"
+#include "tests/sim/operator.h"
+#include "tests/sim/vip.h"
+
+#define SECOND_US 1000000ull
+
+static struct cluster *cluster;
+static enum server_kind kind;
+static unsigned primary;
+
+static void pass(uint64_t us)
+{
+    world_run(cluster->world, cluster->world->now_us + us);
+    CU_ASSERT_STRING_EQUAL(cluster->world->violation, "");
+}
+
+static unsigned holder(unsigned reader)
+{
+    return cluster_reader_holder(cluster, reader);
+}
+
+static uint64_t takings(void)
+{
+    return cluster->world->counts.of[COUNT_READER_ADDRESS_TAKEN];
+}
+
+static bool is_on_a_replica(unsigned reader)
+{
+    return holder(reader) < cluster->data_count && holder(reader) != cluster_serving(cluster);
+}
+
+static void begin(unsigned data_nodes, unsigned readers, bool fall_back)
+{
+    struct cluster_config config = cluster_default_config(data_nodes, data_nodes == 2);
+
+    config.kind = kind;
+    config.program_level = LEVEL_NEWEST;
+    config.rejoin_auto = config.has_additional = true;
+    config.reader_count = readers;
+    config.readers_fall_back = fall_back;
+    config.reader_lag_most_us = 2 * SECOND_US;
+    config.write_every_us = 50000;
+    config.hostile_every_us = 0;
+    cluster = cluster_new(&config);
+    for (unsigned i = 0; i < cluster->world->node_count; i++)
+        cluster_power_on(cluster, i);
+    pass(15 * SECOND_US);
+    primary = cluster_serving(cluster);
+    CU_ASSERT_FATAL(primary < data_nodes && is_on_a_replica(0));
+}
+
+static void ask(enum agent_request request, unsigned host)
+{
+    char error[512];
+
+    CU_ASSERT_TRUE(agent_request(cluster, world_leader(cluster->world), request, host, 10 * SECOND_US, error,
+                                 sizeof error));
+}
+
+static void killed_server(void)
+{
+    begin(2, 1, true);
+    cluster_kill(cluster, holder(0), PROCESS_SERVER);
+    pass(50000);
+    CU_ASSERT_EQUAL(holder(0), primary);
+    pass(2 * SECOND_US); /* it is back, but has yet to prove itself */
+    CU_ASSERT_EQUAL(holder(0), primary);
+    pass(8 * SECOND_US);
+    CU_ASSERT_TRUE(is_on_a_replica(0));
+}
+
+static void lost_host(void)
+{
+    unsigned lost;
+
+    begin(3, 1, true);
+    lost = holder(0);
+    cluster_power_off(cluster, lost);
+    pass(3200000);
+    CU_ASSERT_TRUE(is_on_a_replica(0));
+}
+
+static void spread(void)
+{
+    unsigned first, second;
+    uint64_t before;
+
+    begin(3, 2, true);
+    first = holder(0), second = holder(1);
+    CU_ASSERT(first != second && is_on_a_replica(1));
+    before = takings();
+    cluster_kill(cluster, first, PROCESS_SERVER);
+    pass(50000);
+    CU_ASSERT(holder(0) == second && holder(1) == second);
+    pass(10 * SECOND_US);
+    CU_ASSERT(holder(0) != holder(1) && is_on_a_replica(0) && is_on_a_replica(1));
+    CU_ASSERT_EQUAL(takings(), before + 2);
+}
+
+static void one_address_stays(void)
+{
+    uint64_t before;
+
+    begin(3, 1, true);
+    cluster_kill(cluster, holder(0), PROCESS_SERVER);
+    pass(50000);
+    before = takings();
+    pass(15 * SECOND_US);
+    CU_ASSERT_EQUAL(takings(), before);
+}
+
+static void failover(void)
+{
+    unsigned replica;
+    uint64_t before;
+
+    begin(2, 1, true);
+    replica = holder(0), before = takings();
+    cluster_power_off(cluster, primary);
+    pass(10 * SECOND_US);
+    CU_ASSERT(cluster_serving(cluster) == replica && vip_is_here(cluster, replica, VIP_ADDITIONAL));
+    CU_ASSERT(holder(0) == replica && takings() == before);
+}
+
+static void killed_agent(void)
+{
+    uint64_t before;
+
+    begin(2, 1, true);
+    before = takings();
+    cluster_kill(cluster, holder(0), PROCESS_AGENT);
+    pass(10 * SECOND_US);
+    CU_ASSERT(is_on_a_replica(0) && takings() == before);
+}
+
+static void lag(void)
+{
+    unsigned replica;
+
+    begin(2, 1, true);
+    replica = holder(0);
+    cluster->hosts[replica].server->applier_held_until_us = cluster->world->now_us + 10 * SECOND_US;
+    pass(1900000);
+    CU_ASSERT_EQUAL(holder(0), replica);
+    pass(1500000);
+    CU_ASSERT_EQUAL(holder(0), primary);
+    pass(6 * SECOND_US);
+    CU_ASSERT_EQUAL(holder(0), primary);
+    pass(8 * SECOND_US);
+    CU_ASSERT_EQUAL(holder(0), replica);
+}
+
+static void maintenance(void)
+{
+    unsigned replica;
+
+    begin(2, 1, true);
+    replica = holder(0);
+    ask(REQUEST_MAINTENANCE, replica);
+    pass(300000);
+    CU_ASSERT_EQUAL(holder(0), primary);
+    pass(10 * SECOND_US);
+    CU_ASSERT_EQUAL(holder(0), primary);
+    ask(REQUEST_MAINTENANCE_OFF, replica);
+    pass(6 * SECOND_US);
+    CU_ASSERT_EQUAL(holder(0), replica);
+}
+
+static void no_fall_back(void)
+{
+    begin(2, 1, false);
+    ask(REQUEST_SWITCHOVER, holder(0));
+    pass(3 * SECOND_US);
+    CU_ASSERT_EQUAL(holder(0), primary); /* the former one */
+    cluster_power_off(cluster, primary);
+    pass(10 * SECOND_US);
+    CU_ASSERT_EQUAL(holder(0), cluster->data_count);
+}
+
+static void refused(void)
+{
+    unsigned first;
+
+    begin(3, 1, true);
+    first = holder(0);
+    cluster->faults.vip_refused[3 - first - primary] = true;
+    cluster->faults.start_fails[first] = true;
+    cluster_kill(cluster, first, PROCESS_SERVER);
+    pass(1300000);
+    CU_ASSERT_EQUAL(holder(0), primary);
+}
+
+#define ON_EVERY_KIND(name)                           \
+    static void test_##name(void)                     \
+    {                                                 \
+        for (kind = 0; kind < SERVER_KINDS; kind++) { \
+            name();                                   \
+            cluster_free(cluster);                    \
+        }                                             \
+    }
+
+ON_EVERY_KIND(killed_server)
+ON_EVERY_KIND(lost_host)
+ON_EVERY_KIND(spread)
+ON_EVERY_KIND(one_address_stays)
+ON_EVERY_KIND(failover)
+ON_EVERY_KIND(killed_agent)
+ON_EVERY_KIND(lag)
+ON_EVERY_KIND(maintenance)
+ON_EVERY_KIND(no_fall_back)
+ON_EVERY_KIND(refused)
+
+int main(void)
+{
+    CU_pSuite suite;
+    unsigned failures;
+
+    CU_initialize_registry();
+    suite = CU_add_suite("reader addresses", NULL, NULL);
+    CU_add_test(suite, "a killed server's address falls back at once", test_killed_server);
+    CU_add_test(suite, "a lost host's address goes to another replica", test_lost_host);
+    CU_add_test(suite, "addresses are spread again", test_spread);
+    CU_add_test(suite, "a single address does not go back", test_one_address_stays);
+    CU_add_test(suite, "a failover moves none", test_failover);
+    CU_add_test(suite, "a killed agent moves none", test_killed_agent);
+    CU_add_test(suite, "a replica that lags has none", test_lag);
+    CU_add_test(suite, "a node in maintenance has none", test_maintenance);
+    CU_add_test(suite, "falling back can be switched off", test_no_fall_back);
+    CU_add_test(suite, "an address that cannot be taken goes elsewhere", test_refused);
+    CU_basic_set_mode(CU_BRM_VERBOSE);
+    CU_basic_run_tests();
+    failures = CU_get_number_of_failures();
+    CU_cleanup_registry();
+    return failures != 0;
+}
