@@ -99,25 +99,23 @@ static const char *misplaced(const struct cluster *cluster, unsigned primary)
 void cluster_check_addresses_settle(struct cluster *cluster)
 {
     struct world *world = cluster->world;
-    uint64_t election_us = world->config.election_us, moves;
+    uint64_t election_us = world->config.election_us, taken = 0;
     uint64_t until_us = world->now_us + 60000000 + 40 * election_us, calm_us = 0;
-    const char *wrong = "";
 
-    if (!cluster->config.reader_count || world->violation[0])
-        return;
-    while (calm_us < 5 * election_us && world_run(world, world->now_us + election_us)) {
+    while (cluster->config.reader_count && calm_us < 10 * election_us &&
+           world_run(world, world->now_us + election_us)) {
         unsigned primary = cluster_host_of(cluster->check->state.primary.node);
+        const char *wrong;
 
         if (!cluster->check->state.primary.node || !vip_address_is_here(cluster, primary))
             return;
         wrong = misplaced(cluster, primary);
+        if (!wrong && world->counts.of[COUNT_READER_ADDRESS_TAKEN] != taken)
+            wrong = "a reader address keeps moving";
+        taken = world->counts.of[COUNT_READER_ADDRESS_TAKEN];
         calm_us = wrong ? 0 : calm_us + election_us;
         if (wrong && world->now_us > until_us)
             world_violate(world, "I20: %s, long after the faults", wrong);
     }
-    moves = world->counts.of[COUNT_READER_ADDRESS_TAKEN];
-    if (world_run(world, world->now_us + 5 * election_us) &&
-        world->counts.of[COUNT_READER_ADDRESS_TAKEN] != moves)
-        world_violate(world, "I20: a reader address moves without a cause");
-    counts_add(&world->counts, COUNT_ADDRESSES_SETTLED, 1);
+    counts_add(&world->counts, COUNT_ADDRESSES_SETTLED, calm_us != 0);
 }
