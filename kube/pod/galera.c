@@ -49,7 +49,8 @@ void galera_fill_sample(const struct kube_pod *pod, const struct pod_server *ser
     option_set(options, "wsrep_provider", server->provider);
     option_set(options, GALERA_PROVIDER_OPTIONS, GALERA_DEFAULT_OPTIONS);
     option_set(options, "wsrep_node_name", pod->name);
-    option_set(options, "wsrep_node_address", pod->address);
+    snprintf(text, sizeof text, strchr(pod->address, ':') ? "[%s]" : "%s", pod->address);
+    option_set(options, "wsrep_node_address", text);
     name_group(pod, text);
     option_set(options, "wsrep_cluster_name", text);
     /* The agent gives the peers' current addresses with each start. An empty list would mean a bootstrap. */

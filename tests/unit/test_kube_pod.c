@@ -218,6 +218,8 @@ static void test_galera_options(void)
     strcpy(server.provider, "/usr/lib64/galera-4/libgalera_smm.so");
     CU_ASSERT_STRING_EQUAL(galera_option("wsrep_provider"), server.provider);
     CU_ASSERT_STRING_EQUAL(galera_option("wsrep_node_address"), pod.address);
+    strcpy(pod.address, "fd00::7");
+    CU_ASSERT_STRING_EQUAL(galera_option("wsrep_node_address"), "[fd00::7]");
     CU_ASSERT_STRING_EQUAL(galera_option("server_id"), "1");
     LACKS(out.data, "192.0.2.");
     HAS(out.data, "\nwsrep_sst_auth = \"mha4rdb-copy:a'?2\\\\\"\n");
